@@ -3,7 +3,7 @@
 #include <string>
 
 #include "cli/system.h"
-#include "protocol/control.h"
+#include "protocol/control/control.h"
 
 namespace syncline {
 

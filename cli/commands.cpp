@@ -9,10 +9,10 @@
 
 #include "cli/ask.h"
 #include "cli/diff.h"
-#include "cli/lb.h"
+#include "cli/lb/lb.h"
 #include "cli/render.h"
 #include "cli/system.h"
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 namespace {

@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/render.h"
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 namespace {

@@ -2,7 +2,7 @@
 #include <string>
 #include <string_view>
 
-#include "protocol/control.h"
+#include "protocol/control/control.h"
 #include "protocol/error.h"
 
 namespace syncline {

@@ -11,7 +11,7 @@
 #include "cli/options_lb.h"
 #include "cli/system.h"
 #include "protocol/address.h"
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
 

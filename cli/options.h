@@ -4,10 +4,10 @@
 #include <variant>
 #include <vector>
 
-#include "cli/import.h"
-#include "cli/lb_check.h"
-#include "cli/lb_plan.h"
-#include "protocol/control.h"
+#include "cli/import/import.h"
+#include "cli/lb/check.h"
+#include "cli/lb/plan.h"
+#include "protocol/control/control.h"
 
 namespace syncline {
 

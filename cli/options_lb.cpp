@@ -4,7 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 #include "protocol/limits.h"
 
 namespace syncline {

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/control.h"
+#include "protocol/control/control.h"
 
 // Replies as text for people. Pure; nothing that came from a file name or another node reaches the terminal
 // unescaped.

@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
 #include "cli/render.h"
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "cli/render.h"
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 namespace {

@@ -5,7 +5,7 @@
 #include <iterator>
 
 #include "cli/render.h"
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 

@@ -7,12 +7,12 @@
 #include <iostream>
 #include <string>
 
-#include "node/allocator.h"
-#include "node/home_setup.h"
-#include "node/join.h"
-#include "node/run.h"
-#include "node/transport.h"
-#include "protocol/control_text.h"
+#include "node/loop/allocator.h"
+#include "node/home/home_setup.h"
+#include "node/home/join.h"
+#include "node/daemon/run.h"
+#include "node/link/transport.h"
+#include "protocol/control/text.h"
 
 namespace {
 

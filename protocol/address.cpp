@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 #include "protocol/limits.h"
 
 namespace syncline {

@@ -8,7 +8,7 @@
 
 #include "protocol/address.h"
 #include "protocol/codec.h"
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "protocol/messages.h"
 

@@ -63,7 +63,7 @@ struct Need {
 struct Entries {
   struct Attachment {  // a file's bytes riding with its record
     Encoding encoding = Encoding::raw;
-    SharedBytes bytes;  // raw: the content, or the path from which a directory was renamed; delta: from the record's `base` (protocol/delta.h)
+    SharedBytes bytes;  // raw: the content, or the path from which a directory was renamed; delta: from the record's `base` (protocol/delta/delta.h)
     bool operator==(const Attachment&) const = default;
   };
   struct Item {

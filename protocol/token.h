@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/control_text.h"
+#include "protocol/control/text.h"
 #include "protocol/error.h"
 #include "protocol/ids.h"
 

@@ -3,9 +3,9 @@ find_package(benchmark QUIET)
 find_package(rapidcheck REQUIRED)
 include(GoogleTest)
 
-# tests/unit/<layer>_*_test.cpp become one binary per layer, so that a change rebuilds and links only what it touches.
+# tests/unit mirrors the folders of the product. Each layer has one test program.
 foreach(layer protocol storage node cli)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${layer}_*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/property/${layer}_*.cpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${layer}/*.cpp)
   if(sources)
     add_executable(${layer}_tests ${sources})
     target_link_libraries(${layer}_tests PRIVATE syncline_${layer} GTest::gtest_main GTest::gmock nlohmann_json::nlohmann_json rapidcheck)

@@ -28,7 +28,7 @@ endif()
 
 # A layer's sources: every .cpp of its folder, the platform files only on their platform.
 function(syncline_sources OUT)
-  file(GLOB all CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  file(GLOB_RECURSE all CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
   if(WIN32)
     list(FILTER all EXCLUDE REGEX "_posix\\.cpp$")
   else()

@@ -6,9 +6,9 @@
 #include <random>
 #include <thread>
 
-#include "protocol/delta.h"
-#include "protocol/delta_patch.h"
-#include "protocol/signature_weak.h"
+#include "protocol/delta/delta.h"
+#include "protocol/delta/patch.h"
+#include "protocol/delta/signature_weak.h"
 
 namespace syncline {
 namespace {

@@ -9,7 +9,7 @@
 #include <filesystem>
 #include <random>
 
-#include "storage/index.h"
+#include "storage/index/index.h"
 
 namespace syncline {
 namespace {

@@ -19,7 +19,7 @@
 #include <set>
 #include <thread>
 
-#include "node/link_transport.h"
+#include "node/link/link_transport.h"
 
 namespace syncline {
 namespace {

@@ -5,10 +5,10 @@
 #include <random>
 
 #include "protocol/content_hash.h"
-#include "protocol/delta_roll.h"
+#include "protocol/delta/roll.h"
 #include "protocol/merge.h"
 #include "protocol/messages.h"
-#include "protocol/secure_channel.h"
+#include "protocol/crypto/secure_channel.h"
 
 namespace syncline {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/file_system_memory.h"
+#include "storage/disk/file_system_memory.h"
 #include "tests/crash/crash_states.h"
 
 namespace syncline::crash {

@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "tests/crash/system_recorder.h"
-#include "tests/unit/storage_kv_support.h"
+#include "tests/unit/storage/kv/kv_support.h"
 
 namespace syncline::crash {
 namespace {

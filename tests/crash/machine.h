@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/folder.h"
-#include "storage/index.h"
+#include "storage/folder/folder.h"
+#include "storage/index/index.h"
 #include "tests/crash/disk_recorder.h"
 
 namespace syncline::crash {

@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include "protocol/codec.h"
-#include "storage/folder_names.h"
-#include "storage/scanner.h"
+#include "storage/folder/names.h"
+#include "storage/watch/scanner.h"
 #include "tests/crash/machine.h"
 
 namespace syncline::crash {

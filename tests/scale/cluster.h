@@ -4,7 +4,7 @@
 #include <set>
 #include <unordered_map>
 
-#include "node/replica.h"
+#include "node/replica/replica.h"
 #include "tests/scale/shared_kv.h"
 #include "tests/scale/traffic.h"
 #include "tests/sim/random.h"

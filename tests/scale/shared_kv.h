@@ -2,7 +2,7 @@
 #include <memory>
 #include <vector>
 
-#include "storage/kv_overlay.h"
+#include "storage/kv/overlay.h"
 
 namespace syncline::scale {
 

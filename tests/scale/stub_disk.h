@@ -1,5 +1,5 @@
 #pragma once
-#include "node/events.h"
+#include "node/replica/events.h"
 
 namespace syncline::scale {
 

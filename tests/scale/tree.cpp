@@ -6,7 +6,7 @@
 
 #include "protocol/content_hash.h"
 #include "protocol/member.h"
-#include "storage/index.h"
+#include "storage/index/index.h"
 #include "tests/sim/random.h"
 
 namespace syncline::scale {

@@ -1,7 +1,7 @@
 #pragma once
 #include <memory>
 
-#include "storage/disk_state.h"
+#include "storage/disk/disk_state.h"
 #include "tests/scale/shared_kv.h"
 
 // A tree that nobody has on a disk: what is known of it follows from names and numbers.

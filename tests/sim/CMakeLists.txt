@@ -15,10 +15,10 @@ gtest_discover_tests(sim_tests TEST_PREFIX sim. DISCOVERY_TIMEOUT 60)
 
 # The sources that hold planted faults, once more with the faults in them: objects of the test's own stand before
 # the libraries, which then have nothing to add for them.
-set(faulty protocol/merge node/replica node/replica_accept node/replica_drain node/replica_fetch node/replica_gossip node/replica_held node/replica_lookup node/replica_observe node/replica_ready
-           node/replica_versions node/replica_wait node/replica_work node/verify_file
-           storage/folder_apply storage/folder_build storage/folder_dispose storage/folder_observe storage/folder_staging storage/folder_swap
-           storage/index tests/sim/node_life)
+set(faulty protocol/merge node/replica/replica node/replica/accept node/replica/drain node/replica/fetch node/replica/gossip node/replica/held node/replica/lookup node/replica/observe node/replica/ready
+           node/replica/versions node/replica/wait node/replica/work node/folder/verify_file
+           storage/folder/apply storage/folder/build storage/folder/dispose storage/folder/observe storage/folder/staging storage/folder/swap
+           storage/index/index tests/sim/node_life)
 list(TRANSFORM faulty REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/\\1.cpp")
 add_executable(fault_tests fault_test.cpp ${faulty})
 target_compile_definitions(fault_tests PRIVATE SYNCLINE_PLANTED_FAULTS)

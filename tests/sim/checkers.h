@@ -1,9 +1,9 @@
 #pragma once
 #include <functional>
 
-#include "node/folder_mode.h"
+#include "node/replica/folder_mode.h"
 #include "protocol/messages.h"
-#include "storage/index.h"
+#include "storage/index/index.h"
 #include "tests/sim/world.h"
 
 // Judges a finished simulation by the history alone. Shares no code with merge or replica: what a node

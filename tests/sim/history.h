@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "storage/file_system_memory.h"
+#include "storage/disk/file_system_memory.h"
 
 // The truth that the checkers judge by: what applications did and what trees show, seen from outside. Nothing
 // here knows of records, vectors or merging.

@@ -9,7 +9,7 @@
 
 namespace syncline::sim {
 
-// Members that leave, and such as are evicted: what the daemon does about that (node/daemon_leave.cpp), and what must be true of those who
+// Members that leave, and such as are evicted: what the daemon does about that (node/daemon/daemon_leave.cpp), and what must be true of those who
 // have gone. Node 0 stays, and two do in any case.
 class Membership {
  public:

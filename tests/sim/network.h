@@ -2,13 +2,13 @@
 #include <array>
 #include <deque>
 
-#include "node/transport.h"
+#include "node/link/transport.h"
 #include "tests/sim/random.h"
 #include "tests/sim/world.h"
 
 namespace syncline::sim {
 
-// The links between nodes, with the promises of node/transport.h and no others: messages of one lane arrive
+// The links between nodes, with the promises of node/link/transport.h and no others: messages of one lane arrive
 // whole, once and in order while the link is up; lanes overtake each other; what is in flight when a link
 // goes down is lost, whether the sender knows or not.
 class Network {

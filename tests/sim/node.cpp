@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "node/file_jobs.h"
+#include "node/folder/file_jobs.h"
 #include "tests/sim/trace.h"
 
 namespace syncline::sim {

@@ -3,13 +3,13 @@
 #include <optional>
 #include <set>
 
-#include "node/latest_looks.h"
-#include "node/new_directories.h"
-#include "node/replica.h"
-#include "node/verify_file.h"
+#include "node/folder/latest_looks.h"
+#include "node/folder/new_directories.h"
+#include "node/replica/replica.h"
+#include "node/folder/verify_file.h"
 #include "protocol/member.h"
-#include "storage/index.h"
-#include "storage/kv.h"
+#include "storage/index/index.h"
+#include "storage/kv/kv.h"
 #include "tests/sim/application.h"
 #include "tests/sim/checkers.h"
 #include "tests/sim/network.h"

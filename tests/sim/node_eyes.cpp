@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/ignore_file.h"
+#include "storage/folder/ignore_file.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {

@@ -1,4 +1,4 @@
-// How a node does without the folder for a while: `syncline folder remove`, and add (node/daemon_folders.cpp).
+// How a node does without the folder for a while: `syncline folder remove`, and add (node/daemon/daemon_folders.cpp).
 #include <fmt/format.h>
 
 #include "tests/sim/node.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "node/verify_file.h"
+#include "node/folder/verify_file.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {
@@ -71,7 +71,7 @@ bool Node::touches_rot(const std::string& path) {
   });
 }
 
-// As the daemon goes about it (node/daemon_verify.cpp).
+// As the daemon goes about it (node/daemon/daemon_verify.cpp).
 void Node::verify() {
   if (!process_ || !process_->scanned || process_->paused) return;
   world_.trace(name_ + " verifies its folder");

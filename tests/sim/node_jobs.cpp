@@ -1,7 +1,7 @@
 // The replica's file work, and what applications do in the midst of it.
 #include <fmt/format.h>
 
-#include "node/file_jobs.h"
+#include "node/folder/file_jobs.h"
 #include "tests/sim/node.h"
 #include "tests/sim/trace.h"
 

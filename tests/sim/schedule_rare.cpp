@@ -68,7 +68,7 @@ Schedule make_rare_schedule(std::uint64_t seed) {
     without_leases(out);
   } else if (disks < 20) {
     out.weather.no_exchange = 1;
-    // An application's rename within the apply is lost there (storage/folder_apply.h).
+    // An application's rename within the apply is lost there (storage/folder/apply.h).
     out.weather.ambush_per_mille = 0;
     std::erase_if(out.steps, [](const Step& s) { return s.verb == Verb::ambush; });
   }

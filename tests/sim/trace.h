@@ -1,7 +1,7 @@
 #pragma once
 #include <string>
 
-#include "node/events.h"
+#include "node/replica/events.h"
 #include "tests/sim/world.h"
 
 // One line for a trace, of what goes into a replica and what comes out.

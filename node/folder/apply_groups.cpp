@@ -1,0 +1,106 @@
+#include "node/folder/apply_groups.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace syncline {
+
+static const ApplyJob& apply_of(const FileJob& job) { return std::get<ApplyJob>(job.work); }
+
+static std::size_t bytes_of(const FileJob& job) {
+  const auto& bytes = apply_of(job).request.bytes;
+  return bytes ? bytes->size() : 0;
+}
+
+// False: its worker has ended with it, or it is large enough.
+bool ApplyGroups::join(Waiting& waiting, FileJob& job) {
+  const std::lock_guard lock(waiting.mutex);
+  if (waiting.closed || is_full(waiting)) return false;
+  waiting.bytes += bytes_of(job);
+  waiting.group.jobs.push_back(std::move(job));
+  return true;
+}
+
+// Called by its worker, for what has come since it asked before.
+std::vector<const ApplyRequest*> ApplyGroups::next(Waiting& waiting) {
+  std::vector<const ApplyRequest*> requests;
+  const std::lock_guard lock(waiting.mutex);
+  for (; waiting.begun < waiting.group.jobs.size(); ++waiting.begun) requests.push_back(&apply_of(waiting.group.jobs[waiting.begun]).request);
+  waiting.closed = requests.empty();
+  return requests;
+}
+
+void ApplyGroups::add(std::shared_ptr<OpenFolder> folder, PathKey directory, FileJob job) {
+  const bool is_new = makes_directory(apply_of(job));
+  if (!is_new) {
+    const auto it = latest_.find(directory);
+    if (it != latest_.end() && it->second->group.folder == folder && join(*it->second, job)) return;
+  }
+  (void)strand_for(directory);  // what it is in comes first
+  if (is_new) new_directories_.begin(directory);
+  auto waiting = std::make_shared<Waiting>(Group{std::move(folder), directory});
+  waiting->bytes = bytes_of(job);
+  waiting->group.jobs.push_back(std::move(job));
+  latest_[directory] = waiting;
+  is_new ? gathering_.push_back(std::move(waiting)) : begin(waiting);
+}
+
+std::optional<std::string> ApplyGroups::strand_for(const PathKey& path) {
+  auto strand = new_directories_.strand_of(path);
+  for (std::string_view at = strand ? path.path : std::string_view(); !at.empty(); at = parent_path(at)) {
+    if (const auto it = latest_.find({path.folder, std::string(at)}); it != latest_.end()) begin(it->second);
+  }
+  return strand;
+}
+
+bool ApplyGroups::is_due(Waiting& waiting, Clock::time_point now) const {
+  const std::size_t jobs = waiting.group.jobs.size();
+  if (is_full(waiting)) return true;
+  if (waiting.jobs_seen == 0) waiting.latest = now + kLongest;
+  if (std::exchange(waiting.jobs_seen, jobs) != jobs || more_) waiting.due = std::min(now + kQuiet, waiting.latest);
+  return waiting.due <= now;
+}
+
+void ApplyGroups::begin_due() {
+  if (gathering_.empty()) return;
+  const auto now = Clock::now();
+  auto next = Clock::time_point::max();
+  std::erase_if(gathering_, [&](const std::shared_ptr<Waiting>& waiting) {
+    if (waiting->gathers && is_due(*waiting, now)) begin(waiting);
+    if (waiting->gathers) next = std::min(next, waiting->due);
+    return !waiting->gathers;
+  });
+  due_.set(next);
+}
+
+void ApplyGroups::leave_unread(bool more) {
+  more_ = more;
+  if (!more) return;
+  auto latest = gathering_.end();
+  for (std::size_t jobs = 0, bytes = 0; latest != gathering_.begin(); --latest) {
+    const Waiting& waiting = **std::prev(latest);
+    if ((jobs += waiting.group.jobs.size()) > kJobsMax || (bytes += waiting.bytes) > kBytesMax) break;
+  }
+  std::for_each(gathering_.begin(), latest, [this](const auto& waiting) { begin(waiting); });
+  gathering_.erase(gathering_.begin(), latest);
+}
+
+void ApplyGroups::begin(const std::shared_ptr<Waiting>& waiting) {
+  if (!std::exchange(waiting->gathers, false)) return;
+  executor_.run(new_directories_.strand_of(waiting->group.directory).value_or(""), false, [this, &loop = loop_, waiting]() mutable {
+    const OpenFolder& in = *waiting->group.folder;
+    const auto watch = [&](const std::string& made, const std::string& path) { in.watch_ahead->watch(made, path); };
+    waiting->group.results = in.folder->apply_new([&] { return next(*waiting); }, in.watch_ahead ? Folder::BeforeShowing(watch) : nullptr);
+    loop.post([this, waiting = std::move(waiting)] { ended(*waiting); });
+  });
+}
+
+void ApplyGroups::ended(Waiting& waiting) {
+  const PathKey& directory = waiting.group.directory;
+  if (makes_directory(apply_of(waiting.group.jobs.front()))) new_directories_.end(directory);
+  if (const auto it = latest_.find(directory); it != latest_.end() && it->second.get() == &waiting) latest_.erase(it);
+  done_(waiting.group);
+}
+
+}  // namespace syncline

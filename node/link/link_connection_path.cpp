@@ -1,0 +1,79 @@
+// How long the datagrams of a link are: what they make of PathMtu, and what is said beside ENet for it (LINKS.md, "How long datagrams are").
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "node/link/link_connection.h"
+#include "protocol/codec.h"
+
+namespace syncline {
+namespace {
+
+// The content of a datagram is ENet's unless this bit of its first byte is set, by which ENet says that it has compressed it: ours never does.
+constexpr std::uint8_t kBeside = 0x40, kProbe = kBeside | 1, kProbeAnswer = kBeside | 2;
+constexpr std::size_t kBesideBytes = 5;
+constexpr std::chrono::seconds kDoubtful{3};  // without a chunk arriving
+
+}  // namespace
+
+bool LinkConnection::is_beside(std::uint8_t first_byte) { return (first_byte & kBeside) != 0; }
+
+std::size_t LinkConnection::chunk_bytes(std::size_t datagram_bytes) {
+  constexpr std::size_t fragment_head_bytes = 28;  // of ENet, in a datagram that is one fragment
+  constexpr std::size_t fragments = 16;            // whole ones, so that the datagrams of a batch are of one size
+  return (datagram_bytes - kSealBytes - fragment_head_bytes) * fragments;
+}
+
+// Where long datagrams vanish on the way, short ones go on to say that the link is well.
+void LinkConnection::watch_lanes() {
+  for (std::size_t lane = 0; lane < kLanes; ++lane) {
+    Delivery& last = deliveries_[lane];
+    const std::uint64_t bytes = enet_->delivered_bytes(lane);
+    if (enet_->undelivered_bytes(lane) == 0 || bytes != last.bytes) {
+      last = {bytes, now_};
+      if (doubtful_lane_ == lane) mtu_.believe();
+    } else if (now_ - last.since >= kDoubtful) {
+      last.since = now_;
+      doubtful_lane_ = lane;
+      mtu_.doubt(now_);
+    }
+  }
+  if (mtu_.is_broken()) end(LinkEnd::none, fmt::format("datagrams of {} bytes do not arrive any more", mtu_.bytes()), now_);
+}
+
+// Asks with a datagram of the length in question whether the path carries it.
+void LinkConnection::probe_path() {
+  std::array<std::uint8_t, DatagramSocket::kDatagramBytes> room;
+  for (auto bytes = mtu_.due(now_); bytes; bytes = mtu_.due(now_)) {
+    const std::size_t sealed = seal_beside(room, kProbe, *bytes, *bytes);
+    if (owner_.socket().send_whole(identity_.remote, std::span(room).first(sealed))) return;
+    mtu_.refused();
+  }
+}
+
+// Writes a whole datagram of our own, filled up with zeros. Returns its size.
+std::size_t LinkConnection::seal_beside(std::span<std::uint8_t> room, std::uint8_t kind, std::size_t probed, std::size_t datagram_bytes) {
+  Writer content;
+  content.u8(kind), content.u32(static_cast<std::uint32_t>(probed));
+  const std::span<std::uint8_t> into = room.subspan(kSealHeadBytes, datagram_bytes - kSealBytes);
+  std::fill(std::copy(content.data().begin(), content.data().end(), into.begin()), into.end(), std::uint8_t{0});
+  const std::size_t sealed = channel_.seal(room, into.size());
+  sent_bytes_ += sealed;
+  return sealed;
+}
+
+void LinkConnection::take_beside(BytesView content) {
+  Reader r(content);
+  const std::uint8_t kind = r.u8();
+  const std::size_t bytes = r.u32();
+  if (!r.ok()) return;
+  if (kind == kProbe && channel_.can_send()) {
+    owner_.socket().commit(identity_.remote, seal_beside(owner_.socket().reserve(), kProbeAnswer, bytes, kSealBytes + kBesideBytes));
+  } else if (kind == kProbeAnswer && mtu_.answered(bytes)) {
+    enet_->widen(bytes - kSealBytes);
+    for (LaneSender& lane : lanes_) lane.set_chunk_bytes(chunk_bytes(bytes));
+  }
+}
+
+}  // namespace syncline

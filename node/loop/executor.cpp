@@ -1,0 +1,113 @@
+#include "node/loop/executor.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace syncline {
+
+constexpr std::size_t kOvertakeMost = 8;  // tasks before a bulk one that could run
+
+Executor::Executor(std::size_t threads) {
+  for (std::size_t i = 0; i < std::max<std::size_t>(threads, 2); ++i)
+    threads_.emplace_back([this] { work(); });
+}
+
+void Executor::drop() {
+  const std::lock_guard lock(mutex_);
+  dropping_ = true;
+}
+
+void Executor::join() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  work_.notify_all();
+  for (std::thread& t : threads_) {
+    if (t.joinable()) t.join();
+  }
+}
+
+void Executor::run(std::string strand, bool bulk, std::function<void()> task) {
+  given_.push_back({std::move(strand), bulk, std::move(task)});
+  if (together_ == 0) hand_over();
+}
+
+void Executor::hand_over() {
+  std::unique_lock lock(mutex_);
+  for (Task& task : given_) {
+    if (!task.strand.empty()) {
+      const auto [it, idle] = strands_.try_emplace(task.strand);
+      if (!idle) {
+        it->second.push_back(std::move(task));
+        continue;
+      }
+    }
+    (task.bulk ? bulk_ready_ : ready_).push_back(std::move(task));
+  }
+  const bool wake = must_wake();
+  lock.unlock();
+  given_.clear();
+  if (wake) work_.notify_one();
+}
+
+// One at a time: to wake a thread takes longer than most tasks, and many tasks come at once. The caller does it once he has let go of the
+// lock, for which the woken one would wait.
+bool Executor::must_wake() {
+  if (waking_ || asleep_ == 0 || (ready_.empty() && !bulk_may())) return false;
+  return waking_ = true;
+}
+
+bool Executor::next(Task& task) {
+  // Others go first, but a steady stream of them must not stop the large transfers.
+  if (!ready_.empty() && (!bulk_may() || ++overtaken_ <= kOvertakeMost)) {
+    task = std::move(ready_.front());
+    ready_.pop_front();
+    return true;
+  }
+  if (!bulk_may()) return false;
+  overtaken_ = 0;
+  task = std::move(bulk_ready_.front());
+  bulk_ready_.pop_front();
+  ++bulk_running_;
+  return true;
+}
+
+void Executor::finish(const Task& task) {
+  bulk_running_ -= task.bulk;
+  if (stopping_) work_.notify_all();  // it may have been the last
+  if (task.strand.empty()) return;
+  const auto it = strands_.find(task.strand);
+  if (it->second.empty()) {
+    strands_.erase(it);
+    return;
+  }
+  Task following = std::move(it->second.front());
+  it->second.pop_front();
+  (following.bulk ? bulk_ready_ : ready_).push_back(std::move(following));
+}
+
+void Executor::work() {
+  std::unique_lock lock(mutex_);
+  Task task;
+  while (true) {
+    if (next(task)) {
+      const bool wake = must_wake(), runs = !dropping_;
+      lock.unlock();
+      if (wake) work_.notify_one();
+      if (runs) task.work();
+      task.work = nullptr;
+      lock.lock();
+      finish(task);
+    } else if (stopping_ && ready_.empty() && bulk_ready_.empty() && strands_.empty()) {
+      return;
+    } else {
+      ++asleep_;
+      work_.wait(lock);
+      --asleep_;
+      waking_ = false;
+    }
+  }
+}
+
+}  // namespace syncline

@@ -1,0 +1,141 @@
+#include "node/server/http_listener.h"
+
+#include <poll.h>
+#include <spdlog/spdlog.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <utility>
+
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+using namespace std::chrono_literals;
+using Clock = std::chrono::steady_clock;
+
+constexpr Clock::duration kFirstByte = 2s;  // how long an idle connection may hold a thread
+constexpr Clock::duration kRequest = 3s;    // from then on, for all of the request
+constexpr Clock::duration kWrite = 10s;     // how long a reader may take nothing of a file
+constexpr Clock::duration kLook = 100ms;    // how often who waits looks whether the server ends
+constexpr Clock::duration kPause = 100ms;   // after a connection that could not be accepted
+constexpr int kBacklog = 256;
+constexpr std::size_t kHeadBytes = 32 * 1024;
+
+// What one request may take, of bytes and of time.
+class Connection final : public httplib::Stream {
+ public:
+  Connection(socket_t socket, const std::atomic<bool>& ending) : socket_(socket), ending_(ending) {}
+
+  void expect_body() { left_ += limits::control_request_bytes; }
+
+  bool is_readable() const override { return wait(POLLIN, until_); }
+  bool is_writable() const override { return wait(POLLOUT, Clock::now() + kWrite); }
+
+  ssize_t read(char* to, std::size_t size) override {
+    if (left_ == 0) return -1;
+    if (at_ == have_) {
+      if (!is_readable()) return -1;
+      const ssize_t got = ::recv(socket_, buffer_.data(), buffer_.size(), 0);
+      if (got <= 0) return got;
+      at_ = 0, have_ = static_cast<std::size_t>(got);
+      if (std::exchange(idle_, false)) until_ = Clock::now() + kRequest;
+    }
+    size = std::min({size, have_ - at_, left_});
+    std::memcpy(to, buffer_.data() + at_, size);
+    at_ += size, left_ -= size;
+    return static_cast<ssize_t>(size);
+  }
+
+  ssize_t write(const char* from, std::size_t size) override {
+    if (!is_writable()) return -1;
+    const ssize_t sent = ::send(socket_, from, size, MSG_NOSIGNAL);
+    return sent < 0 && errno == EAGAIN ? 0 : sent;
+  }
+
+  void get_remote_ip_and_port(std::string&, int&) const override {}
+  void get_local_ip_and_port(std::string&, int&) const override {}
+  socket_t socket() const override { return socket_; }
+
+ private:
+  // What is possible at once is so at any time.
+  bool wait(short what, Clock::time_point until) const {
+    for (;;) {
+      const auto left = ending_ ? Clock::duration::zero() : until - Clock::now();
+      const auto look = std::chrono::ceil<std::chrono::milliseconds>(std::clamp(left, 0ns, kLook));
+      pollfd waited{socket_, what, 0};
+      if (::poll(&waited, 1, static_cast<int>(look.count())) > 0) return true;
+      if (left <= Clock::duration::zero()) return false;
+    }
+  }
+
+  const socket_t socket_;
+  const std::atomic<bool>& ending_;
+  Clock::time_point until_ = Clock::now() + kFirstByte;
+  bool idle_ = true;
+  std::size_t left_ = kHeadBytes;
+  std::array<char, 4096> buffer_;
+  std::size_t at_ = 0, have_ = 0;
+};
+
+}  // namespace
+
+void HttpListener::begin() {
+  ::listen(svr_sock_, kBacklog);
+  accepting_ = std::thread([this] { accept_all(); });
+}
+
+void HttpListener::end() {
+  if (!accepting_.joinable()) return;
+  {
+    const std::lock_guard lock(listening_);
+    ending_ = true;
+    ::shutdown(svr_sock_, SHUT_RDWR);  // wakes accept()
+  }
+  accepting_.join();
+  ::close(svr_sock_.exchange(INVALID_SOCKET));  // tells the library, too: no further piece of a file
+  pool_.shutdown();
+}
+
+void HttpListener::accept_all() {
+  for (bool failing = false; !ending_;) {
+    const socket_t socket = ::accept4(svr_sock_, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (socket >= 0) {
+      failing = false;
+      if (!pool_.enqueue([this, socket] { serve(socket); })) ::close(socket);
+    } else if (errno != EINTR && errno != ECONNABORTED && !ending_) {
+      if (!std::exchange(failing, true))
+        spdlog::warn("http: cannot take connections: {}; trying again", std::strerror(errno));
+      std::this_thread::sleep_for(kPause);
+      listen_again();
+    }
+  }
+}
+
+// Changes nothing where the socket still listens.
+void HttpListener::listen_again() {
+  const std::lock_guard lock(listening_);
+  if (!ending_) ::listen(svr_sock_, kBacklog);
+}
+
+void HttpListener::serve(socket_t socket) {
+  Connection connection(socket, ending_);
+  bool closed = false;
+  process_request(connection, true, closed, [&](httplib::Request& request) {
+    // The library would take all that comes for the body.
+    if (!request.has_header("Transfer-Encoding") && !request.has_header("Content-Length"))
+      request.set_header("Content-Length", "0");
+    request.headers.erase("Content-Encoding");  // it would unpack a few bytes to gigabytes
+    connection.expect_body();
+  });
+  ::shutdown(socket, SHUT_RDWR);
+  ::close(socket);
+}
+
+}  // namespace syncline

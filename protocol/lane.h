@@ -1,0 +1,11 @@
+#pragma once
+#include <cstddef>
+#include <cstdint>
+
+namespace syncline {
+
+// Queues of one link that do not wait for each other: an upload overtakes a bulk transfer.
+enum class Lane : std::uint8_t { control = 0, small = 1, bulk = 2 };
+inline constexpr std::size_t kLanes = 3;
+
+}  // namespace syncline

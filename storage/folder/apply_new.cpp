@@ -1,0 +1,70 @@
+// What is new in one directory, made in one go; with the directory, if that is new, too. A file then costs neither a rename nor a look at what
+// came of it: together a third of what it takes to make a small one.
+#include <algorithm>
+#include <iterator>
+
+#include "protocol/record.h"
+#include "storage/folder/apply.h"
+
+namespace syncline {
+
+namespace names = folder_names;
+
+void Applier::stay_within() {
+  Built built;
+  if (!build(built, within_->owner)) return;
+  out_.disk = {r_.content, built.print};
+  if (hides_a_write(built.print)) out_.disk.print.ctime_ns = 0;
+  set(Outcome::applied);
+}
+
+bool Applier::run_with(Requests& requests, const Folder::NextRequests& next, const Folder::BeforeShowing& before_showing,
+                       std::vector<ApplyResult>& results) {
+  const Within here{names::building(f_.staging.next_number()), f_.owner_in(parent_path(r_.path))};
+  Built built;
+  built.at = here.at;
+  if (!f_.fs.make_directory(here.at, r_.content.mode | 0700)) return false;
+  results.resize(1);
+  while (results.size() < requests.size()) {
+    for (std::size_t i = results.size(); i < requests.size(); ++i) results.push_back(Applier(f_, *requests[i], hold_, &here).run());
+    std::ranges::copy(next(), std::back_inserter(requests));
+  }
+  const bool is_complete = finish_other(built, here.owner);
+  hold_.renew();  // that may have taken its time
+  if (is_complete && before_showing) before_showing(here.at, r_.path);
+  if (is_complete) create(built);
+  results[0] = std::move(out_);
+  if (results[0].outcome == Outcome::applied) return true;
+  f_.remove_new(here.at);
+  return false;
+}
+
+// Nobody but this node has ever seen it. (Under another name first: where the folder has been opened anew, a job of before may still be filling it,
+// and must not show what is left.)
+void Folder::Impl::remove_new(const std::string& made) {
+  const std::string directory = names::building(staging.next_number());
+  if (!fs.rename_new(made, directory)) return;
+  for (const DirectoryItem& item : fs.list(directory).value_or(std::vector<DirectoryItem>{})) (void)fs.remove_file(directory + '/' + item.name);
+  (void)fs.remove_directory(directory);
+}
+
+std::vector<ApplyResult> Folder::apply_new(const NextRequests& next, const BeforeShowing& before_showing) {
+  std::vector<ApplyResult> results;
+  const auto hold = impl_->fs.hold_directories();
+  std::vector<const ApplyRequest*> requests = next();
+  const ApplyRequest& first = *requests.front();
+  const bool is_whole = requests.size() > 1 && parent_path(requests[1]->path) == first.path;
+  if (is_whole && Applier(*impl_, first, *hold).run_with(requests, next, before_showing, results)) return results;
+  std::vector<std::string> made_parents = results.empty() ? std::vector<std::string>{} : std::move(results[0].made_parents);
+  for (results.clear(); !requests.empty(); requests = next()) {
+    for (const ApplyRequest* request : requests) {
+      hold->renew();  // an application may have put another directory there
+      results.push_back(Applier(*impl_, *request, *hold).run());
+    }
+  }
+  std::ranges::move(results[0].made_parents, std::back_inserter(made_parents));
+  results[0].made_parents = std::move(made_parents);
+  return results;
+}
+
+}  // namespace syncline

@@ -1,0 +1,81 @@
+#include "storage/folder/hash.h"
+
+#include <algorithm>
+
+#include "protocol/limits.h"
+#include "storage/folder/piece_pipeline.h"
+#include "storage/folder/piece_room.h"
+
+namespace syncline {
+
+Status read_pieces(File& file, std::uint64_t from, std::uint64_t to, const std::function<Status(BytesView)>& take) {
+  while (from < to) {
+    const auto piece = read_part(file, from, std::min<std::uint64_t>(to - from, limits::range_bytes));
+    if (!piece) return tl::unexpected(piece.error());
+    if (piece->empty()) return fail(Error::Code::busy, "the file became shorter while it was read");
+    if (auto taken = take(*piece); !taken) return taken;
+    from += piece->size();
+  }
+  return {};
+}
+
+Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size) {
+  const auto room = piece_room(size);
+  return file.read_at(offset, {room.get(), size}).map([&](std::size_t got) { return SharedBytes(room, got); });
+}
+
+namespace {
+
+Result<SharedBytes> read_small(File& file, std::uint64_t size) {
+  const auto content = std::make_shared_for_overwrite<char[]>(size);
+  auto got = size == 0 ? Result<std::size_t>(0) : file.read_at(0, {content.get(), size});
+  if (!got) return tl::unexpected(got.error());
+  if (*got != size) return fail(Error::Code::busy, "the file became shorter while it was read");
+  return SharedBytes(content, size);
+}
+
+Status read_large(File& file, std::uint64_t size, PiecePipeline& pieces, const std::function<Status()>& between) {
+  constexpr std::uint64_t between_bytes = 1 << 20;
+  for (std::uint64_t at = 0; at < size;) {
+    const std::span<char> into = pieces.space();
+    const auto got = file.read_at(at, into.first(std::min<std::uint64_t>(size - at, into.size())));
+    if (!got) return tl::unexpected(got.error());
+    if (*got == 0) return fail(Error::Code::busy, "the file became shorter while it was read");
+    if (Status added = pieces.add({into.data(), *got}); !added) return added;
+    const bool due = at / between_bytes != (at + *got) / between_bytes;
+    at += *got;
+    if (Status status = due && between ? between() : Status{}; !status) return status;
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
+                             const std::function<Status()>& between) {
+  HashedFile out;
+  const bool wants_signature = size >= limits::signature_min_file_bytes;
+  if (size <= limits::inline_content_bytes) {
+    auto content = read_small(file, size);
+    if (!content) return tl::unexpected(content.error());
+    out.content = *content;
+    out.hash = key.hash(*out.content);
+    if (!wants_signature) return out;
+  }
+  SignatureBuilder builder(key);
+  builder.expect(size);
+  if (out.content) {
+    builder.update(*out.content);
+  } else {
+    PiecePipeline hashing(size, [&](BytesView piece) { return builder.update(piece), Status{}; });
+    const auto read = read_large(file, size, hashing, between).and_then([&] { return hashing.end(); });
+    if (!read) return tl::unexpected(read.error());
+    out.hash = builder.file_hash();
+  }
+  // No signature (a file beyond its limit) only means that the next version travels whole.
+  if (auto signature = builder.finish())
+    out.signature = std::make_shared<const Signature>(*std::move(signature));
+  return out;
+}
+
+}  // namespace syncline

@@ -1,0 +1,54 @@
+#include "storage/folder/piece_room.h"
+
+#include <mutex>
+#include <vector>
+
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::size_t kKeptBytes = 16 << 20;
+
+// Rooms of one size.
+class Rooms {
+ public:
+  explicit Rooms(std::size_t bytes) : bytes_(bytes) {}
+
+  std::unique_ptr<char[]> take() {
+    {
+      const std::lock_guard lock(mutex_);
+      ++used_;
+      if (!free_.empty()) {
+        std::unique_ptr<char[]> room = std::move(free_.back());
+        free_.pop_back();
+        return room;
+      }
+    }
+    return std::make_unique_for_overwrite<char[]>(bytes_);
+  }
+
+  void give_back(std::unique_ptr<char[]> room) {
+    std::vector<std::unique_ptr<char[]>> unused;  // freed without the lock
+    const std::lock_guard lock(mutex_);
+    if (free_.size() < kKeptBytes / bytes_) free_.push_back(std::move(room));
+    if (--used_ == 0) unused.swap(free_);
+  }
+
+ private:
+  const std::size_t bytes_;
+  std::mutex mutex_;
+  std::vector<std::unique_ptr<char[]>> free_;
+  std::size_t used_ = 0;
+};
+
+}  // namespace
+
+std::shared_ptr<char[]> piece_room(std::size_t bytes) {
+  if (bytes > limits::message_bytes || bytes < limits::range_bytes / 2) return std::make_shared_for_overwrite<char[]>(bytes);
+  static const auto small = std::make_shared<Rooms>(limits::range_bytes), large = std::make_shared<Rooms>(limits::message_bytes);
+  const auto& rooms = bytes <= limits::range_bytes ? small : large;  // lives as long as its last piece
+  return {rooms->take().release(), [rooms = rooms](char* room) { rooms->give_back(std::unique_ptr<char[]>(room)); }};
+}
+
+}  // namespace syncline

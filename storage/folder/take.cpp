@@ -1,0 +1,94 @@
+// A renamed file or directory: it is to go from one path and to come at another, and moves, whatever its size.
+#include <map>
+#include <utility>
+
+#include "storage/folder/apply.h"
+#include "storage/folder/hash.h"
+
+namespace syncline {
+
+// Made ready like a new file: out of sight, under a name by which it is found after a crash. What an application does with it meanwhile it
+// does as to a file that is renamed under its hands; one that opens it for writing before it is visible again gets it where it was.
+bool Applier::take_file(Built& built) {
+  if (f_.fs.stat(r_.path)) return set(Outcome::changed), false;  // it would only go to and fro
+  set(Outcome::no_content);
+  auto opened = f_.fs.open(r_.from);
+  if (!opened || (*opened)->guard() != false) return false;
+  const auto stat = (*opened)->stat();
+  const bool known = stat && !r_.from_known.print.racy() && is_as_expected(*stat, r_.from_known, false);
+  if (!known || stat->links != 1 || r_.from_known.content != r_.content) return false;
+  const std::string at = swap_name(stat->print.inode);
+  if (!f_.fs.rename_new(r_.from, at)) return false;
+  built.at = at;
+  built.file = *std::move(opened);
+  built.was_taken = true;
+  const auto came = f_.fs.stat(at);
+  return came && came->print.inode == stat->print.inode;  // no other was renamed over it in between
+}
+
+// It was not used, or an application wants it.
+void Applier::give_back(Built& built) {
+  const std::string at = std::exchange(built.at, {});
+  if (f_.fs.rename_new(at, r_.from)) return note_given_back(built);
+  f_.limbo.add({at, r_.from, r_.from_known.content.hash, {}, {}, false, 0, false});  // something else is there by now
+}
+
+// Renamed to and fro it has another ctime, and would have to be read to be known again.
+void Applier::note_given_back(const Built& built) {
+  if (built.file) return;  // an application may have been waiting for it
+  const auto now = f_.fs.stat(r_.from);
+  Fingerprint as_built = built.print;
+  if (!now || now->print.ctime_ns == now->print.mtime_ns) return;
+  as_built.ctime_ns = now->print.ctime_ns;
+  if (now->print == as_built) out_.given_back = now->print;
+}
+
+// Whatever an application changes in it between the look and the rename goes along, as it would by the application's own rename.
+void Applier::move_directory() {
+  if (f_.fs.stat(r_.path)) return set(Outcome::changed);
+  if (!is_all_known() || !f_.fs.rename_new(r_.from, r_.path)) return set(Outcome::no_content);
+  hold_.renew();  // it may know the directory by its old name
+  set(Outcome::applied);
+  out_.disk.content = r_.content;
+  const auto stat = f_.fs.stat(r_.path);
+  if (!stat || stat->type != FileType::directory) return;
+  out_.disk.content.mode = stat->mode, out_.disk.content.mtime_ns = stat->print.mtime_ns;
+  out_.disk.print = stat->print;
+}
+
+constexpr std::uint64_t kHashedMax = 1 << 30;  // of such as follow, in one directory
+
+// The stamps of a file that was written a moment before it was looked at do not tell whether it was written once more.
+bool Applier::has_hash(const KnownFile& known) {
+  const auto file = f_.fs.open(known.path);
+  const auto hashed = file ? hash_file(**file, known.disk.content.size, f_.key) : Result<HashedFile>(tl::unexpected(file.error()));
+  return hashed && hashed->hash == known.disk.content.hash;
+}
+
+// The directory, and what is in it, is as the caller knows it, and there is nothing else.
+bool Applier::is_all_known() {
+  const auto stat = f_.fs.stat(r_.from);
+  if (!stat || !is_as_expected(*stat, r_.from_known, false)) return false;
+  std::map<std::string_view, std::vector<const KnownFile*>> directories{{r_.from, {}}};
+  for (const KnownFile& known : *r_.inside) {
+    directories[parent_path(known.path)].push_back(&known);
+    if (known.disk.content.kind == Kind::directory) directories.try_emplace(known.path);
+  }
+  std::uint64_t hashed_bytes = 0;
+  for (const auto& [directory, all] : directories) {
+    const auto there = f_.fs.list(directory);
+    if (!there || there->size() != all.size()) return false;
+    std::vector<DirectoryItem> items;
+    for (const KnownFile* known : all) items.push_back({known->path.substr(directory.size() + 1), FileType::other});
+    const auto stats = f_.fs.stat_many(directory, items);
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      if (!stats[i] || !is_as_expected(*stats[i], all[i]->disk, false)) return false;
+      if (all[i]->disk.content.kind != Kind::file || !all[i]->disk.print.racy()) continue;
+      hashed_bytes += all[i]->disk.content.size;
+      if (hashed_bytes > kHashedMax || !has_hash(*all[i])) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace syncline

@@ -1,0 +1,453 @@
+// What outlives the eyes of a folder: tasks under way, and the folder itself for the index's last group.
+#include "node/folder/folder_runner.h"
+
+#include <gtest/gtest.h>
+#include <stdlib.h>
+
+#include <algorithm>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <map>
+#include <new>
+#include <thread>
+
+#include "protocol/content_hash.h"
+#include "storage/disk/file_system_memory.h"
+
+namespace syncline {
+namespace {
+
+class FolderRunnerTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    std::string path = std::filesystem::temp_directory_path() / "syncline-runner-XXXXXX";
+    ASSERT_NE(mkdtemp(path.data()), nullptr);
+    path_ = path;
+    const auto fs = open_file_system(path_);
+    ASSERT_TRUE(fs);
+    ASSERT_TRUE(Folder::create_marker(**fs, {}));
+    prepare(**fs);
+    std::memset(place_, 0, sizeof place_);
+    FolderRunner::Options options;
+    options.path = path_;
+    options.key = &key_;
+    options.looks_as_of = [] { return std::uint64_t{0}; };
+    options.recovering = [] { return false; };
+    options.slot = slot_;
+    options.is_held_up = [this] { return held_up_; };
+    options.forget_disk = [this](const std::string& after) { return forget_disk_(after); };
+    runner_ = new (place_) FolderRunner(std::move(options), loop_, executor_, *index_, *kv_, [this](Event e) {
+      if (told_) told_(std::move(e));
+    });
+    runner_->start();
+  }
+  virtual void prepare(FileSystem&) {}  // what an earlier run left
+  void TearDown() override { std::filesystem::remove_all(path_); }
+  // Nothing of it is there any more.
+  void destroy() {
+    runner_->~FolderRunner();
+    std::memset(place_, 0xff, sizeof place_);
+  }
+
+  std::string path_;
+  const HashKey key_{Key32{}};
+  std::unique_ptr<Kv> kv_ = make_memory_kv();
+  std::unique_ptr<Index> index_ = *Index::open(*kv_);
+  std::shared_ptr<FolderSlot> slot_ = std::make_shared<FolderSlot>();
+  Loop loop_;
+  Executor executor_{2};
+  FolderRunner* runner_ = nullptr;
+  std::function<void(Event)> told_;
+  bool held_up_ = false;
+  std::function<std::string(const std::string&)> forget_disk_;
+  alignas(FolderRunner) unsigned char place_[sizeof(FolderRunner)];
+};
+
+TEST_F(FolderRunnerTest, a_look_may_outlive_it) {
+  std::promise<void> go, done;
+  executor_.run("a", false, [&] { go.get_future().wait(); });
+  runner_->look("a", false);
+  executor_.run("a", false, [&] { done.set_value(); });
+  destroy();
+  go.set_value();
+  done.get_future().wait();
+}
+
+TEST_F(FolderRunnerTest, no_alarm_outlives_it) {
+  destroy();
+  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::milliseconds(1200));  // longer than its shortest period
+  loop_.run();
+}
+
+TEST_F(FolderRunnerTest, a_paused_folder_is_closed_when_its_jobs_have_ended) {
+  auto job = runner_->open();
+  ASSERT_TRUE(job);
+  runner_->pause();
+  EXPECT_FALSE(runner_->open()) << "none begins";
+  loop_.alarm([&] {
+    EXPECT_FALSE(runner_->closed());
+    job.reset();
+  }).set(Clock::now() + std::chrono::milliseconds(200));
+  loop_.before_wait([this] {
+    if (runner_->closed()) loop_.stop();
+  });
+  loop_.run();
+  EXPECT_TRUE(runner_->paused());
+  runner_->resume(false);
+  EXPECT_TRUE(runner_->open());
+  EXPECT_TRUE(runner_->paused()) << "until it has been scanned";
+  destroy();
+}
+
+// More than one slice of a scan: what is told before the last one is told of a folder that still counts as stopped.
+TEST_F(FolderRunnerTest, all_that_came_while_it_was_paused_is_told_after_the_pause) {
+  constexpr std::size_t kFiles = 5000;
+  std::set<std::string> heard;
+  bool stopped = false, over = false;
+  told_ = [&](Event e) {
+    if (const auto* s = std::get_if<FolderStopped>(&e)) stopped = !s->reason.empty();
+    if (const auto* o = std::get_if<Observed>(&e); o && !stopped) heard.insert(o->observation.path);
+    if (std::get_if<ScanFinished>(&e)) over = true;
+  };
+  loop_.before_wait([&] {
+    if (runner_->closed()) loop_.stop();
+  });
+  runner_->pause();
+  loop_.run();
+  const auto fs = *open_file_system(path_);
+  for (std::size_t i = 0; i < kFiles; ++i) ASSERT_TRUE(fs->open_write("f" + std::to_string(i)));
+  loop_.before_wait([&] {
+    if (over) loop_.stop();
+  });
+  runner_->resume(false);
+  loop_.run();
+  heard.erase(std::string(kRootPath));
+  EXPECT_EQ(heard.size(), kFiles);
+  destroy();
+}
+
+// Many events are taken up at intervals: the last of them, too, and what comes after.
+TEST_F(FolderRunnerTest, all_of_a_burst_is_told) {
+  constexpr std::size_t kFiles = 3000;
+  std::set<std::string> heard;
+  std::promise<void> burst_over;
+  told_ = [&](Event e) {
+    const auto* o = std::get_if<Observed>(&e);
+    if (!o || o->observation.path == kRootPath || !heard.insert(o->observation.path).second) return;
+    if (heard.size() == kFiles) burst_over.set_value();
+    if (heard.size() > kFiles) loop_.stop();
+  };
+  std::thread writer([&] {
+    const auto fs = *open_file_system(path_);
+    for (std::size_t i = 0; i < kFiles; ++i) EXPECT_TRUE(fs->open_write("f" + std::to_string(i)));
+    burst_over.get_future().wait();
+    EXPECT_TRUE(fs->open_write("later"));
+  });
+  loop_.run();
+  writer.join();
+  destroy();
+}
+
+// The index takes nothing: what was told would gather in memory.
+TEST_F(FolderRunnerTest, nothing_is_told_while_it_is_held_up) {
+  constexpr std::size_t kFiles = 1000;
+  std::set<std::string> heard;
+  Loop::Alarm& soon = loop_.alarm([&] {
+    EXPECT_TRUE(heard.empty());
+    held_up_ = false;
+  });
+  told_ = [&](Event e) {
+    if (std::get_if<ScanFinished>(&e)) {
+      held_up_ = true;
+      const auto fs = *open_file_system(path_);
+      for (std::size_t i = 0; i < kFiles; ++i) ASSERT_TRUE(fs->open_write("f" + std::to_string(i)));
+      soon.set(Clock::now() + std::chrono::milliseconds(100));
+    }
+    if (const auto* o = std::get_if<Observed>(&e); o && o->observation.path != kRootPath) heard.insert(o->observation.path);
+    if (heard.size() == kFiles) loop_.stop();
+  };
+  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(60));
+  loop_.run();
+  EXPECT_EQ(heard.size(), kFiles);
+  destroy();
+}
+
+TEST_F(FolderRunnerTest, one_that_cannot_be_synced_is_closed_and_looked_at_anew) {
+  std::vector<std::string> forgotten;
+  std::size_t scans = 0;
+  std::string reason;
+  Loop::Alarm& soon = loop_.alarm([&] {
+    EXPECT_EQ(forgotten, std::vector<std::string>{""}) << "more would only gather";
+    held_up_ = false;
+  });
+  forget_disk_ = [&](const std::string& after) {
+    forgotten.push_back(after);
+    held_up_ = after.empty();
+    if (held_up_) soon.set(Clock::now() + std::chrono::milliseconds(50));
+    return after.empty() ? "a" : "";
+  };
+  told_ = [&](Event e) {
+    if (const auto* s = std::get_if<FolderStopped>(&e)) reason = s->reason;
+    if (std::get_if<ScanFinished>(&e) && ++scans == 1) {
+      runner_->cannot_sync("the disk is dead");
+      EXPECT_FALSE(slot_->get()) << "the others' files are synced without it";
+      EXPECT_EQ(reason, "the disk is dead");
+      runner_->resume(false);
+    }
+    if (scans == 2) loop_.stop();
+  };
+  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(60));
+  loop_.run();
+  EXPECT_EQ(scans, 2u);
+  EXPECT_EQ(reason, "");
+  EXPECT_EQ(forgotten, (std::vector<std::string>{"", "a"})) << "like a copy that was put in its place";
+  EXPECT_TRUE(slot_->get());
+  destroy();
+}
+
+// New files are looked at by the dozen, and each may be written again meanwhile, or be too large for that.
+TEST_F(FolderRunnerTest, the_last_write_of_a_new_file_is_told_last) {
+  constexpr std::size_t kFiles = 2000, kLarge = 1 << 20;
+  std::map<std::string, std::uint64_t> sizes;
+  std::size_t complete = 0;
+  told_ = [&](Event e) {
+    const auto* o = std::get_if<Observed>(&e);
+    if (!o || o->observation.disk.content.kind != Kind::file) return;
+    const std::uint64_t size = o->observation.disk.content.size;
+    std::uint64_t& told = sizes[o->observation.path];
+    EXPECT_GE(size, told) << o->observation.path;
+    complete += told < kLarge && size >= kLarge;
+    complete += told < 2 && size == 2;
+    told = size;
+    if (complete == kFiles) loop_.stop();
+  };
+  std::thread writer([&] {
+    const auto fs = *open_file_system(path_);
+    for (std::size_t i = 0; i < kFiles; ++i) {
+      const std::string path = "f" + std::to_string(i);
+      EXPECT_TRUE((*fs->open_write(path))->write_at(0, "1"));
+      EXPECT_TRUE((*fs->open_write(path))->write_at(1, i % 100 == 0 ? std::string(kLarge, '2') : "2"));
+    }
+  });
+  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(60));
+  loop_.run();
+  writer.join();
+  EXPECT_EQ(complete, kFiles);
+  destroy();
+}
+
+// Else the others would make it for the first files, before they know what there is.
+TEST_F(FolderRunnerTest, a_new_directory_is_told_before_what_is_in_it) {
+  constexpr std::size_t kDirectories = 300, kFiles = 40;
+  namespace stdfs = std::filesystem;
+  const std::string outside = path_ + "-outside";
+  std::set<std::string> heard;
+  told_ = [&](Event e) {
+    if (std::get_if<ScanFinished>(&e) && stdfs::exists(outside)) stdfs::rename(outside, path_ + "/tree");
+    const auto* o = std::get_if<Observed>(&e);
+    if (!o || !o->observation.path.starts_with("tree") || !heard.insert(o->observation.path).second) return;
+    EXPECT_TRUE(o->observation.path == "tree" || heard.contains(std::string(parent_path(o->observation.path)))) << o->observation.path;
+    if (heard.size() == 1 + kDirectories * (1 + kFiles)) loop_.stop();
+  };
+  for (std::size_t d = 0; d < kDirectories; ++d) {
+    const std::string directory = outside + "/" + std::to_string(d);
+    stdfs::create_directories(directory);
+    for (std::size_t f = 0; f < kFiles; ++f) std::ofstream(directory + "/" + std::to_string(f)) << d << f;
+  }
+  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(60));
+  loop_.run();
+  EXPECT_EQ(heard.size(), 1 + kDirectories * (1 + kFiles));
+  destroy();
+}
+
+// Nothing in it has changed while it was paused, so that the scan after that has nothing to tell.
+class KnownTreeTest : public FolderRunnerTest {
+ protected:
+  void prepare(FileSystem& fs) override {
+    for (int i = 0; i < 5000; ++i) {
+      const std::string path = "f" + std::to_string(i);
+      ASSERT_TRUE(fs.open_write(path));
+      const auto stat = *fs.stat(path);
+      PathEntry entry;
+      DiskState& state = entry.disk.emplace().state;
+      state.content = {.kind = Kind::file, .hash = key_.hash(""), .mode = stat.mode, .mtime_ns = stat.print.mtime_ns};
+      state.print = stat.print;
+      index_->put(1, path, entry);
+    }
+    ASSERT_TRUE(index_->commit());
+  }
+};
+
+TEST_F(KnownTreeTest, what_is_written_during_the_scan_after_a_pause_is_told) {
+  std::set<std::string> heard, written;
+  bool stopped = false;
+  told_ = [&](Event e) {
+    if (const auto* s = std::get_if<FolderStopped>(&e)) stopped = !s->reason.empty();
+    if (const auto* o = std::get_if<Observed>(&e); o && !stopped) heard.insert(o->observation.path);
+  };
+  loop_.before_wait([&] {
+    if (runner_->closed()) loop_.stop();
+  });
+  runner_->pause();
+  loop_.run();
+  const auto fs = *open_file_system(path_);
+  const auto limit = Clock::now() + std::chrono::seconds(20);
+  Loop::Alarm* again = nullptr;
+  Loop::Alarm& application = loop_.alarm([&] {
+    again->set(Clock::now() + std::chrono::milliseconds(1));
+    if (stopped && written.size() < 1000) {
+      ASSERT_TRUE(fs->open_write(*written.insert("new" + std::to_string(written.size())).first));
+    }
+    const bool all = !stopped && std::includes(heard.begin(), heard.end(), written.begin(), written.end());
+    if (all || Clock::now() > limit) loop_.stop();
+  });
+  again = &application;
+  runner_->resume(false);
+  application.set(Clock::now());
+  loop_.run();
+  EXPECT_GT(written.size(), 0u);
+  EXPECT_TRUE(std::includes(heard.begin(), heard.end(), written.begin(), written.end()));
+  destroy();
+}
+
+// An application removed it between its apply and the watching of its directory: no event says so.
+TEST_F(FolderRunnerTest, what_is_known_below_a_directory_is_looked_at_when_that_is_watched) {
+  bool missed = false;
+  told_ = [&](Event e) {
+    if (const auto* o = std::get_if<Observed>(&e); o && o->observation.path == "new/gone")
+      missed = o->observation.state == Observation::State::absent;
+    if (std::get_if<ScanFinished>(&e)) {
+      PathEntry entry;
+      entry.disk = OnDisk{{{.kind = Kind::file, .hash = key_.hash("x"), .size = 1, .mode = 0644, .mtime_ns = 1}, {}}, Dot{{}, 1}, {}, {}};
+      index_->put(1, "new/gone", entry);
+      std::filesystem::create_directory(path_ + "/new");
+    }
+  };
+  const auto limit = Clock::now() + std::chrono::seconds(20);
+  loop_.alarm([this] { loop_.stop(); }).set(limit);
+  loop_.before_wait([&] {
+    if (missed) loop_.stop();
+  });
+  loop_.run();
+  EXPECT_TRUE(missed);
+  destroy();
+}
+
+// So many directories that to watch them takes more than one turn of the loop.
+class LargeTreeTest : public FolderRunnerTest {
+  void prepare(FileSystem& fs) override {
+    for (int i = 0; i < 1000; ++i) ASSERT_TRUE(fs.make_directory("d" + std::to_string(i), 0755));
+  }
+};
+
+TEST_F(LargeTreeTest, is_scanned_once_after_a_start) {
+  int scans = 0;
+  told_ = [&](Event e) {
+    if (const auto* o = std::get_if<Observed>(&e)) scans += o->observation.path == kRootPath;  // each begins with it
+    if (std::get_if<ScanFinished>(&e)) loop_.stop();
+  };
+  loop_.run();
+  EXPECT_EQ(scans, 1);
+  destroy();
+}
+
+// As after a mount over it: what is held open is there still, and nothing in it tells.
+class CoveredRootTest : public FolderRunnerTest {
+  void prepare(FileSystem&) override {
+    real_ = path_ + "-real";
+    std::filesystem::rename(path_, real_);
+    std::filesystem::create_directory_symlink(real_, path_);
+  }
+  void TearDown() override {
+    FolderRunnerTest::TearDown();
+    std::filesystem::remove_all(real_);
+  }
+
+ protected:
+  std::string real_;
+};
+
+TEST_F(CoveredRootTest, is_noticed_without_anything_happening_in_it) {
+  told_ = [&](Event e) {
+    if (std::get_if<ScanFinished>(&e)) {
+      std::filesystem::remove(path_);
+      std::filesystem::create_directory(path_);
+    }
+    if (const auto* s = std::get_if<FolderStopped>(&e); s && !s->reason.empty()) loop_.stop();
+  };
+  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(20));
+  loop_.run();
+  EXPECT_NE(runner_->stopped(), "");
+  destroy();
+}
+
+TEST(FolderRunner, a_file_that_nobody_has_closed_may_be_half_written_where_no_lease_tells) {
+  std::int64_t now_ns = 1'700'000'000'000'000'000;
+  MemoryFileSystem fs([&] { return now_ns; });
+  fs.app_write("file", "half");
+  ASSERT_TRUE(Folder::create_marker(fs, {}));
+  const HashKey key{Key32{}};
+  const auto folder = *Folder::open(fs, key, {});
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "a lease tells";
+  fs.without_leases();
+  const Observation seen = folder->observe("file", {});
+  EXPECT_TRUE(FolderRunner::may_be_half_written(fs, {}, {}, seen));
+  Look closed, renamed;
+  closed.written = renamed.whole = true;
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, closed, {}, seen));
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, renamed, {}, seen)) << "to its place, complete";
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, seen.disk, seen)) << "these bytes were there before";
+  now_ns += 60'000'000'000;
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "at rest";
+}
+
+TEST_F(FolderRunnerTest, the_folder_can_be_made_durable_after_it) {
+  destroy();
+  const auto folder = slot_->get();
+  ASSERT_TRUE(folder);
+  EXPECT_TRUE(folder->folder->sync());
+}
+
+// Bytes that an earlier run kept, and a file that should have the same.
+class KeptBytesTest : public FolderRunnerTest {
+ protected:
+  void prepare(FileSystem& fs) override {
+    const auto folder = *Folder::open(fs, key_, {});
+    hash_ = key_.hash(bytes_);
+    ASSERT_TRUE(folder->stage_write(hash_, 0, bytes_) && folder->stage_finish(hash_, bytes_.size()) && folder->stage_to_version(hash_));
+    auto file = *fs.open_write("file");
+    ASSERT_TRUE(file->write_at(0, bytes_) && file->set_attributes(0644, 1'000'000'000));
+    PathEntry entry;
+    OnDisk& disk = entry.disk.emplace();
+    disk.state.content = {.kind = Kind::file, .hash = hash_, .size = bytes_.size(), .mode = 0644, .mtime_ns = 1'000'000'000};
+    disk.state.print = file->stat()->print;
+    disk.dot.seq = 1;
+    index_->put(1, "file", entry);
+    ASSERT_TRUE(index_->commit());
+    ASSERT_TRUE(!torn() || file->write_at(0, "another"));
+  }
+  virtual bool torn() const { return false; }
+  bool are_kept() { return slot_->get()->folder->has_version(hash_); }
+
+  const Bytes bytes_ = "content";
+  Hash128 hash_;
+};
+
+TEST_F(KeptBytesTest, go_when_the_tree_has_them) {
+  EXPECT_FALSE(are_kept());
+  destroy();
+}
+
+class TornKeptBytesTest : public KeptBytesTest {
+  bool torn() const override { return true; }
+};
+
+TEST_F(TornKeptBytesTest, stay_when_the_file_is_not_what_the_index_says) {
+  EXPECT_TRUE(are_kept());
+  destroy();
+}
+
+}  // namespace
+}  // namespace syncline

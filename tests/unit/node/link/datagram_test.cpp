@@ -1,0 +1,71 @@
+// What many datagrams to one address cost, and names that nobody answers for.
+#include <netinet/udp.h>
+
+#include <future>
+
+#include "tests/unit/node/link/transport_fixture.h"
+
+namespace syncline {
+namespace {
+
+using transport_test::TransportTest;
+using transport_test::Udp;
+using transport_test::port_of;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr std::size_t kBytes = 1000;
+
+void send_some(DatagramSocket& socket, const Endpoint& to) {
+  for (int i = 0; i < 8; ++i) socket.reserve(), socket.commit(to, kBytes);
+  socket.flush();
+}
+
+TEST(DatagramSocket, APeerThatCannotBeReachedMakesTheOthersNoDearer) {
+  auto socket = DatagramSocket::bind({"127.0.0.1", 0}, {});
+  ASSERT_TRUE(socket);
+  const Udp peer;
+  const int on = 1;
+  setsockopt(peer.fd(), SOL_UDP, UDP_GRO, &on, sizeof on);
+  const auto comes_together = [&] {
+    send_some(**socket, *numeric_endpoint({"127.0.0.1", peer.port()}));
+    std::size_t longest = 0;
+    while (const auto got = peer.receive()) longest = std::max(longest, got->second.size());
+    return longest > kBytes;
+  };
+  if (!comes_together()) GTEST_SKIP() << "this kernel sends one datagram at a time";
+  send_some(**socket, *numeric_endpoint({"255.255.255.255", 9}));  // refused by this host itself
+  EXPECT_TRUE(comes_together());
+}
+
+// A name server that says nothing before the test lets it.
+class DeadNameServer : public TransportTest {
+ protected:
+  void SetUp() override {
+    TransportTest::SetUp();
+    a_.tuning.look_up = [over = over_.get_future().share()](const HostPort&) {
+      over.wait();
+      return std::vector<Endpoint>{};
+    };
+    start({&a_, &b_});
+  }
+  std::string name_of_b() { return "b.example:" + std::to_string(port_of(b_.address())); }
+  std::promise<void> over_;
+};
+
+TEST_F(DeadNameServer, KeepsNoOtherAddressWaiting) {
+  a_.transport->set_peers({b_.as_peer({name_of_b(), b_.address()})});
+  b_.transport->set_peers({a_.as_peer({})});
+  EXPECT_TRUE(until([&] { return a_.linked[b_.id()] && b_.linked[a_.id()]; }, seconds(5)));
+}
+
+TEST_F(DeadNameServer, IsNotWaitedForOnceThePeerHasCalled) {
+  a_.transport->set_peers({b_.as_peer({name_of_b()})});
+  a_.transport->service(now());
+  b_.transport->set_peers({a_.as_peer({a_.address()})});
+  ASSERT_TRUE(until([&] { return a_.linked[b_.id()] && b_.linked[a_.id()]; }));
+  EXPECT_TRUE(until([&] { return a_.transport->service(now()) - now() > milliseconds(100); }, seconds(5)));
+}
+
+}  // namespace
+}  // namespace syncline

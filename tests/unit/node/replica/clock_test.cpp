@@ -1,0 +1,92 @@
+// A node whose clock is ahead of everybody's takes nothing from its disk.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline {
+namespace {
+
+using Farm = testing::ReplicaFarm;
+
+constexpr std::uint64_t kFarMs = 10 * limits::clock_ahead_ms;
+
+void say_hello(Farm& farm, std::uint64_t wall_ms) {
+  farm.feed(0, Received{Farm::node(1), encode(Hello{kProtocolVersion, "n1", wall_ms, {}, false, {}})});
+}
+
+void greet(Farm& farm, std::uint64_t wall_ms) {
+  farm.feed(0, LinkUp{Farm::node(1)});
+  say_hello(farm, wall_ms);
+}
+
+TEST(ClockTest, AScanOfWhichNothingWasTakenIsNotTheFirst) {
+  Farm farm(2);
+  greet(farm, farm.now().wall_ms - 10 * limits::clock_ahead_ms);
+  farm.upload(0, "p", "not taken");
+  farm.feed(0, ScanFinished{1});
+  farm.feed(0, LinkDown{Farm::node(1)});
+  greet(farm, farm.now().wall_ms);
+  EXPECT_EQ(farm.machines[0].replica->readiness().reason, "first scan under way");
+  farm.observe(0, "p");
+  farm.feed(0, ScanFinished{1});
+  EXPECT_NE(farm.machines[0].replica->readiness().reason, "first scan under way");
+  EXPECT_TRUE(farm.machines[0].index->get(1, "p"));
+}
+
+TEST(ClockTest, APeersClockIsSetWhileLinked) {
+  Farm farm(2);
+  greet(farm, farm.now().wall_ms - kFarMs);
+  EXPECT_FALSE(farm.machines[0].replica->folder_stopped(1).empty());
+  farm.feed(0, Tick{});
+  EXPECT_FALSE(farm.machines[0].replica->folder_stopped(1).empty()) << "nobody has set a clock";
+  say_hello(farm, farm.now().wall_ms);
+  EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty());
+  say_hello(farm, farm.now().wall_ms - kFarMs);
+  EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty()) << "it is the peer's that has moved";
+}
+
+TEST(ClockTest, TheOwnClockIsSetWhileLinked) {
+  Farm farm(2);
+  greet(farm, farm.now().wall_ms - kFarMs);
+  farm.packets.clear();
+  farm.epoch_ms -= kFarMs;
+  farm.feed(0, Tick{});
+  EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty());
+  EXPECT_EQ(std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 1) << "the peers are told";
+  farm.packets.clear();
+  farm.feed(0, Tick{});
+  EXPECT_EQ(std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 0);
+}
+
+// Before that, refused; afterwards it would hold up for ever what its writer does next, and what all do who have heard of it.
+TEST(ClockTest, WhatWasWrittenWithAClockAheadComesWhenItIsSet) {
+  Farm farm(3, true);
+  for (std::size_t n = 0; n < 3; ++n) farm.feed(n, ScanFinished{1});
+  farm.link_all();
+  const auto settle = [&] {
+    for (int i = 0; i < 60; ++i) farm.advance(500);
+  };
+  farm.upload(0, "p", "one");
+  settle();
+  constexpr std::int64_t year_ms = 365LL * 24 * 3600 * 1000;
+  farm.machines[0].ahead_ms = year_ms;
+  farm.upload(0, "p", "two");
+  settle();
+  EXPECT_EQ(farm.shown(1, "p"), "one");
+  farm.machines[0].ahead_ms = 0;
+  settle();
+  for (std::size_t writer = 0; writer < 3; ++writer) {
+    const std::string path = "of " + std::to_string(writer);
+    for (const char* text : {"first", "second"}) farm.upload(writer, path, text), settle();
+    for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(farm.shown(n, path), "second") << n;
+  }
+  for (std::size_t n = 0; n < 3; ++n) {
+    EXPECT_EQ(farm.shown(n, "p"), "two") << n;
+    EXPECT_TRUE(farm.machines[n].replica->problems().empty()) << n;
+  }
+}
+
+}  // namespace
+}  // namespace syncline

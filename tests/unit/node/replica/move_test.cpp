@@ -1,0 +1,107 @@
+// A file renamed on one node is renamed on the others: no bytes pass, and none are copied.
+#include <gtest/gtest.h>
+
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline {
+namespace {
+
+using Farm = testing::ReplicaFarm;
+
+class MoveTest : public ::testing::Test {
+ protected:
+  MoveTest() {
+    for (std::size_t n : {0u, 1u}) farm_.feed(n, ScanFinished{1});
+    farm_.link_all();
+    farm_.upload(0, "old", std::string(300'000, 'x'));
+    farm_.now_ms += 50;  // on the other disk its stamps are to vouch for it
+    farm_.run();
+    farm_.advance(1000);
+    inode_ = inode("old");
+  }
+  std::uint64_t inode(const std::string& path) {
+    const auto stat = farm_.machines[1].disk->stat(path);
+    return stat ? stat->print.inode : 0;
+  }
+  // As the watcher has it noticed on the first machine.
+  void rename(const std::string& from, const std::string& to) {
+    Farm::Machine& m = farm_.machines[0];
+    const DiskState known = m.index->get(1, from)->disk->state;
+    m.disk->app_rename(from, to);
+    farm_.feed(0, Observed{1, m.folder->observe_moved(to, from, known), m.replica->looks_as_of()});
+  }
+
+  Farm farm_{2};
+  std::uint64_t inode_ = 0;
+};
+
+TEST_F(MoveTest, TheOtherNodeMovesItsFile) {
+  rename("old", "new");
+  ASSERT_EQ(farm_.packets.size(), 1u) << "both paths in one message";
+  EXPECT_LT(farm_.packets.front().message.size(), 1000u);
+  farm_.run();
+  EXPECT_EQ(inode("new"), inode_);
+  EXPECT_EQ(inode("old"), 0u);
+  farm_.advance(1000);
+  EXPECT_EQ(farm_.machines[1].index->counts(1).pending, 0u);
+  EXPECT_TRUE(farm_.machines[1].replica->idle());
+}
+
+TEST_F(MoveTest, ThereAndBack) {
+  rename("old", "new");
+  rename("new", "old");
+  farm_.run();
+  farm_.advance(10'000);
+  EXPECT_EQ(inode("new"), 0u);
+  EXPECT_EQ(farm_.shown(1, "old"), farm_.shown(0, "old"));
+}
+
+TEST_F(MoveTest, WhatAnApplicationIsWritingThereStays) {
+  const auto writer = farm_.machines[1].disk->app_open("old");
+  rename("old", "new");
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "new"), farm_.shown(0, "new")) << "a copy";
+  EXPECT_EQ(inode("old"), inode_);
+}
+
+// A look that was made before the file was taken away says nothing of what is there now.
+TEST_F(MoveTest, AnOldLookBringsNothingBack) {
+  Farm::Machine& m = farm_.machines[1];
+  const Observed before{1, m.folder->observe("old", {}), m.replica->looks_as_of()};
+  rename("old", "new");
+  farm_.run();
+  farm_.feed(1, before);
+  farm_.run();
+  farm_.advance(1000);
+  EXPECT_EQ(farm_.shown(0, "old"), "(nothing)");
+  EXPECT_EQ(farm_.shown(1, "old"), "(nothing)");
+}
+
+// The same of one that did not wait for the apply of another's version.
+TEST_F(MoveTest, AnOldLookOutOfTurnUndoesNothing) {
+  Farm::Machine& m = farm_.machines[1];
+  farm_.upload(1, "p", "older");
+  farm_.run();
+  Observed before{1, m.folder->observe("p", {}), m.replica->looks_as_of()};
+  before.observation.unordered = true;
+  farm_.upload(0, "p", "newer");
+  farm_.run();
+  farm_.feed(1, before);
+  farm_.run();
+  farm_.advance(1000);
+  EXPECT_EQ(farm_.shown(0, "p"), "newer");
+  EXPECT_EQ(farm_.shown(1, "p"), "newer");
+}
+
+TEST_F(MoveTest, AStepThatAnotherFollowsSpeaksWithThat) {
+  Farm::Machine& m = farm_.machines[0];
+  m.disk->app_write("a", "a"), m.disk->app_write("b", "b");
+  EXPECT_TRUE(m.replica->step(Observed{1, m.folder->observe("a", {})}, farm_.now(), true).empty());
+  farm_.observe(0, "b");
+  EXPECT_EQ(farm_.packets.size(), 1u);
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "a") + farm_.shown(1, "b"), "ab");
+}
+
+}  // namespace
+}  // namespace syncline

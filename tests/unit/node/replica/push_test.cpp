@@ -1,0 +1,89 @@
+// What a node writes is pushed to its peers; what a full lane did not take is asked for.
+#include <gtest/gtest.h>
+
+#include <random>
+
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline {
+namespace {
+
+using Farm = testing::ReplicaFarm;
+
+TEST(PushTest, WhatTheLaneDidNotTakeIsAskedForAsSoonAsItHasRoom) {
+  Farm farm(2);
+  for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
+  farm.link_all();
+  farm.upload(0, "first", "taken");
+  farm.run();
+  farm.held = [](const Farm::Packet& p) { return p.is<Entries>(); };
+  farm.upload(0, "second", "refused");
+  farm.run();
+  ASSERT_EQ(farm.packets.size(), 1u) << "the push";
+  farm.packets.clear();
+  farm.held = nullptr;
+  farm.feed(0, SendRefused{Farm::node(1), Lane::small});
+  farm.run();
+  EXPECT_EQ(farm.shown(1, "second"), "(nothing)");
+  farm.feed(0, LaneWritable{Farm::node(1), Lane::small});
+  farm.run();
+  EXPECT_EQ(farm.shown(1, "second"), "refused") << "without a wait";
+}
+
+// Uploads on node 0 until `enough`; how many it took. No packing makes them smaller.
+std::size_t upload_until(Farm& farm, const std::function<bool()>& enough) {
+  std::mt19937 random(7);
+  std::size_t count = 0;
+  for (; count < 200 && !enough(); ++count) {
+    std::string bytes(200 << 10, '\0');
+    for (char& c : bytes) c = static_cast<char>(random());
+    farm.upload(0, "file " + std::to_string(count), bytes);
+    farm.run();
+  }
+  return count;
+}
+
+struct PaceTest : ::testing::Test {
+  void SetUp() override {
+    for (std::size_t n : {0u, 1u, 2u}) farm.feed(n, ScanFinished{1});
+    farm.link(0, 1);
+    farm.run();
+  }
+  bool is_ahead() { return farm.machines[0].replica->is_ahead(farm.now()); }
+  Farm farm{3};
+};
+
+TEST_F(PaceTest, AWriterIsAheadUntilItHearsOfWhatHasBeenTaken) {
+  farm.held = [](const Farm::Packet& p) { return p.is<Entries>(); };
+  EXPECT_LT(upload_until(farm, [&] { return is_ahead(); }), 200u);
+  farm.held = nullptr;
+  farm.run();
+  EXPECT_FALSE(is_ahead()) << "after so much of it the peer says at once that it has come";
+}
+
+TEST_F(PaceTest, ASlowPeerHoldsNobodyBack) {
+  farm.held = [](const Farm::Packet& p) { return p.is<Entries>(); };
+  ASSERT_LT(upload_until(farm, [&] { return is_ahead(); }), 200u);
+  farm.now_ms += 600;
+  EXPECT_FALSE(is_ahead());
+}
+
+TEST_F(PaceTest, OnePeerThatKeepsUpIsEnough) {
+  farm.link(0, 2);
+  farm.run();
+  farm.held = [](const Farm::Packet& p) { return p.to == 1 && p.is<Entries>(); };
+  EXPECT_EQ(upload_until(farm, [&] { return is_ahead(); }), 200u);
+}
+
+TEST_F(PaceTest, ANodeIsFullWhileItsDiskHasMuchToWrite) {
+  farm.machines[1].slow = true;
+  const std::size_t count = upload_until(farm, [&] { return farm.machines[1].replica->is_full(); });
+  EXPECT_LT(count, 200u);
+  farm.machines[1].slow = false;
+  farm.run();
+  EXPECT_FALSE(farm.machines[1].replica->is_full());
+  EXPECT_EQ(farm.shown(1, "file 0").size(), 200u << 10);
+}
+
+}  // namespace
+}  // namespace syncline

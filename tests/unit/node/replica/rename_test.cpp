@@ -1,0 +1,183 @@
+// A directory renamed on one node is renamed on the others, with all that is in it, and as long as all of it is.
+#include <gtest/gtest.h>
+
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline {
+namespace {
+
+using Farm = testing::ReplicaFarm;
+const std::vector<std::string> kInside = {"/a", "/below", "/below/b", "/c"};
+
+class RenameTest : public ::testing::Test {
+ protected:
+  RenameTest() {
+    for (std::size_t n : {0u, 1u}) farm_.feed(n, ScanFinished{1});
+    farm_.link_all();
+    for (const char* directory : {"old", "old/below"}) {
+      farm_.machines[0].disk->app_make_directory(directory);
+      farm_.observe(0, directory);
+    }
+    for (const char* file : {"old/a", "old/below/b", "old/c"}) farm_.upload(0, file, file);
+    farm_.now_ms += 50;  // on the other disk their stamps are to vouch for them
+    farm_.run();
+    farm_.advance(1000);
+    farm_.machines[1].kv->make_durable();
+    farm_.feed(1, Durable{farm_.machines[1].kv->durable()});
+    inode_ = inode("old");
+  }
+  std::uint64_t inode(const std::string& path) {
+    const auto stat = farm_.machines[1].disk->stat(path);
+    return stat ? stat->print.inode : 0;
+  }
+  // As the watcher has it noticed on the first machine: the new names come first.
+  void notice(const std::string& name) {
+    Farm::Machine& m = farm_.machines[0];
+    const std::string from = "old" + name, to = "new" + name;
+    const DiskState known = m.index->get(1, from)->disk->state;
+    farm_.feed(0, Observed{1, m.folder->observe_moved(to, from, known), m.replica->looks_as_of()});
+  }
+  void rename() {
+    farm_.machines[0].disk->app_rename("old", "new");
+    notice("");
+    for (const std::string& name : kInside) notice(name);
+  }
+  void notice_end() {
+    for (const char* path : {"old/below", "old"}) farm_.observe(0, path);
+  }
+  void settle() {
+    farm_.run();
+    for (int i = 0; i < 20; ++i) farm_.advance(200);
+  }
+  void expect_equal() {
+    for (const std::string& name : kInside) {
+      EXPECT_EQ(farm_.shown(1, "new" + name), farm_.shown(0, "new" + name)) << name;
+      EXPECT_EQ(inode("old" + name), 0u) << name;
+    }
+    EXPECT_EQ(farm_.machines[1].index->counts(1).pending, 0u);
+    EXPECT_TRUE(farm_.machines[1].replica->idle());
+  }
+
+  Farm farm_{2};
+  std::uint64_t inode_ = 0;
+};
+
+TEST_F(RenameTest, TheOtherNodeRenamesItsDirectory) {
+  const std::uint64_t file = inode("old/below/b");
+  rename();
+  farm_.run();
+  EXPECT_EQ(inode("old"), inode_) << "nothing moves before all is known";
+  EXPECT_TRUE(inode("old/a"));
+  EXPECT_FALSE(farm_.machines[1].replica->idle());
+  notice_end();
+  settle();
+  EXPECT_EQ(inode("new"), inode_);
+  EXPECT_EQ(inode("new/below/b"), file);
+  expect_equal();
+}
+
+TEST_F(RenameTest, ANameThatComesLateIsWaitedFor) {
+  farm_.machines[0].disk->app_rename("old", "new");
+  for (const char* name : {"", "/a", "/below", "/c"}) notice(name);
+  Farm::Machine& m = farm_.machines[0];
+  const Observed late{1, m.folder->observe_moved("new/below/b", "old/below/b", m.index->get(1, "old/below/b")->disk->state)};
+  notice_end();
+  farm_.run();
+  farm_.advance(10);
+  EXPECT_EQ(inode("old"), inode_);
+  farm_.feed(0, late);
+  settle();
+  EXPECT_EQ(inode("new"), inode_);
+  expect_equal();
+}
+
+// What is not on the disk yet is moved by files, which are marked anew (storage/folder/version_mark.h).
+TEST_F(RenameTest, WhatHasJustComeMovesByItself) {
+  farm_.upload(0, "old/c", "just now");
+  farm_.now_ms += 50;
+  farm_.run();
+  rename();
+  notice_end();
+  farm_.run();
+  farm_.advance(10);
+  EXPECT_NE(inode("new"), inode_);
+  EXPECT_EQ(farm_.shown(1, "new/c"), "just now") << "and at once";
+  settle();
+  expect_equal();
+}
+
+// As by `mv old new; mkdir old`.
+TEST_F(RenameTest, WhereTheOldNameLivesOnTheFilesMove) {
+  rename();
+  farm_.machines[0].disk->app_make_directory("old", 0700);
+  farm_.observe(0, "old/below"), farm_.observe(0, "old");
+  settle();
+  EXPECT_EQ(inode("old"), inode_);
+  expect_equal();
+}
+
+TEST_F(RenameTest, AWriterThatFallsSilentHoldsNothingUp) {
+  rename();
+  farm_.observe(0, "old/below");
+  farm_.run();
+  farm_.cut(0, 1);
+  settle();
+  expect_equal();
+  EXPECT_TRUE(inode("old")) << "nobody has said that it is gone";
+}
+
+// Its bytes came with its record, and are nowhere else.
+TEST_F(RenameTest, WhatHasComeMeanwhileIsKept) {
+  rename();
+  farm_.upload(0, "new/more", "more");
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "new/more"), "(nothing)");
+  farm_.cut(0, 1);
+  settle();
+  EXPECT_EQ(farm_.shown(1, "new/more"), "more");
+}
+
+TEST_F(RenameTest, AnOldLookBringsNothingBack) {
+  Farm::Machine& m = farm_.machines[1];
+  const Observed before{1, m.folder->observe("old", {}), m.replica->looks_as_of()};
+  rename();
+  notice_end();
+  settle();
+  farm_.feed(1, before);
+  settle();
+  EXPECT_FALSE(farm_.machines[0].disk->stat("old"));
+  expect_equal();
+}
+
+TEST_F(RenameTest, WhatAnApplicationHasPutThereStays) {
+  rename();
+  farm_.upload(1, "old/mine", "mine");
+  notice_end();
+  settle();
+  expect_equal();
+  EXPECT_EQ(farm_.shown(1, "old/mine"), "mine");
+}
+
+TEST_F(RenameTest, AfterAKillItIsFoundDone) {
+  farm_.machines[1].slow = true;
+  rename();
+  notice_end();
+  farm_.run();
+  farm_.advance(10);
+  ASSERT_EQ(inode("new"), inode_) << "on the disk, and not told";
+  farm_.restart(1);
+  farm_.machines[1].slow = false;
+  farm_.machines[1].disk->app_write("new/a", "written since");
+  for (const std::string& name : kInside) farm_.observe(1, "new" + name), farm_.observe(1, "old" + name);
+  farm_.observe(1, "new"), farm_.observe(1, "old");
+  farm_.feed(1, ScanFinished{1});
+  farm_.link_all();
+  settle();
+  expect_equal();
+  EXPECT_EQ(inode("new"), inode_);
+  EXPECT_EQ(farm_.shown(0, "new/a"), "written since");
+  EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
+}
+
+}  // namespace
+}  // namespace syncline

@@ -1,0 +1,371 @@
+#include <arpa/inet.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <httplib.h>
+#include <pthread.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <nlohmann/json.hpp>
+
+#include "node/server/http_server.h"
+#include "node/server/http_server_pool.h"
+#include "protocol/address.h"
+#include "protocol/limits.h"
+#include "tests/unit/node/loop/loop_support.h"
+
+namespace syncline {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+sockaddr_in loopback_port(const std::string& address) {
+  sockaddr_in out{};
+  out.sin_family = AF_INET, out.sin_port = htons(parse_address(address)->port),
+  out.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  return out;
+}
+
+// accept() fails there from now on, as it does now and then when the system is short of something.
+void break_listener(const std::string& address) {
+  const sockaddr_in wanted = loopback_port(address);
+  for (int fd = 3; fd < 1024; ++fd) {
+    sockaddr_in bound{};
+    int listens = 0;
+    socklen_t size = sizeof bound, int_size = sizeof listens;
+    if (::getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &int_size) == 0 && listens &&
+        ::getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size) == 0 &&
+        bound.sin_port == wanted.sin_port)
+      ::shutdown(fd, SHUT_RDWR);
+  }
+}
+
+// A client that says what it likes.
+class RawClient {
+ public:
+  explicit RawClient(const std::string& server) {
+    const sockaddr_in to = loopback_port(server);
+    EXPECT_EQ(::connect(fd_, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
+  }
+  ~RawClient() { ::close(fd_); }
+  RawClient(const RawClient&) = delete;
+  RawClient& operator=(const RawClient&) = delete;
+
+  // False: it was cut off.
+  bool say(std::string_view text) { return ::send(fd_, text.data(), text.size(), MSG_NOSIGNAL) >= 0; }
+  std::string hear() {
+    std::string out(4096, '\0');
+    out.resize(static_cast<std::size_t>(std::max<ssize_t>(::recv(fd_, out.data(), out.size(), 0), 0)));
+    return out;
+  }
+  // True: the server has had enough before `most` times.
+  bool repeat_until_cut(const std::string& text, int most, std::chrono::milliseconds pause = {}) {
+    while (most > 0 && say(text)) --most, std::this_thread::sleep_for(pause);
+    return most > 0;
+  }
+
+ private:
+  const int fd_ = ::socket(AF_INET, SOCK_STREAM, 0);
+};
+
+class HttpServerTest : public ::testing::Test {
+ protected:
+  ~HttpServerTest() override { stop(); }
+
+  void start(const std::string& listen = "127.0.0.1:0") {
+    auto server = HttpServer::start({listen, "s3cret-token-of-the-node"}, node_,
+                                    [this](auto job) { loop_.post(std::move(job)); });
+    ASSERT_TRUE(server) << server.error().message;
+    server_ = *std::move(server);
+  }
+  void stop() {
+    loop_.run([&] { server_.reset(); });
+  }
+  httplib::Client client() const {
+    const auto address = parse_address(server_->local_address());
+    httplib::Client c("127.0.0.1", address->port);
+    c.set_read_timeout(30, 0);
+    return c;
+  }
+  static nlohmann::json json(const httplib::Result& r) { return nlohmann::json::parse(r->body); }
+  httplib::Result wait(const std::string& body) const {
+    return client().Post("/v1/wait", body, "application/json");
+  }
+
+  std::atomic<bool> ready_{false}, healthy_{true};
+  FakeNode node_{[this](const ControlRequest& request) -> std::optional<Result<ControlReply>> {
+    if (std::holds_alternative<ReadyRequest>(request))
+      return ControlReply(ready_ ? ReadyReply{true, "", NodeState::ready, healthy_, healthy_ ? "" : "the disk is full", 0, {}}
+                                 : ReadyReply{false, "catching up with web2", NodeState::catching_up, true, "", 7,
+                                              {{"uploads", 12, 34}}});
+    if (std::holds_alternative<ConflictsRequest>(request)) return ControlReply(ConflictsReply{});
+    if (const auto* wait = std::get_if<WaitRequest>(&request)) {
+      if (wait->path == "missing") return fail(Error::Code::not_found, "no such path: missing");
+      if (wait->path == "slow") return std::nullopt;
+      return ControlReply(WaitReply{wait->path == "have", {"web1"}, {"web2"}, {"web3"}});
+    }
+    StatusReply status;
+    status.node = "web1";
+    status.peers.push_back({"we\"b\n2", {}, "", true, true, 3, 1500, 10, 20, 1});
+    status.folders.push_back({"uploads", "/srv/uploads", FolderState::ok, "", 7, 8, 1, 0, 2});
+    return ControlReply(status);
+  }};
+  LoopThread loop_;
+  std::unique_ptr<HttpServer> server_;
+};
+
+TEST_F(HttpServerTest, health_and_readiness) {
+  start();
+  EXPECT_EQ(client().Get("/healthz")->status, 200);
+  const auto not_ready = client().Get("/readyz");
+  EXPECT_EQ(not_ready->status, 503);
+  EXPECT_EQ(not_ready->body,
+            "not ready: catching up: catching up with web2\nuploads: 12 changes, 34 s behind\n7 changes not heard of yet\n");
+  ready_ = true;
+  EXPECT_EQ(client().Get("/readyz")->status, 200);
+  EXPECT_THAT(client().Get("/readyz")->body, ::testing::StartsWith("ready\n"));
+  EXPECT_EQ(client().Head("/readyz")->status, 200);
+  healthy_ = false;
+  EXPECT_EQ(client().Get("/healthz")->status, 503);
+  EXPECT_THAT(client().Get("/healthz")->body, HasSubstr("the disk is full"));
+}
+
+TEST_F(HttpServerTest, status_and_conflicts_are_those_of_the_command_line) {
+  start();
+  EXPECT_EQ(json(client().Get("/v1/status"))["node"], "web1");
+  const auto conflicts = client().Get("/v1/conflicts");
+  EXPECT_EQ(conflicts->status, 200);
+  EXPECT_EQ(conflicts->get_header_value("Content-Type"), "application/json");
+  EXPECT_TRUE(json(conflicts).is_array());
+}
+
+TEST_F(HttpServerTest, metrics_are_prometheus_text) {
+  start();
+  const auto metrics = client().Get("/metrics");
+  EXPECT_THAT(metrics->get_header_value("Content-Type"), HasSubstr("version=0.0.4"));
+  EXPECT_THAT(metrics->body, HasSubstr("syncline_ready 0\n"));
+  EXPECT_THAT(metrics->body,
+              HasSubstr("syncline_peer_linked{peer=\"we\\\"b\\n2\",id=\"0000000000000000\"} 1\n"));
+  EXPECT_THAT(metrics->body,
+              HasSubstr("syncline_peer_rtt_seconds{peer=\"we\\\"b\\n2\",id=\"0000000000000000\"} 0.0015\n"));
+  EXPECT_THAT(metrics->body, HasSubstr("syncline_folder_conflicts{folder=\"uploads\"} 2\n"));
+  std::istringstream lines(metrics->body);
+  for (std::string line; std::getline(lines, line);) {  // every sample's family was introduced
+    if (line.starts_with('#')) continue;
+    EXPECT_THAT(metrics->body, HasSubstr("# TYPE " + line.substr(0, line.find_first_of("{ ")) + " "));
+  }
+}
+
+TEST_F(HttpServerTest, wait_answers_as_the_design_says) {
+  start();
+  const auto done = wait(R"({"path":"have","nodes":"all","durable":false,"timeout_ms":2000})");
+  EXPECT_EQ(done->status, 200);
+  EXPECT_EQ(json(done)["have"][0], "web1");
+  const auto over = wait(R"({"path":"late"})");
+  EXPECT_EQ(over->status, 504);
+  EXPECT_EQ(json(over)["lacking"][0], "web2");
+  EXPECT_EQ(json(over)["absent"][0], "web3");
+  EXPECT_EQ(wait(R"({"path":"missing"})")->status, 404);
+  EXPECT_EQ(wait(R"({"nodes":"all"})")->status, 400);
+  EXPECT_EQ(wait("path=x")->status, 400);
+  EXPECT_EQ(wait("{\"path\":\"" + std::string(limits::control_request_bytes, 'x') + "\"}")->status, 413);
+}
+
+TEST_F(HttpServerTest, what_is_not_offered_is_not_found) {
+  start();
+  EXPECT_EQ(client().Get("/")->status, 404);
+  EXPECT_EQ(client().Get("/v1/wait")->status, 404);
+  EXPECT_EQ(client().Get("/v1/file/a")->status, 404);
+  EXPECT_EQ(client().Post("/v1/status", "", "text/plain")->status, 404);
+}
+
+// Uploads that wait must not make a balancer believe that the node is dead.
+TEST_F(HttpServerTest, waits_leave_threads_for_health_checks) {
+  start();
+  std::vector<std::thread> waiting;
+  std::atomic<std::size_t> turned_away{0}, done{0};
+  for (std::size_t i = 0; i < limits::http_waits + 5; ++i)
+    waiting.emplace_back([&] {
+      const auto r = wait(R"({"path":"slow","timeout_ms":60000})");
+      if (!r) return;
+      if (r->status == 503 && r->get_header_value("Retry-After") == "1") ++turned_away;
+      if (r->status == 200) ++done;
+    });
+  node_.wait_for_kept(limits::http_waits);
+  while (turned_away < 5) std::this_thread::yield();
+  EXPECT_EQ(client().Get("/healthz")->status, 200);
+  loop_.run([&] { node_.answer_kept(ControlReply(WaitReply{true, {"web1"}, {}, {}})); });
+  for (auto& thread : waiting) thread.join();
+  EXPECT_EQ(done, limits::http_waits);
+}
+
+TEST_F(HttpServerTest, stopping_answers_those_who_wait) {
+  start();
+  const auto began = std::chrono::steady_clock::now();
+  std::thread waiting([&] {
+    const auto r = wait(R"({"path":"slow","timeout_ms":3600000})");
+    EXPECT_TRUE(!r || r->status == 503);
+  });
+  node_.wait_for_kept(1);
+  stop();
+  waiting.join();
+  EXPECT_LT(std::chrono::steady_clock::now() - began,
+            std::chrono::seconds(60));                               // not the hour that was asked for
+  loop_.run([&] { node_.answer_kept(ControlReply(WaitReply{})); });  // harmless
+}
+
+TEST_F(HttpServerTest, strangers_get_health_only) {
+  start("0.0.0.0:0");
+  EXPECT_EQ(client().Get("/healthz")->status, 200);
+  const auto ready = client().Get("/readyz");
+  EXPECT_EQ(ready->status, 503);
+  EXPECT_THAT(ready->body, Not(HasSubstr("web2")));  // why is none of a stranger's business
+  for (const char* path : {"/metrics", "/v1/status", "/v1/conflicts", "/v1/", "/nothing",
+                           "/healthz/../v1/status", "//v1/status"}) {
+    const auto r = client().Get(path);
+    EXPECT_EQ(r->status, 401) << path;
+    EXPECT_EQ(r->get_header_value("WWW-Authenticate"), "Bearer");
+  }
+  EXPECT_EQ(wait(R"({"path":"have"})")->status, 401);
+  const auto with = [&](const std::string& value) {
+    return client().Get("/v1/status", {{"Authorization", value}})->status;
+  };
+  EXPECT_EQ(with("Bearer s3cret-token-of-the-node"), 200);
+  EXPECT_EQ(with("Bearer s3cret-token-of-the-nodf"), 401);
+  EXPECT_EQ(with("Bearer s3cret-token-of-the-nod"), 401);
+  EXPECT_EQ(with("Bearer "), 401);
+  EXPECT_EQ(with("Basic s3cret-token-of-the-node"), 401);
+}
+
+TEST_F(HttpServerTest, a_port_in_use_is_one_clear_line) {
+  start();
+  const std::string taken = server_->local_address();
+  const auto second = HttpServer::start({taken, "t"}, node_, [](auto) {});
+  ASSERT_FALSE(second);
+  EXPECT_EQ(second.error().code, Error::Code::busy);
+  EXPECT_THAT(second.error().message, HasSubstr(taken + " is in use"));
+  EXPECT_FALSE(HttpServer::start({"192.0.2.1:1", "t"}, node_, [](auto) {}));
+  EXPECT_FALSE(HttpServer::start({"nonsense", "t"}, node_, [](auto) {}));
+}
+
+TEST_F(HttpServerTest, a_failed_accept_is_not_the_end) {
+  start();
+  const std::string address = server_->local_address();
+  stop();
+  start(address);  // a port that was asked for by its number stays the socket's own
+  break_listener(address);
+  int refused = 0;
+  while (!client().Get("/healthz") && ++refused < 500)
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  EXPECT_LT(refused, 500);
+}
+
+TEST_F(HttpServerTest, nobody_fills_the_memory) {
+  start("0.0.0.0:0");
+  const std::string piece(1 << 20, 'a');
+  for (const char* endless : {"GET /healthz HTTP/1.1\r\nX: ",
+                              "POST /healthz HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n7fffffff\r\n",
+                              "POST /healthz HTTP/1.1\r\nTransfer-Encoding: other\r\n\r\n",
+                              "POST /healthz HTTP/1.1\r\nContent-Length: 2000000000\r\n\r\n"}) {
+    RawClient client(server_->local_address());
+    client.say(endless);
+    EXPECT_TRUE(client.repeat_until_cut(piece, 100)) << endless;
+  }
+  RawClient without_length(server_->local_address());
+  without_length.say("POST /healthz HTTP/1.1\r\n\r\n");
+  EXPECT_THAT(without_length.hear(), HasSubstr(" 404 "));
+}
+
+TEST_F(HttpServerTest, ranges_multiply_nothing) {
+  start("0.0.0.0:0");
+  for (const char* path : {"/healthz", "/readyz", "/v1/status"}) {
+    const auto whole = client().Get(path), parts = client().Get(path, {{"Range", "bytes=0-,0-,0-"}});
+    EXPECT_EQ(parts->status, whole->status) << path;
+    EXPECT_EQ(parts->body, whole->body) << path;
+  }
+}
+
+TEST_F(HttpServerTest, a_packed_request_is_not_unpacked) {
+  start();
+  auto packing = client();
+  packing.set_compress(true);
+  EXPECT_EQ(packing.Post("/v1/wait", R"({"path":"have"})", "application/json")->status, 400);
+}
+
+TEST_F(HttpServerTest, a_trickle_does_not_keep_it_from_stopping) {
+  start();
+  RawClient client(server_->local_address());
+  client.say("GET /healthz HTTP/1.1\r\nX: ");
+  std::atomic<bool> cut{false};
+  std::thread trickle([&] { cut = client.repeat_until_cut("a", 1000, std::chrono::milliseconds(10)); });
+  stop();
+  trickle.join();
+  EXPECT_TRUE(cut);
+}
+
+TEST_F(HttpServerTest, a_silent_loop_is_not_healthy) {
+  auto server = HttpServer::start({"127.0.0.1:0", "t"}, node_, [](auto) {});  // posts into the void
+  ASSERT_TRUE(server);
+  server_ = *std::move(server);
+  // Has as long for all of its request: the same seconds serve both.
+  RawClient slow(server_->local_address());
+  slow.say("GET /healthz HTTP/1.1\r\nX: ");
+  std::thread trickle([&] { EXPECT_TRUE(slow.repeat_until_cut("a", 1000, std::chrono::milliseconds(10))); });
+  EXPECT_EQ(client().Get("/healthz")->status, 503);
+  trickle.join();
+}
+
+std::ptrdiff_t threads() { return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}); }
+
+TEST(HttpPoolTest, what_a_burst_took_is_given_back) {
+  const std::ptrdiff_t before = threads();
+  HttpPool pool;
+  std::promise<void> over;
+  const auto wait = [end = over.get_future().share()] { end.wait(); };
+  constexpr std::ptrdiff_t burst = 3 * HttpPool::kIdleThreads;
+  for (std::ptrdiff_t i = 0; i < burst; ++i) ASSERT_TRUE(pool.enqueue(wait));
+  EXPECT_GT(threads(), before + std::ptrdiff_t{HttpPool::kIdleThreads});
+  over.set_value();
+  while (threads() > before + std::ptrdiff_t{HttpPool::kIdleThreads}) std::this_thread::yield();
+}
+
+// No thread can be made while it lives: none has room for such a stack.
+class NoThreads {
+ public:
+  NoThreads() {
+    pthread_getattr_default_np(&old_);
+    pthread_attr_t huge = old_;
+    pthread_attr_setstacksize(&huge, std::size_t{1} << 47);
+    EXPECT_EQ(pthread_setattr_default_np(&huge), 0);
+  }
+  ~NoThreads() { pthread_setattr_default_np(&old_); }
+  NoThreads(const NoThreads&) = delete;
+  NoThreads& operator=(const NoThreads&) = delete;
+
+ private:
+  pthread_attr_t old_;
+};
+
+TEST(HttpPoolTest, does_with_the_threads_that_there_are) {
+  HttpPool pool;
+  std::promise<void> over, done;
+  {
+    const NoThreads none;
+    EXPECT_FALSE(pool.enqueue([] { FAIL(); }));
+  }
+  EXPECT_TRUE(pool.enqueue([&] { over.get_future().wait(); }));
+  {
+    const NoThreads more;
+    EXPECT_TRUE(pool.enqueue([&] { done.set_value(); }));
+  }
+  over.set_value();
+  done.get_future().wait();
+}
+
+}  // namespace
+}  // namespace syncline

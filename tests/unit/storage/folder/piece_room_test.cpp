@@ -1,0 +1,42 @@
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstring>
+#include <thread>
+#include <vector>
+
+#include "protocol/limits.h"
+#include "storage/folder/piece_room.h"
+
+namespace syncline {
+namespace {
+
+// Each keeps some pieces at a time, and lets the oldest go.
+TEST(PieceRoom, BelongsToOnePieceAtATime) {
+  constexpr std::size_t in_use = 5, sizes[] = {limits::range_bytes, limits::range_bytes / 2, 100, limits::range_bytes + 1, limits::message_bytes + 1};
+  std::vector<std::thread> threads;
+  for (int thread = 0; thread < 4; ++thread) {
+    threads.emplace_back([&, thread] {
+      struct Piece {
+        std::shared_ptr<char[]> room;
+        std::size_t bytes;
+        char mark;
+      };
+      std::vector<Piece> pieces;
+      for (int i = 0; i < 400; ++i) {
+        const std::size_t bytes = sizes[i % std::size(sizes)];
+        const char mark = static_cast<char>(4 * i + thread);
+        pieces.push_back({piece_room(bytes), bytes, mark});
+        std::memset(pieces.back().room.get(), mark, bytes);
+        if (pieces.size() <= in_use) continue;
+        const Piece& oldest = pieces.front();
+        ASSERT_EQ(std::count(oldest.room.get(), oldest.room.get() + oldest.bytes, oldest.mark), static_cast<long>(oldest.bytes));
+        pieces.erase(pieces.begin());
+      }
+    });
+  }
+  for (std::thread& t : threads) t.join();
+}
+
+}  // namespace
+}  // namespace syncline
