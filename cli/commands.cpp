@@ -26,20 +26,25 @@ int failed(const Error& error) {
 
 // False when nobody reads any more (`syncline status --watch | head`).
 bool print(std::string_view text) {
-  return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
+  return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() &&
+         std::fflush(stdout) == 0;
 }
 
-int run(const Command&, const StartNode& start) { return failed(become_synclined(start.arguments)); }
+int run(const Command&, const StartNode& start) {
+  return failed(become_synclined(start.arguments));
+}
 
 int run(const Command& command, const ShowStatus& show) {
   for (;;) {
     const auto status = ask(command.home, StatusRequest{});
     if (!status) return failed(status.error());
     std::string text = command.json ? json_text(*status) + "\n" : render(*status);
-    if (show.watch && !command.json) text = writes_to_terminal() ? "\x1b[H\x1b[2J" + text : text + "\n";
+    if (show.watch && !command.json)
+      text = writes_to_terminal() ? "\x1b[H\x1b[2J" + text : text + "\n";
     if (!print(text)) return kFailed;
     if (!show.watch) return kDone;
-    std::this_thread::sleep_for(std::chrono::seconds(1));  // a picture a second, whatever happens in between
+    std::this_thread::sleep_for(
+        std::chrono::seconds(1));  // a picture a second, whatever happens in between
   }
 }
 
@@ -76,8 +81,8 @@ int run(const Command& command, const CheckLb& check) {
   if (!seen) return failed(seen.error());
   const auto findings = judge(check.options, *seen);
   print(command.json ? lb_check_json(*seen, findings) + "\n" : render(findings));
-  const bool bad =
-      std::ranges::any_of(findings, [](const LbFinding& f) { return f.grade == LbFinding::Grade::bad; });
+  const bool bad = std::ranges::any_of(
+      findings, [](const LbFinding& f) { return f.grade == LbFinding::Grade::bad; });
   return bad ? kFailed : kDone;
 }
 
@@ -101,21 +106,26 @@ int tell(const Command& command, const Done& reply) {
   return kDone;
 }
 int tell(const Command& command, const RestoreReply& reply) {
-  print(command.json ? json_text(reply) + "\n" : fmt::format("restored {}\n", printable(reply.path)));
+  print(command.json ? json_text(reply) + "\n"
+                     : fmt::format("restored {}\n", printable(reply.path)));
   return kDone;
 }
 int tell(const Command& command, const EvictReply& reply) {
   print(command.json ? json_text(reply) + "\n"
-                     : fmt::format("{} is not a member any more; its files stay on its disk\n", printable(reply.name)));
+                     : fmt::format("{} is not a member any more; its files stay on its disk\n",
+                                   printable(reply.name)));
   return kDone;
 }
 int tell(const Command& command, const FolderReply& reply) {
   print(command.json ? json_text(reply) + "\n"
-                     : fmt::format("{}: {}{}\n", printable(reply.name), printable(reply.path), reply.founded ? "; new to the cluster" : ""));
+                     : fmt::format("{}: {}{}\n", printable(reply.name), printable(reply.path),
+                                   reply.founded ? "; new to the cluster" : ""));
   return kDone;
 }
 int tell(const Command& command, const RevertReply& reply) {
-  print(command.json ? json_text(reply) + "\n" : fmt::format("reverting {} path{}\n", reply.paths, reply.paths == 1 ? "" : "s"));
+  print(command.json
+            ? json_text(reply) + "\n"
+            : fmt::format("reverting {} path{}\n", reply.paths, reply.paths == 1 ? "" : "s"));
   return kDone;
 }
 int tell(const Command& command, const WaitReply& reply) {
@@ -124,10 +134,12 @@ int tell(const Command& command, const WaitReply& reply) {
     if (!command.json) print(render(reply));
     return kDone;
   }
-  std::string why = reply.lacking.empty() ? "too few nodes can have it"
-                                          : fmt::format("lacking on {}", fmt::join(reply.lacking, ", "));
+  std::string why = reply.lacking.empty()
+                        ? "too few nodes can have it"
+                        : fmt::format("lacking on {}", fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
-    why += fmt::format("; {} ha{} it", fmt::join(reply.have, ", "), reply.have.size() == 1 ? "s" : "ve");
+    why += fmt::format("; {} ha{} it", fmt::join(reply.have, ", "),
+                       reply.have.size() == 1 ? "s" : "ve");
   if (!reply.absent.empty()) why += fmt::format("; absent: {}", fmt::join(reply.absent, ", "));
   fmt::print(stderr, "syncline: timed out: {}\n", printable(why));
   return kTimedOut;
@@ -138,10 +150,12 @@ int tell(const Command& command, const ReadyReply& reply) {
   return kDone;
 }
 std::string why_not_drained(const DrainReply& reply) {
-  std::string why = reply.lacking.empty() ? "no other node is linked"
-                                          : fmt::format("{} ha{} not everything yet", fmt::join(reply.lacking, ", "),
-                                                        reply.lacking.size() == 1 ? "s" : "ve");
-  if (!reply.have.empty()) why = fmt::format("{} may lack what was written last", fmt::join(reply.have, ", "));
+  std::string why = reply.lacking.empty()
+                        ? "no other node is linked"
+                        : fmt::format("{} ha{} not everything yet", fmt::join(reply.lacking, ", "),
+                                      reply.lacking.size() == 1 ? "s" : "ve");
+  if (!reply.have.empty())
+    why = fmt::format("{} may lack what was written last", fmt::join(reply.have, ", "));
   if (!reply.absent.empty()) why += fmt::format("; absent: {}", fmt::join(reply.absent, ", "));
   return why;
 }
@@ -152,7 +166,9 @@ int tell(const Command& command, const DrainReply& reply) {
     return kDone;
   }
   if (reply.state == NodeState::stopped) {
-    fmt::print(stderr, "syncline: timed out: this node has left, and no other has heard of it yet; let it run until one has\n");
+    fmt::print(stderr,
+               "syncline: timed out: this node has left, and no other has heard of it yet; let it "
+               "run until one has\n");
     return kTimedOut;
   }
   fmt::print(stderr, "syncline: timed out: {}; the node goes on draining until `syncline resume`\n",
@@ -171,8 +187,10 @@ int run(const Command& command, const RunVerify& verify) {
     print(command.json ? json_text(*reply) + "\n" : render(*reply));
     const std::uint64_t left = reply->damaged_count + reply->unreadable_count - reply->repaired;
     if (left == 0) return kDone;
-    fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left, left == 1 ? " is" : "s are",
-               verify.repair ? "; `syncline status` says what keeps them from being repaired" : "; repair with: syncline verify --repair");
+    fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left,
+               left == 1 ? " is" : "s are",
+               verify.repair ? "; `syncline status` says what keeps them from being repaired"
+                             : "; repair with: syncline verify --repair");
     return kFailed;
   }
 }

@@ -34,7 +34,8 @@ class Socket {
     for (;;) {
       const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - Clock::now()).count();
       pollfd wanted{fd_, events, 0};
-      const int n = ::poll(&wanted, 1, static_cast<int>(std::clamp<decltype(left)>(left, 0, 60'000)));
+      const int n =
+          ::poll(&wanted, 1, static_cast<int>(std::clamp<decltype(left)>(left, 0, 60'000)));
       if (n > 0) return true;
       if (n == 0 && left <= 60'000) return false;
       if (n < 0 && errno != EINTR) return true;  // the next call on the socket tells what is wrong
@@ -46,14 +47,17 @@ class Socket {
 };
 
 tl::unexpected<Error> not_running(const std::string& home, const std::string& path) {
-  return fail(Error::Code::refused,
-              fmt::format("node is not running (no answer at {}); start it with: syncline run --home {}",
-                          path, home));
+  return fail(
+      Error::Code::refused,
+      fmt::format("node is not running (no answer at {}); start it with: syncline run --home {}",
+                  path, home));
 }
 tl::unexpected<Error> hung_up(const std::string& path) {
   return fail(Error::Code::io, fmt::format("the node hung up ({})", path));
 }
-tl::unexpected<Error> too_slow() { return fail(Error::Code::timed_out, "the node does not answer in time"); }
+tl::unexpected<Error> too_slow() {
+  return fail(Error::Code::timed_out, "the node does not answer in time");
+}
 
 }  // namespace
 
@@ -63,15 +67,17 @@ Result<std::string> ask_node(const std::string& home, std::string line, std::uin
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (path.size() >= sizeof address.sun_path)
-    return fail(Error::Code::refused, fmt::format("{}: too long for a socket: use a shorter --home", path));
+    return fail(Error::Code::refused,
+                fmt::format("{}: too long for a socket: use a shorter --home", path));
   std::memcpy(address.sun_path, path.c_str(), path.size() + 1);
 
   const Socket socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  if (socket.fd() < 0) return fail(Error::Code::io, fmt::format("no socket: {}", std::strerror(errno)));
+  if (socket.fd() < 0)
+    return fail(Error::Code::io, fmt::format("no socket: {}", std::strerror(errno)));
   if (::connect(socket.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     if (errno == EACCES || errno == EPERM)
-      return fail(Error::Code::refused,
-                  fmt::format("{}: {}: run as the node's user, or root", path, std::strerror(errno)));
+      return fail(Error::Code::refused, fmt::format("{}: {}: run as the node's user, or root", path,
+                                                    std::strerror(errno)));
     return not_running(home, path);
   }
   ::fcntl(socket.fd(), F_SETFL, O_NONBLOCK);

@@ -28,8 +28,8 @@ enum class Op : std::uint8_t { keep, remove, add };
 // How to make `b` of `a`, in order.
 using Script = std::vector<Op>;
 
-// The furthest points reached on each diagonal, after each number of edits: diagonals are -d..d, stored from
-// 0.
+// The furthest points reached on each diagonal, after each number of edits: diagonals are -d..d,
+// stored from 0.
 Script back_track(const std::vector<std::vector<int>>& trace, int x, int y) {
   Script script;
   for (int d = static_cast<int>(trace.size()) - 1; d > 0; --d) {
@@ -85,7 +85,8 @@ void put(std::string& out, char sign, std::string_view line) {
 
 // "@@ -FROM,COUNT +FROM,COUNT @@": an empty side is named by the line before it.
 std::string head(std::size_t a, std::size_t a_count, std::size_t b, std::size_t b_count) {
-  return fmt::format("@@ -{},{} +{},{} @@\n", a_count ? a + 1 : a, a_count, b_count ? b + 1 : b, b_count);
+  return fmt::format("@@ -{},{} +{},{} @@\n", a_count ? a + 1 : a, a_count, b_count ? b + 1 : b,
+                     b_count);
 }
 
 // [from, to) of the script: changes with their context, joined where the contexts touch.
@@ -96,7 +97,8 @@ std::vector<Hunk> hunks(const Script& script) {
   std::vector<Hunk> out;
   for (std::size_t i = 0; i < script.size(); ++i) {
     if (script[i] == Op::keep) continue;
-    const std::size_t from = i - std::min(i, kContext), to = std::min(i + kContext + 1, script.size());
+    const std::size_t from = i - std::min(i, kContext),
+                      to = std::min(i + kContext + 1, script.size());
     if (!out.empty() && from <= out.back().to) {
       out.back().to = to;
     } else {
@@ -108,8 +110,8 @@ std::vector<Hunk> hunks(const Script& script) {
 
 }  // namespace
 
-std::string unified_diff(std::string_view old_text, std::string_view new_text, std::string_view old_name,
-                         std::string_view new_name) {
+std::string unified_diff(std::string_view old_text, std::string_view new_text,
+                         std::string_view old_name, std::string_view new_name) {
   if (old_text == new_text) return {};
   Lines a = split(old_text), b = split(new_text);
   // Both ends are mostly equal: keep them out of the search.

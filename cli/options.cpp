@@ -19,8 +19,8 @@ namespace syncline {
 namespace {
 
 struct Values {
-  std::string home, folder, token, name, listen, http, id, as, path, folder_name, mode, durability, ttl = "1h", nodes = "all",
-                                                                                  timeout = "5s", drain_timeout = "1m";
+  std::string home, folder, token, name, listen, http, id, as, path, folder_name, mode, durability,
+      ttl = "1h", nodes = "all", timeout = "5s", drain_timeout = "1m";
   std::uint32_t uses = 1;
   bool json = false, repair = false, watch = false, durable = false, accept_deletions = false;
   LbCommands lb;
@@ -39,7 +39,8 @@ CLI::Validator duration(std::uint64_t most_ms) {
         const auto ms = parse_duration_ms(text);
         return ms && *ms > 0 && *ms <= most_ms
                    ? std::string()
-                   : fmt::format("{} is no duration like 500ms, 5s, 10m, 1h, or too long", printable(text));
+                   : fmt::format("{} is no duration like 500ms, 5s, 10m, 1h, or too long",
+                                 printable(text));
       },
       "TIME");
 }
@@ -65,18 +66,22 @@ CLI::Validator host_port() {
 CLI::Validator node_name() {
   return CLI::Validator(
       [](const std::string& text) {
-        return valid_node_name(text) ? std::string()
-                                     : fmt::format("\"{}\": use 1 to {} letters, digits, '.', '-' or '_'",
-                                                   printable(text), limits::node_name_bytes);
+        return valid_node_name(text)
+                   ? std::string()
+                   : fmt::format("\"{}\": use 1 to {} letters, digits, '.', '-' or '_'",
+                                 printable(text), limits::node_name_bytes);
       },
       "NODE");
 }
 
 void add_setup_options(CLI::App* command, Values& v) {
   command->add_option("FOLDER", v.folder, "the folder to sync")->required();
-  command->add_option("--name", v.name, "this node's name (default: the host name)")->check(node_name());
-  command->add_option("--listen", v.listen, "UDP, for the links (default: 0.0.0.0:7440)")->check(host_port());
-  command->add_option("--http", v.http, "TCP, for health checks and metrics (default: 127.0.0.1:7441)")
+  command->add_option("--name", v.name, "this node's name (default: the host name)")
+      ->check(node_name());
+  command->add_option("--listen", v.listen, "UDP, for the links (default: 0.0.0.0:7440)")
+      ->check(host_port());
+  command
+      ->add_option("--http", v.http, "TCP, for health checks and metrics (default: 127.0.0.1:7441)")
       ->check(host_port());
   command->add_flag("--json", v.json, "print JSON");
 }
@@ -90,13 +95,14 @@ CLI::App* add_command(CLI::App& above, const char* name, const char* help, Value
 }
 
 struct Commands {
-  CLI::App *init, *run, *cluster, *invite, *join, *members, *status, *conflicts, *show, *diff, *restore, *leave, *evict, *verify,
-      *drop, *wait, *drain, *resume, *folder, *folders, *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove;
+  CLI::App *init, *run, *cluster, *invite, *join, *members, *status, *conflicts, *show, *diff,
+      *restore, *leave, *evict, *verify, *drop, *wait, *drain, *resume, *folder, *folders, *revert,
+      *folder_add, *folder_pause, *folder_resume, *folder_remove;
 };
 
 void add_conflicts(CLI::App& app, Values& v, Commands& c) {
-  c.conflicts =
-      add_command(app, "conflicts", "list versions that lost to a concurrent one, and get them back", v);
+  c.conflicts = add_command(app, "conflicts",
+                            "list versions that lost to a concurrent one, and get them back", v);
   c.conflicts->require_subcommand(0, 1);
   c.conflicts->add_option("--folder", v.folder_name, "only of the folder of this name");
   add_command(*c.conflicts, "list", "all that are open", v);
@@ -107,33 +113,48 @@ void add_conflicts(CLI::App& app, Values& v, Commands& c) {
   };
   c.show = with_id("show", "everything about one");
   c.diff = with_id("diff", "how the loser differs from the live file");
-  c.restore =
-      with_id("restore", "make the loser live again (the present version is then overwritten knowingly)");
+  c.restore = with_id(
+      "restore", "make the loser live again (the present version is then overwritten knowingly)");
   c.restore->add_option("--as", v.as, "under this path instead, relative to the folder");
   c.drop = with_id("drop", "give the loser up, on all nodes");
 }
 
 void add_folders(CLI::App& app, Values& v, Commands& c) {
-  c.folder = app.add_subcommand("folder", "the folders of this node: list, add, pause, resume, remove, revert");
+  c.folder = app.add_subcommand(
+      "folder", "the folders of this node: list, add, pause, resume, remove, revert");
   c.folder->require_subcommand(1);
-  c.folders = add_command(*c.folder, "list", "the folders of this node, and what their modes keep back; those that only others have", v);
-  c.folder_add = add_command(*c.folder, "add", "take part in the cluster's folder of this name, or found it", v);
+  c.folders = add_command(
+      *c.folder, "list",
+      "the folders of this node, and what their modes keep back; those that only others have", v);
+  c.folder_add = add_command(*c.folder, "add",
+                             "take part in the cluster's folder of this name, or found it", v);
   c.folder_add->add_option("PATH", v.path, "where it is on this machine")->required();
-  c.folder_add->add_option("--name", v.folder_name, "as it is called on all nodes (default: the last part of PATH)");
+  c.folder_add->add_option("--name", v.folder_name,
+                           "as it is called on all nodes (default: the last part of PATH)");
   c.folder_add->add_option("--mode", v.mode, "what this node does with it (default: send-receive)")
       ->check(CLI::IsMember({"send-receive", "receive-only", "send-only"}));
-  c.folder_add->add_option("--durability", v.durability, "when a received version is shown (default: group)")
+  c.folder_add
+      ->add_option("--durability", v.durability,
+                   "when a received version is shown (default: group)")
       ->check(CLI::IsMember({"group", "strict"}));
   const auto with_name = [&](const char* name, const char* help, bool required) {
     auto* command = add_command(*c.folder, name, help, v);
-    auto* option = command->add_option("NAME", v.folder_name, required ? "as listed" : "as listed; may be left out where the node has one");
+    auto* option = command->add_option(
+        "NAME", v.folder_name,
+        required ? "as listed" : "as listed; may be left out where the node has one");
     if (required) option->required();
     return command;
   };
-  c.folder_pause = with_name("pause", "look at nothing in it and take nothing over, across restarts, until it is resumed", false);
-  c.folder_resume = with_name("resume", "end a pause; try one that has stopped again at once", false);
-  c.folder_resume->add_flag("--accept-deletions", v.accept_deletions, "what its next scan misses was deleted on purpose: delete it everywhere");
-  c.folder_remove = with_name("remove", "take no part in it any more; its files stay where they are", true);
+  c.folder_pause = with_name(
+      "pause", "look at nothing in it and take nothing over, across restarts, until it is resumed",
+      false);
+  c.folder_resume =
+      with_name("resume", "end a pause; try one that has stopped again at once", false);
+  c.folder_resume->add_flag(
+      "--accept-deletions", v.accept_deletions,
+      "what its next scan misses was deleted on purpose: delete it everywhere");
+  c.folder_remove =
+      with_name("remove", "take no part in it any more; its files stay where they are", true);
 }
 
 Commands add_commands(CLI::App& app, Values& v) {
@@ -143,22 +164,27 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.run = app.add_subcommand("run", "run the node in the foreground");
   c.cluster = app.add_subcommand("cluster", "invite, join, members, leave, evict");
   c.cluster->require_subcommand(1);
-  c.invite =
-      add_command(*c.cluster, "invite", "print a token for `syncline cluster join` on another machine", v);
+  c.invite = add_command(*c.cluster, "invite",
+                         "print a token for `syncline cluster join` on another machine", v);
   c.invite->add_option("--uses", v.uses, "how many nodes may use it")
       ->check(CLI::Range(1u, limits::invite_uses));
   c.invite->add_option("--ttl", v.ttl, "how long it is good")
       ->check(duration(limits::invite_ttl_ms))
       ->capture_default_str();
   c.join = c.cluster->add_subcommand("join", "join a cluster with this folder; starts nothing");
-  c.join->add_option("TOKEN", v.token, "what `invite` printed; - reads it from standard input")->required();
+  c.join->add_option("TOKEN", v.token, "what `invite` printed; - reads it from standard input")
+      ->required();
   add_setup_options(c.join, v);
   c.members = add_command(*c.cluster, "members", "who belongs to the cluster", v);
-  c.leave = add_command(*c.cluster, "leave", "take this node out of the cluster once another one has everything", v);
-  c.leave->add_option("--timeout", v.drain_timeout, "give up after; the node is out of service then, and still a member")
+  c.leave = add_command(*c.cluster, "leave",
+                        "take this node out of the cluster once another one has everything", v);
+  c.leave
+      ->add_option("--timeout", v.drain_timeout,
+                   "give up after; the node is out of service then, and still a member")
       ->check(duration(limits::wait_timeout_ms))
       ->capture_default_str();
-  c.evict = add_command(*c.cluster, "evict", "take another node out, which may be lost: no member talks to it again", v);
+  c.evict = add_command(*c.cluster, "evict",
+                        "take another node out, which may be lost: no member talks to it again", v);
   c.evict->add_option("NODE", v.id, "its name, or the start of its id")->required();
   c.status = add_command(app, "status", "this node, its peers, lag, transfers, what is wrong", v);
   c.status->add_flag("--watch", v.watch, "again every second, until Ctrl-C");
@@ -174,10 +200,13 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.verify = add_command(app, "verify", "hash everything again, compare with the cluster", v);
   c.verify->add_flag("--repair", v.repair, "fetch what is damaged from another node");
   add_folders(app, v, c);
-  c.revert = add_command(*c.folder, "revert", "give up what was changed here in a folder that only receives", v);
-  c.revert->add_option("PATH", v.path, "only this path and all below, absolute or relative to the folder");
+  c.revert = add_command(*c.folder, "revert",
+                         "give up what was changed here in a folder that only receives", v);
+  c.revert->add_option("PATH", v.path,
+                       "only this path and all below, absolute or relative to the folder");
   c.revert->add_option("--folder", v.folder_name, "the folder of this name");
-  c.drain = add_command(app, "drain", "take this node out of service once another one has everything", v);
+  c.drain =
+      add_command(app, "drain", "take this node out of service once another one has everything", v);
   c.drain->add_option("--timeout", v.drain_timeout, "stop waiting after; the node goes on with it")
       ->check(duration(limits::wait_timeout_ms))
       ->capture_default_str();
@@ -255,9 +284,11 @@ Command command_of(const Commands& c, const Values& v) {
   return out;
 }
 
-// Nearly always a variable that is not set. To go on as if it had not been given would mean "everything", or "the first".
+// Nearly always a variable that is not set. To go on as if it had not been given would mean
+// "everything", or "the first".
 bool is_empty_argument(std::string_view argument) {
-  return argument.empty() || (argument.starts_with("--") && argument.find('=') == argument.size() - 1);
+  return argument.empty() ||
+         (argument.starts_with("--") && argument.find('=') == argument.size() - 1);
 }
 
 }  // namespace
@@ -284,7 +315,8 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
   Values v;
   app.require_subcommand(1);
   app.set_version_flag("--version", "syncline " SYNCLINE_VERSION);
-  app.add_option("--home", v.home, "where the node keeps its keys and its index")->envname("SYNCLINE_HOME");
+  app.add_option("--home", v.home, "where the node keeps its keys and its index")
+      ->envname("SYNCLINE_HOME");
   const Commands commands = add_commands(app, v);
   try {
     app.parse(argc, argv);
@@ -292,7 +324,8 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 2;
   }
   if (v.home.empty())
-    v.home = default_home(running_as_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME")).value_or("");
+    v.home = default_home(running_as_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"))
+                 .value_or("");
   if (v.home.empty()) {
     fmt::print(stderr, "syncline: no home directory is known: name one with --home DIR\n");
     return 2;

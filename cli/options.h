@@ -39,17 +39,19 @@ struct ImportRsync {
 using Ask = ControlRequest;  // everything else is one request and its answer
 
 struct Command {
-  std::variant<StartNode, ShowStatus, RunVerify, ShowFolders, ShowDiff, PrintLb, CheckLb, ImportRsync, Ask> what;
+  std::variant<StartNode, ShowStatus, RunVerify, ShowFolders, ShowDiff, PrintLb, CheckLb,
+               ImportRsync, Ask>
+      what;
   std::string home;  // of the node; not used by StartNode, whose arguments name it
   bool json = false;
 };
 
-// The command, or an exit status: 0 after --help or --version, 2 after a usage error; the text has been
-// printed.
+// The command, or an exit status: 0 after --help or --version, 2 after a usage error; the text has
+// been printed.
 std::variant<Command, int> parse_command_line(int argc, char** argv);
 
-// "500ms", "5s", "10m", "1h", "7d"; a bare number is seconds. nullopt: malformed, or above what 64 bits of
-// milliseconds hold.
+// "500ms", "5s", "10m", "1h", "7d"; a bare number is seconds. nullopt: malformed, or above what 64
+// bits of milliseconds hold.
 std::optional<std::uint64_t> parse_duration_ms(std::string_view text);
 
 }  // namespace syncline

@@ -6,8 +6,8 @@
 
 #include "protocol/control/control.h"
 
-// Replies as text for people. Pure; nothing that came from a file name or another node reaches the terminal
-// unescaped.
+// Replies as text for people. Pure; nothing that came from a file name or another node reaches the
+// terminal unescaped.
 namespace syncline {
 
 std::string render(const StatusReply& status);

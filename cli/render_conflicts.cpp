@@ -13,13 +13,14 @@ std::string size_of(const ConflictSide& side) {
 }
 
 std::string describe(const char* head, const ConflictSide& side, const std::string& file) {
-  std::string out = fmt::format("{}\n  written   {} on {}\n  kind      {}\n", head, iso8601(side.time),
-                                printable(side.node), kind_name(side.kind));
+  std::string out = fmt::format("{}\n  written   {} on {}\n  kind      {}\n", head,
+                                iso8601(side.time), printable(side.node), kind_name(side.kind));
   if (side.kind == Kind::symlink) out += fmt::format("  target    {}\n", printable(side.target));
   if (side.kind == Kind::file) {
-    out += fmt::format("  size      {} ({} bytes)\n  mode      {:04o}\n  modified  {}\n  hash      {}\n",
-                       human_size(side.size), human_count(side.size), side.mode, iso8601(side.mtime),
-                       to_hex(side.hash));
+    out += fmt::format(
+        "  size      {} ({} bytes)\n  mode      {:04o}\n  modified  {}\n  hash      {}\n",
+        human_size(side.size), human_count(side.size), side.mode, iso8601(side.mtime),
+        to_hex(side.hash));
     out += fmt::format("  bytes     {}\n", file.empty() ? "not on this node" : printable(file));
   }
   return out;
@@ -48,8 +49,8 @@ std::string render(const ConflictsReply& reply) {
 
 std::string render(const ConflictShowReply& reply) {
   const ConflictEntry& c = reply.conflict;
-  return fmt::format("conflict {}\n  path      {}\n  folder    {}\n  detected  {}\n", printable(c.id),
-                     printable(c.path), printable(c.folder), iso8601(c.detected)) +
+  return fmt::format("conflict {}\n  path      {}\n  folder    {}\n  detected  {}\n",
+                     printable(c.id), printable(c.path), printable(c.folder), iso8601(c.detected)) +
          describe("loser", c.loser, reply.loser_file) +
          describe("winner (live)", c.winner, reply.winner_file);
 }

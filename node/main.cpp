@@ -7,11 +7,11 @@
 #include <iostream>
 #include <string>
 
-#include "node/loop/allocator.h"
+#include "node/daemon/run.h"
 #include "node/home/home_setup.h"
 #include "node/home/join.h"
-#include "node/daemon/run.h"
 #include "node/link/transport.h"
+#include "node/loop/allocator.h"
 #include "protocol/control/text.h"
 
 namespace {
@@ -32,16 +32,17 @@ std::string home_option(const std::string& home) {
 
 int report(const Home& home, bool json, bool founded) {
   if (json) {
-    fmt::print("{}\n",
-               json_text(SetupReport{home.config.name, home.identity.node, home.cluster.cluster, home.path,
-                                     home.config.folder.path, home.config.listen, home.config.http}));
+    fmt::print("{}\n", json_text(SetupReport{
+                           home.config.name, home.identity.node, home.cluster.cluster, home.path,
+                           home.config.folder.path, home.config.listen, home.config.http}));
     return kDone;
   }
   const std::string option = home_option(home.path);
   fmt::print("{} cluster {} as node {}.\n", founded ? "Founded" : "Joined",
              to_hex(home.cluster.cluster).substr(0, 12), home.config.name);
-  fmt::print("  folder   {}\n  home     {}\n  listens  udp {}, http {}\n", printable(home.config.folder.path),
-             printable(home.path), home.config.listen, home.config.http);
+  fmt::print("  folder   {}\n  home     {}\n  listens  udp {}, http {}\n",
+             printable(home.config.folder.path), printable(home.path), home.config.listen,
+             home.config.http);
   fmt::print("Next: syncline run{}\n", option);
   if (founded) fmt::print("Then, for every other node: syncline cluster invite{}\n", option);
   return kDone;
@@ -63,8 +64,10 @@ struct Arguments {
 void add_setup_options(CLI::App& command, Arguments& a) {
   command.add_option("FOLDER", a.setup.folder, "the folder to sync")->required();
   command.add_option("--name", a.setup.name, "this node's name (host name)");
-  command.add_option("--listen", a.setup.listen, fmt::format("UDP HOST:PORT ({})", Config::kDefaultListen));
-  command.add_option("--http", a.setup.http, fmt::format("TCP HOST:PORT ({})", Config::kDefaultHttp));
+  command.add_option("--listen", a.setup.listen,
+                     fmt::format("UDP HOST:PORT ({})", Config::kDefaultListen));
+  command.add_option("--http", a.setup.http,
+                     fmt::format("TCP HOST:PORT ({})", Config::kDefaultHttp));
   command.add_flag("--json", a.json, "print JSON");
 }
 
@@ -74,8 +77,8 @@ int run_command(const CLI::App& app, Arguments& a) {
   a.setup.home = *home;
   if (app.got_subcommand("run")) return run_node({*home});
   const bool founding = app.got_subcommand("init");
-  const auto made =
-      founding ? init_home(a.setup) : join_cluster(read_token(a.token), a.setup, &Transport::create);
+  const auto made = founding ? init_home(a.setup)
+                             : join_cluster(read_token(a.token), a.setup, &Transport::create);
   return made ? report(*made, a.json, founding) : failed(made.error());
 }
 
@@ -90,10 +93,12 @@ int main(int argc, char** argv) {
   CLI::App app("The Syncline node. Administrators use `syncline`, which starts this.", "synclined");
   Arguments a;
   app.require_subcommand(1)->fallthrough();
-  app.add_option("--home", a.home, "where this node keeps its keys and its index (or SYNCLINE_HOME)");
+  app.add_option("--home", a.home,
+                 "where this node keeps its keys and its index (or SYNCLINE_HOME)");
   add_setup_options(*app.add_subcommand("init", "found a cluster with this folder"), a);
   auto* join = app.add_subcommand("join", "join a cluster with this folder");
-  join->add_option("TOKEN", a.token, "what `syncline cluster invite` printed; - reads it from standard input")
+  join->add_option("TOKEN", a.token,
+                   "what `syncline cluster invite` printed; - reads it from standard input")
       ->required();
   add_setup_options(*join, a);
   app.add_subcommand("run", "run the node in the foreground");

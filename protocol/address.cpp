@@ -19,7 +19,8 @@ bool is_alnum(char c) { return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A
 bool decimal(std::string_view text, unsigned max, unsigned& out) {
   if (text.empty() || text.size() > 5 || (text.size() > 1 && text.front() == '0')) return false;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return error == std::errc{} && end == text.data() + text.size() && out <= max && is_digit(text.front());
+  return error == std::errc{} && end == text.data() + text.size() && out <= max &&
+         is_digit(text.front());
 }
 
 bool is_ipv4(std::string_view text) {
@@ -33,11 +34,12 @@ bool is_ipv4(std::string_view text) {
   return false;
 }
 
-// RFC 4291, 2.2: eight groups of up to four hex digits, one run of zeros as "::", the last two groups perhaps
-// as IPv4. A zone ("%eth0") is allowed behind it.
+// RFC 4291, 2.2: eight groups of up to four hex digits, one run of zeros as "::", the last two
+// groups perhaps as IPv4. A zone ("%eth0") is allowed behind it.
 bool is_ipv6(std::string_view text) {
   if (const std::size_t zone = text.find('%'); zone != std::string_view::npos) {
-    if (zone + 1 == text.size() || !std::ranges::all_of(text.substr(zone + 1), is_alnum)) return false;
+    if (zone + 1 == text.size() || !std::ranges::all_of(text.substr(zone + 1), is_alnum))
+      return false;
     text = text.substr(0, zone);
   }
   std::size_t groups = 0;
@@ -54,7 +56,8 @@ bool is_ipv6(std::string_view text) {
     }
     const auto stop = std::ranges::find_if_not(text, is_hex);
     const auto size = static_cast<std::size_t>(stop - text.begin());
-    if (stop != text.end() && *stop == '.') return is_ipv4(text) && (gap ? groups <= 5 : groups == 6);
+    if (stop != text.end() && *stop == '.')
+      return is_ipv4(text) && (gap ? groups <= 5 : groups == 6);
     if (size == 0 || size > 4) return false;
     ++groups, ends = true;
     text.remove_prefix(size);
@@ -67,9 +70,12 @@ bool is_host_name(std::string_view text) {
   for (;;) {
     const std::size_t dot = text.find('.');
     const std::string_view label = text.substr(0, dot);
-    if (label.empty() || label.size() > 63 || label.front() == '-' || label.back() == '-') return false;
-    if (!std::ranges::all_of(label, [](char c) { return is_alnum(c) || c == '-' || c == '_'; })) return false;
-    if (dot == std::string_view::npos) return !std::ranges::all_of(label, is_digit);  // 300.1.1.1 is no name
+    if (label.empty() || label.size() > 63 || label.front() == '-' || label.back() == '-')
+      return false;
+    if (!std::ranges::all_of(label, [](char c) { return is_alnum(c) || c == '-' || c == '_'; }))
+      return false;
+    if (dot == std::string_view::npos)
+      return !std::ranges::all_of(label, is_digit);  // 300.1.1.1 is no name
     text.remove_prefix(dot + 1);
   }
 }
@@ -97,7 +103,8 @@ Result<Address> parse_address(std::string_view text) {
   if (colon == std::string_view::npos) return bad("the port is missing");
   std::string_view host = text.substr(0, colon);
   unsigned port = 0;
-  if (!decimal(text.substr(colon + 1), 65535, port)) return bad("the port must be a number from 0 to 65535");
+  if (!decimal(text.substr(colon + 1), 65535, port))
+    return bad("the port must be a number from 0 to 65535");
   if (host.starts_with('[')) {
     if (!host.ends_with(']') || !is_ipv6(host.substr(1, host.size() - 2)))
       return bad("what is in brackets is no IPv6 address");

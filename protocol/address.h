@@ -19,8 +19,8 @@ struct Address {
   bool operator==(const Address&) const = default;
 };
 
-// Checks the form only; no name is looked up. Error::invalid is one line that quotes the text and says what
-// is wrong.
+// Checks the form only; no name is looked up. Error::invalid is one line that quotes the text and
+// says what is wrong.
 Result<Address> parse_address(std::string_view text);
 
 }  // namespace syncline

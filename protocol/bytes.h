@@ -6,11 +6,13 @@
 
 namespace syncline {
 
-// Raw bytes. Owned ones are a std::string, borrowed ones a std::string_view; neither says anything about text.
+// Raw bytes. Owned ones are a std::string, borrowed ones a std::string_view; neither says anything
+// about text.
 using Bytes = std::string;
 using BytesView = std::string_view;
 
-// Bytes, or a part of them, that several hold and nobody changes: what is large goes from the disk to the wire, and back, without being copied.
+// Bytes, or a part of them, that several hold and nobody changes: what is large goes from the disk
+// to the wire, and back, without being copied.
 class SharedBytes {
  public:
   SharedBytes() = default;
@@ -19,7 +21,9 @@ class SharedBytes {
     whole_ = whole, view_ = *whole;
   }
   // The first `size` of them.
-  SharedBytes(std::shared_ptr<const char[]> bytes, std::size_t size) : view_(bytes.get(), size) { whole_ = std::move(bytes); }
+  SharedBytes(std::shared_ptr<const char[]> bytes, std::size_t size) : view_(bytes.get(), size) {
+    whole_ = std::move(bytes);
+  }
   SharedBytes(const SharedBytes&) = default;
   SharedBytes(SharedBytes&& other) noexcept { swap(other); }
   SharedBytes& operator=(SharedBytes other) noexcept { return swap(other), *this; }

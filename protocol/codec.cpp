@@ -42,7 +42,8 @@ std::uint8_t Reader::u8() {
 std::uint64_t Reader::fixed(std::size_t size) {
   if (in_.size() < size) return fail(), 0;
   std::uint64_t v = 0;
-  for (std::size_t i = 0; i < size; ++i) v |= std::uint64_t{static_cast<std::uint8_t>(in_[i])} << (8 * i);
+  for (std::size_t i = 0; i < size; ++i)
+    v |= std::uint64_t{static_cast<std::uint8_t>(in_[i])} << (8 * i);
   in_.remove_prefix(size);
   return v;
 }
@@ -175,13 +176,15 @@ Record read_record(Reader& r) {
   v.hlc.value = r.u64();
   if (r.u8() != 0) v.base = r.id<Hash128>();
   const bool is_value = v.content.kind == Kind::value;
-  const bool kind_fits = v.folder == kClusterFolder ? is_value || v.content.kind == Kind::deleted : !is_value;
+  const bool kind_fits =
+      v.folder == kClusterFolder ? is_value || v.content.kind == Kind::deleted : !is_value;
   if (!is_canonical_path(v.path) || v.dot.seq == 0 || !kind_fits) r.fail();
   return v;
 }
 
 void write(Writer& w, const Conflict& v) {
-  write(w, v.loser), write(w, v.winner), w.u64(v.detected.value), w.u8(v.resolved ? 1 : 0), write(w, v.dot);
+  write(w, v.loser), write(w, v.winner), w.u64(v.detected.value), w.u8(v.resolved ? 1 : 0),
+      write(w, v.dot);
 }
 
 Conflict read_conflict(Reader& r) {

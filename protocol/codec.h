@@ -10,8 +10,9 @@
 
 namespace syncline {
 
-// Appends the wire form of values to a buffer: varint = LEB128 of at most 10 bytes; fixed-width integers
-// little-endian; a byte string = varint length, then the bytes. PROTOCOL.md has the whole of it.
+// Appends the wire form of values to a buffer: varint = LEB128 of at most 10 bytes; fixed-width
+// integers little-endian; a byte string = varint length, then the bytes. PROTOCOL.md has the whole
+// of it.
 class Writer {
  public:
   static constexpr std::size_t kPartBytes = 4096;
@@ -25,7 +26,8 @@ class Writer {
   }
   void bytes(BytesView v) { varint(v.size()), raw(v); }
   void raw(BytesView v) { out_.append(v); }
-  void shared(const SharedBytes& v);  // as bytes(); from kPartBytes on without a copy, if parts() takes it
+  void shared(
+      const SharedBytes& v);  // as bytes(); from kPartBytes on without a copy, if parts() takes it
   template <std::size_t N, class Tag>
   void id(const FixedBytes<N, Tag>& v) {
     raw(v.view());
@@ -49,11 +51,13 @@ class Writer {
   std::vector<Shared> shared_;
 };
 
-// Takes values off the front of a buffer that it does not own. The first malformed or over-long value makes
-// the reader fail for good: it then yields zeros, so that a decoder may read to its end and ask ok() once.
+// Takes values off the front of a buffer that it does not own. The first malformed or over-long
+// value makes the reader fail for good: it then yields zeros, so that a decoder may read to its end
+// and ask ok() once.
 class Reader {
  public:
-  explicit Reader(BytesView in, const SharedBytes* owner = nullptr) : in_(in), owner_(owner) {}  // `owner`: of `in`, for shared()
+  explicit Reader(BytesView in, const SharedBytes* owner = nullptr)
+      : in_(in), owner_(owner) {}  // `owner`: of `in`, for shared()
 
   std::uint8_t u8();
   std::uint32_t u32() { return static_cast<std::uint32_t>(fixed(4)); }
@@ -63,8 +67,8 @@ class Reader {
     const std::uint64_t v = varint();
     return static_cast<std::int64_t>(v >> 1) ^ -static_cast<std::int64_t>(v & 1);
   }
-  std::size_t count(std::size_t limit);  // a varint above `limit` is malformed
-  BytesView bytes(std::size_t limit);    // borrowed from the input
+  std::size_t count(std::size_t limit);   // a varint above `limit` is malformed
+  BytesView bytes(std::size_t limit);     // borrowed from the input
   SharedBytes shared(std::size_t limit);  // the same; a copy only where the input has no owner
   BytesView raw(std::size_t size);
   template <class Id>
@@ -85,7 +89,8 @@ class Reader {
   bool ok_ = true;
 };
 
-// The values of the data model. `read_*` make the reader fail on anything outside protocol/limits.h.
+// The values of the data model. `read_*` make the reader fail on anything outside
+// protocol/limits.h.
 void write(Writer& w, const Dot& v);
 void write(Writer& w, const VersionVector& v);
 void write(Writer& w, const Content& v);

@@ -6,7 +6,8 @@
 
 namespace syncline {
 
-// Why something expected to fail sometimes has failed. `message` is one line for an administrator: what, where, what to do.
+// Why something expected to fail sometimes has failed. `message` is one line for an administrator:
+// what, where, what to do.
 struct Error {
   enum class Code {
     refused,      // a rule says no (wrong key, expired token, folder of another cluster)

@@ -8,7 +8,8 @@
 namespace syncline {
 
 bool is_own_path(std::string_view path) {
-  for (std::size_t at = path.find(kOwnDirectory); at != path.npos; at = path.find(kOwnDirectory, at + 1)) {
+  for (std::size_t at = path.find(kOwnDirectory); at != path.npos;
+       at = path.find(kOwnDirectory, at + 1)) {
     const std::size_t end = at + kOwnDirectory.size();
     if ((at == 0 || path[at - 1] == '/') && (end == path.size() || path[end] == '/')) return true;
   }
@@ -20,7 +21,8 @@ IgnoreRules IgnoreRules::parse(std::string_view text) {
   if (text.size() > limits::ignore_file_bytes) {
     text = text.substr(0, limits::ignore_file_bytes);
     text = text.substr(0, text.rfind('\n') + 1);
-    out.problems_.push_back({0, fmt::format("longer than {} bytes: what is beyond is left out", limits::ignore_file_bytes)});
+    out.problems_.push_back({0, fmt::format("longer than {} bytes: what is beyond is left out",
+                                            limits::ignore_file_bytes)});
   }
   out.text_ = text;
   std::size_t number = 0;
@@ -31,8 +33,9 @@ IgnoreRules IgnoreRules::parse(std::string_view text) {
     if (line.ends_with('\r')) line.remove_suffix(1);
     ++number;
     if (out.rules_.size() + out.problems_.size() >= limits::ignore_rules) {
-      out.problems_.push_back({number, fmt::format("line {} and all below are left out: more than {} rules", number,
-                                                   limits::ignore_rules)});
+      out.problems_.push_back(
+          {number, fmt::format("line {} and all below are left out: more than {} rules", number,
+                               limits::ignore_rules)});
       break;
     }
     if (!line.empty() && line.front() != '#' && line.front() != ';') out.take_line(number, line);
@@ -63,7 +66,8 @@ IgnoreRules IgnoreRules::without(std::span<const std::string> paths) const {
 }
 
 void IgnoreRules::take_line(std::size_t number, std::string_view line) {
-  if (line == "!") return rules_.clear();  // alone: "- !" is about a file of that name, as for rsync 3.5
+  if (line == "!")
+    return rules_.clear();  // alone: "- !" is about a file of that name, as for rsync 3.5
   const bool include = line.starts_with("+ ");
   if (include || line.starts_with("- ")) line.remove_prefix(2);
   const auto wrong = [&](std::string_view why) {

@@ -12,18 +12,19 @@ using Set = std::bitset<256>;
 std::size_t index_of(char c) { return static_cast<unsigned char>(c); }
 
 // The names of POSIX, with their meaning in the C locale.
-constexpr std::array<std::pair<std::string_view, int (*)(int)>, 12> kClasses{{{"alnum", std::isalnum},
-                                                                             {"alpha", std::isalpha},
-                                                                             {"blank", std::isblank},
-                                                                             {"cntrl", std::iscntrl},
-                                                                             {"digit", std::isdigit},
-                                                                             {"graph", std::isgraph},
-                                                                             {"lower", std::islower},
-                                                                             {"print", std::isprint},
-                                                                             {"punct", std::ispunct},
-                                                                             {"space", std::isspace},
-                                                                             {"upper", std::isupper},
-                                                                             {"xdigit", std::isxdigit}}};
+constexpr std::array<std::pair<std::string_view, int (*)(int)>, 12> kClasses{
+    {{"alnum", std::isalnum},
+     {"alpha", std::isalpha},
+     {"blank", std::isblank},
+     {"cntrl", std::iscntrl},
+     {"digit", std::isdigit},
+     {"graph", std::isgraph},
+     {"lower", std::islower},
+     {"print", std::isprint},
+     {"punct", std::ispunct},
+     {"space", std::isspace},
+     {"upper", std::isupper},
+     {"xdigit", std::isxdigit}}};
 
 tl::unexpected<Error> malformed(const char* why) { return fail(Error::Code::invalid, why); }
 
@@ -67,7 +68,8 @@ Result<IgnorePattern> IgnorePattern::parse(std::string_view text) {
   if (out.directory_only_) text.remove_suffix(1);
   if (text.empty() || text == "/") return malformed("names nothing");
   if (text.find('\0') != text.npos) return malformed("has a zero byte");
-  if (has_impossible_name(text)) return malformed("has an empty name, \".\" or \"..\" between slashes");
+  if (has_impossible_name(text))
+    return malformed("has an empty name, \".\" or \"..\" between slashes");
   const auto slashes = static_cast<std::size_t>(std::ranges::count(text, '/'));
   if (text.front() == '/') {
     out.where_ = Where::root;
@@ -149,7 +151,8 @@ Status IgnorePattern::compile_class(std::string_view text, std::size_t& at, Set&
   const std::size_t end = text.find(":]", at + 2);
   const std::string_view name = text.substr(at + 2, end - at - 2);
   const auto known = std::ranges::find(kClasses, name, [](const auto& c) { return c.first; });
-  if (known == kClasses.end()) return malformed("has a class like [:digit:] whose name is not known");
+  if (known == kClasses.end())
+    return malformed("has a class like [:digit:] whose name is not known");
   for (int c = 0; c < 128; ++c)
     if (known->second(c) != 0) set.set(static_cast<std::size_t>(c));
   at = end + 1;
@@ -171,8 +174,8 @@ bool IgnorePattern::takes(const Token& token, char c) const {
   return false;
 }
 
-// Where a star has taken too little it takes one character more; only the last of each kind can help, for what lies before it has
-// been matched as early as it can be.
+// Where a star has taken too little it takes one character more; only the last of each kind can
+// help, for what lies before it has been matched as early as it can be.
 bool IgnorePattern::matches_text(std::string_view text) const {
   struct Retry {
     std::size_t token = SIZE_MAX, at = 0;  // the token behind the star, and what it takes next

@@ -9,12 +9,14 @@
 
 namespace syncline {
 
-// One pattern of an ignore rule, with the meaning that rsync(1) gives it under "INCLUDE/EXCLUDE PATTERN RULES":
-//   *  any characters but '/'    **  any characters    ?  one character but '/'    [a-z] [!x] [[:digit:]]  one of a set, never '/'
-//   \  takes the next one's meaning away, in a pattern that has one of *?[; in others it is itself
-//   /  at the start: matched from the folder's root on; at the end: directories only
-// A pattern with neither a '/' inside nor "**" is matched with the last name of the path; another one, if not anchored, with the
-// names at its end. "DIR/***" is the directory and all below it.
+// One pattern of an ignore rule, with the meaning that rsync(1) gives it under "INCLUDE/EXCLUDE
+// PATTERN RULES":
+//   *  any characters but '/'    **  any characters    ?  one character but '/'    [a-z] [!x]
+//   [[:digit:]]  one of a set, never '/' \  takes the next one's meaning away, in a pattern that
+//   has one of *?[; in others it is itself /  at the start: matched from the folder's root on; at
+//   the end: directories only
+// A pattern with neither a '/' inside nor "**" is matched with the last name of the path; another
+// one, if not anchored, with the names at its end. "DIR/***" is the directory and all below it.
 class IgnorePattern {
  public:
   // Error::invalid, the text being what is wrong.
@@ -44,9 +46,9 @@ class IgnorePattern {
   std::vector<Token> tokens_;
   std::vector<std::bitset<256>> sets_;
   Where where_ = Where::name;
-  std::size_t names_ = 1;         // Where::end
+  std::size_t names_ = 1;  // Where::end
   bool directory_only_ = false;
-  bool below_too_ = false;        // ends with "***": a directory counts as if its path ended with '/'
+  bool below_too_ = false;  // ends with "***": a directory counts as if its path ended with '/'
 };
 
 }  // namespace syncline

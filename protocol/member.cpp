@@ -21,8 +21,9 @@ constexpr std::uint8_t kFormatHttp =
 
 const unsigned char* raw(BytesView v) { return reinterpret_cast<const unsigned char*>(v.data()); }
 
-// What is signed: a label that no other signature of ours has, the cluster, the thing. All of fixed length
-// but the label, and no label is the start of another, so that no two of them are ever the same bytes.
+// What is signed: a label that no other signature of ours has, the cluster, the thing. All of fixed
+// length but the label, and no label is the start of another, so that no two of them are ever the
+// same bytes.
 Bytes statement(BytesView label, const ClusterId& cluster, BytesView thing) {
   return Bytes(label) + Bytes(cluster.view()) + Bytes(thing);
 }
@@ -41,8 +42,8 @@ void sign_it(T& v, const ClusterId& cluster, const SigningKey& key) {
 template <class T>
 bool verify_it(const T& v, const ClusterId& cluster) {
   const Bytes text = statement(v, cluster);
-  return crypto_sign_verify_detached(v.signature.bytes.data(), raw(text), text.size(), v.node.bytes.data()) ==
-         0;
+  return crypto_sign_verify_detached(v.signature.bytes.data(), raw(text), text.size(),
+                                     v.node.bytes.data()) == 0;
 }
 
 void write(Writer& w, const Member& m) {
@@ -92,15 +93,17 @@ FolderId folder_id_of(std::string_view name) {
   std::array<std::uint8_t, 16> digest{};
   static_assert(sizeof digest >= crypto_generichash_BYTES_MIN);
   const std::string text = fmt::format("syncline folder {}", name);
-  crypto_generichash(digest.data(), digest.size(), reinterpret_cast<const std::uint8_t*>(text.data()), text.size(), nullptr, 0);
+  crypto_generichash(digest.data(), digest.size(),
+                     reinterpret_cast<const std::uint8_t*>(text.data()), text.size(), nullptr, 0);
   FolderId id = 0;
   for (std::size_t i = 0; i < sizeof id; ++i) id = id << 8 | digest[i];
   return id | 0x8000'0000;
 }
 
 bool valid_folder_name(std::string_view name) {
-  return !name.empty() && name.size() <= limits::name_bytes && is_utf8(name) && printable(name) == name &&
-         name.find('/') == std::string_view::npos && name != "." && name != "..";
+  return !name.empty() && name.size() <= limits::name_bytes && is_utf8(name) &&
+         printable(name) == name && name.find('/') == std::string_view::npos && name != "." &&
+         name != "..";
 }
 
 bool valid_node_name(std::string_view name) {
@@ -108,11 +111,16 @@ bool valid_node_name(std::string_view name) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
   };
   return !name.empty() && name.size() <= limits::node_name_bytes && alnum(name.front()) &&
-         std::ranges::all_of(name, [&](char c) { return alnum(c) || c == '.' || c == '-' || c == '_'; });
+         std::ranges::all_of(name,
+                             [&](char c) { return alnum(c) || c == '.' || c == '-' || c == '_'; });
 }
 
-void sign(Member& member, const ClusterId& cluster, const SigningKey& key) { sign_it(member, cluster, key); }
-void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key) { sign_it(actor, cluster, key); }
+void sign(Member& member, const ClusterId& cluster, const SigningKey& key) {
+  sign_it(member, cluster, key);
+}
+void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key) {
+  sign_it(actor, cluster, key);
+}
 bool verify(const Member& member, const ClusterId& cluster) { return verify_it(member, cluster); }
 bool verify(const Actor& actor, const ClusterId& cluster) { return verify_it(actor, cluster); }
 
@@ -122,7 +130,8 @@ Status check(const Member& member) {
   for (const auto& a : member.addresses)
     if (const auto address = parse_address(a); !address || address->port == 0)
       return malformed("member: bad address");
-  if (const auto http = parse_address(member.http); !member.http.empty() && (!http || http->port == 0))
+  if (const auto http = parse_address(member.http);
+      !member.http.empty() && (!http || http->port == 0))
     return malformed("member: bad HTTP address");
   if (member.node.is_zero() || member.link_key.is_zero()) return malformed("member: no key");
   if (encode(member).size() > limits::value_bytes) return malformed("member: addresses too long");
@@ -160,7 +169,8 @@ Result<Actor> decode_actor(BytesView bytes) {
 Bytes encode_departure(const Departure& departure) {
   assert(departure.state != MemberState::joined);
   Writer w;
-  w.u8(kFormat), w.id(departure.node), w.u8(static_cast<std::uint8_t>(departure.state)), w.id(departure.by);
+  w.u8(kFormat), w.id(departure.node), w.u8(static_cast<std::uint8_t>(departure.state)),
+      w.id(departure.by);
   return w.take();
 }
 
@@ -170,7 +180,9 @@ Result<Departure> decode_departure(BytesView bytes) {
   Departure d;
   d.node = r.id<NodeId>();
   const std::uint8_t state = r.u8();
-  if (state != static_cast<std::uint8_t>(MemberState::left) && state != static_cast<std::uint8_t>(MemberState::evicted)) r.fail();
+  if (state != static_cast<std::uint8_t>(MemberState::left) &&
+      state != static_cast<std::uint8_t>(MemberState::evicted))
+    r.fail();
   d.state = static_cast<MemberState>(state), d.by = r.id<NodeId>();
   if (!r.done() || d.node.is_zero()) return tl::unexpected(malformed("departure").error());
   return d;

@@ -6,31 +6,33 @@
 #include "protocol/error.h"
 #include "protocol/ids.h"
 
-// Who belongs to a cluster. Members and actors are records of Kind::value in the cluster's own folder
-// (kClusterFolder), so that they spread like any other change; the payload is the encoded form. PROTOCOL.md,
-// "Membership".
+// Who belongs to a cluster. Members and actors are records of Kind::value in the cluster's own
+// folder (kClusterFolder), so that they spread like any other change; the payload is the encoded
+// form. PROTOCOL.md, "Membership".
 namespace syncline {
 
 using Signature64 = FixedBytes<64, struct SignatureTag>;  // Ed25519
-using SigningKey =
-    FixedBytes<64, struct SigningKeyTag>;  // Ed25519 secret key in libsodium's form: seed, public key
+using SigningKey = FixedBytes<64, struct SigningKeyTag>;  // Ed25519 secret key in libsodium's form:
+                                                          // seed, public key
 
 enum class MemberState : std::uint8_t { joined = 0, left = 1, evicted = 2 };
 
 struct Member {
-  NodeId node;                         // Ed25519 public key: the identity
-  Key32 link_key;                      // X25519 public key of its links
-  Signature64 signature;               // by `node` over ("syncline member", cluster id, link_key)
-  std::string name;                    // valid_node_name()
-  std::vector<std::string> addresses;  // HOST:PORT, at most limits::addresses; may be empty (it calls us)
-  NodeId admitted_by;                  // zero for the founder
+  NodeId node;            // Ed25519 public key: the identity
+  Key32 link_key;         // X25519 public key of its links
+  Signature64 signature;  // by `node` over ("syncline member", cluster id, link_key)
+  std::string name;       // valid_node_name()
+  std::vector<std::string>
+      addresses;       // HOST:PORT, at most limits::addresses; may be empty (it calls us)
+  NodeId admitted_by;  // zero for the founder
   MemberState state = MemberState::joined;
   std::string http;  // HOST:PORT that its HTTP server is bound to, also 0.0.0.0; empty: not told
   bool operator==(const Member&) const = default;
 };
 
-// What ends a membership: the value "gone/<hex>" of kClusterFolder, written by any member and never deleted. It outranks the member's own
-// record, which that member may have written anew before it heard.
+// What ends a membership: the value "gone/<hex>" of kClusterFolder, written by any member and never
+// deleted. It outranks the member's own record, which that member may have written anew before it
+// heard.
 struct Departure {
   NodeId node;
   MemberState state = MemberState::evicted;  // never joined
@@ -38,7 +40,8 @@ struct Departure {
   bool operator==(const Departure&) const = default;
 };
 
-// A folder of the cluster beyond the one that it was founded with: the value "folders/<id, 8 hex digits>" of kClusterFolder.
+// A folder of the cluster beyond the one that it was founded with: the value "folders/<id, 8 hex
+// digits>" of kClusterFolder.
 struct ClusterFolder {
   FolderId id = 0;
   std::string name;  // valid_folder_name()
@@ -59,7 +62,8 @@ std::string actor_path(const ActorId& actor);
 std::string departure_path(const NodeId& node);  // "gone/<hex>"
 std::string folder_path(FolderId folder);        // "folders/<hex>"
 
-// Follows from the name, so that members that found a folder of one name at the same time found one folder. Never 0 or kFirstFolder.
+// Follows from the name, so that members that found a folder of one name at the same time found one
+// folder. Never 0 or kFirstFolder.
 FolderId folder_id_of(std::string_view name);
 // UTF-8 without control characters, one path component.
 bool valid_folder_name(std::string_view name);
@@ -73,8 +77,9 @@ void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key);
 bool verify(const Member& member, const ClusterId& cluster);
 bool verify(const Actor& actor, const ClusterId& cluster);
 
-// At most limits::value_bytes: `check` says so before anything is built upon a member. Decoding fails with
-// Error::invalid on a bad name, address, length or state; it does not verify the signature.
+// At most limits::value_bytes: `check` says so before anything is built upon a member. Decoding
+// fails with Error::invalid on a bad name, address, length or state; it does not verify the
+// signature.
 Status check(const Member& member);
 Bytes encode_member(const Member& member);
 Bytes encode_actor(const Actor& actor);
@@ -87,8 +92,9 @@ Result<ClusterFolder> decode_folder(BytesView bytes);
 
 // The two messages of `cluster join`, over a link whose key is the token's secret.
 struct JoinRequest {
-  std::uint32_t version = 0;  // kProtocolVersion of the newcomer; always the first field, in every version
-  Member member;              // signed by the newcomer itself; a wildcard address is replaced by the inviter
+  std::uint32_t version =
+      0;          // kProtocolVersion of the newcomer; always the first field, in every version
+  Member member;  // signed by the newcomer itself; a wildcard address is replaced by the inviter
   bool operator==(const JoinRequest&) const = default;
 };
 struct JoinFolder {
@@ -103,12 +109,14 @@ struct JoinReply {
   Key32 psk;                        // of the links between members; secret
   Member you;                       // as admitted, with the addresses that the others will use
   std::vector<JoinFolder> folders;  // at most limits::folders
-  std::vector<Member> members;  // whom to call first, the inviter among them; at most limits::join_members
+  std::vector<Member>
+      members;  // whom to call first, the inviter among them; at most limits::join_members
   bool operator==(const JoinReply&) const = default;
 };
 Bytes encode_join_request(const JoinRequest& request);
 Bytes encode_join_reply(const JoinReply& reply);
-// A request of another version decodes to its version and an empty member, so that the refusal can name it.
+// A request of another version decodes to its version and an empty member, so that the refusal can
+// name it.
 Result<JoinRequest> decode_join_request(BytesView bytes);
 Result<JoinReply> decode_join_reply(BytesView bytes);
 

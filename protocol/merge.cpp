@@ -18,7 +18,8 @@ Merged merge(const Record& live, const Record& incoming) {
   const Record& winner = incoming_wins ? incoming : live;
   const Record& loser = incoming_wins ? live : incoming;
   const bool seen = winner.context.covers(loser.dot) && !planted(Fault::dominated_listed);
-  const bool listed = !seen && worth_a_conflict(winner.content, loser.content) && !planted(Fault::loser_never_listed);
+  const bool listed = !seen && worth_a_conflict(winner.content, loser.content) &&
+                      !planted(Fault::loser_never_listed);
   return {.incoming_wins = incoming_wins, .loser_unseen = listed};
 }
 

@@ -10,10 +10,12 @@
 namespace syncline {
 namespace {
 
-// One pair of functions a message; the type byte is the message's position in the variant, plus one.
+// One pair of functions a message; the type byte is the message's position in the variant, plus
+// one.
 
 void put(Writer& w, const Hello& m) {
-  w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor), w.u8(m.ready), write(w, m.vector);
+  w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor), w.u8(m.ready),
+      write(w, m.vector);
 }
 void get(Reader& r, Hello& m) {
   m.version = static_cast<std::uint32_t>(r.count(UINT32_MAX));
@@ -53,7 +55,8 @@ void put(Writer& w, const Entries::Item& i) {
   w.u8(static_cast<std::uint8_t>(i.entry.index()));
   std::visit([&w](const auto& entry) { write(w, entry); }, i.entry);
   w.u8(i.attachment ? 1 : 0);
-  if (i.attachment) w.u8(static_cast<std::uint8_t>(i.attachment->encoding)), w.shared(i.attachment->bytes);
+  if (i.attachment)
+    w.u8(static_cast<std::uint8_t>(i.attachment->encoding)), w.shared(i.attachment->bytes);
 }
 
 Encoding get_encoding(Reader& r) {
@@ -79,12 +82,16 @@ const Dot& dot_of(const Entries::Item& i) {
   return std::visit([](const auto& entry) -> const Dot& { return entry.dot; }, i.entry);
 }
 
-constexpr std::size_t kItemBytesMin = 32;  // of an Entries::Item: its dot, its HLC and the lengths of the rest
+constexpr std::size_t kItemBytesMin =
+    32;  // of an Entries::Item: its dot, its HLC and the lengths of the rest
 
 void put(Writer& w, const Entries& m) {
   constexpr std::size_t roughly = 256;  // a record
   std::size_t size = roughly;
-  for (const auto& i : m.items) size += roughly + (i.attachment && i.attachment->bytes.size() < Writer::kPartBytes ? i.attachment->bytes.size() : 0);
+  for (const auto& i : m.items)
+    size += roughly + (i.attachment && i.attachment->bytes.size() < Writer::kPartBytes
+                           ? i.attachment->bytes.size()
+                           : 0);
   w.reserve(size);
   w.id(m.actor), w.varint(m.after), w.varint(m.upto), w.varint(m.items.size());
   for (const auto& i : m.items) put(w, i);
@@ -143,7 +150,8 @@ void put(Writer& w, const Unavailable& m) { w.varint(m.id); }
 void get(Reader& r, Unavailable& m) { m.id = r.varint(); }
 
 void put(Writer& w, const Probe& m) {
-  w.varint(m.id), w.varint(m.folder), w.bytes(m.path), write(w, m.dot), w.u64(m.hlc.value), w.u8(m.durable);
+  w.varint(m.id), w.varint(m.folder), w.bytes(m.path), write(w, m.dot), w.u64(m.hlc.value),
+      w.u8(m.durable);
 }
 void get(Reader& r, Probe& m) {
   m.id = r.varint();
@@ -198,10 +206,10 @@ void get(Reader& r, Settle& m) {
 void put(Writer& w, const Settled& m) { w.varint(m.id); }
 void get(Reader& r, Settled& m) { m.id = r.varint(); }
 
-constexpr const char* kNames[] = {"Hello",       "Announce", "Digest", "AskVector",   "Need",
-                                  "Entries",     "Want",     "Piece",  "Unavailable", "Probe",
-                                  "ProbeAnswer", "Refusal",  "Lookup", "LookupAnswer", "Settle",
-                                  "Settled"};
+constexpr const char* kNames[] = {"Hello",       "Announce",     "Digest",      "AskVector",
+                                  "Need",        "Entries",      "Want",        "Piece",
+                                  "Unavailable", "Probe",        "ProbeAnswer", "Refusal",
+                                  "Lookup",      "LookupAnswer", "Settle",      "Settled"};
 static_assert(std::size(kNames) == std::variant_size_v<Message>);
 
 template <std::size_t... I>
@@ -226,7 +234,8 @@ SharedParts encode_shared(const Message& message) { return written(message).part
 static Result<Message> decode_plain(BytesView bytes, const SharedBytes* shared) {
   Reader r(bytes, shared);
   const std::size_t index = std::size_t{r.u8()} - 1;
-  if (index >= std::variant_size_v<Message>) return fail(Error::Code::invalid, "message of an unknown type");
+  if (index >= std::variant_size_v<Message>)
+    return fail(Error::Code::invalid, "message of an unknown type");
   Message m = blank(index, std::make_index_sequence<std::variant_size_v<Message>>{});
   std::visit([&r](auto& v) { get(r, v); }, m);
   if (!r.done())
@@ -236,7 +245,8 @@ static Result<Message> decode_plain(BytesView bytes, const SharedBytes* shared) 
 }
 
 static Result<Message> decode(BytesView bytes, const SharedBytes* shared) {
-  if (bytes.size() > limits::message_bytes) return fail(Error::Code::invalid, "message over its limit");
+  if (bytes.size() > limits::message_bytes)
+    return fail(Error::Code::invalid, "message over its limit");
   if (!is_packed(bytes)) return decode_plain(bytes, shared);
   return unpack(bytes).and_then([](Bytes&& unpacked) {
     const SharedBytes plain(std::move(unpacked));

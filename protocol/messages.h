@@ -8,9 +8,9 @@
 #include "protocol/error.h"
 #include "protocol/record.h"
 
-// What two linked members say to each other. Each message is one type byte, then its fields in the order
-// given here, in the forms of protocol/codec.h (PROTOCOL.md, "Messages"). Plain data; encode() and decode()
-// are pure.
+// What two linked members say to each other. Each message is one type byte, then its fields in the
+// order given here, in the forms of protocol/codec.h (PROTOCOL.md, "Messages"). Plain data;
+// encode() and decode() are pure.
 namespace syncline {
 
 inline constexpr std::uint32_t kProtocolVersion = 1;
@@ -22,9 +22,10 @@ enum class Encoding : std::uint8_t { raw = 0, delta = 1 };
 struct Hello {
   std::uint32_t version = kProtocolVersion;
   std::string name;
-  std::uint64_t wall_ms = 0;  // the sender's clock, so that a wrong one is noticed before it does harm
-  ActorId actor;              // the sender's own; zero until it has written something
-  bool ready = false;         // caught up (see Announce)
+  std::uint64_t wall_ms =
+      0;               // the sender's clock, so that a wrong one is noticed before it does harm
+  ActorId actor;       // the sender's own; zero until it has written something
+  bool ready = false;  // caught up (see Announce)
   VersionVector vector;
   bool operator==(const Hello&) const = default;
 };
@@ -37,8 +38,8 @@ struct Announce {
   bool operator==(const Announce&) const = default;
 };
 
-// Sent now and then when nothing happens: a hash of the sender's whole vector. A receiver that believes
-// otherwise asks by AskVector.
+// Sent now and then when nothing happens: a hash of the sender's whole vector. A receiver that
+// believes otherwise asks by AskVector.
 struct Digest {
   Hash128 vector_hash;
   bool operator==(const Digest&) const = default;
@@ -58,12 +59,13 @@ struct Need {
   bool operator==(const Need&) const = default;
 };
 
-// All live log entries of `actor` with after < seq <= upto, ascending. A receiver that holds less than
-// `after` must not take it: there is a gap. One that takes it holds `upto`.
+// All live log entries of `actor` with after < seq <= upto, ascending. A receiver that holds less
+// than `after` must not take it: there is a gap. One that takes it holds `upto`.
 struct Entries {
   struct Attachment {  // a file's bytes riding with its record
     Encoding encoding = Encoding::raw;
-    SharedBytes bytes;  // raw: the content, or the path from which a directory was renamed; delta: from the record's `base` (protocol/delta/delta.h)
+    SharedBytes bytes;  // raw: the content, or the path from which a directory was renamed; delta:
+                        // from the record's `base` (protocol/delta/delta.h)
     bool operator==(const Attachment&) const = default;
   };
   struct Item {
@@ -75,8 +77,9 @@ struct Entries {
   std::uint64_t after = 0;
   std::uint64_t upto = 0;
   std::vector<Item> items;
-  // What had been overwritten is left out. Who takes the rest holds `upto` only once it holds this, too, among which is what overwrote it: its
-  // sender may forget that before anybody else has it. Empty where nothing was left out.
+  // What had been overwritten is left out. Who takes the rest holds `upto` only once it holds this,
+  // too, among which is what overwrote it: its sender may forget that before anybody else has it.
+  // Empty where nothing was left out.
   VersionVector needs;
   bool operator==(const Entries&) const = default;
 };
@@ -122,12 +125,14 @@ struct Probe {
 };
 struct ProbeAnswer {
   std::uint64_t id = 0;
-  bool never = false;  // it will not be shown: the path is ignored there, or the node does not take over what others write
+  bool never = false;  // it will not be shown: the path is ignored there, or the node does not take
+                       // over what others write
   bool operator==(const ProbeAnswer&) const = default;
 };
 
-// "Do you know a live version of this path?": asked before a reader is told that there is none. The answer is
-// about the moment at which the question is taken up: what is on the disk by then counts, noticed or not.
+// "Do you know a live version of this path?": asked before a reader is told that there is none. The
+// answer is about the moment at which the question is taken up: what is on the disk by then counts,
+// noticed or not.
 struct Lookup {
   std::uint64_t id = 0;  // chosen by the sender, unique on the link
   FolderId folder = 0;
@@ -153,11 +158,12 @@ struct Refusal {
   bool operator==(const Refusal&) const = default;
 };
 
-// "Tell me once all that my last Announce named is on your disk, contents included": asked before a node is
-// taken out of service. The next one takes the place of one that has not been answered.
+// "Tell me once all that my last Announce named is on your disk, contents included": asked before a
+// node is taken out of service. The next one takes the place of one that has not been answered.
 struct Settle {
-  std::uint64_t id = 0;           // chosen by the sender, unique on the link
-  std::vector<FolderId> folders{};  // whose contents are meant: those that the sender has; at most limits::folders
+  std::uint64_t id = 0;  // chosen by the sender, unique on the link
+  std::vector<FolderId>
+      folders{};  // whose contents are meant: those that the sender has; at most limits::folders
   bool operator==(const Settle&) const = default;
 };
 struct Settled {
@@ -165,12 +171,15 @@ struct Settled {
   bool operator==(const Settled&) const = default;
 };
 
-using Message = std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece, Unavailable,
-                             Probe, ProbeAnswer, Refusal, Lookup, LookupAnswer, Settle, Settled>;
+using Message =
+    std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece, Unavailable, Probe,
+                 ProbeAnswer, Refusal, Lookup, LookupAnswer, Settle, Settled>;
 
 Bytes encode(const Message& message);
-SharedParts encode_shared(const Message& message);  // the same; large contents are shared, not copied
-// Also of what pack() (protocol/packing.h) made of it. Error::invalid with the kind of message and what is wrong with it.
+SharedParts encode_shared(
+    const Message& message);  // the same; large contents are shared, not copied
+// Also of what pack() (protocol/packing.h) made of it. Error::invalid with the kind of message and
+// what is wrong with it.
 Result<Message> decode(BytesView bytes);
 // Bytes of files are then parts of `message`.
 Result<Message> decode_shared(const SharedBytes& message);

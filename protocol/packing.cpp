@@ -14,7 +14,7 @@ namespace {
 
 constexpr char kPacked = 0;  // where other messages have their type
 constexpr int kLevel = 3, kSampleLevel = 1;
-constexpr std::size_t kMin = 512;         // shorter messages are one datagram either way
+constexpr std::size_t kMin = 512;  // shorter messages are one datagram either way
 constexpr std::size_t kSample = 8 * 1024;
 
 // Gains less than an eighth: not worth the receiver's time.
@@ -76,9 +76,11 @@ Result<Bytes> unpack(BytesView packed) {
   const std::size_t size = r.count(limits::message_bytes);
   const BytesView frame = r.raw(r.left());
   const auto malformed = [] { return fail(Error::Code::invalid, "malformed packed message"); };
-  if (!is_packed(packed) || !r.ok() || ZSTD_getFrameContentSize(frame.data(), frame.size()) != size) return malformed();
+  if (!is_packed(packed) || !r.ok() || ZSTD_getFrameContentSize(frame.data(), frame.size()) != size)
+    return malformed();
   Bytes out(size, '\0');
-  if (ZSTD_decompress(out.data(), out.size(), frame.data(), frame.size()) != size) return malformed();
+  if (ZSTD_decompress(out.data(), out.size(), frame.data(), frame.size()) != size)
+    return malformed();
   return out;
 }
 

@@ -3,9 +3,10 @@
 
 namespace syncline {
 
-// Faults that the simulator's checkers must find (tests/sim/fault_test.cpp): proof that they bite. Each is one
-// thing that this program does right, done wrong. They exist only where SYNCLINE_PLANTED_FAULTS is defined, in
-// one test's own copy of the sources concerned; everywhere else planted() is false when it is compiled.
+// Faults that the simulator's checkers must find (tests/sim/fault_test.cpp): proof that they bite.
+// Each is one thing that this program does right, done wrong. They exist only where
+// SYNCLINE_PLANTED_FAULTS is defined, in one test's own copy of the sources concerned; everywhere
+// else planted() is false when it is compiled.
 enum class Fault : std::uint8_t {
   none,
   // which version wins, and what becomes of the other
@@ -19,9 +20,10 @@ enum class Fault : std::uint8_t {
   loser_bytes_lost,    // it is listed, but nobody keeps its bytes
   resolution_undone,   // of two states of a conflict the last to come stands
   // what nodes tell each other
-  dot_used_again,         // two versions of one actor get the same number
-  counter_restored,       // an actor lives as long as its index: a crash or a backup sets its counter back
-  gap_skipped,            // what comes after a gap in a log is taken for its next part
+  dot_used_again,    // two versions of one actor get the same number
+  counter_restored,  // an actor lives as long as its index: a crash or a backup sets its counter
+                     // back
+  gap_skipped,       // what comes after a gap in a log is taken for its next part
   vector_before_records,  // a claim is committed before what it claims
   tombstone_dropped,      // a tombstone is forgotten as soon as it is carried out here
   retry_forgotten,        // what could not be done is not tried again
@@ -35,10 +37,10 @@ enum class Fault : std::uint8_t {
   members_miscounted,  // who is linked is counted once, whoever becomes a member later
   departed_is_ready,   // who has left takes readers
   // what is damaged
-  rot_published,      // bytes that nobody wrote are taken for somebody's work
-  rot_passed_over,    // a rotten file passes for whole
-  repair_forgotten,   // what was found damaged is not brought again
-  owner_forgotten,    // what an apply makes stays the node's own
+  rot_published,     // bytes that nobody wrote are taken for somebody's work
+  rot_passed_over,   // a rotten file passes for whole
+  repair_forgotten,  // what was found damaged is not brought again
+  owner_forgotten,   // what an apply makes stays the node's own
   // what is held back
   receiver_publishes,  // a folder that only receives publishes what is changed in it
   sender_takes_over,   // one that only sends takes over what others wrote

@@ -17,7 +17,8 @@ bool is_canonical_path(std::string_view path) {
   while (true) {
     const std::size_t slash = path.find('/');
     const std::string_view name = path.substr(0, slash);
-    if (name.empty() || name == "." || name == ".." || name.size() > limits::name_bytes) return false;
+    if (name.empty() || name == "." || name == ".." || name.size() > limits::name_bytes)
+      return false;
     if (name.find('\0') != std::string_view::npos) return false;
     if (slash == std::string_view::npos) return true;
     path.remove_prefix(slash + 1);

@@ -42,8 +42,8 @@ std::string token_text(const Token& token) {
   for (const auto& a : token.addresses) w.bytes(a);
   const Bytes body = w.data() + checksum(w.data());
   std::string base64(sodium_base64_ENCODED_LEN(body.size(), kBase64), '\0');
-  sodium_bin2base64(base64.data(), base64.size(), reinterpret_cast<const unsigned char*>(body.data()),
-                    body.size(), kBase64);
+  sodium_bin2base64(base64.data(), base64.size(),
+                    reinterpret_cast<const unsigned char*>(body.data()), body.size(), kBase64);
   base64.pop_back();  // the terminating zero
   return std::string(kPrefix) + base64;
 }
@@ -55,14 +55,15 @@ Result<Token> parse_token(std::string_view text) {
   constexpr std::string_view cut =
       "is damaged or cut off: copy the whole of what `syncline cluster invite` printed";
   text = trimmed(text);
-  if (!text.starts_with(kPrefix)) return bad("does not start with \"syncline-\": this is not a join token");
+  if (!text.starts_with(kPrefix))
+    return bad("does not start with \"syncline-\": this is not a join token");
   text.remove_prefix(kPrefix.size());
   if (text.size() > limits::token_bytes) return bad("is too long");
 
   Bytes body(text.size(), '\0');
   std::size_t size = 0;
-  if (sodium_base642bin(reinterpret_cast<unsigned char*>(body.data()), body.size(), text.data(), text.size(),
-                        nullptr, &size, nullptr, kBase64) != 0 ||
+  if (sodium_base642bin(reinterpret_cast<unsigned char*>(body.data()), body.size(), text.data(),
+                        text.size(), nullptr, &size, nullptr, kBase64) != 0 ||
       size <= kChecksumBytes)
     return bad(cut);
   body.resize(size);
@@ -71,7 +72,8 @@ Result<Token> parse_token(std::string_view text) {
 
   Reader r(content);
   Token token;
-  if (r.u8() != kVersion) return bad("is of another version of syncline: use the same version on all nodes");
+  if (r.u8() != kVersion)
+    return bad("is of another version of syncline: use the same version on all nodes");
   token.cluster = r.id<ClusterId>(), token.inviter_key = r.id<Key32>();
   const BytesView id = r.raw(token.id.size());
   if (r.ok()) std::copy(id.begin(), id.end(), token.id.begin());
@@ -80,7 +82,8 @@ Result<Token> parse_token(std::string_view text) {
     token.addresses.emplace_back(r.bytes(limits::address_bytes));
   if (!r.done() || token.addresses.empty()) return bad("is malformed");
   for (const auto& a : token.addresses)
-    if (const auto address = parse_address(a); !address || address->port == 0) return bad("is malformed");
+    if (const auto address = parse_address(a); !address || address->port == 0)
+      return bad("is malformed");
   return token;
 }
 

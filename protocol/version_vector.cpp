@@ -5,8 +5,9 @@
 namespace syncline {
 
 static auto at(auto& entries, const ActorId& actor) {
-  return std::lower_bound(entries.begin(), entries.end(), actor,
-                          [](const VersionVector::Entry& e, const ActorId& a) { return e.actor < a; });
+  return std::lower_bound(
+      entries.begin(), entries.end(), actor,
+      [](const VersionVector::Entry& e, const ActorId& a) { return e.actor < a; });
 }
 
 std::uint64_t VersionVector::get(const ActorId& actor) const {

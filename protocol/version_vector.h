@@ -6,8 +6,9 @@
 
 namespace syncline {
 
-// Sparse version vector: actor -> highest seq, an absent actor counting as 0. Sorted by actor, so that equal vectors have
-// equal bytes. A record's context holds what the writer had seen of one path; a node's vector what it holds without gaps.
+// Sparse version vector: actor -> highest seq, an absent actor counting as 0. Sorted by actor, so
+// that equal vectors have equal bytes. A record's context holds what the writer had seen of one
+// path; a node's vector what it holds without gaps.
 class VersionVector {
  public:
   struct Entry {
@@ -17,9 +18,10 @@ class VersionVector {
   };
 
   std::uint64_t get(const ActorId& actor) const;
-  void raise(const ActorId& actor, std::uint64_t seq);  // to the greater of the two; seq 0 adds nothing
+  void raise(const ActorId& actor,
+             std::uint64_t seq);  // to the greater of the two; seq 0 adds nothing
   void raise(const Dot& dot) { raise(dot.actor, dot.seq); }
-  void merge(const VersionVector& other);               // the least upper bound
+  void merge(const VersionVector& other);  // the least upper bound
   bool covers(const Dot& dot) const { return get(dot.actor) >= dot.seq; }
   bool covers(const VersionVector& other) const;
 

@@ -14,12 +14,15 @@ std::string_view base_name(std::string_view path) {
   const std::size_t at = path.find_last_of("/\\");
   return at == path.npos ? path : path.substr(at + 1);
 }
-bool is_rsync(std::string_view word) { return base_name(word) == "rsync" || base_name(word) == "rsync.exe"; }
+bool is_rsync(std::string_view word) {
+  return base_name(word) == "rsync" || base_name(word) == "rsync.exe";
+}
 
 // Where the shell takes over again: what follows is no argument of rsync.
 bool ends_command(std::string_view word) {
-  return word == "&&" || word == "||" || word == "|" || word == ";" || word == "&" || word.starts_with('>') ||
-         word.starts_with("2>") || word.starts_with("1>") || word.starts_with("&>");
+  return word == "&&" || word == "||" || word == "|" || word == ";" || word == "&" ||
+         word.starts_with('>') || word.starts_with("2>") || word.starts_with("1>") ||
+         word.starts_with("&>");
 }
 
 // A place without a user name or a password in it.
@@ -85,7 +88,8 @@ class Reader {
       password = password || words_[i].find("RSYNC_PASSWORD=") != std::string::npos;
     if (password)
       say("RSYNC_PASSWORD", "", Verdict::not_needed,
-          "no passwords: members prove themselves by keys. Take it out of the old job and change it where "
+          "no passwords: members prove themselves by keys. Take it out of the old job and change "
+          "it where "
           "else it is used");
     if (program > (password ? 1u : 0u))
       say("what starts it", "", Verdict::not_needed,
@@ -98,7 +102,8 @@ class Reader {
     ImportRules said = rules_of_option(option.name, value);
     std::ranges::move(said.rules, std::back_inserter(out_.rules));
     const bool taken = said.problem.empty();
-    say(shown, option.shows_value ? printable(value) : "", taken ? option.verdict : Verdict::unsupported,
+    say(shown, option.shows_value ? printable(value) : "",
+        taken ? option.verdict : Verdict::unsupported,
         taken ? option.text : printable(said.problem));
   }
 
@@ -119,7 +124,8 @@ class Reader {
     }
     if (name.starts_with("no-")) {
       const std::string_view rest = name.substr(3);
-      const RsyncOption* option = rest.size() == 1 ? rsync_option(rest.front()) : rsync_option(rest);
+      const RsyncOption* option =
+          rest.size() == 1 ? rsync_option(rest.front()) : rsync_option(rest);
       if (option) return read_no(name, *option);
     }
     unknown(fmt::format("--{}", printable(name.substr(0, 40))));
@@ -169,7 +175,8 @@ class Reader {
       say("SRC", printable(source), Verdict::taken,
           "a member of the cluster; there is no direction any more: each may write");
     if (!out_.destination.empty())
-      say("DEST", printable(out_.destination), Verdict::taken, "a member of the cluster, as the source is");
+      say("DEST", printable(out_.destination), Verdict::taken,
+          "a member of the cluster, as the source is");
   }
 
   const std::vector<std::string>& words_;

@@ -19,7 +19,8 @@ std::string_view trimmed(std::string_view text) {
 // Letters, blanks and '-' only: what cannot be a line of a secrets file given by mistake.
 bool could_be_a_name(std::string_view text) {
   return text.size() <= 40 && std::ranges::all_of(text, [](char c) {
-           return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == ' ' || c == '-' || c == '_';
+           return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == ' ' || c == '-' ||
+                  c == '_';
          });
 }
 
@@ -66,7 +67,8 @@ class Reader {
   void say(std::string option, std::string value, Verdict verdict, std::string text) {
     std::string where = fmt::format("{}:{}", printable(file_), number_);
     if (in_module_) where += fmt::format(" [{}]", printable(out_.folders.back().name));
-    out_.answers.push_back({std::move(where), std::move(option), std::move(value), verdict, std::move(text)});
+    out_.answers.push_back(
+        {std::move(where), std::move(option), std::move(value), verdict, std::move(text)});
   }
 
   void section(std::string_view text) {
@@ -83,7 +85,8 @@ class Reader {
     const ConfParameter* known = conf_parameter(name);
     if (!known)
       return say(could_be_a_name(name) ? std::string(name) : "(a line)", "", Verdict::unknown,
-                 "no parameter that this version of Syncline knows: look it up in rsyncd.conf(5) and judge "
+                 "no parameter that this version of Syncline knows: look it up in rsyncd.conf(5) "
+                 "and judge "
                  "for yourself");
     const bool off = known->shows_value && (value == "no" || value == "false" || value == "0");
     if (off && known->verdict == Verdict::unsupported)
@@ -93,7 +96,8 @@ class Reader {
     ImportFolder& folder = in_module_ ? out_.folders.back() : global_;
     ImportRules said = rules_of_parameter(known->name, value);
     std::ranges::move(said.rules, std::back_inserter(folder.rules));
-    if (!said.problem.empty()) say(known->name, printable(value), Verdict::unsupported, printable(said.problem));
+    if (!said.problem.empty())
+      say(known->name, printable(value), Verdict::unsupported, printable(said.problem));
     switch (known->effect) {
       case ConfEffect::path: {
         const ImportPlace place = place_of(value);

@@ -21,8 +21,8 @@ std::string last_part(const std::string& path) {
   return name.empty() ? "uploads" : name;
 }
 
-// The module of the client's line among those of the daemon; a lone module is meant by whatever line there
-// is.
+// The module of the client's line among those of the daemon; a lone module is meant by whatever
+// line there is.
 ImportFolder* folder_of(ImportResult& result, const std::string& module) {
   const auto at =
       std::ranges::find_if(result.folders, [&](const ImportFolder& f) { return f.name == module; });
@@ -30,8 +30,8 @@ ImportFolder* folder_of(ImportResult& result, const std::string& module) {
   return module.empty() && result.folders.size() == 1 ? &result.folders.front() : nullptr;
 }
 
-// Who has the files today founds the cluster: the daemon's side when the client pulls, the client's when it
-// pushes.
+// Who has the files today founds the cluster: the daemon's side when the client pulls, the client's
+// when it pushes.
 void take_client(const ImportClient& client, ImportResult& result) {
   if (client.sources.empty() || client.destination.empty()) return;
   const ImportPlace from = place_of(client.sources.front()), to = place_of(client.destination);
@@ -47,9 +47,11 @@ void take_client(const ImportClient& client, ImportResult& result) {
   folder->windows = folder->windows || here.windows || there.windows;
   folder->rules.insert(folder->rules.end(), client.rules.begin(), client.rules.end());
   const bool from_above = !client.sources.front().ends_with('/') && from.module.empty();
-  if (from_above && std::ranges::any_of(client.rules, [](const std::string& rule) { return rule.find(" /") == 1; }))
+  if (from_above && std::ranges::any_of(
+                        client.rules, [](const std::string& rule) { return rule.find(" /") == 1; }))
     result.notes.push_back(
-        "a rule that begins with / counts from the folder; the client line, whose source has no / at its end, counted from the "
+        "a rule that begins with / counts from the folder; the client line, whose source has no / "
+        "at its end, counted from the "
         "directory above: take the folder's own name out of such rules");
   folder->path = pushes ? here.path : daemon;
   folder->other = pushes ? daemon : here.path;
@@ -67,29 +69,35 @@ ImportResult import_rsync(std::string_view conf, const std::string& file,
   ImportConf read = read_conf(conf, file);
   ImportResult result{std::move(read.answers), std::move(read.folders), {}, false};
   for (std::size_t i = 0; i < clients.size() && i < limits::import_clients; ++i) {
-    ImportClient client = read_client(std::string_view(clients[i]).substr(0, limits::import_line_bytes),
-                                      fmt::format("client {}", i + 1));
+    ImportClient client =
+        read_client(std::string_view(clients[i]).substr(0, limits::import_line_bytes),
+                    fmt::format("client {}", i + 1));
     take_client(client, result);
     result.strict = result.strict || client.fsync;
     std::ranges::move(client.answers, std::back_inserter(result.answers));
   }
   if (clients.size() > limits::import_clients)
-    result.notes.push_back(fmt::format("only the first {} client lines were read", limits::import_clients));
+    result.notes.push_back(
+        fmt::format("only the first {} client lines were read", limits::import_clients));
   if (!result.folders.empty())
     result.notes.push_back(
-        "as long as the old job still runs, give it --exclude=/.syncline/ (its --delete would remove that "
+        "as long as the old job still runs, give it --exclude=/.syncline/ (its --delete would "
+        "remove that "
         "directory); MIGRATING.md has the steps");
   if (result.folders.size() > 1)
     result.notes.push_back(
-        "the first module is the folder that a node is made with, the others are added to it; which servers have "
+        "the first module is the folder that a node is made with, the others are added to it; "
+        "which servers have "
         "them may differ");
   if (std::ranges::any_of(result.folders, &ImportFolder::windows))
     result.notes.push_back(
-        "Syncline runs on Linux only in this version: a Windows server cannot be a member yet, and its path "
+        "Syncline runs on Linux only in this version: a Windows server cannot be a member yet, and "
+        "its path "
         "below is a placeholder");
   if (result.folders.empty())
     result.notes.push_back(
-        "no module and no client line with a source and a destination: there is no folder to configure");
+        "no module and no client line with a source and a destination: there is no folder to "
+        "configure");
   return result;
 }
 
@@ -101,11 +109,13 @@ Result<std::string> read_import_file(const std::string& name) {
     return fail(Error::Code::io, fmt::format("{}: {}", printable(name), std::strerror(errno)));
   std::string text(limits::import_file_bytes + 1, '\0');
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (in.bad()) return fail(Error::Code::io, fmt::format("{}: {}", printable(name), std::strerror(errno)));
+  if (in.bad())
+    return fail(Error::Code::io, fmt::format("{}: {}", printable(name), std::strerror(errno)));
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.size() > limits::import_file_bytes)
-    return fail(Error::Code::invalid, fmt::format("{}: larger than {} bytes: this is no rsyncd.conf",
-                                                  printable(name), limits::import_file_bytes));
+    return fail(Error::Code::invalid,
+                fmt::format("{}: larger than {} bytes: this is no rsyncd.conf", printable(name),
+                            limits::import_file_bytes));
   return text;
 }
 

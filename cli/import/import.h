@@ -6,8 +6,8 @@
 
 #include "protocol/error.h"
 
-// `syncline import`: what an rsyncd.conf and the command lines of its clients become. Pure, but for reading
-// the file that is named.
+// `syncline import`: what an rsyncd.conf and the command lines of its clients become. Pure, but for
+// reading the file that is named.
 namespace syncline {
 
 enum class Verdict : std::uint8_t { taken, not_needed, unsupported, unknown };
@@ -25,11 +25,11 @@ struct ImportAnswer {
 // A folder that was synced: a module of the daemon, or the local side of a client.
 struct ImportFolder {
   std::string name;
-  std::string path;                // absolute; empty: not known
-  std::vector<std::string> allow;  // addresses and networks that may reach the daemon
-  std::string listen_host;         // `address`; empty: every one
-  bool windows = false;            // a path of it was a Windows one
-  std::string other;               // its path on the servers that have copies; empty: the same
+  std::string path;                  // absolute; empty: not known
+  std::vector<std::string> allow;    // addresses and networks that may reach the daemon
+  std::string listen_host;           // `address`; empty: every one
+  bool windows = false;              // a path of it was a Windows one
+  std::string other;                 // its path on the servers that have copies; empty: the same
   std::vector<std::string> rules{};  // of its .synclineignore
 };
 
@@ -49,7 +49,8 @@ std::string import_json(const ImportResult& result);
 
 // The .synclineignore of one of the folders, empty where it needs none.
 std::string import_ignore(const ImportResult& result, std::size_t folder);
-// The config.toml of the node, of which there must be a folder; and the shell commands from here to there.
+// The config.toml of the node, of which there must be a folder; and the shell commands from here to
+// there.
 std::string import_config(const ImportResult& result);
 std::vector<std::string> import_commands(const ImportResult& result);
 

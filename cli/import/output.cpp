@@ -27,7 +27,8 @@ std::string toml(const std::string& text) {
 std::string plain_name(const std::string& name) {
   std::string out;
   for (const char c : name)
-    out += (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_'
+    out += (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
+                   c == '_'
                ? c
                : '-';
   return out.empty() ? "uploads" : out;
@@ -45,8 +46,8 @@ std::string listen_of(const ImportFolder& folder) {
   return "0.0.0.0:" + port;
 }
 
-// "192.0.2.0/24", "2001:db8::/32", "192.0.2.0/255.255.255.0": what a firewall rule can take. A name or a
-// wildcard is not.
+// "192.0.2.0/24", "2001:db8::/32", "192.0.2.0/255.255.255.0": what a firewall rule can take. A name
+// or a wildcard is not.
 bool is_network(const std::string& text) {
   const std::string host = text.substr(0, text.find('/'));
   const auto one_of = [](std::string_view t, std::string_view set) {
@@ -76,35 +77,43 @@ void firewall(const ImportResult& result, std::vector<std::string>& out) {
       if (is_network(item) && (item.find(':') != std::string::npos) == six)
         list += (list.empty() ? "" : ", ") + item;
     if (!list.empty())
-      out.push_back(fmt::format("nft add rule inet filter input {} saddr '{{ {} }}' udp dport {} accept",
-                                six ? "ip6" : "ip", list, kUdpPort));
+      out.push_back(
+          fmt::format("nft add rule inet filter input {} saddr '{{ {} }}' udp dport {} accept",
+                      six ? "ip6" : "ip", list, kUdpPort));
   }
   for (const std::string& item : allow)
     if (!is_network(item))
-      out.push_back(fmt::format("# hosts allow {}: put its address into a rule like these", printable(item)));
+      out.push_back(
+          fmt::format("# hosts allow {}: put its address into a rule like these", printable(item)));
   if (allow.empty()) out.push_back(fmt::format("# open UDP port {} between the servers", kUdpPort));
 }
 
 // The node is made with the first folder; the others are added to it.
-void set_up(const ImportResult& result, const std::string& path, const std::string& other, std::vector<std::string>& out) {
+void set_up(const ImportResult& result, const std::string& path, const std::string& other,
+            std::vector<std::string>& out) {
   const std::string listen = listen_of(result.folders.front());
   const std::string options = listen == "0.0.0.0:7440" ? "" : " --listen " + listen;
-  const std::string name = printable(result.folders.front().name), run = "systemctl enable --now synclined";
+  const std::string name = printable(result.folders.front().name),
+                    run = "systemctl enable --now synclined";
   out.push_back(fmt::format("# {}: on the server that has the files", name));
   out.push_back("syncline init " + shell_word(path) + options);
   out.push_back(run);
   out.push_back("syncline cluster invite --uses 10   # prints a secret token");
-  out.push_back(fmt::format("# {}: on each of the others; its folder may hold the copy that rsync made", name));
+  out.push_back(fmt::format(
+      "# {}: on each of the others; its folder may hold the copy that rsync made", name));
   out.push_back("syncline cluster join - " + shell_word(other) + options + "   # paste the token");
   out.push_back(run);
 }
 
-void add_folder(const ImportResult& result, const ImportFolder& folder, const std::string& path, const std::string& other,
-                std::vector<std::string>& out) {
-  const std::string options = " --name " + plain_name(folder.name) + (result.strict ? " --durability strict" : "");
+void add_folder(const ImportResult& result, const ImportFolder& folder, const std::string& path,
+                const std::string& other, std::vector<std::string>& out) {
+  const std::string options =
+      " --name " + plain_name(folder.name) + (result.strict ? " --durability strict" : "");
   out.push_back(fmt::format("# {}: on the server that has the files", printable(folder.name)));
   out.push_back("syncline folder add " + shell_word(path) + options);
-  out.push_back(fmt::format("# {}: on each of the others; its folder may hold the copy that rsync made", printable(folder.name)));
+  out.push_back(
+      fmt::format("# {}: on each of the others; its folder may hold the copy that rsync made",
+                  printable(folder.name)));
   out.push_back("syncline folder add " + shell_word(other) + options);
 }
 
@@ -120,7 +129,8 @@ std::string import_config(const ImportResult& result) {
       "[folder]\n"
       "path = {}\n"
       "durability = \"{}\"\n",
-      toml(listen_of(folder)), kHttpPort, toml(linux_path(folder, folder.path)), result.strict ? "strict" : "group");
+      toml(listen_of(folder)), kHttpPort, toml(linux_path(folder, folder.path)),
+      result.strict ? "strict" : "group");
 }
 
 std::string import_ignore(const ImportResult& result, std::size_t i) {
@@ -135,13 +145,15 @@ std::vector<std::string> import_commands(const ImportResult& result) {
     const bool first = &folder == &result.folders.front();
     const std::string path = linux_path(folder, folder.path);
     const std::string other = linux_path(folder, folder.other.empty() ? folder.path : folder.other);
-    if (first || !folder.rules.empty()) out.push_back(fmt::format("# {}: on every server", printable(folder.name)));
+    if (first || !folder.rules.empty())
+      out.push_back(fmt::format("# {}: on every server", printable(folder.name)));
     if (first) firewall(result, out);
     if (!folder.rules.empty()) {
       std::string write = "printf '%s\\n'";
       for (const std::string& rule : folder.rules) write += " " + shell_word(rule);
       out.push_back(write + " > " + shell_word(path + "/.synclineignore"));
-      if (other != path) out.push_back("# there and, where the folder is " + shell_word(other) + ", in that one");
+      if (other != path)
+        out.push_back("# there and, where the folder is " + shell_word(other) + ", in that one");
     }
     if (first)
       set_up(result, path, other, out);
@@ -154,15 +166,18 @@ std::vector<std::string> import_commands(const ImportResult& result) {
 std::string render(const ImportResult& result) {
   Table table({{"where"}, {"option"}, {"value"}, {"answer"}, {"why"}});
   for (const ImportAnswer& a : result.answers)
-    table.row(
-        {a.where, a.option, a.value.empty() ? "-" : a.value, std::string(verdict_name(a.verdict)), a.text});
+    table.row({a.where, a.option, a.value.empty() ? "-" : a.value,
+               std::string(verdict_name(a.verdict)), a.text});
   std::string out = "== Every option\n" + table.text();
   for (const std::string& note : result.notes) out += "Note: " + printable(note) + ".\n";
   if (!result.folders.empty())
-    out += fmt::format("\n== {}/config.toml (init and join write it; change it where it says more)\n{}", kHome, import_config(result));
+    out += fmt::format(
+        "\n== {}/config.toml (init and join write it; change it where it says more)\n{}", kHome,
+        import_config(result));
   for (std::size_t i = 0; i < result.folders.size(); ++i)
     if (!result.folders[i].rules.empty())
-      out += fmt::format("\n== {}/.synclineignore\n{}", printable(linux_path(result.folders[i], result.folders[i].path)),
+      out += fmt::format("\n== {}/.synclineignore\n{}",
+                         printable(linux_path(result.folders[i], result.folders[i].path)),
                          import_ignore(result, i));
   if (!result.folders.empty()) out += "\n== Commands\n";
   for (const std::string& line : import_commands(result)) out += line + "\n";
@@ -182,8 +197,9 @@ std::string import_json(const ImportResult& result) {
                               {"answer", verdict_name(a.verdict)},
                               {"why", a.text}});
   for (std::size_t i = 0; i < result.folders.size(); ++i)
-    out["folders"].push_back(
-        {{"name", result.folders[i].name}, {"path", result.folders[i].path}, {"ignore", import_ignore(result, i)}});
+    out["folders"].push_back({{"name", result.folders[i].name},
+                              {"path", result.folders[i].path},
+                              {"ignore", import_ignore(result, i)}});
   if (!result.folders.empty()) out["folders"][0]["config"] = import_config(result);
   return out.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

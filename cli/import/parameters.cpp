@@ -20,7 +20,8 @@ constexpr const char* kLinks = "UDP links of its own";
 
 // name, shows its value, verdict, effect, text
 constexpr std::array kParameters = std::to_array<ConfParameter>({
-    {"path", true, kTaken, path, "the folder: of syncline init or join, [folder] path in config.toml"},
+    {"path", true, kTaken, path,
+     "the folder: of syncline init or join, [folder] path in config.toml"},
     {"hosts allow", true, kTaken, allow,
      "by the firewall, for UDP port 7440; what is more, only members get an answer"},
     {"hosts deny", true, kNot, none, kMembers},
@@ -31,15 +32,19 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
      "its lines are rules of .synclineignore as they are: append them. The file was not read"},
     {"include", true, kTaken, none, kRules},
     {"include from", true, kTaken, none,
-     "its lines are rules of .synclineignore with \"+ \" in front: append them so. The file was not read"},
+     "its lines are rules of .synclineignore with \"+ \" in front: append them so. The file was "
+     "not read"},
     {"filter", true, kTaken, none, kRules},
     {"comment", true, kNot, none, "for people only"},
-    {"read only", true, kNo, none, "every member reads and writes; for one that only sends: mode in config.toml, [folder]"},
-    {"write only", true, kNo, none, "every member reads and writes; for one that only receives: mode in config.toml, [folder]"},
+    {"read only", true, kNo, none,
+     "every member reads and writes; for one that only sends: mode in config.toml, [folder]"},
+    {"write only", true, kNo, none,
+     "every member reads and writes; for one that only receives: mode in config.toml, [folder]"},
     {"list", true, kNot, none, kMembers},
     {"auth users", false, kNot, none, "no users and passwords: members prove themselves by keys"},
     {"secrets file", true, kNot, none,
-     "no passwords: members prove themselves by keys. The file was not read; remove it with the old job"},
+     "no passwords: members prove themselves by keys. The file was not read; remove it with the "
+     "old job"},
     {"strict modes", true, kNot, none, "the node's home is 0700, always"},
     {"max connections", true, kNot, none, "a link to each member and no more"},
     {"lock file", true, kNot, none, "nothing to lock: there is one node"},
@@ -63,7 +68,8 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
      "an error reading a file never deletes it anywhere; it is a line in syncline status"},
     {"ignore nonreadable", true, kNot, none,
      "the node reads everything; what it cannot is a line in syncline status"},
-    {"temp dir", true, kNot, none, "files on their way wait in FOLDER/.syncline, on the same file system"},
+    {"temp dir", true, kNot, none,
+     "files on their way wait in FOLDER/.syncline, on the same file system"},
     {"open noatime", true, kNot, none, "a file is read once, when it changes"},
     {"dont compress", true, kNot, none,
      "whole files travel as they are; deltas are compressed where it pays"},
@@ -100,7 +106,8 @@ std::span<const ConfParameter> conf_parameters() { return kParameters; }
 
 const ConfParameter* conf_parameter(std::string_view name) {
   const auto at = std::ranges::find_if(
-      kParameters, [wanted = squeezed(name)](const ConfParameter& p) { return wanted == squeezed(p.name); });
+      kParameters,
+      [wanted = squeezed(name)](const ConfParameter& p) { return wanted == squeezed(p.name); });
   return at == kParameters.end() ? nullptr : &*at;
 }
 

@@ -9,10 +9,11 @@ namespace {
 
 // What -C leaves out, as rsync(1) lists it.
 constexpr std::array kCvs = std::to_array<std::string_view>(
-    {"RCS",   "SCCS",  "CVS",   "CVS.adm", "RCSLOG", "cvslog.*", "tags", "TAGS", ".make.state", ".nse_depinfo", "*~",
-     "#*",    ".#*",   ",*",    "_$*",     "*$",     "*.old",    "*.bak", "*.BAK", "*.orig",     "*.rej",        ".del-*",
-     "*.a",   "*.olb", "*.o",   "*.obj",   "*.so",   "*.exe",    "*.Z",  "*.elc", "*.ln",       "core",         ".svn/",
-     ".git/", ".hg/",  ".bzr/"});
+    {"RCS",         "SCCS",         "CVS",   "CVS.adm", "RCSLOG", "cvslog.*", "tags", "TAGS",
+     ".make.state", ".nse_depinfo", "*~",    "#*",      ".#*",    ",*",       "_$*",  "*$",
+     "*.old",       "*.bak",        "*.BAK", "*.orig",  "*.rej",  ".del-*",   "*.a",  "*.olb",
+     "*.o",         "*.obj",        "*.so",  "*.exe",   "*.Z",    "*.elc",    "*.ln", "core",
+     ".svn/",       ".git/",        ".hg/",  ".bzr/"});
 
 void add(ImportRules& out, std::string_view sign, std::string_view pattern) {
   if (pattern == "!") return out.rules.push_back("!");
@@ -24,7 +25,8 @@ void add(ImportRules& out, std::string_view sign, std::string_view pattern) {
 
 // One rule as --exclude and --include read it, `sign` being what one without a prefix means.
 void add_prefixed(ImportRules& out, std::string_view sign, std::string_view rule) {
-  if (rule.starts_with("- ") || rule.starts_with("+ ")) sign = rule.substr(0, 2), rule.remove_prefix(2);
+  if (rule.starts_with("- ") || rule.starts_with("+ "))
+    sign = rule.substr(0, 2), rule.remove_prefix(2);
   add(out, sign, rule);
 }
 
@@ -35,7 +37,9 @@ void add_filter(ImportRules& out, std::string_view rule) {
     if (rule.starts_with(word)) return add(out, sign, rule.substr(word.size()));
   }
   if (rule == "!" || rule == "clear") return out.rules.push_back("!");
-  out.problem = "of filter rules only \"- PATTERN\", \"+ PATTERN\" and \"!\", without modifiers, are rules of .synclineignore, too";
+  out.problem =
+      "of filter rules only \"- PATTERN\", \"+ PATTERN\" and \"!\", without modifiers, are rules "
+      "of .synclineignore, too";
 }
 
 }  // namespace
@@ -61,7 +65,8 @@ ImportRules rules_of_parameter(std::string_view name, std::string_view value) {
       continue;
     }
     const std::string rule = sign + word;
-    name == "filter" ? add_filter(out, rule) : add_prefixed(out, name == "include" ? "+ " : "- ", rule);
+    name == "filter" ? add_filter(out, rule)
+                     : add_prefixed(out, name == "include" ? "+ " : "- ", rule);
     sign.clear();
   }
   return out;

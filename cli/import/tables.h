@@ -33,7 +33,8 @@ struct ConfParameter {
 std::span<const ConfParameter> conf_parameters();
 const ConfParameter* conf_parameter(std::string_view name);  // case and white space do not count
 
-// What an option or a parameter says of paths, as lines of .synclineignore; none for one that says nothing.
+// What an option or a parameter says of paths, as lines of .synclineignore; none for one that says
+// nothing.
 struct ImportRules {
   std::vector<std::string> rules;
   std::string problem;  // why (one of) its rules cannot be taken over
@@ -47,13 +48,13 @@ struct ImportClient {
   std::vector<ImportAnswer> answers;
   std::vector<std::string> sources;  // positional, without user names and passwords
   std::string destination;
-  std::vector<std::string> rules;    // of .synclineignore
+  std::vector<std::string> rules;  // of .synclineignore
   bool fsync = false;
 };
 ImportClient read_client(std::string_view line, const std::string& where);
 
-// Words as a shell or cmd.exe would split them, near enough: quotes group; a backslash quotes a blank or a
-// quote and is itself otherwise (Windows paths).
+// Words as a shell or cmd.exe would split them, near enough: quotes group; a backslash quotes a
+// blank or a quote and is itself otherwise (Windows paths).
 std::vector<std::string> split_words(std::string_view line);
 
 // One side of a client's copy.

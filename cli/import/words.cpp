@@ -17,10 +17,12 @@ std::string without_end_slash(std::string text) {
 std::string windows_path(std::string_view text) {
   constexpr std::string_view cygdrive = "/cygdrive/";
   std::string drive, rest;
-  if (text.starts_with(cygdrive) && text.size() > cygdrive.size() && letter(text[cygdrive.size()])) {
+  if (text.starts_with(cygdrive) && text.size() > cygdrive.size() &&
+      letter(text[cygdrive.size()])) {
     drive = text.substr(cygdrive.size(), 1), rest = text.substr(cygdrive.size() + 1);
     if (!rest.empty() && rest.front() != '/') return "";
-  } else if (text.size() > 2 && letter(text[0]) && text[1] == ':' && (text[2] == '/' || text[2] == '\\')) {
+  } else if (text.size() > 2 && letter(text[0]) && text[1] == ':' &&
+             (text[2] == '/' || text[2] == '\\')) {
     drive = text.substr(0, 1), rest = text.substr(2);
   } else {
     return "";
@@ -72,14 +74,16 @@ std::vector<std::string> split_words(std::string_view line) {
 }
 
 ImportPlace place_of(std::string_view text) {
-  if (std::string path = windows_path(text); !path.empty()) return {false, "", std::move(path), true};
+  if (std::string path = windows_path(text); !path.empty())
+    return {false, "", std::move(path), true};
   constexpr std::string_view scheme = "rsync://";
   if (text.starts_with(scheme)) {
     const std::size_t slash = text.find('/', scheme.size());
     return module_of(slash == text.npos ? "" : text.substr(slash + 1));
   }
   const std::size_t colon = text.find(':'), slash = text.find('/');
-  if (colon == text.npos || slash < colon) return {false, "", without_end_slash(std::string(text)), false};
+  if (colon == text.npos || slash < colon)
+    return {false, "", without_end_slash(std::string(text)), false};
   if (text.substr(colon).starts_with("::")) return module_of(text.substr(colon + 2));
   return {true, "", without_end_slash(std::string(text.substr(colon + 1))), false};
 }

@@ -1,8 +1,8 @@
 #include "cli/lb/lb.h"
 
-// mod_proxy_hcheck asks for itself. "Only if none of the others is ready" is a hot standby, and a server can
-// be in a group only once: so the standby of each group is this same Apache on a loopback port, with the next
-// group.
+// mod_proxy_hcheck asks for itself. "Only if none of the others is ready" is a hot standby, and a
+// server can be in a group only once: so the standby of each group is this same Apache on a
+// loopback port, with the next group.
 namespace syncline {
 namespace {
 
@@ -58,7 +58,8 @@ RewriteEngine On
 @{uploads}
 )";
 
-constexpr std::string_view kUploads = R"(# An upload is served from this server's own disk; one that is not there yet, by the node, which brings it first.
+constexpr std::string_view kUploads =
+    R"(# An upload is served from this server's own disk; one that is not there yet, by the node, which brings it first.
 Alias "@{uri}" "@{folder}/"
 <Directory "@{folder}">
     Options -Indexes +FollowSymLinks
@@ -103,34 +104,38 @@ LbPart apache_balancer(const LbPlan& plan, const LbExplain& explain) {
   LbWords words = lb_words(plan.options);
   const std::string member = "BalancerMember \"http://@{address}\" connectiontimeout=2 retry=2";
   words["any"] = lb_lines(plan, member);
-  words["ready"] =
-      lb_lines(plan, member + " hcmethod=GET hcuri=" + kLbReady + " hcinterval=1 hcpasses=1 hcfails=1");
-  words["healthy"] =
-      lb_lines(plan, member + " hcmethod=GET hcuri=" + kLbHealthy + " hcinterval=2 hcpasses=1 hcfails=2");
+  words["ready"] = lb_lines(
+      plan, member + " hcmethod=GET hcuri=" + kLbReady + " hcinterval=1 hcpasses=1 hcfails=1");
+  words["healthy"] = lb_lines(
+      plan, member + " hcmethod=GET hcuri=" + kLbHealthy + " hcinterval=2 hcpasses=1 hcfails=2");
   words["port"] = port_to_open(plan.options.listen);
   LbPart part;
   part.file = "/etc/apache2/sites-available/syncline-balancer.conf";
   part.notes = {
-      "a2enmod proxy proxy_http proxy_balancer proxy_hcheck lbmethod_byrequests slotmem_shm && a2ensite "
+      "a2enmod proxy proxy_http proxy_balancer proxy_hcheck lbmethod_byrequests slotmem_shm && "
+      "a2ensite "
       "syncline-balancer"};
   if (!plan.options.site.empty())
     part.notes.push_back(
-        "Its checks name the app server's address as the host: the site must be the first virtual host "
+        "Its checks name the app server's address as the host: the site must be the first virtual "
+        "host "
         "there.");
   LbExplain here = explain;
   part.text = lb_fill(kBalancer, words, here, part.comment);
   return part;
 }
 
-std::vector<LbPart> apache_app(const LbOptions& options, const LbWords& words, const LbExplain& explain) {
+std::vector<LbPart> apache_app(const LbOptions& options, const LbWords& words,
+                               const LbExplain& explain) {
   LbPart part;
   part.file = "/etc/apache2/conf-available/syncline.conf";
   part.notes = {"a2enmod proxy proxy_http rewrite headers alias"};
   if (!words.at("token").empty())
-    part.notes.insert(part.notes.end(), {"This node wants its token for files. Once, as root:",
-                                         "  (umask 077; printf 'RequestHeader set Authorization \"Bearer "
-                                         "%s\"\\n' \"$(cat /var/lib/syncline/http-token)\" "
-                                         "> /etc/apache2/syncline-token.conf)"});
+    part.notes.insert(part.notes.end(),
+                      {"This node wants its token for files. Once, as root:",
+                       "  (umask 077; printf 'RequestHeader set Authorization \"Bearer "
+                       "%s\"\\n' \"$(cat /var/lib/syncline/http-token)\" "
+                       "> /etc/apache2/syncline-token.conf)"});
   LbWords here = words;
   here["uploads"] = lb_folders(kUploads, options, words, explain, part.comment);
   here["writes"] = lb_folders(kWrites, options, words, {}, part.comment);
@@ -138,7 +143,8 @@ std::vector<LbPart> apache_app(const LbOptions& options, const LbWords& words, c
   if (options.app_backend.empty()) {
     part.notes.push_back("Into the site's <VirtualHost>: Include conf-available/syncline.conf");
     part.notes.push_back(
-        "--app-backend HOST:PORT prints that block as well, for an application behind this Apache.");
+        "--app-backend HOST:PORT prints that block as well, for an application behind this "
+        "Apache.");
     return {part};
   }
   LbPart site;

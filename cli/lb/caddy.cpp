@@ -65,7 +65,8 @@ handle @{healthy_path} {
 @{uploads}
 )";
 
-constexpr std::string_view kUploads = R"(# The node's own directory in the folder is nobody's business.
+constexpr std::string_view kUploads =
+    R"(# The node's own directory in the folder is nobody's business.
 @syncline_hidden@{tag} path @{uri}.syncline @{uri}.syncline/*
 handle @syncline_hidden@{tag} {
     respond 404
@@ -110,7 +111,8 @@ LbPart caddy_balancer(const LbPlan& plan, const LbExplain& explain) {
   LbWords words = lb_words(o);
   words["where"] = where(o.site, o.listen);
   std::string servers;
-  for (const LbServer& server : plan.servers) servers += (servers.empty() ? "" : " ") + server.address();
+  for (const LbServer& server : plan.servers)
+    servers += (servers.empty() ? "" : " ") + server.address();
   words["servers"] = servers;
   words["ready"] = words.at("ready_path"), words["healthy"] = words.at("healthy_path");
   words["port"] = o.checks == LbChecks::node ? lb_port(plan.servers.front().node_outside) : "";
@@ -120,14 +122,16 @@ LbPart caddy_balancer(const LbPlan& plan, const LbExplain& explain) {
   return part;
 }
 
-std::vector<LbPart> caddy_app(const LbOptions& options, const LbWords& words, const LbExplain& explain) {
+std::vector<LbPart> caddy_app(const LbOptions& options, const LbWords& words,
+                              const LbExplain& explain) {
   LbWords here = words;
   here["app_where"] = where(options.site, options.app_port);
   LbPart part;
   part.file = "/etc/caddy/syncline.caddy";
   if (!words.at("token").empty())
-    part.notes = {"This node wants its token for files: SYNCLINE_HTTP_TOKEN in Caddy's environment, as in",
-                  "/var/lib/syncline/http-token (a systemd drop-in with EnvironmentFile=, mode 0600)."};
+    part.notes = {
+        "This node wants its token for files: SYNCLINE_HTTP_TOKEN in Caddy's environment, as in",
+        "/var/lib/syncline/http-token (a systemd drop-in with EnvironmentFile=, mode 0600)."};
   here["uploads"] = lb_folders(kUploads, options, here, explain, part.comment);
   part.text = lb_fill(kApp, here, explain, part.comment);
   if (options.app_backend.empty()) {

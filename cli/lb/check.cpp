@@ -23,7 +23,8 @@ const char* plural(std::size_t n) { return n == 1 ? "" : "s"; }
 // "web1 4, web2 8".
 std::string counts_text(const std::map<std::string, std::size_t>& counts) {
   std::string out;
-  for (const auto& [name, n] : counts) out += fmt::format("{}{} {}", out.empty() ? "" : ", ", name, n);
+  for (const auto& [name, n] : counts)
+    out += fmt::format("{}{} {}", out.empty() ? "" : ", ", name, n);
   return out;
 }
 
@@ -46,28 +47,28 @@ void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Findings&
   if (takers.empty()) {
     out.push_back(
         {unknown,
-         fmt::format("method pinning: which server took an upload cannot be told: no header {} in the "
-                     "answers (--server-header), and no single server had one first (--server)",
-                     o.server_header)});
+         fmt::format(
+             "method pinning: which server took an upload cannot be told: no header {} in the "
+             "answers (--server-header), and no single server had one first (--server)",
+             o.server_header)});
   } else if (takers.size() > 1) {
-    out.push_back({good, fmt::format("no method pinning: {} went to {}", o.method, counts_text(takers))});
+    out.push_back(
+        {good, fmt::format("no method pinning: {} went to {}", o.method, counts_text(takers))});
   } else if (takers.begin()->second < kEnoughToTell) {
-    out.push_back(
-        {unknown,
-         fmt::format(
-             "method pinning: {} went to {} every time, but {} uploads are too few to tell (--probes)",
-             o.method, takers.begin()->first, takers.begin()->second)});
+    out.push_back({unknown, fmt::format("method pinning: {} went to {} every time, but {} uploads "
+                                        "are too few to tell (--probes)",
+                                        o.method, takers.begin()->first, takers.begin()->second)});
   } else if (known > 1) {
-    out.push_back(
-        {bad,
-         fmt::format(
-             "method pinning: every {} whose server is known went to {} ({} of {}), although there are "
-             "{} servers: take the rule for {} out of the balancer",
-             o.method, takers.begin()->first, takers.begin()->second, seen.probes.size(), known, o.method)});
+    out.push_back({bad, fmt::format("method pinning: every {} whose server is known went to {} ({} "
+                                    "of {}), although there are "
+                                    "{} servers: take the rule for {} out of the balancer",
+                                    o.method, takers.begin()->first, takers.begin()->second,
+                                    seen.probes.size(), known, o.method)});
   } else {
     out.push_back(
-        {unknown, fmt::format("method pinning: only {} was seen; name the app servers with --server",
-                              takers.begin()->first)});
+        {unknown,
+         fmt::format("method pinning: only {} was seen; name the app servers with --server",
+                     takers.begin()->first)});
   }
 }
 
@@ -81,19 +82,21 @@ void judge_first_reads(const LbObservation& seen, Findings& out) {
   if (asked == 0) return;
   if (missing + wrong == 0) {
     out.push_back(
-        {good, fmt::format("{} of {} uploads were there when read back at once through the balancer", asked,
-                           asked)});
+        {good,
+         fmt::format("{} of {} uploads were there when read back at once through the balancer",
+                     asked, asked)});
     return;
   }
   if (missing > 0)
     out.push_back(
         {bad,
-         fmt::format("{} of {} uploads were not there when read back at once through the balancer: no miss "
-                     "handling on the app servers, and no wait in the upload handler",
-                     missing, asked)});
+         fmt::format(
+             "{} of {} uploads were not there when read back at once through the balancer: no miss "
+             "handling on the app servers, and no wait in the upload handler",
+             missing, asked)});
   if (wrong > 0)
-    out.push_back(
-        {bad, fmt::format("stale reads: {} of {} uploads came back with other bytes", wrong, asked)});
+    out.push_back({bad, fmt::format("stale reads: {} of {} uploads came back with other bytes",
+                                    wrong, asked)});
 }
 
 void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
@@ -105,11 +108,11 @@ void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Findings&
     }
     const std::string& name = seen.servers[i].name;
     if (late > 0)
-      out.push_back({bad, fmt::format("stale reads: {} lacked {} of {} uploads after {} ms", name, late,
-                                      asked, o.timeout_ms)});
+      out.push_back({bad, fmt::format("stale reads: {} lacked {} of {} uploads after {} ms", name,
+                                      late, asked, o.timeout_ms)});
     else if (asked > 0)
-      out.push_back(
-          {good, fmt::format("{} has every upload ({} of {} at the first look)", name, first, asked)});
+      out.push_back({good, fmt::format("{} has every upload ({} of {} at the first look)", name,
+                                       first, asked)});
   }
 }
 
@@ -122,9 +125,9 @@ std::size_t requests_to(const LbObservation& seen, const std::string& name) {
 
 void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
   if (seen.servers.empty()) {
-    out.push_back(
-        {unknown,
-         "health checks: name the app servers with --server to have them asked whether they are ready"});
+    out.push_back({unknown,
+                   "health checks: name the app servers with --server to have them asked whether "
+                   "they are ready"});
     return;
   }
   bool all_ready = true;
@@ -133,28 +136,30 @@ void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& 
     all_ready = false;
     const std::size_t n = requests_to(seen, s.name);
     if (s.ready == 404)
-      out.push_back(
-          {bad, fmt::format(
-                    "missing health check: {} answers 404 at {}: no balancer can ask it whether it is ready",
-                    s.name, o.ready_path)});
+      out.push_back({bad, fmt::format("missing health check: {} answers 404 at {}: no balancer can "
+                                      "ask it whether it is ready",
+                                      s.name, o.ready_path)});
     else if (n > 0)
       out.push_back(
           {bad,
-           fmt::format("missing health check: {} is not ready ({}), and the balancer sent it {} request{}",
-                       s.name, s.ready < 0 ? "no answer" : std::to_string(s.ready), n, plural(n))});
+           fmt::format(
+               "missing health check: {} is not ready ({}), and the balancer sent it {} request{}",
+               s.name, s.ready < 0 ? "no answer" : std::to_string(s.ready), n, plural(n))});
     else if (seen.readers.empty())
       out.push_back(
           {unknown,
-           fmt::format("health checks: {} is not ready; whether it gets requests cannot be told without {}",
-                       s.name, o.server_header)});
+           fmt::format(
+               "health checks: {} is not ready; whether it gets requests cannot be told without {}",
+               s.name, o.server_header)});
     else
-      out.push_back({good, fmt::format("health checks: {} is not ready and got no request", s.name)});
+      out.push_back(
+          {good, fmt::format("health checks: {} is not ready and got no request", s.name)});
   }
   if (all_ready)
-    out.push_back(
-        {unknown,
-         "health checks: every server is ready, so nothing shows whether the balancer would leave one out; "
-         "check again while one node is stopped"});
+    out.push_back({unknown,
+                   "health checks: every server is ready, so nothing shows whether the balancer "
+                   "would leave one out; "
+                   "check again while one node is stopped"});
 }
 
 void judge_rest(const LbObservation& seen, Findings& out) {
@@ -163,7 +168,8 @@ void judge_rest(const LbObservation& seen, Findings& out) {
   for (const LbProbe& p : seen.probes)
     if (p.removed && !*p.removed) ++n, left += (left.empty() ? "" : " ") + p.name;
   if (n > 0)
-    out.push_back({unknown, fmt::format("{} probe{} could not be removed (DELETE): {}", n, plural(n), left)});
+    out.push_back(
+        {unknown, fmt::format("{} probe{} could not be removed (DELETE): {}", n, plural(n), left)});
 }
 
 const char* grade_name(LbFinding::Grade grade) {

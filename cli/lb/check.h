@@ -6,15 +6,15 @@
 
 #include "protocol/error.h"
 
-// `syncline lb check`: a running balancer seen from outside. Uploads small probes through it, reads them back
-// through it and from every server named, and says what that shows.
+// `syncline lb check`: a running balancer seen from outside. Uploads small probes through it, reads
+// them back through it and from every server named, and says what that shows.
 namespace syncline {
 
 struct LbCheckOptions {
   std::string url;                   // of the balancer, with the uploads' prefix
   std::vector<std::string> servers;  // URLs of the app servers, with the same prefix
   std::string method = "POST";       // of an upload: POST or PUT
-  std::string form;                  // POST as a form, the file in this field; empty: the bytes are the body
+  std::string form;  // POST as a form, the file in this field; empty: the bytes are the body
   std::string upload_path = "{name}";  // relative to url, or absolute
   std::string read_path = "{name}";
   std::string server_header = "X-Served-By";  // by which an answer tells its server, if it does
@@ -27,7 +27,8 @@ struct LbCheckOptions {
 struct LbProbe {
   std::string name;
   int upload_status = -1;
-  std::string taken_by;      // by its header, or the only server that had it at once; empty: cannot be told
+  std::string
+      taken_by;  // by its header, or the only server that had it at once; empty: cannot be told
   int first_read = -1;       // at once, through the balancer
   bool first_right = false;  // 200 and the right bytes
   std::string read_from;

@@ -17,8 +17,10 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kProbeBytes = 8 * 1024;
-constexpr std::chrono::seconds kAnswer{10};  // an upload may wait for the other servers before it is answered
-constexpr auto kLook = std::chrono::milliseconds(20);  // between two looks at a server that lacks a probe
+constexpr std::chrono::seconds kAnswer{
+    10};  // an upload may wait for the other servers before it is answered
+constexpr auto kLook =
+    std::chrono::milliseconds(20);  // between two looks at a server that lacks a probe
 
 struct Site {
   std::string origin;  // http://host:port
@@ -33,16 +35,19 @@ Result<Site> site_of(const std::string& url) {
   if (!url.starts_with(scheme)) return bad("http://HOST[:PORT]/PREFIX/ or https://... is wanted");
   const std::size_t slash = url.find('/', scheme.size());
   const std::string host = url.substr(scheme.size(), slash - scheme.size());
-  if (!parse_address(host) && !parse_address(host + ":80")) return bad("no HOST or HOST:PORT behind ://");
+  if (!parse_address(host) && !parse_address(host + ":80"))
+    return bad("no HOST or HOST:PORT behind ://");
   std::string prefix = slash == std::string::npos ? "/" : url.substr(slash);
-  if (prefix.find_first_of(" ?#\r\n") != std::string::npos) return bad("the prefix must be a plain path");
+  if (prefix.find_first_of(" ?#\r\n") != std::string::npos)
+    return bad("the prefix must be a plain path");
   if (!prefix.ends_with('/')) prefix += '/';
   return Site{std::string(scheme) + host, prefix};
 }
 
 std::string path_of(const Site& site, const std::string& pattern, const std::string& name) {
   std::string path = pattern;
-  if (const std::size_t at = path.find("{name}"); at != std::string::npos) path.replace(at, 6, name);
+  if (const std::size_t at = path.find("{name}"); at != std::string::npos)
+    path.replace(at, 6, name);
   return path.starts_with('/') ? path : site.prefix + path;
 }
 
@@ -88,7 +93,8 @@ class Observer {
          {std::string("/"), path_of(servers_[i], o_.read_path, "syncline-check"), o_.ready_path}) {
       const auto answer = client_of(servers_[i]).Get(path);
       if (!answer) continue;
-      if (answer->has_header(o_.server_header)) server.name = answer->get_header_value(o_.server_header);
+      if (answer->has_header(o_.server_header))
+        server.name = answer->get_header_value(o_.server_header);
       if (path == o_.ready_path) server.ready = answer->status;
     }
     seen_.servers.push_back(std::move(server));
@@ -96,7 +102,8 @@ class Observer {
 
   std::string bytes_of(const LbProbe& probe) const {
     std::string out;
-    for (std::size_t i = 0; out.size() < kProbeBytes; ++i) out += fmt::format("{} {}\n", probe.name, i);
+    for (std::size_t i = 0; out.size() < kProbeBytes; ++i)
+      out += fmt::format("{} {}\n", probe.name, i);
     return out;
   }
 
@@ -109,7 +116,8 @@ class Observer {
 
   Read read_through_balancer(const LbProbe& probe) {
     Read done = read(balancer_, probe);
-    if (!done.server.empty() && std::ranges::find(seen_.readers, done.server) == seen_.readers.end())
+    if (!done.server.empty() &&
+        std::ranges::find(seen_.readers, done.server) == seen_.readers.end())
       seen_.readers.push_back(done.server);
     return done;
   }
@@ -132,7 +140,8 @@ class Observer {
     probe.name = fmt::format("syncline-check-{:08x}-{}.bin", random_(), i);
     upload(probe);
     const Read first = read_through_balancer(probe);
-    probe.first_read = first.status, probe.first_right = first.right, probe.read_from = first.server;
+    probe.first_read = first.status, probe.first_right = first.right,
+    probe.read_from = first.server;
     // Two requests for every probe would make each upload meet the same one of two servers in turn.
     if (i % 2 == 1) read_through_balancer(probe);
     std::size_t have = 0, last = 0;
@@ -157,7 +166,8 @@ class Observer {
           if (lacking && Clock::now() >= until) return;
         }
       }
-      if (lacking) std::this_thread::sleep_for(kLook);  // nothing on the other side tells when it has come
+      if (lacking)
+        std::this_thread::sleep_for(kLook);  // nothing on the other side tells when it has come
     }
   }
 
@@ -168,8 +178,9 @@ class Observer {
 
   void remove(LbProbe& probe) const {
     if (probe.upload_status < 200 || probe.upload_status >= 300) return;
-    probe.removed = removed_at(balancer_, probe) ||
-                    std::ranges::any_of(servers_, [&](const Site& site) { return removed_at(site, probe); });
+    probe.removed =
+        removed_at(balancer_, probe) ||
+        std::ranges::any_of(servers_, [&](const Site& site) { return removed_at(site, probe); });
   }
 
   const LbCheckOptions& o_;

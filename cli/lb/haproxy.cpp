@@ -59,17 +59,20 @@ backend any
 LbPart haproxy_balancer(const LbPlan& plan, const LbExplain& explain) {
   LbWords words = lb_words(plan.options);
   words["servers"] = lb_lines(plan, "server @{name} @{address}");
-  words["checked"] = plan.options.checks == LbChecks::node
-                         ? lb_lines(plan, "server @{name} @{address} addr @{node_host} port @{node_port}")
-                         : words["servers"];
+  words["checked"] =
+      plan.options.checks == LbChecks::node
+          ? lb_lines(plan, "server @{name} @{address} addr @{node_host} port @{node_port}")
+          : words["servers"];
   words["agent"] =
       plan.options.agent_port == 0
           ? std::string()
           : fmt::format(" agent-check agent-port {} agent-inter 1s", plan.options.agent_port);
   LbPart part;
   part.file = "/etc/haproxy/haproxy.cfg";
-  part.notes = {"HAProxy takes a server that is new to it for ready until its first check, up to a second later: reload it with a newcomer",
-                "in here once that one is ready (its /readyz says 200)."};
+  part.notes = {
+      "HAProxy takes a server that is new to it for ready until its first check, up to a second "
+      "later: reload it with a newcomer",
+      "in here once that one is ready (its /readyz says 200)."};
   part.text = lb_fill(kBalancer, words, explain, part.comment);
   return part;
 }

@@ -53,7 +53,8 @@ constexpr std::string_view kApp = R"(<configuration>
 </configuration>
 )";
 
-constexpr std::string_view kUploads = R"(<rule name="syncline own directory@{tag}" stopProcessing="true">
+constexpr std::string_view kUploads =
+    R"(<rule name="syncline own directory@{tag}" stopProcessing="true">
   <match url="^@{relative}\.syncline" />
   <action type="CustomResponse" statusCode="404" statusReason="Not Found" statusDescription="Not Found" />
 </rule>
@@ -79,15 +80,16 @@ LbPart iis_balancer(const LbPlan& plan, const LbExplain& explain) {
   LbPart part;
   part.file = "%windir%\\System32\\inetsrv\\config\\applicationHost.config (merge these sections)";
   part.comment = kComment;
-  part.notes = {
-      "Needs URL Rewrite and Application Request Routing, with its proxy enabled.",
-      "Server Farms, syncline, Health Test: set Minimum servers to 1. With none ready, ARR then disregards "
-      "readiness, so that the site does not go dark."};
+  part.notes = {"Needs URL Rewrite and Application Request Routing, with its proxy enabled.",
+                "Server Farms, syncline, Health Test: set Minimum servers to 1. With none ready, "
+                "ARR then disregards "
+                "readiness, so that the site does not go dark."};
   part.text = lb_fill(kBalancer, words, explain, part.comment);
   return part;
 }
 
-std::vector<LbPart> iis_app(const LbOptions& options, const LbWords& words, const LbExplain& explain) {
+std::vector<LbPart> iis_app(const LbOptions& options, const LbWords& words,
+                            const LbExplain& explain) {
   LbWords here = words;
   here["ready_name"] = std::string(kLbReady).substr(1),
   here["healthy_name"] = std::string(kLbHealthy).substr(1);
@@ -95,14 +97,19 @@ std::vector<LbPart> iis_app(const LbOptions& options, const LbWords& words, cons
   part.file = "web.config of the site";
   part.comment = kComment;
   part.notes = {
-      "Syncline itself runs on Linux only in this version: this part is for a Windows server whose node is "
+      "Syncline itself runs on Linux only in this version: this part is for a Windows server whose "
+      "node is "
       "still to",
-      "come. For Linux app servers behind this farm: the option app-server with nginx, apache or caddy.",
-      "Needs URL Rewrite and Application Request Routing, with its proxy enabled on this server, too."};
-  for (const LbFolder& f : options.folders) part.notes.push_back("The folder " + f.path + " as the virtual directory " + f.uri + ".");
+      "come. For Linux app servers behind this farm: the option app-server with nginx, apache or "
+      "caddy.",
+      "Needs URL Rewrite and Application Request Routing, with its proxy enabled on this server, "
+      "too."};
+  for (const LbFolder& f : options.folders)
+    part.notes.push_back("The folder " + f.path + " as the virtual directory " + f.uri + ".");
   if (!words.at("token").empty())
     part.notes.push_back(
-        "This node wants its token for files: let it listen on 127.0.0.1 (http in its config.toml).");
+        "This node wants its token for files: let it listen on 127.0.0.1 (http in its "
+        "config.toml).");
   here["uploads"] = lb_folders(kUploads, options, words, explain, part.comment);
   part.text = lb_fill(kApp, here, explain, part.comment);
   return {part};

@@ -48,7 +48,8 @@ std::vector<std::vector<LbServer>> alike(const std::vector<LbServer>& servers) {
   for (const LbServer& server : servers) {
     const auto same = [&](const auto& group) {
       const LbServer& first = group.front();
-      return first.node == server.node && first.node_token == server.node_token && first.port == server.port;
+      return first.node == server.node && first.node_token == server.node_token &&
+             first.port == server.port;
     };
     const auto group = std::ranges::find_if(groups, same);
     if (group == groups.end())
@@ -80,7 +81,8 @@ LbWords lb_words(const LbOptions& o) {
           {"healthy_path", o.checks == LbChecks::node ? "/healthz" : kLbHealthy}};
 }
 
-std::string lb_folders(std::string_view lines, const LbOptions& options, const LbWords& words, const LbExplain& explain, std::string_view comment) {
+std::string lb_folders(std::string_view lines, const LbOptions& options, const LbWords& words,
+                       const LbExplain& explain, std::string_view comment) {
   std::string out;
   for (std::size_t i = 0; i < options.folders.size(); ++i) {
     const LbFolder& f = options.folders[i];
@@ -149,8 +151,8 @@ std::string render(const std::vector<LbPart>& parts) {
   std::string out;
   for (const LbPart& part : parts) {
     const std::string rule(72, '=');
-    out += (out.empty() ? "" : "\n") + comment_of(part, rule) + comment_of(part, "For " + part.title) +
-           comment_of(part, "File: " + part.file);
+    out += (out.empty() ? "" : "\n") + comment_of(part, rule) +
+           comment_of(part, "For " + part.title) + comment_of(part, "File: " + part.file);
     for (const std::string& note : part.notes) out += comment_of(part, note);
     out += comment_of(part, rule) + part.text;
   }
@@ -166,8 +168,11 @@ std::string lb_json(const LbPlan& plan, const std::vector<LbPart>& parts) {
   for (const LbServer& s : plan.servers)
     out["servers"].push_back({{"name", s.name}, {"address", s.address()}, {"node", s.node}});
   for (const LbPart& p : parts)
-    out["parts"].push_back(
-        {{"for", p.title}, {"nodes", p.nodes}, {"file", p.file}, {"notes", p.notes}, {"text", p.text}});
+    out["parts"].push_back({{"for", p.title},
+                            {"nodes", p.nodes},
+                            {"file", p.file},
+                            {"notes", p.notes},
+                            {"text", p.text}});
   return out.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

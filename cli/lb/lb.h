@@ -18,8 +18,8 @@ struct LbPart {
   std::string text;
 };
 
-// The balancer's part and one for each kind of app server; with `explain`, comments say which line stands for
-// which line of a set-up with pinned POST and rsync once a minute.
+// The balancer's part and one for each kind of app server; with `explain`, comments say which line
+// stands for which line of a set-up with pinned POST and rsync once a minute.
 std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain);
 
 std::string render(const std::vector<LbPart>& parts);  // one text, every part under a head
@@ -33,9 +33,12 @@ inline constexpr const char* kLbHealthy = "/syncline-healthz";
 
 // What all the templates know: listen, site, backend, ready_path, healthy_path, check_host.
 LbWords lb_words(const LbOptions& options);
-// A template once for each folder, as a word of several lines. It knows besides `words`: uri, prefix (uri without the last slash), relative
-// (without the first), folder, miss (where the node serves it; miss_prefix: without the last slash) and tag (for names that must differ). What the first explains, the others do not.
-std::string lb_folders(std::string_view lines, const LbOptions& options, const LbWords& words, const LbExplain& explain, std::string_view comment);
+// A template once for each folder, as a word of several lines. It knows besides `words`: uri,
+// prefix (uri without the last slash), relative (without the first), folder, miss (where the node
+// serves it; miss_prefix: without the last slash) and tag (for names that must differ). What the
+// first explains, the others do not.
+std::string lb_folders(std::string_view lines, const LbOptions& options, const LbWords& words,
+                       const LbExplain& explain, std::string_view comment);
 // One line per server by `line`, which knows name, address, host, port, node_port.
 std::string lb_lines(const LbPlan& plan, std::string_view line);
 
@@ -49,11 +52,16 @@ LbPart caddy_balancer(const LbPlan& plan, const LbExplain& explain);
 std::vector<LbPart> traefik_balancer(const LbPlan& plan, const LbExplain& explain);
 LbPart iis_balancer(const LbPlan& plan, const LbExplain& explain);
 
-// One app server's web server; `words` has node (HOST:PORT), token ("" or "yes") besides lb_words().
-std::vector<LbPart> nginx_app(const LbOptions& options, const LbWords& words, const LbExplain& explain);
-std::vector<LbPart> apache_app(const LbOptions& options, const LbWords& words, const LbExplain& explain);
-std::vector<LbPart> caddy_app(const LbOptions& options, const LbWords& words, const LbExplain& explain);
-std::vector<LbPart> iis_app(const LbOptions& options, const LbWords& words, const LbExplain& explain);
+// One app server's web server; `words` has node (HOST:PORT), token ("" or "yes") besides
+// lb_words().
+std::vector<LbPart> nginx_app(const LbOptions& options, const LbWords& words,
+                              const LbExplain& explain);
+std::vector<LbPart> apache_app(const LbOptions& options, const LbWords& words,
+                               const LbExplain& explain);
+std::vector<LbPart> caddy_app(const LbOptions& options, const LbWords& words,
+                              const LbExplain& explain);
+std::vector<LbPart> iis_app(const LbOptions& options, const LbWords& words,
+                            const LbExplain& explain);
 
 LbExplain lb_explanations(LbProgram program);
 

@@ -1,8 +1,9 @@
 #include "cli/lb/lb.h"
 
-// nginx without its commercial part has no health checks of its own. What stands in for them: before each
-// request a sub-request asks the servers in turn for one that is ready (a GET, so that the next one may be
-// asked at once), and the request itself goes to that one and to no other: a POST is never sent twice.
+// nginx without its commercial part has no health checks of its own. What stands in for them:
+// before each request a sub-request asks the servers in turn for one that is ready (a GET, so that
+// the next one may be asked at once), and the request itself goes to that one and to no other: a
+// POST is never sent twice.
 namespace syncline {
 namespace {
 
@@ -144,7 +145,8 @@ location = @{healthy_path} {
 ?backend }
 )";
 
-constexpr std::string_view kUploads = R"(# An upload is served from this server's own disk; one that is not there yet, by the node, which brings it first.
+constexpr std::string_view kUploads =
+    R"(# An upload is served from this server's own disk; one that is not there yet, by the node, which brings it first.
 location ^~ @{uri} {
     alias "@{folder}/";
 ?backend     error_page 418 = @syncline_app;
@@ -191,13 +193,16 @@ LbPart nginx_balancer(const LbPlan& plan, const LbExplain& explain) {
   LbPart part;
   part.file = "/etc/nginx/conf.d/syncline-balancer.conf";
   part.notes = {
-      "nginx without its commercial part has no health checks of its own: each request is preceded by a",
-      "sub-request that finds a server which is ready (auth_request; some tenths of a millisecond)."};
+      "nginx without its commercial part has no health checks of its own: each request is preceded "
+      "by a",
+      "sub-request that finds a server which is ready (auth_request; some tenths of a "
+      "millisecond)."};
   part.text = lb_fill(kBalancer, words, explain, part.comment);
   return part;
 }
 
-std::vector<LbPart> nginx_app(const LbOptions& options, const LbWords& words, const LbExplain& explain) {
+std::vector<LbPart> nginx_app(const LbOptions& options, const LbWords& words,
+                              const LbExplain& explain) {
   LbPart cache, locations;
   cache.file = "/etc/nginx/conf.d/syncline.conf";
   cache.text = lb_fill(kCache, words, explain, cache.comment);
@@ -206,10 +211,11 @@ std::vector<LbPart> nginx_app(const LbOptions& options, const LbWords& words, co
   here["uploads"] = lb_folders(kUploads, options, words, explain, locations.comment);
   locations.text = lb_fill(kLocations, here, explain, locations.comment);
   if (!words.at("token").empty())
-    locations.notes = {"This node wants its token for files. Once, as root:",
-                       "  (umask 077; printf 'proxy_set_header Authorization \"Bearer %s\";\\n' \"$(cat "
-                       "/var/lib/syncline/http-token)\" "
-                       "> /etc/nginx/syncline-token.conf)"};
+    locations.notes = {
+        "This node wants its token for files. Once, as root:",
+        "  (umask 077; printf 'proxy_set_header Authorization \"Bearer %s\";\\n' \"$(cat "
+        "/var/lib/syncline/http-token)\" "
+        "> /etc/nginx/syncline-token.conf)"};
   std::vector<LbPart> out{cache, locations};
   if (options.app_backend.empty()) {
     out[1].notes.push_back("Into the site's server block: include snippets/syncline.conf;");

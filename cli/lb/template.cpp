@@ -19,7 +19,9 @@ const std::string& word(const LbWords& words, std::string_view name) {
   return at == words.end() ? none : at->second;
 }
 
-std::string_view indent_of(std::string_view line) { return line.substr(0, line.find_first_not_of(' ')); }
+std::string_view indent_of(std::string_view line) {
+  return line.substr(0, line.find_first_not_of(' '));
+}
 
 // The words in their places.
 std::string replaced(std::string_view line, const LbWords& words) {
@@ -36,12 +38,14 @@ std::string replaced(std::string_view line, const LbWords& words) {
 
 // Every line of a word of several lines gets the indent of the first.
 std::string indented(std::string text, std::string_view indent) {
-  for (std::size_t at = text.find('\n'); at != text.npos; at = text.find('\n', at + 1 + indent.size()))
+  for (std::size_t at = text.find('\n'); at != text.npos;
+       at = text.find('\n', at + 1 + indent.size()))
     text.insert(at + 1, indent);
   return text;
 }
 
-std::string comment_line(std::string_view comment, std::string_view indent, const std::string& text) {
+std::string comment_line(std::string_view comment, std::string_view indent,
+                         const std::string& text) {
   const std::size_t at = comment.find("@{}");
   return std::string(indent) + std::string(comment.substr(0, at)) + text +
          std::string(comment.substr(at + 3)) + "\n";

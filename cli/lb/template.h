@@ -12,11 +12,12 @@ namespace syncline {
 // A word that nobody gave is a bug (assert).
 using LbWords = std::map<std::string, std::string, std::less<>>;
 
-// What stood in the old set-up, and why it is not needed any more; empty: nothing to say about this key.
+// What stood in the old set-up, and why it is not needed any more; empty: nothing to say about this
+// key.
 using LbExplain = std::map<std::string, std::string, std::less<>>;
 
-// `comment`: how a line of this language is made a comment, with @{} for its text: "# @{}" or "<!-- @{} -->".
-// An empty `explain` explains nothing.
+// `comment`: how a line of this language is made a comment, with @{} for its text: "# @{}" or "<!--
+// @{} -->". An empty `explain` explains nothing.
 std::string lb_fill(std::string_view lines, const LbWords& words, const LbExplain& explain,
                     std::string_view comment);
 

@@ -6,25 +6,28 @@
 
 #include <algorithm>
 
-#include "node/loop/allocator.h"
-#include "node/replica/event_batch.h"
-#include "node/loop/local_time.h"
 #include "node/daemon/run.h"
+#include "node/loop/allocator.h"
+#include "node/loop/local_time.h"
 #include "node/loop/service_manager.h"
+#include "node/replica/event_batch.h"
 
 namespace syncline {
 
 namespace {
 
 constexpr std::chrono::seconds kRateCheck{10};
-constexpr std::size_t kPushedBytes = 20 << 20;    // a lane: above what is pushed to a peer before it answers
-constexpr std::size_t kOverflowBytes = 40 << 20;  // with what it has asked for: above the credit that it has with us
+constexpr std::size_t kPushedBytes =
+    20 << 20;  // a lane: above what is pushed to a peer before it answers
+constexpr std::size_t kOverflowBytes =
+    40 << 20;  // with what it has asked for: above the credit that it has with us
 constexpr std::size_t kUnreadBytes = 64 << 20;
 constexpr std::chrono::seconds kUnreadTime{1};
 constexpr std::chrono::milliseconds kCommitSoon{20};  // where the index's disk is only slow
 constexpr std::chrono::seconds kCommitAgain{1};
 constexpr std::size_t kHeldUpBytes = 64 << 20;
-constexpr std::size_t kReadAtOnce = 8;  // messages; what they bring counts once the replica has seen it
+constexpr std::size_t kReadAtOnce =
+    8;  // messages; what they bring counts once the replica has seen it
 
 std::uint64_t ms_since_epoch() {
   using namespace std::chrono;
@@ -57,12 +60,16 @@ Status Daemon::open_index() {
     });
   };
   // Until the last group, when their runners have gone.
-  options.sync_files = [folders = open_folders_, cannot_sync] { return folders->sync(cannot_sync); };
+  options.sync_files = [folders = open_folders_, cannot_sync] {
+    return folders->sync(cannot_sync);
+  };
   options.release_memory = release_memory;
   options.on_unsynced = [this](const Error& error, std::vector<Bytes> keys) {
     loop_.post([this, error, keys = std::move(keys)] { unsynced(error, keys); });
   };
-  options.on_durable = [this](std::uint64_t batch) { loop_.post([this, batch] { tell(Durable{batch}), read_unsynced(); }); };
+  options.on_durable = [this](std::uint64_t batch) {
+    loop_.post([this, batch] { tell(Durable{batch}), read_unsynced(); });
+  };
   for (int attempt = 0;; ++attempt) {
     auto kv = open_lmdb_kv(options);
     Error why;
@@ -82,8 +89,9 @@ Status Daemon::open_index() {
     kv = tl::unexpected(why);  // closed before it is moved
     const auto name = set_aside(options.directory);
     if (!name) return tl::unexpected(name.error());
-    spdlog::warn("{}; the index was moved to {} and is made anew from the folder and the other members",
-                 why.message, *name);
+    spdlog::warn(
+        "{}; the index was moved to {} and is made anew from the folder and the other members",
+        why.message, *name);
   }
   open_replica();
   return {};
@@ -107,10 +115,12 @@ void Daemon::open_replica() {
     replica.modes[folder.id] = folder.config.mode;
   }
   randombytes_buf(&replica.random_seed, sizeof replica.random_seed);
-  constexpr std::uint64_t rough_ms = 2'000;  // the wall clock begins with that of the hardware, which knows whole seconds
+  constexpr std::uint64_t rough_ms =
+      2'000;  // the wall clock begins with that of the hardware, which knows whole seconds
   const std::uint64_t up_ms = machine_up_ms();
   replica.up_ms = up_ms - std::min(up_ms, rough_ms);
-  replica.limits = {home_.config.balancer.changes_behind, home_.config.balancer.seconds_behind * 1000,
+  replica.limits = {home_.config.balancer.changes_behind,
+                    home_.config.balancer.seconds_behind * 1000,
                     home_.config.ready_without_majority};
   replica_ = std::make_unique<Replica>(*index_, std::move(replica));
 
@@ -130,12 +140,14 @@ Status Daemon::open_links() {
   control_ = std::move(*control);
   const auto token = http_token(home_.path);
   if (!token) return tl::unexpected(token.error());
-  auto http = HttpServer::start({home_.config.http, *token}, *this,
-                                [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, this);
+  auto http = HttpServer::start(
+      {home_.config.http, *token}, *this,
+      [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, this);
   if (!http) return tl::unexpected(http.error());
   http_ = std::move(*http);
   if (home_.config.balancer.agent.empty()) return {};
-  auto agent = AgentServer::start(loop_.uv(), home_.config.balancer.agent, [this] { return agent_line(); });
+  auto agent =
+      AgentServer::start(loop_.uv(), home_.config.balancer.agent, [this] { return agent_line(); });
   if (!agent) return tl::unexpected(agent.error());
   agent_ = std::move(*agent);
   return {};
@@ -143,7 +155,8 @@ Status Daemon::open_links() {
 
 Now Daemon::now() const {
   return {static_cast<std::uint64_t>(
-              std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch()).count()),
+              std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch())
+                  .count()),
           ms_since_epoch()};
 }
 
@@ -167,8 +180,8 @@ Status Daemon::run() {
   for (const auto& f : folders_) {
     if (f->runner) f->runner->start();
   }
-  spdlog::info("node {} serves {}; links on {}, HTTP on {}", home_.config.name, first_folder().path(),
-               transport_->local_address(), http_->local_address());
+  spdlog::info("node {} serves {}; links on {}, HTTP on {}", home_.config.name,
+               first_folder().path(), transport_->local_address(), http_->local_address());
   loop_.post(notify_ready);
   loop_.run();
   executor_.drop();
@@ -193,12 +206,14 @@ void Daemon::apply_rate() {
   rate_alarm_->set(Clock::now() + kRateCheck);
   const std::uint64_t rate = home_.config.bandwidth.rate_at(local_minute_of_day());
   if (rate_ == rate) return;
-  if (rate > 0 || rate_) spdlog::info("uploads: {}", rate == 0 ? "no limit" : fmt::format("at most {} bytes/s", rate));
+  if (rate > 0 || rate_)
+    spdlog::info("uploads: {}", rate == 0 ? "no limit" : fmt::format("at most {} bytes/s", rate));
   rate_ = rate;
   transport_->set_upload_rate(rate);
 }
 
-// Once each turn of the loop, before it waits: hear the links, let the replica work, carry out what it wants.
+// Once each turn of the loop, before it waits: hear the links, let the replica work, carry out what
+// it wants.
 void Daemon::cycle() {
   if (held_up_ && !commit()) return serve_links();
   transport_->service(Clock::now());
@@ -233,11 +248,13 @@ void Daemon::process() {
   groups_.leave_unread(!unread_.empty());
 }
 
-// New files come in no faster than they can be written: the replica would have to drop their bytes, and to ask for them again. That is still
-// better than to leave for long unread what else there may be.
+// New files come in no faster than they can be written: the replica would have to drop their bytes,
+// and to ask for them again. That is still better than to leave for long unread what else there may
+// be.
 void Daemon::read_more() {
   for (std::size_t n = 0; n < kReadAtOnce && !unread_.empty(); ++n) {
-    const bool overdue = unread_bytes_ > kUnreadBytes || Clock::now() - unread_.front().since > kUnreadTime;
+    const bool overdue =
+        unread_bytes_ > kUnreadBytes || Clock::now() - unread_.front().since > kUnreadTime;
     if (replica_->is_full() && !overdue) return;
     unread_bytes_ -= unread_.front().message.size();
     tell(Received{unread_.front().peer, std::move(unread_.front().message)});
@@ -271,7 +288,8 @@ bool Daemon::commit() {
 }
 
 void Daemon::hold_up(const Error& why) {
-  if (!std::exchange(held_up_, true)) loop_.heed(transport_->fd(), false);  // what comes is left there
+  if (!std::exchange(held_up_, true))
+    loop_.heed(transport_->fd(), false);  // what comes is left there
   const bool is_slow = why.code == Error::Code::busy;
   retry_commit_->set(Clock::now() + (is_slow ? kCommitSoon : kCommitAgain));
   if (is_slow) return;
@@ -285,7 +303,8 @@ void Daemon::hold_up(const Error& why) {
   commit_problem_ = why.code == Error::Code::full ? "no space left for the index" : why.message;
 }
 
-// While the index's disk is only slow: the others would give up a link that is silent. What they say waits among the events.
+// While the index's disk is only slow: the others would give up a link that is silent. What they
+// say waits among the events.
 void Daemon::serve_links() {
   if (commit_blocked_ || came_bytes_ >= kHeldUpBytes) return;
   transport_->service(Clock::now());
@@ -295,9 +314,7 @@ void Daemon::serve_links() {
 void Daemon::execute(Effect& effect) {
   struct Visitor {
     Daemon& d;
-    void operator()(Send& e) {
-      d.send(e);
-    }
+    void operator()(Send& e) { d.send(e); }
     void operator()(StartJob& e) { d.start_job(std::move(e.job)); }
     void operator()(LookAt& e) {
       FolderRunner* r = d.runner(e.folder);
@@ -315,10 +332,12 @@ void Daemon::execute(Effect& effect) {
   std::visit(Visitor{*this}, effect);
 }
 
-// What a full lane does not take waits here, in order, up to the bound: pieces that were asked for must not be lost.
+// What a full lane does not take waits here, in order, up to the bound: pieces that were asked for
+// must not be lost.
 void Daemon::send(Send& message) {
   Overflow& waiting = overflow_[{message.peer, message.lane}];
-  if (waiting.messages.empty() && transport_->send(message.peer, message.lane, message.message)) return;
+  if (waiting.messages.empty() && transport_->send(message.peer, message.lane, message.message))
+    return;
   if (!link_up_.contains(message.peer)) return;
   const std::size_t most = message.asked_for ? kOverflowBytes : kPushedBytes;
   const std::size_t bytes = size_of(message.message);
@@ -366,7 +385,8 @@ void Daemon::link_down(const NodeId& peer, const std::string& reason) {
   link_since_[peer] = Clock::now();
   link_up_.erase(peer);
   told_rtt_ms_.erase(peer);
-  if (const Member* m = member(peer); m && m->state == MemberState::left) members_changed_ = true;  // it has hung up
+  if (const Member* m = member(peer); m && m->state == MemberState::left)
+    members_changed_ = true;  // it has hung up
   std::erase_if(overflow_, [&](const auto& o) { return o.first.first == peer; });
   spdlog::info("link to {} is down: {}", name_of(peer), reason);
   read_all_of(peer);

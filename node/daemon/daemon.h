@@ -8,20 +8,20 @@
 #include <string>
 #include <vector>
 
-#include "node/server/agent_server.h"
 #include "node/folder/apply_groups.h"
-#include "node/server/control_server.h"
-#include "node/loop/executor.h"
-#include "node/server/file_source.h"
 #include "node/folder/folder_runner.h"
 #include "node/home/home.h"
-#include "node/server/http_server.h"
 #include "node/home/invites.h"
 #include "node/home/join.h"
+#include "node/link/transport.h"
+#include "node/loop/executor.h"
 #include "node/loop/loop.h"
 #include "node/replica/path_key.h"
 #include "node/replica/replica.h"
-#include "node/link/transport.h"
+#include "node/server/agent_server.h"
+#include "node/server/control_server.h"
+#include "node/server/file_source.h"
+#include "node/server/http_server.h"
 #include "storage/index/index.h"
 
 namespace syncline {
@@ -30,15 +30,16 @@ namespace syncline {
 struct LocalFolder {
   HomeFolder home;
   std::shared_ptr<FolderSlot> slot = std::make_shared<FolderSlot>();
-  std::unique_ptr<FolderRunner> runner;  // null: it is being removed, and what it was doing has ended
-  std::string forgotten;                 // being removed: so far the index has been told
+  std::unique_ptr<FolderRunner>
+      runner;             // null: it is being removed, and what it was doing has ended
+  std::string forgotten;  // being removed: so far the index has been told
   FolderId id() const { return home.id; }
   const std::string& path() const { return home.config.path; }
 };
 
-// A running node: the replica, and around it the links, the folder, the index, the control socket and HTTP.
-// Everything that decides is in the replica; this carries events to it and its effects out. Lives on the
-// loop's thread.
+// A running node: the replica, and around it the links, the folder, the index, the control socket
+// and HTTP. Everything that decides is in the replica; this carries events to it and its effects
+// out. Lives on the loop's thread.
 class Daemon : private TransportHandler, private ControlHandler, private FileSource {
  public:
   // Error: one line for the administrator.
@@ -73,8 +74,9 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
 
   // daemon_folders.cpp
   LocalFolder& first_folder() const { return *folders_.front(); }
-  LocalFolder* folder(FolderId id) const;                  // null: this node does not have it
-  LocalFolder* folder_named(const std::string& name) const;  // the same; one that is being removed is not had
+  LocalFolder* folder(FolderId id) const;  // null: this node does not have it
+  LocalFolder* folder_named(
+      const std::string& name) const;  // the same; one that is being removed is not had
   std::string folder_name(FolderId id) const;
   FolderRunner* runner(FolderId id) const;
   LocalFolder& open_folder(HomeFolder home);
@@ -136,7 +138,8 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   void received(const NodeId& peer, Lane lane, SharedBytes message) override;
   void writable(const NodeId& peer, Lane lane) override;
   std::optional<Key32> token_secret(const std::array<std::uint8_t, 8>& token_id) override;
-  void join_opened(JoinLinkId link, const Key32& newcomer, const std::array<std::uint8_t, 8>& token_id,
+  void join_opened(JoinLinkId link, const Key32& newcomer,
+                   const std::array<std::uint8_t, 8>& token_id,
                    const std::string& address) override;
   void join_received(JoinLinkId link, BytesView message) override;
   void join_closed(JoinLinkId link, const std::string& reason) override;
@@ -152,8 +155,8 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   Result<ControlReply> on(const ConflictDropRequest& request);
   Result<ControlReply> on(const RevertRequest& request);
   void wait(const WaitRequest& request, ControlAnswer answer);
-  void start_wait(FolderId folder, const std::string& path, const WaitRequest& request, Clock::time_point deadline,
-                  ControlAnswer answer);
+  void start_wait(FolderId folder, const std::string& path, const WaitRequest& request,
+                  Clock::time_point deadline, ControlAnswer answer);
   void end_wait(std::uint64_t id);
   void check_wait_deadlines();
   void apply_rate();
@@ -184,14 +187,18 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   HashKey hash_key_;
   Loop loop_;
   Clock::time_point started_ = Clock::now();
-  std::optional<Clock::time_point> ready_since_;  // as balancers' agents were told; of this start, or since the last `resume`
+  std::optional<Clock::time_point>
+      ready_since_;  // as balancers' agents were told; of this start, or since the last `resume`
   Executor executor_;
-  ApplyGroups groups_{executor_, loop_, [this](ApplyGroups::Group& group) { group_applied(group); }};
-  const std::shared_ptr<FolderSlots> open_folders_ = std::make_shared<FolderSlots>();  // what the index makes durable before itself
+  ApplyGroups groups_{executor_, loop_,
+                      [this](ApplyGroups::Group& group) { group_applied(group); }};
+  const std::shared_ptr<FolderSlots> open_folders_ =
+      std::make_shared<FolderSlots>();  // what the index makes durable before itself
   std::unique_ptr<Kv> kv_;
   std::unique_ptr<Index> index_;
   std::unique_ptr<Replica> replica_;
-  std::vector<std::unique_ptr<LocalFolder>> folders_;  // the one that the node was made with first, and for ever
+  std::vector<std::unique_ptr<LocalFolder>>
+      folders_;  // the one that the node was made with first, and for ever
   mutable std::mutex names_mutex_;
   std::map<std::string, FolderId> names_;  // of folders_, for HTTP's threads; "" is the first
   std::unique_ptr<Transport> transport_;
@@ -208,10 +215,11 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   };
   std::deque<Unread> unread_;  // of Lane::small, while the replica is full
   std::size_t unread_bytes_ = 0;
-  bool ahead_ = false;  // Replica::is_ahead(), as of the last turn
-  std::vector<Effect> effects_;       // of steps not committed yet
+  bool ahead_ = false;           // Replica::is_ahead(), as of the last turn
+  std::vector<Effect> effects_;  // of steps not committed yet
   std::map<FolderId, std::vector<std::string>> applied_;  // of applies whose end is among events_
-  bool held_up_ = false;  // the index takes no changes: until it does, nothing goes out, and folders are not looked at
+  bool held_up_ = false;         // the index takes no changes: until it does, nothing goes out, and
+                                 // folders are not looked at
   bool commit_blocked_ = false;  // and that will not pass by itself
   std::string commit_problem_;   // why
   std::size_t came_bytes_ = 0;   // by links, while held up
@@ -228,7 +236,7 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   Loop::Alarm* verify_alarm_ = nullptr;
 
   std::vector<Member> members_;  // verified, this node first
-  std::string members_saved_;         // text of HOME/members
+  std::string members_saved_;    // text of HOME/members
   bool members_changed_ = true;
   std::map<NodeId, Clock::time_point> link_since_;
   std::set<NodeId> link_up_;
@@ -249,17 +257,19 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
     ControlAnswer answer;
     Clock::time_point deadline;
   };
-  // Takes out those whose time is over, or all; the alarm is set for the rest, at `next` at the latest.
-  static std::vector<PendingWait> take_ended(std::vector<PendingWait>& waiting, bool all, Loop::Alarm& alarm,
+  // Takes out those whose time is over, or all; the alarm is set for the rest, at `next` at the
+  // latest.
+  static std::vector<PendingWait> take_ended(std::vector<PendingWait>& waiting, bool all,
+                                             Loop::Alarm& alarm,
                                              Clock::time_point next = Clock::time_point::max());
   std::map<std::uint64_t, PendingWait> waits_;
   std::vector<PendingWait> drains_, resumes_, leaves_, verifiers_;
   std::multimap<FolderId, ControlAnswer> removals_;
   std::shared_ptr<Verify> verify_;  // the last one
   std::uint64_t verify_runs_ = 0;
-  std::set<PathKey> unsynced_;     // files that the disk may lack, to be read from it
+  std::set<PathKey> unsynced_;  // files that the disk may lack, to be read from it
   std::size_t reading_unsynced_ = 0;
-  std::string sync_problem_;       // until they are
+  std::string sync_problem_;  // until they are
   bool drain_was_early_ = false;
   std::map<std::uint64_t, std::vector<FindAnswer>> finds_;
   struct Rate {

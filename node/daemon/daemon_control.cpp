@@ -24,7 +24,8 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
   if (const auto* v = std::get_if<VerifyRequest>(&request)) return verify(*v, std::move(answer));
   if (const auto* l = std::get_if<LeaveRequest>(&request)) return leave(*l, std::move(answer));
   if (std::holds_alternative<ResumeRequest>(request)) return resume(std::move(answer));
-  if (const auto* r = std::get_if<FolderRemoveRequest>(&request)) return remove_folder(*r, std::move(answer));
+  if (const auto* r = std::get_if<FolderRemoveRequest>(&request))
+    return remove_folder(*r, std::move(answer));
   answer(std::visit(
       [this](const auto& r) -> Result<ControlReply> {
         if constexpr (!requires { this->on(r); })
@@ -55,14 +56,18 @@ Result<ControlReply> Daemon::on(const StatusRequest&) {
     p.name = m.name;
     p.id = m.node;
     const LinkStats stats = transport_->stats(m.node);
-    p.address = !stats.address.empty() ? stats.address : m.addresses.empty() ? "" : m.addresses.front();
-    p.rtt_us = stats.rtt_us, p.sent_bytes = stats.sent_bytes, p.received_bytes = stats.received_bytes;
+    p.address = !stats.address.empty() ? stats.address
+                : m.addresses.empty()  ? ""
+                                       : m.addresses.front();
+    p.rtt_us = stats.rtt_us, p.sent_bytes = stats.sent_bytes,
+    p.received_bytes = stats.received_bytes;
     s.totals.sent_bytes += stats.sent_bytes, s.totals.received_bytes += stats.received_bytes;
     const auto since = link_since_.find(m.node);
     p.since_seconds = seconds_since(since == link_since_.end() ? started_ : since->second);
-    const auto view =
-        std::find_if(views.begin(), views.end(), [&](const PeerView& v) { return v.node == m.node; });
-    if (view != views.end()) p.linked = view->linked, p.ready = view->ready, p.behind = view->behind;
+    const auto view = std::find_if(views.begin(), views.end(),
+                                   [&](const PeerView& v) { return v.node == m.node; });
+    if (view != views.end())
+      p.linked = view->linked, p.ready = view->ready, p.behind = view->behind;
     s.peers.push_back(std::move(p));
   }
   for (const auto& f : folders_) {
@@ -82,19 +87,22 @@ Result<ControlReply> Daemon::on(const StatusRequest&) {
     const auto elapsed = std::chrono::duration<double>(Clock::now() - rate.at).count();
     if (elapsed >= 0.5) {
       rate = {t.done,
-              static_cast<std::uint64_t>(static_cast<double>(t.done - std::min(t.done, rate.done)) / elapsed),
+              static_cast<std::uint64_t>(static_cast<double>(t.done - std::min(t.done, rate.done)) /
+                                         elapsed),
               Clock::now()};
     }
     rates[key] = rate;
     if (s.transfers.size() < limits::status_transfers) {
-      s.transfers.push_back(
-          {folder_name(t.folder), t.path, t.size, t.done, rate.bytes_s, t.peer.is_zero() ? "" : name_of(t.peer)});
+      s.transfers.push_back({folder_name(t.folder), t.path, t.size, t.done, rate.bytes_s,
+                             t.peer.is_zero() ? "" : name_of(t.peer)});
     }
   }
   rates_ = std::move(rates);
   for (const FolderStatus& f : s.folders) {
-    s.totals.files += f.files, s.totals.bytes += f.bytes, s.totals.conflicts += f.conflicts, s.totals.pending += f.pending;
-    if (f.state == FolderState::stopped || f.state == FolderState::paused) s.problems.push_back({f.name, "", f.reason, s.now});
+    s.totals.files += f.files, s.totals.bytes += f.bytes, s.totals.conflicts += f.conflicts,
+        s.totals.pending += f.pending;
+    if (f.state == FolderState::stopped || f.state == FolderState::paused)
+      s.problems.push_back({f.name, "", f.reason, s.now});
   }
   for (const auto& f : folders_) {
     const std::string blind = f->runner ? f->runner->watch_problem() : "";
@@ -102,15 +110,18 @@ Result<ControlReply> Daemon::on(const StatusRequest&) {
     if (!blind.empty()) s.problems.push_back({name, "", blind, s.now});
     for (const std::string& path : f->runner ? f->runner->elsewhere() : std::vector<std::string>{})
       if (s.problems.size() < limits::status_problems)
-        s.problems.push_back({name, path, "it is on another file system: nothing in it is synced", s.now});
+        s.problems.push_back(
+            {name, path, "it is on another file system: nothing in it is synced", s.now});
   }
-  for (std::string& problem : member_problems()) s.problems.push_back({"", "", std::move(problem), s.now});
+  for (std::string& problem : member_problems())
+    s.problems.push_back({"", "", std::move(problem), s.now});
   if (!sync_problem_.empty()) s.problems.push_back({"", "", sync_problem_, s.now});
   const auto problems = replica_->problems();
   s.totals.problems = s.problems.size() + problems.size();
   for (const ProblemView& p : problems) {
     if (s.problems.size() < limits::status_problems)
-      s.problems.push_back({p.folder == kClusterFolder ? "" : folder_name(p.folder), p.path, p.text, wall(p.since_wall_ms)});
+      s.problems.push_back({p.folder == kClusterFolder ? "" : folder_name(p.folder), p.path, p.text,
+                            wall(p.since_wall_ms)});
   }
   return s;
 }
@@ -124,8 +135,9 @@ Result<ControlReply> Daemon::on(const MembersRequest&) {
     v.name = m.name, v.id = m.node, v.addresses = m.addresses, v.http = m.http;
     v.state = states[static_cast<int>(m.state)];
     v.self = m.node == home_.identity.node;
-    v.linked = v.self || std::any_of(views.begin(), views.end(),
-                                     [&](const PeerView& p) { return p.node == m.node && p.linked; });
+    v.linked = v.self || std::any_of(views.begin(), views.end(), [&](const PeerView& p) {
+                 return p.node == m.node && p.linked;
+               });
     if (!m.admitted_by.is_zero()) v.admitted_by = name_of(m.admitted_by);
     reply.members.push_back(std::move(v));
   }
@@ -133,12 +145,13 @@ Result<ControlReply> Daemon::on(const MembersRequest&) {
 }
 
 Result<ControlReply> Daemon::on(const InviteRequest& request) {
-  if (is_gone()) return fail(Error::Code::refused, "this node is not a member any more: invite on one that is");
+  if (is_gone())
+    return fail(Error::Code::refused, "this node is not a member any more: invite on one that is");
   const Member* self = member(home_.identity.node);
-  auto reply =
-      make_invitation(request, home_.cluster.cluster, home_.identity.link.public_key,
-                      self && !self->addresses.empty() ? self->addresses : own_addresses(home_.config),
-                      *invites_, wall(now().wall_ms));
+  auto reply = make_invitation(
+      request, home_.cluster.cluster, home_.identity.link.public_key,
+      self && !self->addresses.empty() ? self->addresses : own_addresses(home_.config), *invites_,
+      wall(now().wall_ms));
   if (!reply) return tl::unexpected(reply.error());
   return *reply;
 }
@@ -151,7 +164,8 @@ ConflictSide Daemon::side_of(const Record& record) const {
   side.node = writer_name(record.dot.actor);
   side.time = wall(record.hlc.ms());
   const Content& c = record.content;
-  side.kind = c.kind, side.size = c.size, side.mode = c.mode, side.hash = c.hash, side.target = c.target;
+  side.kind = c.kind, side.size = c.size, side.mode = c.mode, side.hash = c.hash,
+  side.target = c.target;
   side.mtime = wall(static_cast<std::uint64_t>(std::max<std::int64_t>(c.mtime_ns, 0) / 1'000'000));
   return side;
 }
@@ -169,12 +183,14 @@ ConflictEntry Daemon::entry_of(const Conflict& conflict) const {
 }
 
 Result<ControlReply> Daemon::on(const ConflictsRequest& request) {
-  if (!request.folder.empty() && !folder_named(request.folder)) return fail(Error::Code::not_found, "no folder named " + request.folder);
+  if (!request.folder.empty() && !folder_named(request.folder))
+    return fail(Error::Code::not_found, "no folder named " + request.folder);
   ConflictsReply reply;
   for (const auto& f : folders_) {
     if (!request.folder.empty() && f->home.name != request.folder) continue;
     reply.total += index_->counts(f->id()).open_conflicts;
-    for (const Conflict& c : index_->conflicts(f->id(), false, limits::conflicts_listed - reply.conflicts.size()))
+    for (const Conflict& c :
+         index_->conflicts(f->id(), false, limits::conflicts_listed - reply.conflicts.size()))
       reply.conflicts.push_back(entry_of(c));
   }
   return reply;
@@ -188,8 +204,10 @@ Result<Conflict> Daemon::find_conflict(const std::string& id) const {
     }
   }
   if (found.size() > 1)
-    return fail(Error::Code::invalid, id + " is the start of more than one conflict's id; give more digits");
-  if (found.empty()) return fail(Error::Code::not_found, "no open conflict " + id + "; see: syncline conflicts");
+    return fail(Error::Code::invalid,
+                id + " is the start of more than one conflict's id; give more digits");
+  if (found.empty())
+    return fail(Error::Code::not_found, "no open conflict " + id + "; see: syncline conflicts");
   return std::move(found.front());
 }
 
@@ -202,7 +220,8 @@ Result<ControlReply> Daemon::on(const ConflictShowRequest& request) {
   const std::string root = this->folder(id)->path();
   const auto folder = open_folders_->get(id);
   const auto entry = index_->get(id, conflict->loser.path);
-  if (entry && entry->disk && entry->disk->state.present()) reply.winner_file = root + "/" + conflict->loser.path;
+  if (entry && entry->disk && entry->disk->state.present())
+    reply.winner_file = root + "/" + conflict->loser.path;
   const Hash128& hash = conflict->loser.content.hash;
   if (folder && conflict->loser.content.kind == Kind::file && folder->folder->has_version(hash)) {
     reply.loser_file = root + "/.syncline/versions/" + to_hex(hash);
@@ -224,9 +243,9 @@ Result<ControlReply> Daemon::on(const ConflictRestoreRequest& request) {
   const Content& content = conflict->loser.content;
   if (content.kind == Kind::file && content.size > 0 &&
       !(folder && folder->folder->has_version(content.hash))) {
-    return fail(
-        Error::Code::busy,
-        "the bytes of this version have not reached this node yet; try again, or on the node that wrote it");
+    return fail(Error::Code::busy,
+                "the bytes of this version have not reached this node yet; try again, or on the "
+                "node that wrote it");
   }
   if (const Status s =
           replica_->restore_conflict(id, conflict->loser.path, conflict->loser.dot, as, now());
@@ -240,7 +259,9 @@ Result<ControlReply> Daemon::on(const ConflictRestoreRequest& request) {
 Result<ControlReply> Daemon::on(const ConflictDropRequest& request) {
   const auto conflict = find_conflict(request.id);
   if (!conflict) return tl::unexpected(conflict.error());
-  if (const Status s = replica_->drop_conflict(conflict->loser.folder, conflict->loser.path, conflict->loser.dot, now()); !s)
+  if (const Status s = replica_->drop_conflict(conflict->loser.folder, conflict->loser.path,
+                                               conflict->loser.dot, now());
+      !s)
     return tl::unexpected(s.error());
   tell(Tick{});
   return Done{};
@@ -254,17 +275,19 @@ void Daemon::wait(const WaitRequest& request, ControlAnswer answer) {
   if (!place) return answer(tl::unexpected(place.error()));
   const auto deadline = Clock::now() + std::chrono::milliseconds(request.timeout_ms);
   // It is about what is on the disk now, noticed by the watcher or not.
-  place->folder->runner->look_now(place->path, [this, folder = place->folder->id(), path = place->path, request, deadline,
-                                                answer = std::move(answer)]() mutable {
-    loop_.post([this, folder, path = std::move(path), request, deadline, answer = std::move(answer)]() mutable {
-      process();
-      start_wait(folder, path, request, deadline, std::move(answer));
-    });
-  });
+  place->folder->runner->look_now(
+      place->path, [this, folder = place->folder->id(), path = place->path, request, deadline,
+                    answer = std::move(answer)]() mutable {
+        loop_.post([this, folder, path = std::move(path), request, deadline,
+                    answer = std::move(answer)]() mutable {
+          process();
+          start_wait(folder, path, request, deadline, std::move(answer));
+        });
+      });
 }
 
-void Daemon::start_wait(FolderId folder, const std::string& path, const WaitRequest& request, Clock::time_point deadline,
-                        ControlAnswer answer) {
+void Daemon::start_wait(FolderId folder, const std::string& path, const WaitRequest& request,
+                        Clock::time_point deadline, ControlAnswer answer) {
   WaitGoal goal;
   goal.durable = request.durable;
   goal.count = request.nodes.count;

@@ -16,7 +16,8 @@ Result<OpenedFile> Daemon::open(const std::string& name, std::string& path) {
   const auto folder = open_folders_->get(id);
   if (!folder) return fail(Error::Code::busy, "the folder is not available");
   const IndexReader index(*kv_);
-  const FileOpener opener{folder->folder->file_system(), [&index, id](const std::string& p) { return index.get(id, p); },
+  const FileOpener opener{folder->folder->file_system(),
+                          [&index, id](const std::string& p) { return index.get(id, p); },
                           home_.cluster.hash_key};
   return opener.open(path);
 }
@@ -45,8 +46,8 @@ void Daemon::end_find(std::uint64_t id) {
   } else {
     std::string names;
     for (const NodeId& node : view.silent) names += (names.empty() ? "" : ", ") + name_of(node);
-    found.reason =
-        names.empty() ? "its bytes have not come in time" : names + " could not be asked, or cannot say now";
+    found.reason = names.empty() ? "its bytes have not come in time"
+                                 : names + " could not be asked, or cannot say now";
   }
   auto waiting = finds_.extract(id);
   if (waiting.empty()) return;

@@ -21,7 +21,8 @@ LocalFolder* Daemon::folder(FolderId id) const {
 }
 
 LocalFolder* Daemon::folder_named(const std::string& name) const {
-  const auto it = std::ranges::find_if(folders_, [&](const auto& f) { return f->home.name == name && !f->home.removing; });
+  const auto it = std::ranges::find_if(
+      folders_, [&](const auto& f) { return f->home.name == name && !f->home.removing; });
   return it == folders_.end() ? nullptr : it->get();
 }
 
@@ -37,20 +38,27 @@ FolderRunner* Daemon::runner(FolderId id) const {
 
 Result<LocalFolder*> Daemon::folder_or_error(const std::string& name) const {
   LocalFolder* const f = name.empty() ? &first_folder() : folder_named(name);
-  if (!f) return fail(Error::Code::not_found, "this node has no folder named " + name + "; see: syncline folder list");
+  if (!f)
+    return fail(Error::Code::not_found,
+                "this node has no folder named " + name + "; see: syncline folder list");
   return f;
 }
 
-// Of a request that names no path, which would say which folder is meant: the first only where there is no other.
+// Of a request that names no path, which would say which folder is meant: the first only where
+// there is no other.
 Result<LocalFolder*> Daemon::folder_as_a_whole(const std::string& name) const {
   std::vector<std::string> names;
   for (const auto& f : folders_)
     if (!f->home.removing) names.push_back(f->home.name);
   if (!name.empty() || names.size() == 1) return folder_or_error(name);
-  return fail(Error::Code::invalid, fmt::format("this node has several folders; name the one that is meant: {}", fmt::join(names, ", ")));
+  return fail(Error::Code::invalid,
+              fmt::format("this node has several folders; name the one that is meant: {}",
+                          fmt::join(names, ", ")));
 }
 
-static bool is_below(const std::string& path, const std::string& root) { return path.starts_with(root + "/"); }
+static bool is_below(const std::string& path, const std::string& root) {
+  return path.starts_with(root + "/");
+}
 
 // The last name may be a symlink of the folder.
 static std::string without_symlinks_above(const std::filesystem::path& path) {
@@ -66,13 +74,18 @@ Result<Daemon::Place> Daemon::place_of(const std::string& name, const std::strin
   std::string& path = place.path;
   while (path.ends_with('/')) path.pop_back();
   if (path.starts_with('/')) {
-    const auto holds = [&](const auto& f) { return !f->home.removing && is_below(path, f->path()); };
+    const auto holds = [&](const auto& f) {
+      return !f->home.removing && is_below(path, f->path());
+    };
     auto it = std::ranges::find_if(folders_, holds);
-    if (it == folders_.end()) path = without_symlinks_above(path), it = std::ranges::find_if(folders_, holds);
+    if (it == folders_.end())
+      path = without_symlinks_above(path), it = std::ranges::find_if(folders_, holds);
     if (name.empty() && it != folders_.end()) place.folder = it->get();
     const std::string& root = place.folder->path();
     if (!is_below(path, root))
-      return fail(Error::Code::not_found, given + " is not inside " + (name.empty() && folders_.size() > 1 ? "a folder of this node" : root));
+      return fail(Error::Code::not_found,
+                  given + " is not inside " +
+                      (name.empty() && folders_.size() > 1 ? "a folder of this node" : root));
     path.erase(0, root.size() + 1);
   }
   while (path.starts_with("./")) path.erase(0, 2);
@@ -86,7 +99,8 @@ std::vector<ClusterFolder> Daemon::cluster_folders() const {
   std::vector<ClusterFolder> out;
   for (const auto& [path, value] : replica_->values("folders")) {
     auto known = decode_folder(value);
-    if (known && folder_path(known->id) == path && out.size() < limits::folders) out.push_back(*std::move(known));
+    if (known && folder_path(known->id) == path && out.size() < limits::folders)
+      out.push_back(*std::move(known));
   }
   return out;
 }
@@ -105,7 +119,9 @@ FolderStatus Daemon::folder_status(const LocalFolder& local) const {
   for (HeldView& held : replica_->held(id, limits::status_held))
     f.held.push_back({std::move(held.path), held.held == Held::unpublished});
   const std::string stopped = replica_->folder_stopped(id);
-  const auto is = [&f](FolderState state, std::string reason) { f.state = state, f.reason = std::move(reason); };
+  const auto is = [&f](FolderState state, std::string reason) {
+    f.state = state, f.reason = std::move(reason);
+  };
   if (commit_blocked_)
     is(FolderState::stopped, commit_problem_);
   else if (!stopped.empty())
@@ -152,9 +168,12 @@ LocalFolder& Daemon::open_folder(HomeFolder home) {
   options.is_held_up = [this] { return held_up_; };
   options.is_ahead = [this] { return replica_->is_ahead(now()); };
   options.is_busy = [this, id = f.id()] { return replica_->is_busy(id); };
-  options.forget_disk = [this, id = f.id()](const std::string& after) { return replica_->forget_disk(id, after); };
+  options.forget_disk = [this, id = f.id()](const std::string& after) {
+    return replica_->forget_disk(id, after);
+  };
   options.slot = f.slot;
-  f.runner = std::make_unique<FolderRunner>(std::move(options), loop_, executor_, *index_, *kv_, [this](Event e) { tell(std::move(e)); });
+  f.runner = std::make_unique<FolderRunner>(std::move(options), loop_, executor_, *index_, *kv_,
+                                            [this](Event e) { tell(std::move(e)); });
   return f;
 }
 
@@ -166,19 +185,28 @@ Result<HomeFolder> Daemon::new_folder(const FolderAddRequest& request) const {
   if (!path) return tl::unexpected(path.error());
   HomeFolder add;
   add.name = request.name.empty() ? path->substr(path->rfind('/') + 1) : request.name;
-  if (!valid_folder_name(add.name)) return fail(Error::Code::invalid, "\"" + printable(add.name) + "\" is no name for a folder");
+  if (!valid_folder_name(add.name))
+    return fail(Error::Code::invalid, "\"" + printable(add.name) + "\" is no name for a folder");
   const auto same = std::ranges::find(others, add.name, &HomeFolder::name);
   if (same != others.end())
-    return same->removing ? fail(Error::Code::busy, add.name + " is still being removed; try again")
-                          : fail(Error::Code::exists, fmt::format("this node has a folder named {} already, {}; choose another with --name", add.name,
-                                                                  same->config.path));
+    return same->removing
+               ? fail(Error::Code::busy, add.name + " is still being removed; try again")
+               : fail(Error::Code::exists,
+                      fmt::format(
+                          "this node has a folder named {} already, {}; choose another with --name",
+                          add.name, same->config.path));
   add.id = folder_id_of(add.name);
   const auto taken = std::ranges::find(others, add.id, &HomeFolder::id);
-  if (taken != others.end()) return fail(Error::Code::refused, fmt::format("{} and {} cannot be told apart; choose another name", add.name, taken->name));
+  if (taken != others.end())
+    return fail(
+        Error::Code::refused,
+        fmt::format("{} and {} cannot be told apart; choose another name", add.name, taken->name));
   if (others.size() >= limits::folders) return fail(Error::Code::full, "too many folders");
   const auto mode = mode_named(request.mode.empty() ? mode_name({}) : request.mode);
-  const auto durability = durability_named(request.durability.empty() ? durability_name({}) : request.durability);
-  if (!mode || !durability) return fail(Error::Code::invalid, "no such mode or durability; see config.toml");
+  const auto durability =
+      durability_named(request.durability.empty() ? durability_name({}) : request.durability);
+  if (!mode || !durability)
+    return fail(Error::Code::invalid, "no such mode or durability; see config.toml");
   add.config = {*path, *durability, *mode};
   return add;
 }
@@ -188,10 +216,13 @@ Result<ControlReply> Daemon::on(const FolderAddRequest& request) {
   if (!add) return tl::unexpected(add.error());
   auto files = open_file_system(add->config.path);
   if (!files) return tl::unexpected(files.error());
-  if (const Status marked = Folder::create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
-    return fail(marked.error().code, fmt::format("folder {}: {}", add->config.path, marked.error().message));
+  if (const Status marked = Folder::create_marker(**files, {home_.cluster.cluster, add->id});
+      !marked)
+    return fail(marked.error().code,
+                fmt::format("folder {}: {}", add->config.path, marked.error().message));
   // A loss of power may have taken from the index that it was removed.
-  for (std::string at = replica_->forget_disk(add->id, ""); !at.empty();) at = replica_->forget_disk(add->id, at);
+  for (std::string at = replica_->forget_disk(add->id, ""); !at.empty();)
+    at = replica_->forget_disk(add->id, at);
   LocalFolder& f = open_folder(*std::move(add));
   if (const Status saved = save_folders(); !saved) {
     const std::lock_guard lock(names_mutex_);
@@ -199,7 +230,8 @@ Result<ControlReply> Daemon::on(const FolderAddRequest& request) {
     return tl::unexpected(saved.error());
   }
   const ClusterFolder known{f.id(), f.home.name};
-  FolderReply reply{f.home.name, f.path(), !replica_->values("folders").contains(folder_path(f.id()))};
+  FolderReply reply{f.home.name, f.path(),
+                    !replica_->values("folders").contains(folder_path(f.id()))};
   replica_->put_value(folder_path(f.id()), encode_folder(known), now());
   replica_->add_folder(f.id(), f.home.config.mode, now());
   f.runner->start();
@@ -237,15 +269,19 @@ Result<ControlReply> Daemon::on(const FolderResumeRequest& request) {
   return FolderReply{(*f)->home.name, (*f)->path(), false};
 }
 
-// Answered when nothing of this node works in it any more, and the index has been told that nothing of it is on disk here.
+// Answered when nothing of this node works in it any more, and the index has been told that nothing
+// of it is on disk here.
 void Daemon::remove_folder(const FolderRemoveRequest& request, ControlAnswer answer) {
   const auto named = folder_or_error(request.name);
   if (!named) return answer(tl::unexpected(named.error()));
   LocalFolder& f = **named;
   if (&f == &first_folder())
-    return answer(fail(Error::Code::refused, fmt::format("{} is the folder that this node was made with: pause it (syncline folder pause {}), "
-                                                         "or take the node out of the cluster (syncline cluster leave)",
-                                                         f.home.name, shell_word(f.home.name))));
+    return answer(fail(
+        Error::Code::refused,
+        fmt::format(
+            "{} is the folder that this node was made with: pause it (syncline folder pause {}), "
+            "or take the node out of the cluster (syncline cluster leave)",
+            f.home.name, shell_word(f.home.name))));
   f.home.removing = true;
   if (const Status saved = save_folders(); !saved) {
     f.home.removing = false;
@@ -262,14 +298,16 @@ void Daemon::remove_folder(const FolderRemoveRequest& request, ControlAnswer ans
 }
 
 void Daemon::check_removals() {
-  const auto leaving = std::ranges::find_if(folders_, [](const auto& f) { return f->home.removing; });
+  const auto leaving =
+      std::ranges::find_if(folders_, [](const auto& f) { return f->home.removing; });
   if (leaving == folders_.end()) return;
   LocalFolder& f = **leaving;
   if (f.runner && (replica_->is_busy(f.id()) || !f.runner->closed())) return;
   if (f.runner) {
     f.runner.reset();
     open_folders_->erase(f.id());
-    if (const auto files = open_file_system(f.path())) Folder::remove_marker(**files, {home_.cluster.cluster, f.id()});
+    if (const auto files = open_file_system(f.path()))
+      Folder::remove_marker(**files, {home_.cluster.cluster, f.id()});
   }
   f.forgotten = replica_->forget_disk(f.id(), f.forgotten);
   tell(Tick{});  // commits

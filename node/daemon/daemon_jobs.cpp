@@ -17,14 +17,20 @@ struct Unavailable {
     result.problem = kWhy;
     return result;
   }
-  FileOutcome operator()(const ReadJob&) const { return Result<SharedBytes>(fail(Error::Code::io, kWhy)); }
-  FileOutcome operator()(const MakeDeltaJob&) const { return Result<SharedBytes>(fail(Error::Code::io, kWhy)); }
+  FileOutcome operator()(const ReadJob&) const {
+    return Result<SharedBytes>(fail(Error::Code::io, kWhy));
+  }
+  FileOutcome operator()(const MakeDeltaJob&) const {
+    return Result<SharedBytes>(fail(Error::Code::io, kWhy));
+  }
   FileOutcome operator()(const StageProgressJob&) const { return StageProgress{}; }
   FileOutcome operator()(const HasVersionJob&) const { return true; }
   FileOutcome operator()(const RestoreTimeJob&) const {
     return Result<Fingerprint>(fail(Error::Code::io, kWhy));
   }
-  FileOutcome operator()(const RoomJob&) const { return Result<std::uint64_t>(fail(Error::Code::io, kWhy)); }
+  FileOutcome operator()(const RoomJob&) const {
+    return Result<std::uint64_t>(fail(Error::Code::io, kWhy));
+  }
   template <class Stage>
   FileOutcome operator()(const Stage&) const {
     return Result<Staged>(fail(Error::Code::io, kWhy));
@@ -59,24 +65,30 @@ void Daemon::start_job(FileJob job) {
     }
     if (request.inside) r->renaming(request.from, request.path);
     const bool takes_long = folder->folder->syncs_before_showing();  // then more workers do more
-    if (auto directory = takes_long ? std::nullopt : new_in(job)) return groups_.add(folder, *std::move(directory), std::move(job));
+    if (auto directory = takes_long ? std::nullopt : new_in(job))
+      return groups_.add(folder, *std::move(directory), std::move(job));
     strand = groups_.strand_for({job.folder, request.path});
   }
   const bool unordered = strand.has_value();
   if (!strand) strand = std::move(job.strand);
   const bool bulk = job.bulk;
-  auto running = std::make_shared<Running>(Running{folder, std::move(job), std::move(applied), unordered});
+  auto running =
+      std::make_shared<Running>(Running{folder, std::move(job), std::move(applied), unordered});
   executor_.run(*std::move(strand), bulk, [this, running = std::move(running)]() mutable {
     running->outcome = run_job(*running->folder->folder, running->job);
-    if (auto* result = std::get_if<ApplyResult>(&running->outcome)) result->unordered = running->unordered;
+    if (auto* result = std::get_if<ApplyResult>(&running->outcome))
+      result->unordered = running->unordered;
     loop_.post([this, running = std::move(running)] {
       const auto* apply = std::get_if<ApplyJob>(&running->job.work);
-      if (FolderRunner* const r = apply && apply->request.inside ? runner(running->job.folder) : nullptr) {
-        const bool done = std::get<ApplyResult>(running->outcome).outcome == ApplyResult::Outcome::applied;
+      if (FolderRunner* const r =
+              apply && apply->request.inside ? runner(running->job.folder) : nullptr) {
+        const bool done =
+            std::get<ApplyResult>(running->outcome).outcome == ApplyResult::Outcome::applied;
         r->renamed(apply->request.from, apply->request.path, done);
       }
       tell(FileDone{running->job.id, std::move(running->outcome)});
-      if (!running->applied.empty()) std::ranges::move(running->applied, std::back_inserter(applied_[running->job.folder]));
+      if (!running->applied.empty())
+        std::ranges::move(running->applied, std::back_inserter(applied_[running->job.folder]));
     });
   });
 }

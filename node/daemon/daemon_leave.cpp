@@ -35,7 +35,8 @@ void Daemon::put_departure(const NodeId& node, MemberState state, const NodeId& 
 void Daemon::leave(const LeaveRequest& request, ControlAnswer answer) {
   if (is_gone()) return answer(fail(Error::Code::refused, "this node is not a member any more"));
   if (const Status s = replica_->drain(now()); !s) return answer(tl::unexpected(s.error()));
-  leaves_.push_back({std::move(answer), Clock::now() + std::chrono::milliseconds(request.timeout_ms)});
+  leaves_.push_back(
+      {std::move(answer), Clock::now() + std::chrono::milliseconds(request.timeout_ms)});
   leave_alarm_->set(leaves_.front().deadline);
   tell(Tick{});
 }
@@ -45,14 +46,22 @@ void Daemon::check_leaves() {
   const bool waits_to_be_heard = is_gone() && keeps_links();
   if (leaves_.empty() && !waits_to_be_heard) return;
   const auto peers = replica_->peers();
-  // Two that leave at once may have told each other only; where nobody stays, that is all there is to tell.
-  const auto stays = [this](const NodeId& node) { return node != home_.identity.node && member(node) && member(node)->state == MemberState::joined; };
+  // Two that leave at once may have told each other only; where nobody stays, that is all there is
+  // to tell.
+  const auto stays = [this](const NodeId& node) {
+    return node != home_.identity.node && member(node) &&
+           member(node)->state == MemberState::joined;
+  };
   const bool some_stay = std::ranges::any_of(members_, stays, &Member::node);
-  const auto has_heard = [&](const PeerView& p) { return p.linked && p.behind == 0 && (!some_stay || stays(p.node)); };
-  const bool told = is_gone() && (index_->meta(kTold) || std::any_of(peers.begin(), peers.end(), has_heard));
+  const auto has_heard = [&](const PeerView& p) {
+    return p.linked && p.behind == 0 && (!some_stay || stays(p.node));
+  };
+  const bool told =
+      is_gone() && (index_->meta(kTold) || std::any_of(peers.begin(), peers.end(), has_heard));
   if (told && waits_to_be_heard) has_left();
   const bool resumed = !is_gone() && replica_->drain_view().phase == DrainView::Phase::off;
-  if (!leaves_.empty() && !resumed && !is_gone() && drained_by_now()) put_departure(home_.identity.node, MemberState::left, home_.identity.node);
+  if (!leaves_.empty() && !resumed && !is_gone() && drained_by_now())
+    put_departure(home_.identity.node, MemberState::left, home_.identity.node);
   const auto again = drain_was_early_ ? Clock::now() + kOverdueAgain : Clock::time_point::max();
   for (const PendingWait& l : take_ended(leaves_, told || resumed, *leave_alarm_, again)) {
     DrainReply reply = drain_reply();
@@ -80,22 +89,29 @@ Result<ControlReply> Daemon::on(const EvictRequest& request) {
     if (m.name != request.node && !by_id) continue;
     // A name may have been that of one who is gone.
     if (found && found->state == MemberState::joined && m.state == MemberState::joined)
-      return fail(Error::Code::invalid, request.node + " is more than one member; give more digits of the id");
+      return fail(Error::Code::invalid,
+                  request.node + " is more than one member; give more digits of the id");
     if (!found || m.state == MemberState::joined) found = &m;
   }
-  if (!found) return fail(Error::Code::not_found, "no member " + request.node + "; see: syncline cluster members");
+  if (!found)
+    return fail(Error::Code::not_found,
+                "no member " + request.node + "; see: syncline cluster members");
   if (found->node == home_.identity.node)
-    return fail(Error::Code::refused, found->name + " is this node; it goes with: syncline cluster leave");
-  if (found->state != MemberState::joined) return fail(Error::Code::refused, found->name + " is not a member any more");
+    return fail(Error::Code::refused,
+                found->name + " is this node; it goes with: syncline cluster leave");
+  if (found->state != MemberState::joined)
+    return fail(Error::Code::refused, found->name + " is not a member any more");
   const EvictReply reply{found->name, found->node};
   put_departure(found->node, MemberState::evicted, home_.identity.node);
   process();
-  if (commit_blocked_) return fail(Error::Code::full, commit_problem_ + "; it is done once the index can be written");
+  if (commit_blocked_)
+    return fail(Error::Code::full, commit_problem_ + "; it is done once the index can be written");
   spdlog::info("{} was evicted from here", reply.name);
   return reply;
 }
 
-// The others may have been too quick in ending the links to tell of it; or this node was killed before it knew that they had read that it left.
+// The others may have been too quick in ending the links to tell of it; or this node was killed
+// before it knew that they had read that it left.
 void Daemon::disowned(const NodeId& peer) {
   const Member* by = member(peer);
   if (!by || by->state != MemberState::joined) return;

@@ -7,8 +7,8 @@
 
 namespace syncline {
 
-// The cluster's own folder must say where this node is now; a newcomer's first run also brings what its
-// inviter told it.
+// The cluster's own folder must say where this node is now; a newcomer's first run also brings what
+// its inviter told it.
 void Daemon::publish_self() {
   const std::string listen_port = transport_->local_address();
   Config at = home_.config;
@@ -18,18 +18,19 @@ void Daemon::publish_self() {
   for (const Member& known : home_.members) {
     if (known.node != home_.identity.node) continue;
     // An index that was made anew does not know it.
-    if (known.state != MemberState::joined && !replica_->values("gone").contains(departure_path(known.node)))
+    if (known.state != MemberState::joined &&
+        !replica_->values("gone").contains(departure_path(known.node)))
       put_departure(known.node, known.state, known.node);
     Member self = known;
     const auto saved = replica_->values("members");
     if (const auto it = saved.find(member_path(known.node)); it != saved.end()) {
       if (const auto decoded = decode_member(it->second)) self = *decoded;
     }
-    // A wildcard address was replaced by the inviter with one that works: keep it unless the configuration
-    // says something definite.
+    // A wildcard address was replaced by the inviter with one that works: keep it unless the
+    // configuration says something definite.
     const std::vector<std::string> own = own_addresses(at);
-    const bool wildcard =
-        at.advertise.empty() && (at.listen.rfind("0.0.0.0", 0) == 0 || at.listen.rfind("[::]", 0) == 0);
+    const bool wildcard = at.advertise.empty() &&
+                          (at.listen.rfind("0.0.0.0", 0) == 0 || at.listen.rfind("[::]", 0) == 0);
     if (!wildcard || self.addresses.empty()) self.addresses = own;
     self.name = home_.config.name;
     self.http = http_->local_address();
@@ -54,8 +55,10 @@ void Daemon::update_members() {
   }
   for (const auto& [path, value] : replica_->values("gone")) {
     const auto gone = decode_departure(value);
-    if (!gone || departure_path(gone->node) != path) spdlog::warn("a departure that is malformed was ignored: {}", path);
-    else if (const auto m = all.find(gone->node); m != all.end()) m->second.state = gone->state;
+    if (!gone || departure_path(gone->node) != path)
+      spdlog::warn("a departure that is malformed was ignored: {}", path);
+    else if (const auto m = all.find(gone->node); m != all.end())
+      m->second.state = gone->state;
   }
   members_.clear();
   std::vector<LinkPeer> peers;
@@ -67,22 +70,27 @@ void Daemon::update_members() {
       continue;
     }
     members_.push_back(m);
-    const bool hangs_up = m.state == MemberState::left && link_up_.contains(node);  // itself, once it has heard that it was understood
+    const bool hangs_up =
+        m.state == MemberState::left &&
+        link_up_.contains(node);  // itself, once it has heard that it was understood
     if (m.state == MemberState::joined) saved.push_back(m);
     peers.push_back({node, m.link_key, m.addresses, m.state != MemberState::joined && !hangs_up});
   }
   if (!keeps_links()) peers.clear();
   transport_->set_peers(peers);
-  // Beside the index, so that a node whose index had to be made anew still knows whom to trust and call.
+  // Beside the index, so that a node whose index had to be made anew still knows whom to trust and
+  // call.
   if (std::string text = members_text(saved); text != members_saved_) {
-    if (const Status s = write_private(home_.path + "/members", text); !s) spdlog::warn("{}", s.error().message);
-    else members_saved_ = std::move(text);
+    if (const Status s = write_private(home_.path + "/members", text); !s)
+      spdlog::warn("{}", s.error().message);
+    else
+      members_saved_ = std::move(text);
   }
 }
 
 const Member* Daemon::member(const NodeId& node) const {
-  const auto it =
-      std::find_if(members_.begin(), members_.end(), [&](const Member& m) { return m.node == node; });
+  const auto it = std::find_if(members_.begin(), members_.end(),
+                               [&](const Member& m) { return m.node == node; });
   return it == members_.end() ? nullptr : &*it;
 }
 
@@ -103,14 +111,21 @@ std::vector<std::string> Daemon::member_problems() const {
   for (const Member& m : members_) {
     if (m.state != MemberState::joined) continue;
     if (++names[m.name] == 2)
-      out.push_back(fmt::format("more than one member is named {}: give the others another `name` in config.toml", m.name));
+      out.push_back(fmt::format(
+          "more than one member is named {}: give the others another `name` in config.toml",
+          m.name));
     if (const std::string at = transport_->stats(m.node).second_address; !at.empty())
-      out.push_back(fmt::format("two nodes run with {}'s keys, one of them at {}: stop the copy, remove its home and join it anew", m.name, at));
+      out.push_back(
+          fmt::format("two nodes run with {}'s keys, one of them at {}: stop the copy, remove its "
+                      "home and join it anew",
+                      m.name, at));
   }
   return out;
 }
 
-void Daemon::dial_failed(const NodeId& peer, const std::string& reason) { spdlog::warn("no link to {}: {}", name_of(peer), reason); }
+void Daemon::dial_failed(const NodeId& peer, const std::string& reason) {
+  spdlog::warn("no link to {}: {}", name_of(peer), reason);
+}
 
 void Daemon::caller_refused(const std::string& address, const std::string& reason) {
   spdlog::info("a caller at {} was sent away: it {}", address, reason);
@@ -123,8 +138,8 @@ std::optional<Key32> Daemon::token_secret(const std::array<std::uint8_t, 8>& tok
   return invites_->secret(token_id, WallTime{now().wall_ms});
 }
 
-void Daemon::join_opened(JoinLinkId link, const Key32& newcomer, const std::array<std::uint8_t, 8>& token_id,
-                         const std::string& address) {
+void Daemon::join_opened(JoinLinkId link, const Key32& newcomer,
+                         const std::array<std::uint8_t, 8>& token_id, const std::string& address) {
   join_links_[link] = {newcomer, token_id, address};
 }
 
@@ -136,7 +151,8 @@ void Daemon::join_received(JoinLinkId link, BytesView message) {
   const Admission admission =
       admit(message, it->second.key, it->second.token_id, it->second.address, context);
   if (admission.admitted) {
-    replica_->put_value(member_path(admission.admitted->node), encode_member(*admission.admitted), now());
+    replica_->put_value(member_path(admission.admitted->node), encode_member(*admission.admitted),
+                        now());
     tell(Tick{});
     spdlog::info("{} joined from {}", admission.admitted->name, it->second.address);
   } else {

@@ -9,10 +9,11 @@ namespace syncline {
 
 namespace {
 
-// An agent's "drain" lasts until "ready", which would also undo what an administrator told the balancer by
-// hand: it is said for a while only, and every balancer asks more often than that.
+// An agent's "drain" lasts until "ready", which would also undo what an administrator told the
+// balancer by hand: it is said for a while only, and every balancer asks more often than that.
 constexpr std::chrono::seconds kSayReady{60};
-constexpr std::chrono::seconds kResumed{2};  // for the others to say that they count on this node again
+constexpr std::chrono::seconds kResumed{
+    2};  // for the others to say that they count on this node again
 
 NodeState state_of(Readiness::State state) {
   switch (state) {
@@ -52,7 +53,8 @@ std::string Daemon::unhealthy() {
 
 // Something that was noticed should have been looked at a while ago.
 bool Daemon::overdue() const {
-  return std::any_of(folders_.begin(), folders_.end(), [](const auto& f) { return f->runner && f->runner->overdue(); });
+  return std::any_of(folders_.begin(), folders_.end(),
+                     [](const auto& f) { return f->runner && f->runner->overdue(); });
 }
 
 Result<ControlReply> Daemon::on(const ReadyRequest&) {
@@ -81,8 +83,8 @@ std::string Daemon::agent_line() {
   return fmt::format("down # {}: {}", state_name(reply.state), printable(reply.reason));
 }
 
-std::vector<Daemon::PendingWait> Daemon::take_ended(std::vector<PendingWait>& waiting, bool all, Loop::Alarm& alarm,
-                                                   Clock::time_point next) {
+std::vector<Daemon::PendingWait> Daemon::take_ended(std::vector<PendingWait>& waiting, bool all,
+                                                    Loop::Alarm& alarm, Clock::time_point next) {
   const auto at = Clock::now();
   std::vector<PendingWait> ended;
   std::erase_if(waiting, [&](PendingWait& w) {
@@ -102,7 +104,8 @@ std::vector<Daemon::PendingWait> Daemon::take_ended(std::vector<PendingWait>& wa
 
 void Daemon::drain(const DrainRequest& request, ControlAnswer answer) {
   if (const Status s = replica_->drain(now()); !s) return answer(tl::unexpected(s.error()));
-  drains_.push_back({std::move(answer), Clock::now() + std::chrono::milliseconds(request.timeout_ms)});
+  drains_.push_back(
+      {std::move(answer), Clock::now() + std::chrono::milliseconds(request.timeout_ms)});
   tell(Tick{});
 }
 
@@ -118,10 +121,12 @@ void Daemon::resume(ControlAnswer answer) {
 void Daemon::check_resumes() {
   if (resumes_.empty()) return;
   const bool ready = replica_->readiness().takes_readers();
-  for (const PendingWait& r : take_ended(resumes_, ready, *resume_alarm_)) r.answer(on(ReadyRequest{}));
+  for (const PendingWait& r : take_ended(resumes_, ready, *resume_alarm_))
+    r.answer(on(ReadyRequest{}));
 }
 
-// Others can only have what this node has looked at: if it is late with that, they are asked once more.
+// Others can only have what this node has looked at: if it is late with that, they are asked once
+// more.
 bool Daemon::drained_by_now() {
   if (replica_->drain_view().phase != DrainView::Phase::drained) return false;
   drain_was_early_ |= overdue();

@@ -3,7 +3,8 @@
 
 #include "node/daemon/daemon.h"
 
-// A disk tells once that it has lost what it was given: the next sync succeeds, and the system's cache shows the files whole until it forgets them.
+// A disk tells once that it has lost what it was given: the next sync succeeds, and the system's
+// cache shows the files whole until it forgets them.
 namespace syncline {
 
 namespace {
@@ -13,7 +14,9 @@ constexpr std::size_t kReadAtOnce = 4;
 }  // namespace
 
 void Daemon::unsynced(const Error& error, const std::vector<Bytes>& keys) {
-  std::string problem = error.message + "; what was written last does not count as durable until it has been read from the disk";
+  std::string problem =
+      error.message +
+      "; what was written last does not count as durable until it has been read from the disk";
   if (sync_problem_ != problem) spdlog::error("{}", problem);
   sync_problem_ = std::move(problem);
   for (auto& [folder, path] : index_->files_of(keys)) {

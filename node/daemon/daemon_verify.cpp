@@ -7,12 +7,13 @@
 #include "node/folder/verify_file.h"
 #include "protocol/limits.h"
 
-// `syncline verify`: every file is read again, a batch at a time behind everything else, and compared with what the index says of it.
+// `syncline verify`: every file is read again, a batch at a time behind everything else, and
+// compared with what the index says of it.
 namespace syncline {
 
 namespace {
 
-constexpr std::size_t kBatch = 64;  // paths read in one go
+constexpr std::size_t kBatch = 64;            // paths read in one go
 constexpr std::chrono::seconds kMending{60};  // for what is fetched anew
 
 void list(std::vector<std::string>& paths, const std::string& path) {
@@ -56,7 +57,8 @@ void Daemon::verify(const VerifyRequest& request, ControlAnswer answer) {
   const bool under_way = verify_ && !verify_->so_far.done;
   if (request.run == 0) {
     if (under_way && verify_->so_far.repair != request.repair)
-      return answer(fail(Error::Code::busy, fmt::format("a verify {} repair is under way", request.repair ? "without" : "with")));
+      return answer(fail(Error::Code::busy, fmt::format("a verify {} repair is under way",
+                                                        request.repair ? "without" : "with")));
     if (!under_way) {
       verify_ = std::make_shared<Verify>();
       verify_->so_far.run = ++verify_runs_;
@@ -68,7 +70,8 @@ void Daemon::verify(const VerifyRequest& request, ControlAnswer answer) {
   } else if (!verify_ || verify_->so_far.run != request.run) {
     return answer(fail(Error::Code::not_found, "that verify is over"));
   }
-  verifiers_.push_back({std::move(answer), Clock::now() + std::chrono::milliseconds(request.timeout_ms)});
+  verifiers_.push_back(
+      {std::move(answer), Clock::now() + std::chrono::milliseconds(request.timeout_ms)});
   verify_alarm_->set(verifiers_.front().deadline);
   go_on_verifying();
 }
@@ -93,7 +96,8 @@ void Daemon::go_on_verifying() {
   while (!v.files_read && files.empty()) {
     const auto entries = index_->below(id, "", v.cursor, kBatch);
     for (const auto& [path, entry] : entries) {
-      if (entry.disk && entry.disk->state.content.kind == Kind::file) files.push_back({id, path, entry.disk->state});
+      if (entry.disk && entry.disk->state.content.kind == Kind::file)
+        files.push_back({id, path, entry.disk->state});
     }
     if (!entries.empty()) v.cursor = entries.back().first;
     v.files_read = entries.empty();
@@ -102,7 +106,8 @@ void Daemon::go_on_verifying() {
   std::vector<Verify::Kept> kept;
   for (; v.files_read && kept.size() < kBatch && !v.conflicts.empty(); v.conflicts.pop_back()) {
     const Record& loser = v.conflicts.back().loser;
-    if (loser.content.kind == Kind::file && loser.content.size > 0) kept.push_back({id, loser.content.hash, loser.content.size, loser.path});
+    if (loser.content.kind == Kind::file && loser.content.size > 0)
+      kept.push_back({id, loser.content.hash, loser.content.size, loser.path});
   }
   if (files.empty() && kept.empty()) {
     v.folders.erase(v.folders.begin());
@@ -125,11 +130,12 @@ void Daemon::go_on_verifying() {
   }
   for (Verify::Kept& k : kept) {
     const std::string strand = "#" + to_hex(k.hash);
-    executor_.run(strand, true, [this, folder, taken, repair = v.so_far.repair, k = std::move(k)]() mutable {
-      k.good = is_kept_whole(*folder->folder, hash_key_, k.hash, k.size);
-      if (!k.good && repair) folder->folder->has_version(k.hash, true);  // takes it away
-      loop_.post([this, taken, k = std::move(k)] { verify_->take(*this, k), taken(); });
-    });
+    executor_.run(
+        strand, true, [this, folder, taken, repair = v.so_far.repair, k = std::move(k)]() mutable {
+          k.good = is_kept_whole(*folder->folder, hash_key_, k.hash, k.size);
+          if (!k.good && repair) folder->folder->has_version(k.hash, true);  // takes it away
+          loop_.post([this, taken, k = std::move(k)] { verify_->take(*this, k), taken(); });
+        });
   }
 }
 
@@ -188,7 +194,8 @@ void Daemon::check_verify() {
       const auto folder = open_folders_->get(kept.first);
       return folder && folder->folder->has_version(kept.second);
     });
-    v.so_far.done = !v.so_far.repair || (v.mending.empty() && v.mending_kept.empty()) || at >= v.give_up || !v.broken_off.empty();
+    v.so_far.done = !v.so_far.repair || (v.mending.empty() && v.mending_kept.empty()) ||
+                    at >= v.give_up || !v.broken_off.empty();
     if (v.so_far.done) compare_with_peers(v.so_far);
   }
   for (const PendingWait& w : take_ended(verifiers_, v.so_far.done, *verify_alarm_, v.give_up)) {
@@ -203,8 +210,9 @@ void Daemon::compare_with_peers(VerifyReply& reply) const {
   const auto views = replica_->peers();
   for (const Member& m : members_) {
     if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
-    const auto view = std::find_if(views.begin(), views.end(), [&](const PeerView& p) { return p.node == m.node && p.linked; });
-    (view == views.end()                          ? reply.absent
+    const auto view = std::find_if(views.begin(), views.end(),
+                                   [&](const PeerView& p) { return p.node == m.node && p.linked; });
+    (view == views.end()                     ? reply.absent
      : view->behind == 0 && view->ahead == 0 ? reply.agree
                                              : reply.differ)
         .push_back(m.name);

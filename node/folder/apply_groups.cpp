@@ -26,7 +26,8 @@ bool ApplyGroups::join(Waiting& waiting, FileJob& job) {
 std::vector<const ApplyRequest*> ApplyGroups::next(Waiting& waiting) {
   std::vector<const ApplyRequest*> requests;
   const std::lock_guard lock(waiting.mutex);
-  for (; waiting.begun < waiting.group.jobs.size(); ++waiting.begun) requests.push_back(&apply_of(waiting.group.jobs[waiting.begun]).request);
+  for (; waiting.begun < waiting.group.jobs.size(); ++waiting.begun)
+    requests.push_back(&apply_of(waiting.group.jobs[waiting.begun]).request);
   waiting.closed = requests.empty();
   return requests;
 }
@@ -48,8 +49,10 @@ void ApplyGroups::add(std::shared_ptr<OpenFolder> folder, PathKey directory, Fil
 
 std::optional<std::string> ApplyGroups::strand_for(const PathKey& path) {
   auto strand = new_directories_.strand_of(path);
-  for (std::string_view at = strand ? path.path : std::string_view(); !at.empty(); at = parent_path(at)) {
-    if (const auto it = latest_.find({path.folder, std::string(at)}); it != latest_.end()) begin(it->second);
+  for (std::string_view at = strand ? path.path : std::string_view(); !at.empty();
+       at = parent_path(at)) {
+    if (const auto it = latest_.find({path.folder, std::string(at)}); it != latest_.end())
+      begin(it->second);
   }
   return strand;
 }
@@ -58,7 +61,8 @@ bool ApplyGroups::is_due(Waiting& waiting, Clock::time_point now) const {
   const std::size_t jobs = waiting.group.jobs.size();
   if (is_full(waiting)) return true;
   if (waiting.jobs_seen == 0) waiting.latest = now + kLongest;
-  if (std::exchange(waiting.jobs_seen, jobs) != jobs || more_) waiting.due = std::min(now + kQuiet, waiting.latest);
+  if (std::exchange(waiting.jobs_seen, jobs) != jobs || more_)
+    waiting.due = std::min(now + kQuiet, waiting.latest);
   return waiting.due <= now;
 }
 
@@ -80,7 +84,8 @@ void ApplyGroups::leave_unread(bool more) {
   auto latest = gathering_.end();
   for (std::size_t jobs = 0, bytes = 0; latest != gathering_.begin(); --latest) {
     const Waiting& waiting = **std::prev(latest);
-    if ((jobs += waiting.group.jobs.size()) > kJobsMax || (bytes += waiting.bytes) > kBytesMax) break;
+    if ((jobs += waiting.group.jobs.size()) > kJobsMax || (bytes += waiting.bytes) > kBytesMax)
+      break;
   }
   std::for_each(gathering_.begin(), latest, [this](const auto& waiting) { begin(waiting); });
   gathering_.erase(gathering_.begin(), latest);
@@ -88,18 +93,24 @@ void ApplyGroups::leave_unread(bool more) {
 
 void ApplyGroups::begin(const std::shared_ptr<Waiting>& waiting) {
   if (!std::exchange(waiting->gathers, false)) return;
-  executor_.run(new_directories_.strand_of(waiting->group.directory).value_or(""), false, [this, &loop = loop_, waiting]() mutable {
-    const OpenFolder& in = *waiting->group.folder;
-    const auto watch = [&](const std::string& made, const std::string& path) { in.watch_ahead->watch(made, path); };
-    waiting->group.results = in.folder->apply_new([&] { return next(*waiting); }, in.watch_ahead ? Folder::BeforeShowing(watch) : nullptr);
-    loop.post([this, waiting = std::move(waiting)] { ended(*waiting); });
-  });
+  executor_.run(new_directories_.strand_of(waiting->group.directory).value_or(""), false,
+                [this, &loop = loop_, waiting]() mutable {
+                  const OpenFolder& in = *waiting->group.folder;
+                  const auto watch = [&](const std::string& made, const std::string& path) {
+                    in.watch_ahead->watch(made, path);
+                  };
+                  waiting->group.results =
+                      in.folder->apply_new([&] { return next(*waiting); },
+                                           in.watch_ahead ? Folder::BeforeShowing(watch) : nullptr);
+                  loop.post([this, waiting = std::move(waiting)] { ended(*waiting); });
+                });
 }
 
 void ApplyGroups::ended(Waiting& waiting) {
   const PathKey& directory = waiting.group.directory;
   if (makes_directory(apply_of(waiting.group.jobs.front()))) new_directories_.end(directory);
-  if (const auto it = latest_.find(directory); it != latest_.end() && it->second.get() == &waiting) latest_.erase(it);
+  if (const auto it = latest_.find(directory); it != latest_.end() && it->second.get() == &waiting)
+    latest_.erase(it);
   done_(waiting.group);
 }
 

@@ -3,7 +3,8 @@
 namespace syncline {
 namespace {
 
-// Ends a staging: the signature of what was staged, unless it went to the kept versions, which need none.
+// Ends a staging: the signature of what was staged, unless it went to the kept versions, which need
+// none.
 Result<Staged> staged(Folder& folder, const Hash128& hash, bool to_version) {
   if (!to_version) return Staged{folder.staged_signature(hash)};
   return folder.stage_to_version(hash).map([] { return Staged{}; });
@@ -21,15 +22,16 @@ struct Runner {
   }
 
   FileOutcome operator()(const MakeDeltaJob& job) {
-    return folder.make_delta(job.path, job.expect, *job.base, job.own.get(), job.base_hash, job.hash, job.max_bytes,
-                             job.reference);
+    return folder.make_delta(job.path, job.expect, *job.base, job.own.get(), job.base_hash,
+                             job.hash, job.max_bytes, job.reference);
   }
 
   FileOutcome operator()(const StageProgressJob& job) { return folder.stage_progress(job.hash); }
 
   FileOutcome operator()(const StageWriteJob& job) {
     for (const auto& [offset, piece] : job.pieces) {
-      if (const Status written = folder.stage_write(job.hash, offset, piece, job.size); !written) return Result<Staged>(tl::unexpected(written.error()));
+      if (const Status written = folder.stage_write(job.hash, offset, piece, job.size); !written)
+        return Result<Staged>(tl::unexpected(written.error()));
     }
     return Result<Staged>();
   }
@@ -47,9 +49,8 @@ struct Runner {
   }
 
   FileOutcome operator()(const StageDeltaJob& job) {
-    return folder.stage_delta(job.hash, job.size, job.base_path, job.delta, job.reference_path).and_then([&] {
-      return staged(folder, job.hash, false);
-    });
+    return folder.stage_delta(job.hash, job.size, job.base_path, job.delta, job.reference_path)
+        .and_then([&] { return staged(folder, job.hash, false); });
   }
 
   FileOutcome operator()(const StageVersionJob& job) {
@@ -71,7 +72,9 @@ struct Runner {
     return written.and_then([&] { return folder.file_system().free_bytes(); });
   }
 
-  FileOutcome operator()(const HasVersionJob& job) { return folder.has_version(job.hash, job.verify); }
+  FileOutcome operator()(const HasVersionJob& job) {
+    return folder.has_version(job.hash, job.verify);
+  }
 
   FileOutcome operator()(const DropVersionJob& job) {
     return folder.drop_version(job.hash).map([] { return Staged{}; });
@@ -84,6 +87,8 @@ struct Runner {
 
 }  // namespace
 
-FileOutcome run_job(Folder& folder, const FileJob& job) { return std::visit(Runner{folder}, job.work); }
+FileOutcome run_job(Folder& folder, const FileJob& job) {
+  return std::visit(Runner{folder}, job.work);
+}
 
 }  // namespace syncline

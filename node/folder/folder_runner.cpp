@@ -12,13 +12,15 @@ namespace syncline {
 
 namespace {
 constexpr std::size_t kLooksInFlight = 32;
-constexpr std::size_t kScanLooksAtOnce = 256;  // taken in one turn of the loop: some cost no more than a look into the index
-constexpr std::size_t kOwnLooksAtOnce = 128;   // these cost a stat
-constexpr std::size_t kOwnLooksHere = 8;       // with more of them it is a worker's
+constexpr std::size_t kScanLooksAtOnce =
+    256;  // taken in one turn of the loop: some cost no more than a look into the index
+constexpr std::size_t kOwnLooksAtOnce = 128;  // these cost a stat
+constexpr std::size_t kOwnLooksHere = 8;      // with more of them it is a worker's
 constexpr std::size_t kPlacesLookedAt = 4;
 constexpr std::chrono::seconds kReopen{3}, kReopenMissing{60};  // the second reads the whole folder
 constexpr const char* kPaused = "by an administrator; to go on: ";
-constexpr std::chrono::seconds kSettle{1}, kSettleIdle{10};  // the second for what else than an apply replaces files
+constexpr std::chrono::seconds kSettle{1},
+    kSettleIdle{10};  // the second for what else than an apply replaces files
 constexpr std::chrono::milliseconds kCloseAgain{50};
 constexpr std::chrono::milliseconds kAheadAgain{100};  // where no message ends it
 
@@ -66,7 +68,8 @@ FolderRunner::FolderRunner(Options options, Loop& loop, Executor& executor, Inde
 FolderRunner::~FolderRunner() {
   *self_ = nullptr;
   if (watcher_) loop_.unwatch(watcher_->fd());
-  for (Loop::Alarm* alarm : {&rest_, &alarm_, &settle_alarm_, &periodic_}) alarm->set(TimePoint::max());
+  for (Loop::Alarm* alarm : {&rest_, &alarm_, &settle_alarm_, &periodic_})
+    alarm->set(TimePoint::max());
   {
     const std::lock_guard lock(scan_mutex_);
     quit_ = true;
@@ -97,12 +100,15 @@ void FolderRunner::look_away() {
   intake_.clear();
 }
 
-// What jobs have written counts as durable with the index: they end first, then it is synced, then closed.
+// What jobs have written counts as durable with the index: they end first, then it is synced, then
+// closed.
 void FolderRunner::close() {
   periodic_.set(TimePoint::max());
   const auto folder = options_.slot->get();
   if (!folder) return;
-  if (folder.use_count() > 2) return periodic_.set(Clock::now() + kCloseAgain);  // more than the slot's and this one; no other begins
+  if (folder.use_count() > 2)
+    return periodic_.set(Clock::now() +
+                         kCloseAgain);  // more than the slot's and this one; no other begins
   executor_.run("", true, [&loop = loop_, alive = std::weak_ptr(self_), folder] {
     loop.post([alive, folder, synced = folder->folder->sync()] {
       const auto self = alive.lock();
@@ -125,7 +131,8 @@ void FolderRunner::resume(bool accept_deletions) {
   periodic_.set(Clock::now() + reopen_);
 }
 
-// Opens the folder (again): marker, watcher, everything, and has it scanned. Or it stops, with the reason told.
+// Opens the folder (again): marker, watcher, everything, and has it scanned. Or it stops, with the
+// reason told.
 void FolderRunner::try_open() {
   if (forgetting_) return;
   auto opened = std::make_shared<OpenFolder>();
@@ -156,8 +163,9 @@ void FolderRunner::try_open() {
   settle_alarm_.set(Clock::now() + kSettle);
 }
 
-// Once a second while something that was replaced may still be written to, or not all is watched that could be. And nothing else tells that
-// something was mounted over the folder, or is not mounted in it any more.
+// Once a second while something that was replaced may still be written to, or not all is watched
+// that could be. And nothing else tells that something was mounted over the folder, or is not
+// mounted in it any more.
 void FolderRunner::settle() {
   const auto folder = open();
   if (folder && !watcher_ && stopped_.empty()) watch();
@@ -167,21 +175,26 @@ void FolderRunner::settle() {
   settle_alarm_.set(Clock::now() + (settles_soon_ ? kSettle : kSettleIdle));
   if (!folder || settling_) return;
   settling_ = true;
-  executor_.run("", true, [&loop = loop_, alive = std::weak_ptr(self_), folder, elsewhere = elsewhere_]() mutable {  // it may outlive this runner
-    std::erase_if(elsewhere, [&](const std::string& path) { return is_elsewhere(*folder->fs, path); });
-    const Status marker = folder->folder->check_marker();
-    auto late = folder->folder->limbo_size() > 0 ? folder->folder->settle_limbo() : std::vector<LateWrite>{};
-    loop.post([alive, folder, marker, late = std::move(late), here = std::move(elsewhere)] {
-      const auto self = alive.lock();
-      if (!self || !*self) return;
-      FolderRunner& runner = **self;
-      runner.settling_ = false;
-      for (const LateWrite& l : late) runner.tell_(WroteLate{runner.options_.id, l});
-      if (runner.open() != folder || !runner.stopped_.empty()) return;
-      if (!marker) return runner.stop(marker.error().message);
-      runner.take_in(here);
-    });
-  });
+  executor_.run(
+      "", true,
+      [&loop = loop_, alive = std::weak_ptr(self_), folder,
+       elsewhere = elsewhere_]() mutable {  // it may outlive this runner
+        std::erase_if(elsewhere,
+                      [&](const std::string& path) { return is_elsewhere(*folder->fs, path); });
+        const Status marker = folder->folder->check_marker();
+        auto late = folder->folder->limbo_size() > 0 ? folder->folder->settle_limbo()
+                                                     : std::vector<LateWrite>{};
+        loop.post([alive, folder, marker, late = std::move(late), here = std::move(elsewhere)] {
+          const auto self = alive.lock();
+          if (!self || !*self) return;
+          FolderRunner& runner = **self;
+          runner.settling_ = false;
+          for (const LateWrite& l : late) runner.tell_(WroteLate{runner.options_.id, l});
+          if (runner.open() != folder || !runner.stopped_.empty()) return;
+          if (!marker) return runner.stop(marker.error().message);
+          runner.take_in(here);
+        });
+      });
 }
 
 // What a crash left: partial contents stay only where a pending path may go on with them.
@@ -192,7 +205,8 @@ void FolderRunner::clean(Folder& folder) {
     if (entry && entry->live) wanted.insert(entry->live->content.hash);
   }
   const bool recovering = options_.recovering();
-  folder.clean_staging([&](const Hash128& hash) { return wanted.contains(hash); }, index_.after_power_loss());
+  folder.clean_staging([&](const Hash128& hash) { return wanted.contains(hash); },
+                       index_.after_power_loss());
   const auto kept = folder.versions();
   if (!kept) return;
   std::vector<Hash128> strays;
@@ -203,11 +217,13 @@ void FolderRunner::clean(Folder& folder) {
       folder.drop_version(hash);
     } else if (folder.has_version(hash, recovering)) {
       strays.push_back(hash);
-      if (auto loser = recovering ? folder.loser(hash) : std::nullopt) losers.push_back(*std::move(loser));
+      if (auto loser = recovering ? folder.loser(hash) : std::nullopt)
+        losers.push_back(*std::move(loser));
     }
   }
   if (strays.empty()) return;
-  spdlog::info("{} files in .syncline/versions belong to no open conflict; they are kept", strays.size());
+  spdlog::info("{} files in .syncline/versions belong to no open conflict; they are kept",
+               strays.size());
   tell_(KeptFound{options_.id, std::move(strays), std::move(losers)});
 }
 
@@ -241,7 +257,9 @@ void FolderRunner::stop(const std::string& reason, bool much_missing) {
 }
 
 // Named even where there is one folder: tomorrow there may be two.
-std::string FolderRunner::resume_command() const { return "syncline folder resume " + shell_word(options_.name); }
+std::string FolderRunner::resume_command() const {
+  return "syncline folder resume " + shell_word(options_.name);
+}
 
 void FolderRunner::look(const std::string& path, bool subtree) {
   if (subtree) {
@@ -273,9 +291,11 @@ void FolderRunner::pump() {
   if (in_flight_ > kLooksInFlight / 2) return;  // many at a time: a worker is not woken for each
   const Executor::Together together(executor_);
   const TimePoint now = Clock::now();
-  if (options_.is_held_up() || (!scan_awaited_ && options_.is_ahead())) return alarm_.set(now + kAheadAgain);
+  if (options_.is_held_up() || (!scan_awaited_ && options_.is_ahead()))
+    return alarm_.set(now + kAheadAgain);
   std::vector<Look> own, fresh;
-  for (std::size_t seen = 0; in_flight_ < kLooksInFlight && seen < kOwnLooksAtOnce;) {  // the alarm brings the rest
+  for (std::size_t seen = 0;
+       in_flight_ < kLooksInFlight && seen < kOwnLooksAtOnce;) {  // the alarm brings the rest
     auto due = intake_.take(now, kLooksInFlight - in_flight_);
     if (due.empty()) break;
     seen += due.size();
@@ -301,7 +321,8 @@ void FolderRunner::pump() {
     Look look = std::move(scan_looks_.front());
     scan_looks_.pop_front();
     ++taken;
-    if (look.missing && !known_at(look.path).present()) continue;  // its absence has been told since, with the new name of what was there
+    if (look.missing && !known_at(look.path).present())
+      continue;  // its absence has been told since, with the new name of what was there
     led_ = look.leads;
     dispatch(std::move(look), Why::scan, led_ ? [this] { led_ = false; } : std::function<void()>());
   }
@@ -314,7 +335,8 @@ void FolderRunner::pump() {
   alarm_.set(next && in_flight_ < kLooksInFlight ? *next : TimePoint::max());
 }
 
-// What the watcher reports of these paths is what this node has done there itself, unless somebody was quicker than this look.
+// What the watcher reports of these paths is what this node has done there itself, unless somebody
+// was quicker than this look.
 void FolderRunner::look_at_own(std::vector<Look> looks) {
   const auto folder = open();
   if (!folder || looks.empty()) return;
@@ -334,12 +356,14 @@ void FolderRunner::look_at_own(std::vector<Look> looks) {
   auto own = std::make_shared<Own>(Own{folder, std::move(looks)});
   for (const Look& look : own->looks) own->known.push_back({look.path, known_at(look.path)});
   if (own->looks.size() < kOwnLooksHere) return own->ask(), tell(*this, *own);
-  executor_.run("", false, [&loop = loop_, alive = std::weak_ptr(self_), tell, own = std::move(own)]() mutable {
-    own->ask();
-    loop.post([alive, tell, own = std::move(own)] {
-      if (const auto self = alive.lock(); self && *self) tell(**self, *own);
-    });
-  });
+  executor_.run(
+      "", false,
+      [&loop = loop_, alive = std::weak_ptr(self_), tell, own = std::move(own)]() mutable {
+        own->ask();
+        loop.post([alive, tell, own = std::move(own)] {
+          if (const auto self = alive.lock(); self && *self) tell(**self, *own);
+        });
+      });
 }
 
 DiskState FolderRunner::known_at(const std::string& path) const {
@@ -384,10 +408,12 @@ void FolderRunner::dispatch(Look look, Why why, std::function<void()> done) {
   const std::uint64_t number = latest_looks_.begin(look.path);
   const std::uint64_t as_of = options_.looks_as_of();
   executor_.run(strand, false,
-                [&loop = loop_, alive = std::weak_ptr(self_), folder, look = std::move(look), known, why, number, as_of, marks, is_moved,
-                 done = std::move(done)] {
-                  Observation o = is_moved ? folder->folder->observe_moved(look.path, look.moved_from, known)
-                                           : folder->folder->observe(look.path, known, look.force, marks, look.file);
+                [&loop = loop_, alive = std::weak_ptr(self_), folder, look = std::move(look), known,
+                 why, number, as_of, marks, is_moved, done = std::move(done)] {
+                  Observation o =
+                      is_moved
+                          ? folder->folder->observe_moved(look.path, look.moved_from, known)
+                          : folder->folder->observe(look.path, known, look.force, marks, look.file);
                   o.written = look.written;
                   const bool is_blind = may_be_half_written(*folder->fs, look, known, o);
                   if (is_blind) o.state = Observation::State::busy;
@@ -396,7 +422,8 @@ void FolderRunner::dispatch(Look look, Why why, std::function<void()> done) {
                     if (const Status marker = folder->folder->check_marker(); !marker)
                       lost = marker.error().message;
                   }
-                  loop.post([alive, look, why, number, as_of, done, lost, is_blind, o = std::move(o)]() mutable {
+                  loop.post([alive, look, why, number, as_of, done, lost, is_blind,
+                             o = std::move(o)]() mutable {
                     const auto self = alive.lock();
                     if (!self || !*self) return;
                     FolderRunner& runner = **self;
@@ -416,7 +443,8 @@ void FolderRunner::dispatch(Look look, Why why, std::function<void()> done) {
                 });
 }
 
-void FolderRunner::observed(const Look& look, Why why, Observation observation, std::uint64_t as_of) {
+void FolderRunner::observed(const Look& look, Why why, Observation observation,
+                            std::uint64_t as_of) {
   if (observation.state == Observation::State::busy) {
     intake_.again(look, Clock::now());
     if (why == Why::asked) cannot_say(look.path);

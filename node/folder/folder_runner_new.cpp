@@ -1,4 +1,5 @@
-// New files, which come by the hundred: a worker looks at several of them in one go, and the loop at their directories.
+// New files, which come by the hundred: a worker looks at several of them in one go, and the loop
+// at their directories.
 #include <algorithm>
 #include <iterator>
 
@@ -10,11 +11,13 @@ constexpr std::size_t kTogether = 16;
 
 // (Looks of one path keep their order only where each goes by itself: no other may be under way.)
 bool FolderRunner::is_new(const Look& look) const {
-  return look.moved_from.empty() && !latest_looks_.contains(look.path) && !options_.recovering() && !known_at(look.path).present();
+  return look.moved_from.empty() && !latest_looks_.contains(look.path) && !options_.recovering() &&
+         !known_at(look.path).present();
 }
 
-// On this thread: a worker might tell of it after others have told of files that are in it, and all servers would make it for those, before
-// they know what else there is. False: it is a look like others.
+// On this thread: a worker might tell of it after others have told of files that are in it, and all
+// servers would make it for those, before they know what else there is. False: it is a look like
+// others.
 bool FolderRunner::look_at_new_directory(const Look& look) {
   const auto folder = open();
   if (!folder || !stopped_.empty() || latest_looks_.contains_above(look.path)) return false;
@@ -57,20 +60,26 @@ void FolderRunner::look_at_new(std::vector<Look> looks) {
   };
   for (auto first = looks.begin(); first != looks.end();) {
     const auto last = first + std::min<std::ptrdiff_t>(kTogether, looks.end() - first);
-    auto together = std::make_shared<Together>(Together{folder, options_.looks_as_of(), subtree_scans_});
+    auto together =
+        std::make_shared<Together>(Together{folder, options_.looks_as_of(), subtree_scans_});
     std::move(first, last, std::back_inserter(together->looks));
     first = last;
-    for (const Look& look : together->looks) together->numbers.push_back(latest_looks_.begin(look.path));
+    for (const Look& look : together->looks)
+      together->numbers.push_back(latest_looks_.begin(look.path));
     in_flight_ += together->looks.size();
-    executor_.run("", false, [&loop = loop_, alive = std::weak_ptr(self_), tell, together = std::move(together)]() mutable {
-      for (const Look& look : together->looks) {
-        auto& seen = together->seen.emplace_back(together->folder->folder->observe_new(look.path));
-        if (seen && may_be_half_written(*together->folder->fs, look, {}, *seen)) seen.reset();
-      }
-      loop.post([alive, tell, together = std::move(together)] {
-        if (const auto self = alive.lock(); self && *self) tell(**self, *together);
-      });
-    });
+    executor_.run("", false,
+                  [&loop = loop_, alive = std::weak_ptr(self_), tell,
+                   together = std::move(together)]() mutable {
+                    for (const Look& look : together->looks) {
+                      auto& seen = together->seen.emplace_back(
+                          together->folder->folder->observe_new(look.path));
+                      if (seen && may_be_half_written(*together->folder->fs, look, {}, *seen))
+                        seen.reset();
+                    }
+                    loop.post([alive, tell, together = std::move(together)] {
+                      if (const auto self = alive.lock(); self && *self) tell(**self, *together);
+                    });
+                  });
   }
 }
 

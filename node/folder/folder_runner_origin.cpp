@@ -1,4 +1,5 @@
-// A tree that is not the one the index speaks of: a backup that was put back, a snapshot, a copy on another disk.
+// A tree that is not the one the index speaks of: a backup that was put back, a snapshot, a copy on
+// another disk.
 #include <spdlog/spdlog.h>
 
 #include "node/folder/folder_runner.h"
@@ -25,19 +26,22 @@ static void put_tree(Index& index, FolderId folder, const Fingerprint& print) {
   index.put_meta(tree_name(folder), w.data());
 }
 
-// What is older there than in the index nobody has written since, and what is missing nobody has deleted. (A loss of power may have taken the
-// marker's last time, too.)
+// What is older there than in the index nobody has written since, and what is missing nobody has
+// deleted. (A loss of power may have taken the marker's last time, too.)
 bool FolderRunner::is_replaced(Folder& folder) const {
   const auto known = known_tree(index_, options_.id);
   const auto now = folder.marker_print();
-  return known && now && (now->inode != known->inode || (now->mtime_ns < known->mtime_ns && !index_.after_power_loss()));
+  return known && now &&
+         (now->inode != known->inode ||
+          (now->mtime_ns < known->mtime_ns && !index_.after_power_loss()));
 }
 
 // The file comes first, as a younger one than the index knows is no copy.
 void FolderRunner::remember_tree() {
   const auto folder = open();
   if (!folder) return;
-  const auto print = folder->folder->renew_marker(known_tree(index_, options_.id).value_or(Fingerprint{}));
+  const auto print =
+      folder->folder->renew_marker(known_tree(index_, options_.id).value_or(Fingerprint{}));
   if (print) put_tree(index_, options_.id, *print);
 }
 
@@ -59,22 +63,25 @@ bool FolderRunner::is_unsynced() const {
 // The kernel tells an error once: only what is written now shows whether the disk is well again.
 void FolderRunner::try_disk(std::shared_ptr<OpenFolder> opened) {
   forgetting_ = true;
-  executor_.run("", true, [&loop = loop_, alive = std::weak_ptr(self_), opened = std::move(opened)] {
-    const Status synced = opened->folder->renew_marker({}).and_then([&](const Fingerprint&) { return opened->folder->sync(); });
-    loop.post([alive, synced] {
-      const auto self = alive.lock();
-      if (!self || !*self) return;
-      (*self)->forgetting_ = false;
-      if (!synced) return (*self)->stop(synced.error().message);
-      if (!(*self)->paused_) (*self)->forget_disk("");
-    });
-  });
+  executor_.run("", true,
+                [&loop = loop_, alive = std::weak_ptr(self_), opened = std::move(opened)] {
+                  const Status synced = opened->folder->renew_marker({}).and_then(
+                      [&](const Fingerprint&) { return opened->folder->sync(); });
+                  loop.post([alive, synced] {
+                    const auto self = alive.lock();
+                    if (!self || !*self) return;
+                    (*self)->forgetting_ = false;
+                    if (!synced) return (*self)->stop(synced.error().message);
+                    if (!(*self)->paused_) (*self)->forget_disk("");
+                  });
+                });
 }
 
 // Then the folder is what a new member brings along. In slices, each with a commit of its own.
 void FolderRunner::forget_disk(const std::string& after) {
-  if (after.empty()) spdlog::warn("{} was {}: what is older in it than in the cluster gives way", options_.path,
-                                  is_unsynced() ? "not synced" : "replaced by a copy or a backup");
+  if (after.empty())
+    spdlog::warn("{} was {}: what is older in it than in the cluster gives way", options_.path,
+                 is_unsynced() ? "not synced" : "replaced by a copy or a backup");
   const std::string last = options_.forget_disk(after);
   forgetting_ = !last.empty();
   if (!forgetting_) index_.put_meta(tree_name(options_.id), "");

@@ -9,7 +9,8 @@
 
 namespace syncline {
 
-// Before anything in the folder is looked at. False: they cannot be read, and the folder is stopped: they may say what not to touch.
+// Before anything in the folder is looked at. False: they cannot be read, and the folder is
+// stopped: they may say what not to touch.
 bool FolderRunner::open_rules(OpenFolder& folder) {
   const auto text = read_ignore_file(*folder.fs);
   if (!text) return stop(fmt::format("{}: {}", kIgnoreFile, text.error().message)), false;
@@ -20,29 +21,32 @@ bool FolderRunner::open_rules(OpenFolder& folder) {
 void FolderRunner::read_rules() {
   const auto folder = open();
   if (!folder) return;
-  executor_.run(std::string(kIgnoreFile), false, [&loop = loop_, alive = std::weak_ptr(self_), folder] {
-    const auto text = read_ignore_file(*folder->fs);
-    if (!text) return;  // its look says what is wrong; the rules stay as they are
-    loop.post([alive, rules = std::make_shared<IgnoreRules>(IgnoreRules::parse(*text))] {
-      const auto self = alive.lock();
-      if (!self || !*self || (*self)->file_rules_->text() == rules->text()) return;
-      (*self)->take_rules(rules);
-      (*self)->request_scan("", "");
-    });
-  });
+  executor_.run(
+      std::string(kIgnoreFile), false, [&loop = loop_, alive = std::weak_ptr(self_), folder] {
+        const auto text = read_ignore_file(*folder->fs);
+        if (!text) return;  // its look says what is wrong; the rules stay as they are
+        loop.post([alive, rules = std::make_shared<IgnoreRules>(IgnoreRules::parse(*text))] {
+          const auto self = alive.lock();
+          if (!self || !*self || (*self)->file_rules_->text() == rules->text()) return;
+          (*self)->take_rules(rules);
+          (*self)->request_scan("", "");
+        });
+      });
 }
 
 // A scan must follow.
 void FolderRunner::take_rules(std::shared_ptr<const IgnoreRules> rules) {
   if (!rules->empty() || !file_rules_->empty())
     spdlog::info("{}: {} rules say what is not synced", kIgnoreFile, rules->size());
-  for (const IgnoreProblem& problem : rules->problems()) spdlog::warn("{}: {}", kIgnoreFile, problem.text);
+  for (const IgnoreProblem& problem : rules->problems())
+    spdlog::warn("{}: {}", kIgnoreFile, problem.text);
   file_rules_ = std::move(rules);
   apply_rules();
 }
 
 void FolderRunner::apply_rules() {
-  auto rules = elsewhere_.empty() ? file_rules_ : std::make_shared<IgnoreRules>(file_rules_->without(elsewhere_));
+  auto rules = elsewhere_.empty() ? file_rules_
+                                  : std::make_shared<IgnoreRules>(file_rules_->without(elsewhere_));
   {
     const std::lock_guard lock(rules_mutex_);
     rules_ = rules;
@@ -51,8 +55,8 @@ void FolderRunner::apply_rules() {
   tell_(IgnoreChanged{options_.id, std::move(rules)});
 }
 
-// A scan has met these directories, and not entered them. What is on another file system may be gone at any time, and is deleted nowhere for that:
-// it counts as ignored from now on.
+// A scan has met these directories, and not entered them. What is on another file system may be
+// gone at any time, and is deleted nowhere for that: it counts as ignored from now on.
 void FolderRunner::leave_out(const std::vector<std::string>& directories) {
   const std::size_t before = elsewhere_.size();
   for (const std::string& path : directories) {
@@ -65,7 +69,9 @@ void FolderRunner::leave_out(const std::vector<std::string>& directories) {
 
 // These are of the folder's own file system by now, or there is none.
 void FolderRunner::take_in(const std::vector<std::string>& directories) {
-  const auto is_here = [&](const std::string& path) { return std::ranges::find(directories, path) != directories.end(); };
+  const auto is_here = [&](const std::string& path) {
+    return std::ranges::find(directories, path) != directories.end();
+  };
   if (std::erase_if(elsewhere_, is_here) == 0) return;
   apply_rules();
   if (watcher_) watcher_->refresh(), drain_watcher();

@@ -26,11 +26,13 @@ void FolderRunner::request_scan(const std::string& subtree, const std::string& m
     const bool the_same = waiting.stops == stops_ && waiting.accept_deletions == accept_deletions_;
     if (the_same && (waiting.subtree.empty() || waiting.subtree == subtree)) return;
   }
-  scan_requests_.push_back({subtree, moved_from, folder, subtree.empty() && accept_deletions_, stops_});
+  scan_requests_.push_back(
+      {subtree, moved_from, folder, subtree.empty() && accept_deletions_, stops_});
   scan_wake_.notify_all();
 }
 
-// The watcher has it in its queue by now, if it was told at all. Where this node has not renamed it, and one was passed over, an application has.
+// The watcher has it in its queue by now, if it was told at all. Where this node has not renamed
+// it, and one was passed over, an application has.
 void FolderRunner::renamed(const std::string& from, const std::string& to, bool done) {
   drain_watcher();
   const bool passed_over = !own_changes_.end_rename(from, to);
@@ -71,7 +73,8 @@ void FolderRunner::scan_thread() {
       scan_credit_ += slice.looks.size();
       lock.unlock();
       loop_.post([alive = std::weak_ptr(self_), request, slice = std::move(slice)]() mutable {
-        if (const auto self = alive.lock(); self && *self) (*self)->scanned(std::move(slice), request);
+        if (const auto self = alive.lock(); self && *self)
+          (*self)->scanned(std::move(slice), request);
       });
     }
   }
@@ -103,7 +106,8 @@ void FolderRunner::scanned(ScanSlice slice, const ScanRequest& request) {
       break;
     case ScanSlice::State::emptied:
     case ScanSlice::State::missing:
-      stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions", slice.state == ScanSlice::State::missing);
+      stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",
+           slice.state == ScanSlice::State::missing);
       break;
     case ScanSlice::State::refused:
       stop(slice.reason);

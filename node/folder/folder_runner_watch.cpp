@@ -27,7 +27,8 @@ void FolderRunner::watch() {
   rests_ = false;
 }
 
-// To be woken costs as much as to take up dozens of events. Where they come by the dozen in a millisecond, they are taken up once in one.
+// To be woken costs as much as to take up dozens of events. Where they come by the dozen in a
+// millisecond, they are taken up once in one.
 void FolderRunner::take_events() {
   if (!watcher_) return;
   const auto forgotten = (Clock::now() - burst_at_) / kForgotten;
@@ -61,9 +62,12 @@ std::string FolderRunner::blind() const {
   return watcher_ && watcher_->health().unwatched == 0 ? "" : watch_problem();
 }
 
-bool FolderRunner::may_be_half_written(FileSystem& fs, const Look& look, const DiskState& known, const Observation& seen) {
-  if (!seen.unguarded || look.written || look.whole || seen.state != Observation::State::present) return false;
-  if (known.present() && known.content.hash == seen.disk.content.hash) return false;  // a new mode or time
+bool FolderRunner::may_be_half_written(FileSystem& fs, const Look& look, const DiskState& known,
+                                       const Observation& seen) {
+  if (!seen.unguarded || look.written || look.whole || seen.state != Observation::State::present)
+    return false;
+  if (known.present() && known.content.hash == seen.disk.content.hash)
+    return false;  // a new mode or time
   const std::int64_t changed_ns = seen.disk.print.ctime_ns;
   return changed_ns <= 0 || std::abs(fs.now_ns() - changed_ns) < kAtRestNs;
 }
@@ -71,8 +75,10 @@ bool FolderRunner::may_be_half_written(FileSystem& fs, const Look& look, const D
 void FolderRunner::do_without_leases() {
   if (!std::exchange(has_leases_, false)) return;
   intake_.set_lease_known(false);
-  spdlog::warn("{}: this node may not ask who is writing a file (CAP_LEASE): one is taken up when it is closed, or has not changed for {} s", options_.path,
-               kAtRestNs / 1'000'000'000);
+  spdlog::warn(
+      "{}: this node may not ask who is writing a file (CAP_LEASE): one is taken up when it is "
+      "closed, or has not changed for {} s",
+      options_.path, kAtRestNs / 1'000'000'000);
 }
 
 bool FolderRunner::overdue() const {
@@ -83,14 +89,17 @@ bool FolderRunner::overdue() const {
 void FolderRunner::event(WatchEvent e) {
   ++burst_;
   if (e.kind == WatchEvent::Kind::root_lost) return stop(e.reason);
-  if (e.kind == WatchEvent::Kind::rescan && e.path.empty() && std::exchange(watch_begins_, false)) return request_scan("", "");
-  if (e.kind == WatchEvent::Kind::moved && e.subtree && own_changes_.end_rename(e.from, e.path)) return;
+  if (e.kind == WatchEvent::Kind::rescan && e.path.empty() && std::exchange(watch_begins_, false))
+    return request_scan("", "");
+  if (e.kind == WatchEvent::Kind::moved && e.subtree && own_changes_.end_rename(e.from, e.path))
+    return;
   if (!is_noticed(e)) return;
   if (e.kind == WatchEvent::Kind::arrived && e.directory) recheck_below(e.path);
   intake_.on_event(e, Clock::now());
 }
 
-// A directory is watched from now on. What an apply or a scan put into the index before that may have gone unseen.
+// A directory is watched from now on. What an apply or a scan put into the index before that may
+// have gone unseen.
 void FolderRunner::recheck_below(const std::string& directory) {
   const auto look_at = [this](const std::string& path) {
     intake_.on_event({WatchEvent::Kind::attributes, path, {}, false, false, {}}, Clock::now());
@@ -102,13 +111,15 @@ void FolderRunner::recheck_below(const std::string& directory) {
   if (known.size() == kKnownBelow) request_scan(directory, "");
 }
 
-// False: it is about ignored paths only. What comes out from among them is new, and what goes there is gone.
+// False: it is about ignored paths only. What comes out from among them is new, and what goes there
+// is gone.
 bool FolderRunner::is_noticed(WatchEvent& e) const {
   using Kind = WatchEvent::Kind;
   if (rules_->empty()) return true;
   const bool ignored = rules_->ignores(e.path, e.directory);
   const bool from_ignored = e.kind == Kind::moved && rules_->ignores(e.from, e.directory);
-  if (e.kind == Kind::vanished && ignored) return index_.get(options_.id, e.path).has_value();  // it may have kept out a version of others
+  if (e.kind == Kind::vanished && ignored)
+    return index_.get(options_.id, e.path).has_value();  // it may have kept out a version of others
   if (e.kind != Kind::moved || ignored == from_ignored) return !ignored;
   if (ignored) {
     e.kind = Kind::vanished;

@@ -18,7 +18,8 @@ struct OpenFolder {
   std::shared_ptr<WatchAhead> watch_ahead{};  // null: it cannot be watched
 };
 
-// The folder as it is open now, or was last; null: it never was. Whoever holds it may ask after the runner has gone. Thread-safe.
+// The folder as it is open now, or was last; null: it never was. Whoever holds it may ask after the
+// runner has gone. Thread-safe.
 class FolderSlot {
  public:
   std::shared_ptr<OpenFolder> get() const;
@@ -35,7 +36,8 @@ class FolderSlots {
   void put(FolderId folder, std::shared_ptr<FolderSlot> slot);
   void erase(FolderId folder);
   std::shared_ptr<OpenFolder> get(FolderId folder) const;
-  // Folder::sync() of all that are open; one of their errors. `lasts` hears of one that has failed before, too. From one thread.
+  // Folder::sync() of all that are open; one of their errors. `lasts` hears of one that has failed
+  // before, too. From one thread.
   using Failed = std::function<void(FolderId folder, const Error& why)>;
   Status sync(const Failed& lasts);
 

@@ -8,8 +8,8 @@
 
 namespace syncline {
 
-// Looks that are under way, where not all of them keep to the order of their path: what one of those tells counts only if no other of its path has
-// begun since. One thread.
+// Looks that are under way, where not all of them keep to the order of their path: what one of
+// those tells counts only if no other of its path has begun since. One thread.
 class LatestLooks {
  public:
   std::uint64_t begin(const std::string& path) { return latest_[path] = ++count_; }

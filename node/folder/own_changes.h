@@ -12,8 +12,8 @@
 
 namespace syncline {
 
-// The paths that this node itself is changing, or has just changed: the watcher reports those, too, and most of them need not be read
-// again. One thread.
+// The paths that this node itself is changing, or has just changed: the watcher reports those, too,
+// and most of them need not be read again. One thread.
 class OwnChanges {
  public:
   void begin(const std::string& path) { ++under_way_[path].applies; }
@@ -23,12 +23,16 @@ class OwnChanges {
   [[nodiscard]] bool puts_off(const Look& look);
   // Paths below `directory` that are being changed.
   std::vector<std::string> below(const std::string& directory) const;
-  // The path was changed by this node since this was asked last (or is forgotten: some are remembered).
+  // The path was changed by this node since this was asked last (or is forgotten: some are
+  // remembered).
   [[nodiscard]] bool take_recent(const std::string& path) { return recent_.erase(path) > 0; }
 
-  // This node renames a directory, and looks at all that is in it afterwards: what the watcher says of that is no news, once.
+  // This node renames a directory, and looks at all that is in it afterwards: what the watcher says
+  // of that is no news, once.
   void begin_rename(const std::string& from, const std::string& to) { renames_.emplace(from, to); }
-  bool end_rename(const std::string& from, const std::string& to) { return renames_.erase({from, to}) > 0; }
+  bool end_rename(const std::string& from, const std::string& to) {
+    return renames_.erase({from, to}) > 0;
+  }
 
  private:
   static constexpr std::size_t kRecentMax = 16384;  // one forgotten is read once more

@@ -6,8 +6,8 @@ namespace syncline {
 // What `syncline verify` makes of a file that was read again.
 enum class Verdict : std::uint8_t {
   whole,
-  damaged,     // other bytes, though nobody has written to it
-  changed,     // by an application, or by an apply since: noticed the usual way
+  damaged,  // other bytes, though nobody has written to it
+  changed,  // by an application, or by an apply since: noticed the usual way
   unreadable,
 };
 

@@ -20,7 +20,8 @@ std::optional<std::uint32_t> parse_minute(std::string_view text) {
   };
   if (text.size() != 5 || text[2] != ':') return std::nullopt;
   const auto hours = two(0), minutes = two(3);
-  if (!hours || !minutes || *minutes > 59 || *hours > 24 || (*hours == 24 && *minutes > 0)) return std::nullopt;
+  if (!hours || !minutes || *minutes > 59 || *hours > 24 || (*hours == 24 && *minutes > 0))
+    return std::nullopt;
   return *hours * 60 + *minutes;
 }
 
@@ -29,15 +30,15 @@ std::optional<std::uint32_t> parse_minute(std::string_view text) {
 Result<std::uint64_t> parse_rate(std::string_view text) {
   if (text == "unlimited") return 0;
   constexpr std::array<std::pair<std::string_view, double>, 10> kUnits{{{"B/s", 1.0},
-                                                                       {"kB/s", 1e3},
-                                                                       {"KB/s", 1e3},
-                                                                       {"MB/s", 1e6},
-                                                                       {"GB/s", 1e9},
-                                                                       {"KiB/s", 1024.0},
-                                                                       {"MiB/s", 1048576.0},
-                                                                       {"GiB/s", 1073741824.0},
-                                                                       {"Mbit/s", 125e3},
-                                                                       {"Gbit/s", 125e6}}};
+                                                                        {"kB/s", 1e3},
+                                                                        {"KB/s", 1e3},
+                                                                        {"MB/s", 1e6},
+                                                                        {"GB/s", 1e9},
+                                                                        {"KiB/s", 1024.0},
+                                                                        {"MiB/s", 1048576.0},
+                                                                        {"GiB/s", 1073741824.0},
+                                                                        {"Mbit/s", 125e3},
+                                                                        {"Gbit/s", 125e6}}};
   double value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
@@ -48,12 +49,15 @@ Result<std::uint64_t> parse_rate(std::string_view text) {
     if (!(rate >= kRateMin && rate <= static_cast<double>(kRateMax))) break;
     return static_cast<std::uint64_t>(rate);
   }
-  return fail(Error::Code::invalid, "must be \"unlimited\" or a rate of at least 1 KiB/s, like \"20 MiB/s\" or \"100 Mbit/s\"");
+  return fail(
+      Error::Code::invalid,
+      "must be \"unlimited\" or a rate of at least 1 KiB/s, like \"20 MiB/s\" or \"100 Mbit/s\"");
 }
 
 Result<RatePeriod> parse_rate_period(std::string_view text) {
   const auto bad = [] {
-    return fail(Error::Code::invalid, "must be like \"08:00-18:00 5 MiB/s\" or \"22:00-06:00 unlimited\"");
+    return fail(Error::Code::invalid,
+                "must be like \"08:00-18:00 5 MiB/s\" or \"22:00-06:00 unlimited\"");
   };
   if (text.size() < 13 || text[5] != '-' || text[11] != ' ') return bad();
   const auto from = parse_minute(text.substr(0, 5)), to = parse_minute(text.substr(6, 5));

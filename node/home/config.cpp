@@ -34,7 +34,9 @@ using Problem = std::optional<std::string>;
 using Take = std::function<Problem(const toml::node&)>;
 using Keys = std::map<std::string_view, Take, std::less<>>;
 
-std::optional<std::string> text_of(const toml::node& node) { return node.value_exact<std::string>(); }
+std::optional<std::string> text_of(const toml::node& node) {
+  return node.value_exact<std::string>();
+}
 
 Problem address(const toml::node& node, bool any_port, std::string& into) {
   const auto text = text_of(node);
@@ -52,7 +54,8 @@ Problem advertise(const toml::node& node, std::vector<std::string>& into) {
     return fmt::format("must be a list of at most {} \"HOST:PORT\"", limits::addresses);
   for (const toml::node& item : *list) {
     if (const Problem problem = address(item, false, into.emplace_back())) return problem;
-    if (parse_address(into.back())->is_wildcard()) return "must name an address that others can reach";
+    if (parse_address(into.back())->is_wildcard())
+      return "must name an address that others can reach";
   }
   return std::nullopt;
 }
@@ -68,8 +71,9 @@ Problem word(const toml::node& node, const std::array<std::string_view, N>& word
 Problem node_name(const toml::node& node, std::string& into) {
   const auto text = text_of(node);
   if (!text || !valid_node_name(*text))
-    return fmt::format("must be 1 to {} letters, digits, '.', '-' or '_', the first a letter or digit",
-                       limits::node_name_bytes);
+    return fmt::format(
+        "must be 1 to {} letters, digits, '.', '-' or '_', the first a letter or digit",
+        limits::node_name_bytes);
   into = *text;
   return std::nullopt;
 }
@@ -77,7 +81,8 @@ Problem node_name(const toml::node& node, std::string& into) {
 Problem absolute_path(const toml::node& node, std::string& into) {
   const auto text = text_of(node);
   if (!text || !text->starts_with('/')) return "must be an absolute path";
-  if (text->size() > limits::path_bytes || text->find('\0') != std::string::npos) return "is no usable path";
+  if (text->size() > limits::path_bytes || text->find('\0') != std::string::npos)
+    return "is no usable path";
   into = *text;
   return std::nullopt;
 }
@@ -126,7 +131,8 @@ class Loader {
     for (const auto& [key, value] : table) {
       const std::string name = prefix + printable(key.str());
       const auto known = keys.find(key.str());
-      if (known == keys.end()) return bad(key.source().begin.line, fmt::format("unknown key \"{}\"", name));
+      if (known == keys.end())
+        return bad(key.source().begin.line, fmt::format("unknown key \"{}\"", name));
       if (const Problem problem = known->second(value))
         return bad(value.source().begin.line, fmt::format("{}: {}", name, *problem));
     }
@@ -141,15 +147,16 @@ class Loader {
   const std::string& file_;
 };
 
-// A key whose value is a table of its own; an error inside stands in `inner`, with the line it was found on.
+// A key whose value is a table of its own; an error inside stands in `inner`, with the line it was
+// found on.
 Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) {
-  return
-      [&loader, name = std::move(name), keys = std::move(keys), &inner](const toml::node& node) -> Problem {
-        const toml::table* table = node.as_table();
-        if (!table) return fmt::format("must be a section, [{}]", name);
-        inner = loader.take(*table, keys, name + ".");
-        return std::nullopt;
-      };
+  return [&loader, name = std::move(name), keys = std::move(keys),
+          &inner](const toml::node& node) -> Problem {
+    const toml::table* table = node.as_table();
+    if (!table) return fmt::format("must be a section, [{}]", name);
+    inner = loader.take(*table, keys, name + ".");
+    return std::nullopt;
+  };
 }
 
 }  // namespace
@@ -157,7 +164,8 @@ Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) 
 Result<Config> parse_config(std::string_view text, const std::string& file) {
   const Loader loader(file);
   const toml::parse_result parsed = toml::parse(text, std::string_view(file));
-  if (!parsed) return loader.bad(parsed.error().source().begin.line, printable(parsed.error().description()));
+  if (!parsed)
+    return loader.bad(parsed.error().source().begin.line, printable(parsed.error().description()));
 
   using Node = const toml::node&;
   Config c;
@@ -167,14 +175,19 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
       {"durability", [&](Node n) { return word(n, kDurabilities, c.folder.durability); }},
       {"mode", [&](Node n) { return word(n, kModes, c.folder.mode); }},
   };
-  const Keys limits_keys{{"rescan_seconds", [&](Node n) { return number(n, kRescanMin, kRescanMax, c.rescan_seconds); }},
-                         {"mass_delete_percent", [&](Node n) { return number(n, 1, 100, c.mass_delete_percent); }},
-                         {"upload", [&](Node n) { return rate(n, c.bandwidth.upload); }},
-                         {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
+  const Keys limits_keys{
+      {"rescan_seconds",
+       [&](Node n) { return number(n, kRescanMin, kRescanMax, c.rescan_seconds); }},
+      {"mass_delete_percent", [&](Node n) { return number(n, 1, 100, c.mass_delete_percent); }},
+      {"upload", [&](Node n) { return rate(n, c.bandwidth.upload); }},
+      {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
   const Keys balancer_keys{
-      {"agent", [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.balancer.agent); }},
-      {"changes_behind", [&](Node n) { return number(n, 0, kChangesMax, c.balancer.changes_behind); }},
-      {"seconds_behind", [&](Node n) { return number(n, 1, kBehindMax, c.balancer.seconds_behind); }},
+      {"agent",
+       [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.balancer.agent); }},
+      {"changes_behind",
+       [&](Node n) { return number(n, 0, kChangesMax, c.balancer.changes_behind); }},
+      {"seconds_behind",
+       [&](Node n) { return number(n, 1, kBehindMax, c.balancer.seconds_behind); }},
   };
   const Keys keys{
       {"name", [&](Node n) { return node_name(n, c.name); }},
@@ -196,15 +209,21 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
 }
 
 std::string_view mode_name(FolderMode mode) { return kModes[static_cast<std::size_t>(mode)]; }
-std::string_view durability_name(Durability durability) { return kDurabilities[static_cast<std::size_t>(durability)]; }
+std::string_view durability_name(Durability durability) {
+  return kDurabilities[static_cast<std::size_t>(durability)];
+}
 
 template <class E, std::size_t N>
 static std::optional<E> named(std::string_view name, const std::array<std::string_view, N>& words) {
   const auto it = std::find(words.begin(), words.end(), name);
   return it == words.end() ? std::nullopt : std::optional(static_cast<E>(it - words.begin()));
 }
-std::optional<FolderMode> mode_named(std::string_view name) { return named<FolderMode>(name, kModes); }
-std::optional<Durability> durability_named(std::string_view name) { return named<Durability>(name, kDurabilities); }
+std::optional<FolderMode> mode_named(std::string_view name) {
+  return named<FolderMode>(name, kModes);
+}
+std::optional<Durability> durability_named(std::string_view name) {
+  return named<Durability>(name, kDurabilities);
+}
 
 // A TOML basic string.
 static std::string quoted(std::string_view text) {
@@ -227,50 +246,60 @@ std::string config_text(const Config& c) {
   for (const auto& a : c.advertise) advertise += (advertise.empty() ? "" : ", ") + quoted(a);
   std::string periods;
   for (const auto& p : c.bandwidth.schedule) periods += (periods.empty() ? "" : ", ") + quoted(p);
-  const std::string example =
-      c.advertise.empty() ? "# advertise = [\"192.0.2.7:7440\"]" : "advertise = [" + advertise + "]";
+  const std::string example = c.advertise.empty() ? "# advertise = [\"192.0.2.7:7440\"]"
+                                                  : "advertise = [" + advertise + "]";
   return fmt::format(
       "# Syncline: this node. Read once, when it starts.\n"
       "name = {}\n\n"
       "# UDP: the links to the other nodes. 0.0.0.0 or [::] = every interface.\n"
       "listen = {}\n\n"
-      "# What the other nodes are told to call, if that is not what this machine sees (NAT, containers).\n"
+      "# What the other nodes are told to call, if that is not what this machine sees (NAT, "
+      "containers).\n"
       "{}\n\n"
-      "# HTTP: health checks, metrics, wait, files. On any address but a loopback one, everything except\n"
-      "# /healthz and /readyz wants the token in the file http-token, as \"Authorization: Bearer TOKEN\".\n"
+      "# HTTP: health checks, metrics, wait, files. On any address but a loopback one, everything "
+      "except\n"
+      "# /healthz and /readyz wants the token in the file http-token, as \"Authorization: Bearer "
+      "TOKEN\".\n"
       "http = {}\n\n"
       "# debug, info, warning, error\n"
       "log = {}\n\n"
-      "# With three or more members, one that is linked to less than half of them is not ready. true = it "
+      "# With three or more members, one that is linked to less than half of them is not ready. "
+      "true = it "
       "is.\n"
       "ready_without_majority = {}\n\n"
       "[folder]\n"
       "path = {}\n"
-      "# group = shown at once, synced to disk together with others; strict = synced before it is shown.\n"
+      "# group = shown at once, synced to disk together with others; strict = synced before it is "
+      "shown.\n"
       "durability = {}\n"
-      "# send-receive; receive-only = what is changed here is not published; send-only = what is changed elsewhere is\n"
+      "# send-receive; receive-only = what is changed here is not published; send-only = what is "
+      "changed elsewhere is\n"
       "# not taken over. Both are listed: syncline folder list.\n"
       "mode = {}\n\n"
       "[limits]\n"
       "# The whole folder is looked at again so often, in case the system lost a notification.\n"
       "rescan_seconds = {}\n"
-      "# A scan that misses more than so much of a folder stops it and deletes nothing, until somebody has looked:\n"
+      "# A scan that misses more than so much of a folder stops it and deletes nothing, until "
+      "somebody has looked:\n"
       "# syncline folder resume NAME --accept-deletions. 100 = only an empty folder does.\n"
       "mass_delete_percent = {}\n"
-      "# What this node sends, to all others together: \"unlimited\", \"20 MiB/s\", \"100 Mbit/s\". Other rates at other times of\n"
+      "# What this node sends, to all others together: \"unlimited\", \"20 MiB/s\", \"100 "
+      "Mbit/s\". Other rates at other times of\n"
       "# the day (local time, the first that holds counts): schedule = [\"08:00-18:00 5 MiB/s\"].\n"
       "upload = {}\n"
       "schedule = [{}]\n\n"
       "[balancer]\n"
-      "# TCP, HOST:PORT: answers HAProxy's agent-check to whoever asks (up, drain, down and why). \"\" = none.\n"
+      "# TCP, HOST:PORT: answers HAProxy's agent-check to whoever asks (up, drain, down and why). "
+      "\"\" = none.\n"
       "agent = {}\n"
       "# Not ready with more changes behind than this, or when the oldest of them is older.\n"
       "changes_behind = {}\n"
       "seconds_behind = {}\n",
       quoted(c.name), quoted(c.listen), example, quoted(c.http),
-      quoted(kLevels[static_cast<std::size_t>(c.log)]), c.ready_without_majority, quoted(c.folder.path),
-      quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]), quoted(mode_name(c.folder.mode)),
-      c.rescan_seconds, c.mass_delete_percent, quoted(c.bandwidth.upload), periods, quoted(c.balancer.agent), c.balancer.changes_behind,
+      quoted(kLevels[static_cast<std::size_t>(c.log)]), c.ready_without_majority,
+      quoted(c.folder.path), quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]),
+      quoted(mode_name(c.folder.mode)), c.rescan_seconds, c.mass_delete_percent,
+      quoted(c.bandwidth.upload), periods, quoted(c.balancer.agent), c.balancer.changes_behind,
       c.balancer.seconds_behind);
 }
 

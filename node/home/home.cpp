@@ -47,7 +47,8 @@ Result<Identity> parse_identity(std::string_view text, const std::string& file) 
     return bad_line(file, 1, "a key is missing");
   // Both public keys follow from the secret ones: a damaged file must not run as somebody else.
   SigningKey derived;
-  crypto_sign_seed_keypair(identity.node.bytes.data(), derived.bytes.data(), identity.signing.bytes.data());
+  crypto_sign_seed_keypair(identity.node.bytes.data(), derived.bytes.data(),
+                           identity.signing.bytes.data());
   if (derived != identity.signing)
     return bad_line(file, 1, "is damaged: the signing key does not fit itself");
   crypto_scalarmult_base(identity.link.public_key.bytes.data(), identity.link.secret.bytes.data());
@@ -60,7 +61,8 @@ bool take_folder(std::string_view text, std::vector<JoinFolder>& folders) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), folder.id);
   if (error != std::errc{} || end == text.data() + text.size() || *end != ' ') return false;
   folder.name = text.substr(static_cast<std::size_t>(end - text.data()) + 1);
-  const bool known = std::ranges::any_of(folders, [&](const JoinFolder& f) { return f.id == folder.id; });
+  const bool known =
+      std::ranges::any_of(folders, [&](const JoinFolder& f) { return f.id == folder.id; });
   if (folder.id == kClusterFolder || known || !valid_folder_name(folder.name) ||
       folders.size() >= limits::folders)
     return false;
@@ -73,7 +75,8 @@ Result<std::vector<Member>> parse_members(std::string_view text, const std::stri
   std::vector<Member> members;
   for (const HomeLine& line : home_lines(text)) {
     const auto bytes = line.key == "member" ? from_hex(line.value) : std::nullopt;
-    if (!bytes || members.size() >= limits::members) return bad_line(file, line.number, "is no member");
+    if (!bytes || members.size() >= limits::members)
+      return bad_line(file, line.number, "is no member");
     auto member = decode_member(*bytes);
     if (!member) return bad_line(file, line.number, member.error().message);
     if (!verify(*member, cluster))
@@ -99,7 +102,8 @@ ClusterSecrets make_cluster(const std::string& folder_name) {
 
 std::string identity_text(const Identity& identity) {
   return fmt::format(
-      "# The secret keys of this node. Two machines with the same keys cannot be told apart: never copy this "
+      "# The secret keys of this node. Two machines with the same keys cannot be told apart: never "
+      "copy this "
       "file.\n"
       "signing {}\nlink {}\n",
       to_hex(identity.signing), to_hex(identity.link.secret));
@@ -109,13 +113,15 @@ std::string cluster_text(const ClusterSecrets& cluster) {
   std::string text = fmt::format(
       "# The secrets of the cluster, the same on every member.\ncluster {}\nhash_key {}\npsk {}\n",
       to_hex(cluster.cluster), to_hex(cluster.hash_key), to_hex(cluster.psk));
-  for (const auto& folder : cluster.folders) text += fmt::format("folder {} {}\n", folder.id, folder.name);
+  for (const auto& folder : cluster.folders)
+    text += fmt::format("folder {} {}\n", folder.id, folder.name);
   return text;
 }
 
 std::string members_text(const std::vector<Member>& members) {
   std::string text = "# Whom to call on the first start.\n";
-  for (const auto& m : members) text += fmt::format("# {}\nmember {}\n", m.name, to_hex(encode_member(m)));
+  for (const auto& m : members)
+    text += fmt::format("# {}\nmember {}\n", m.name, to_hex(encode_member(m)));
   return text;
 }
 
@@ -124,8 +130,9 @@ Result<ClusterSecrets> parse_cluster(std::string_view text, const std::string& f
   for (const HomeLine& line : home_lines(text)) {
     const bool good = line.key == "cluster"    ? take_hex(line.value, c.cluster)
                       : line.key == "hash_key" ? take_hex(line.value, c.hash_key)
-                      : line.key == "psk"      ? take_hex(line.value, c.psk)
-                                               : line.key == "folder" && take_folder(line.value, c.folders);
+                      : line.key == "psk"
+                          ? take_hex(line.value, c.psk)
+                          : line.key == "folder" && take_folder(line.value, c.folders);
     if (!good) return bad_line(file, line.number, "is not understood");
   }
   if (c.cluster.is_zero() || c.hash_key.is_zero() || c.psk.is_zero() || c.folders.empty())
@@ -141,10 +148,11 @@ Result<Home> load_home(const std::string& path) {
   };
   const auto cluster = read("cluster");
   if (!cluster && cluster.error().code == Error::Code::not_found)
-    return fail(Error::Code::not_found,
-                fmt::format("no node in {}; found a cluster with: syncline init FOLDER, or join one with: "
-                            "syncline cluster join TOKEN FOLDER",
-                            path));
+    return fail(
+        Error::Code::not_found,
+        fmt::format("no node in {}; found a cluster with: syncline init FOLDER, or join one with: "
+                    "syncline cluster join TOKEN FOLDER",
+                    path));
   const auto identity = read("identity"), config = read("config.toml"), members = read("members");
   for (const auto* file : {&cluster, &identity, &config, &members})
     if (!*file) return tl::unexpected(file->error());
@@ -158,7 +166,8 @@ Result<Home> load_home(const std::string& path) {
   auto list = parse_members(*members, path + "/members", secrets->cluster);
   if (!list) return tl::unexpected(list.error());
   if (std::ranges::none_of(*list, [&](const Member& m) { return m.node == keys->node; }))
-    return bad_line(path + "/members", 1, "this node is not in it: the home is put together from two");
+    return bad_line(path + "/members", 1,
+                    "this node is not in it: the home is put together from two");
   auto folders = load_folders(path, secrets->folders.front(), settings->folder);
   if (!folders) return tl::unexpected(folders.error());
   home.folders = *std::move(folders);
@@ -200,7 +209,8 @@ Result<std::string> http_token(const std::string& home) {
     return tl::unexpected(text.error());
   }
   const std::string token = to_hex(random_id<Key32>());
-  if (const Status done = write_private(path, token + "\n"); !done) return tl::unexpected(done.error());
+  if (const Status done = write_private(path, token + "\n"); !done)
+    return tl::unexpected(done.error());
   return token;
 }
 
@@ -214,7 +224,8 @@ Result<std::string> resolve_home(const std::string& option) {
   } else {
     home = default_home(running_as_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"));
   }
-  if (!home) return fail(Error::Code::refused, "no home directory is known: name one with --home DIR");
+  if (!home)
+    return fail(Error::Code::refused, "no home directory is known: name one with --home DIR");
   std::error_code error;
   auto absolute = std::filesystem::absolute(*home, error).lexically_normal();
   if (error) return fail(Error::Code::io, fmt::format("{}: {}", *home, error.message()));

@@ -11,8 +11,9 @@ std::vector<HomeLine> home_lines(std::string_view text) {
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (line.empty() || line.front() == '#') continue;
     const std::size_t blank = line.find(' ');
-    lines.push_back({number, line.substr(0, blank),
-                     blank == std::string_view::npos ? std::string_view{} : line.substr(blank + 1)});
+    lines.push_back(
+        {number, line.substr(0, blank),
+         blank == std::string_view::npos ? std::string_view{} : line.substr(blank + 1)});
   }
   return lines;
 }

@@ -127,11 +127,13 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
   if (::stat(path.c_str(), &info) != 0) return failed(path, "cannot be looked at", errno);
   if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is no directory");
   if ((info.st_mode & 077) == 0) return {};
-  // Never tighten a directory that is somebody's for another purpose: `--home /etc` must not lock up a
-  // machine.
+  // Never tighten a directory that is somebody's for another purpose: `--home /etc` must not lock
+  // up a machine.
   if (!fs::is_empty(path, error) || error)
-    return fail(Error::Code::refused,
-                path + ": is not empty and others may enter it; name a new directory, or chmod 700 this one");
+    return fail(
+        Error::Code::refused,
+        path +
+            ": is not empty and others may enter it; name a new directory, or chmod 700 this one");
   if (::chmod(path.c_str(), 0700) != 0) return failed(path, "cannot be made private", errno);
   return {};
 }
@@ -142,7 +144,8 @@ Status check_writable_directory(const std::string& path) {
     return fail(Error::Code::refused, fmt::format("{}: {}", path, std::strerror(errno)));
   if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is no directory");
   if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0)
-    return fail(Error::Code::refused, fmt::format("{}: not writable: {}", path, std::strerror(errno)));
+    return fail(Error::Code::refused,
+                fmt::format("{}: not writable: {}", path, std::strerror(errno)));
   return {};
 }
 
@@ -154,10 +157,12 @@ Result<HomeLock> HomeLock::take(const std::string& home) {
     if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
       if (errno != EWOULDBLOCK) return failed(path, "cannot be locked", errno);
       const std::string pid = pid_in(fd.get());
-      return fail(Error::Code::busy, fmt::format("another synclined (pid {}) runs with this home, {}",
-                                                 pid.empty() ? "unknown" : pid, home));
+      return fail(Error::Code::busy,
+                  fmt::format("another synclined (pid {}) runs with this home, {}",
+                              pid.empty() ? "unknown" : pid, home));
     }
-    // A set-up that failed removes its lock file: what was locked must still be what the name leads to.
+    // A set-up that failed removes its lock file: what was locked must still be what the name leads
+    // to.
     struct stat locked {
     }, named{};
     if (::fstat(fd.get(), &locked) != 0) return failed(path, "cannot be looked at", errno);
@@ -191,7 +196,8 @@ std::vector<std::string> interface_addresses(bool ipv4, bool ipv6) {
   const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> list(first, &::freeifaddrs);
   std::vector<std::string> found;
   for (const ifaddrs* at = first; at != nullptr; at = at->ifa_next) {
-    if (at->ifa_addr == nullptr || (at->ifa_flags & IFF_UP) == 0 || (at->ifa_flags & IFF_LOOPBACK) != 0)
+    if (at->ifa_addr == nullptr || (at->ifa_flags & IFF_UP) == 0 ||
+        (at->ifa_flags & IFF_LOOPBACK) != 0)
       continue;
     std::array<char, INET6_ADDRSTRLEN> text{};
     if (at->ifa_addr->sa_family == AF_INET && ipv4) {

@@ -19,10 +19,12 @@ constexpr const char* kPending = "/cluster.new";  // the cluster file before the
 
 std::string marker_path(const std::string& folder) { return folder + "/.syncline/folder"; }
 
-Status take_address(const char* option, const std::string& given, bool any_port, std::string& into) {
+Status take_address(const char* option, const std::string& given, bool any_port,
+                    std::string& into) {
   if (given.empty()) return {};
   const auto address = parse_address(given);
-  if (!address) return fail(Error::Code::invalid, fmt::format("{}: {}", option, address.error().message));
+  if (!address)
+    return fail(Error::Code::invalid, fmt::format("{}: {}", option, address.error().message));
   if (address->port == 0 && !any_port)
     return fail(Error::Code::invalid,
                 fmt::format("{}: the port must not be 0: the other nodes must find it", option));
@@ -35,8 +37,9 @@ Status take_name(const std::string& given, std::string& into) {
   if (valid_node_name(into)) return {};
   return fail(
       Error::Code::invalid,
-      fmt::format("\"{}\" is no node name: use 1 to {} letters, digits, '.', '-' or '_' (--name NODE)",
-                  printable(into), limits::node_name_bytes));
+      fmt::format(
+          "\"{}\" is no node name: use 1 to {} letters, digits, '.', '-' or '_' (--name NODE)",
+          printable(into), limits::node_name_bytes));
 }
 
 }  // namespace
@@ -56,8 +59,9 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options) {
   setup.lock_ = *std::move(lock);
   const auto cluster = read_private(setup.home_ + "/cluster", limits::home_file_bytes);
   if (cluster)
-    return fail(Error::Code::refused,
-                fmt::format("{} already belongs to a node; name another with --home DIR", setup.home_));
+    return fail(
+        Error::Code::refused,
+        fmt::format("{} already belongs to a node; name another with --home DIR", setup.home_));
   if (cluster.error().code != Error::Code::not_found) return tl::unexpected(cluster.error());
   setup.written_.push_back(setup.home_ + "/lock");
   if (good = setup.check_marker(); !good) return tl::unexpected(good.error());
@@ -71,17 +75,19 @@ Status HomeSetup::check_folder(const std::string& folder) {
   return {};
 }
 
-// A folder that is marked is in use, but for a marker that a killed set-up in this same home left behind.
+// A folder that is marked is in use, but for a marker that a killed set-up in this same home left
+// behind.
 Status HomeSetup::check_marker() {
   const std::string marker = marker_path(config_.folder.path);
   std::error_code error;
   if (!fs::exists(fs::symlink_status(marker, error))) return {};
-  const auto in_use =
-      fail(Error::Code::refused,
-           fmt::format("folder {} already belongs to a cluster; if its node is gone for good, remove {}",
-                       config_.folder.path, marker));
+  const auto in_use = fail(
+      Error::Code::refused,
+      fmt::format("folder {} already belongs to a cluster; if its node is gone for good, remove {}",
+                  config_.folder.path, marker));
   const auto text = read_private(home_ + kPending, limits::home_file_bytes);
-  const auto pending = text ? parse_cluster(*text, home_ + kPending) : Result<ClusterSecrets>(in_use);
+  const auto pending =
+      text ? parse_cluster(*text, home_ + kPending) : Result<ClusterSecrets>(in_use);
   if (!pending) return in_use;
   auto files = open_file_system(config_.folder.path);
   if (!files) return tl::unexpected(files.error());
@@ -92,7 +98,9 @@ Status HomeSetup::check_marker() {
   return {};
 }
 
-std::string HomeSetup::folder_name() const { return fs::path(config_.folder.path).filename().string(); }
+std::string HomeSetup::folder_name() const {
+  return fs::path(config_.folder.path).filename().string();
+}
 
 Status HomeSetup::write(const std::string& name, const std::string& text) {
   const std::string path = home_ + name;
@@ -104,9 +112,11 @@ Status HomeSetup::write(const std::string& name, const std::string& text) {
 Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
   auto files = open_file_system(config_.folder.path);
   if (!files) return tl::unexpected(files.error());
-  if (const Status done = Folder::create_marker(**files, {cluster.cluster, cluster.folders.front().id});
+  if (const Status done =
+          Folder::create_marker(**files, {cluster.cluster, cluster.folders.front().id});
       !done)
-    return fail(done.error().code, fmt::format("folder {}: {}", config_.folder.path, done.error().message));
+    return fail(done.error().code,
+                fmt::format("folder {}: {}", config_.folder.path, done.error().message));
   marked_ = true;
   return {};
 }
@@ -144,8 +154,8 @@ Result<Home> init_home(const SetupOptions& options) {
   if (!setup) return tl::unexpected(setup.error());
   const Identity identity = make_identity();
   const ClusterSecrets cluster = make_cluster(setup->folder_name());
-  const Member self =
-      make_member(identity, cluster.cluster, setup->config().name, own_addresses(setup->config()), NodeId{});
+  const Member self = make_member(identity, cluster.cluster, setup->config().name,
+                                  own_addresses(setup->config()), NodeId{});
   if (const Status good = check(self); !good) return tl::unexpected(good.error());
   if (const Status done = setup->finish(identity, cluster, {self}); !done)
     return tl::unexpected(done.error());

@@ -16,14 +16,14 @@ struct SetupOptions {
   std::string http;
 };
 
-// Makes a home, all or nothing: begin() refuses whatever can be refused and writes nothing but the directory
-// and its lock; finish() writes the files, marks the folder, and makes it a node by writing HOME/cluster
-// last. Destroyed without a finish(), it removes what it made. Killed in between, it leaves a home that the
-// next begin() takes over, marker included.
+// Makes a home, all or nothing: begin() refuses whatever can be refused and writes nothing but the
+// directory and its lock; finish() writes the files, marks the folder, and makes it a node by
+// writing HOME/cluster last. Destroyed without a finish(), it removes what it made. Killed in
+// between, it leaves a home that the next begin() takes over, marker included.
 class HomeSetup {
  public:
-  // Error::refused and the like, one line: the home has a node already, the folder is missing, not writable,
-  // of another cluster, inside the home or around it, --listen/--http/--name malformed.
+  // Error::refused and the like, one line: the home has a node already, the folder is missing, not
+  // writable, of another cluster, inside the home or around it, --listen/--http/--name malformed.
   static Result<HomeSetup> begin(const SetupOptions& options);
   HomeSetup(HomeSetup&&) noexcept = default;
   HomeSetup& operator=(HomeSetup&&) = delete;
@@ -34,7 +34,8 @@ class HomeSetup {
   std::string folder_name() const;  // the last part of its path
 
   // members: this node's own among them.
-  Status finish(const Identity& identity, const ClusterSecrets& cluster, const std::vector<Member>& members);
+  Status finish(const Identity& identity, const ClusterSecrets& cluster,
+                const std::vector<Member>& members);
 
  private:
   HomeSetup() = default;

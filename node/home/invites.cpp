@@ -31,8 +31,10 @@ std::optional<Invites::Invite> parse(std::string_view text) {
   Invites::Invite invite;
   if (words.size() != 4) return std::nullopt;
   const auto id = from_hex(words[0]), secret = from_hex(words[1]);
-  if (!id || id->size() != invite.id.size() || !secret || secret->size() != Key32::size) return std::nullopt;
-  if (!take_number(words[2], invite.uses) || !take_number(words[3], invite.expires.ms)) return std::nullopt;
+  if (!id || id->size() != invite.id.size() || !secret || secret->size() != Key32::size)
+    return std::nullopt;
+  if (!take_number(words[2], invite.uses) || !take_number(words[3], invite.expires.ms))
+    return std::nullopt;
   std::copy(id->begin(), id->end(), invite.id.begin());
   invite.secret = Key32::from(*secret);
   return invite;
@@ -63,7 +65,8 @@ Result<Invites> Invites::load(const std::string& file) {
 Status Invites::save(std::vector<Invite> next) {
   std::string text = "# Outstanding tokens of `syncline cluster invite`. Secret.\n";
   for (const Invite& i : next)
-    text += fmt::format("invite {} {} {} {}\n", to_hex(view(i.id)), to_hex(i.secret), i.uses, i.expires.ms);
+    text += fmt::format("invite {} {} {} {}\n", to_hex(view(i.id)), to_hex(i.secret), i.uses,
+                        i.expires.ms);
   if (const Status done = write_private(file_, text); !done) return done;
   list_ = std::move(next);
   return {};

@@ -7,9 +7,9 @@
 
 namespace syncline {
 
-// The tokens this node gave out and still honours, in HOME/invites (0600, with their secrets: the handshake
-// needs them). Every change is on disk before the call returns, so that a token used once stays used after a
-// crash. Not thread-safe.
+// The tokens this node gave out and still honours, in HOME/invites (0600, with their secrets: the
+// handshake needs them). Every change is on disk before the call returns, so that a token used once
+// stays used after a crash. Not thread-safe.
 class Invites {
  public:
   struct Invite {
@@ -19,11 +19,12 @@ class Invites {
     WallTime expires;
   };
 
-  // A file that is missing is an empty list; one that cannot be read or understood is an error naming it.
+  // A file that is missing is an empty list; one that cannot be read or understood is an error
+  // naming it.
   static Result<Invites> load(const std::string& file);
 
-  // A new token id and secret from the system's random generator. uses and ttl_ms as in InviteRequest.
-  // Error::full with limits::invites outstanding.
+  // A new token id and secret from the system's random generator. uses and ttl_ms as in
+  // InviteRequest. Error::full with limits::invites outstanding.
   Result<Invite> create(std::uint32_t uses, std::uint64_t ttl_ms, WallTime now);
   // For the handshake: nullopt for a token that is unknown, used up or expired.
   std::optional<Key32> secret(const TokenId& id, WallTime now) const;
@@ -34,7 +35,8 @@ class Invites {
 
  private:
   explicit Invites(std::string file) : file_(std::move(file)) {}
-  Status save(std::vector<Invite> next);  // drops nothing itself; takes `next` over once it is on disk
+  Status save(
+      std::vector<Invite> next);  // drops nothing itself; takes `next` over once it is on disk
 
   std::string file_;
   std::vector<Invite> list_;

@@ -12,7 +12,9 @@
 namespace syncline {
 namespace {
 
-tl::unexpected<Error> refused(std::string why) { return fail(Error::Code::refused, std::move(why)); }
+tl::unexpected<Error> refused(std::string why) {
+  return fail(Error::Code::refused, std::move(why));
+}
 
 WallTime wall_clock() {
   using namespace std::chrono;
@@ -20,8 +22,8 @@ WallTime wall_clock() {
       duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count())};
 }
 
-// The newcomer's end of a join link: sends the request once the link is up, keeps the answer. Members cannot
-// reach it: it has no peers.
+// The newcomer's end of a join link: sends the request once the link is up, keeps the answer.
+// Members cannot reach it: it has no peers.
 class Newcomer final : public TransportHandler {
  public:
   explicit Newcomer(Bytes request) : request_(std::move(request)) {}
@@ -61,8 +63,8 @@ class Newcomer final : public TransportHandler {
   std::optional<Result<JoinReply>> outcome_;
 };
 
-// What a lying or broken inviter could send. It is authenticated by the token's key, so this is about bugs
-// rather than attacks.
+// What a lying or broken inviter could send. It is authenticated by the token's key, so this is
+// about bugs rather than attacks.
 Status check_reply(const JoinReply& reply, const Token& token, const Member& self) {
   if (!reply.refusal.empty()) return refused("the inviter refused: " + printable(reply.refusal));
   const auto bad = [](std::string_view what) {
@@ -70,12 +72,14 @@ Status check_reply(const JoinReply& reply, const Token& token, const Member& sel
   };
   if (reply.cluster != token.cluster) return bad("it speaks for another cluster");
   if (reply.hash_key.is_zero() || reply.psk.is_zero()) return bad("no keys");
-  if (reply.you.node != self.node || reply.you.link_key != self.link_key || reply.you.name != self.name)
+  if (reply.you.node != self.node || reply.you.link_key != self.link_key ||
+      reply.you.name != self.name)
     return bad("it admitted somebody else");
   if (!verify(reply.you, token.cluster)) return bad("our own signature is broken");
   for (const Member& m : reply.members)
     if (!verify(m, token.cluster)) return bad(fmt::format("{}'s signature is wrong", m.name));
-  if (std::ranges::none_of(reply.members, [&](const Member& m) { return m.link_key == token.inviter_key; }))
+  if (std::ranges::none_of(reply.members,
+                           [&](const Member& m) { return m.link_key == token.inviter_key; }))
     return bad("it is not in its own list of members");
   if (reply.folders.empty()) return bad("no folder");
   for (const JoinFolder& f : reply.folders)
@@ -88,8 +92,9 @@ std::vector<std::string> claimed_addresses(const Config& config) {
   return config.advertise.empty() ? std::vector{config.listen} : config.advertise;
 }
 
-Result<JoinReply> ask(const Token& token, const Identity& identity, const Member& self, const Config& config,
-                      const TransportFactory& factory, const JoinTimes& times) {
+Result<JoinReply> ask(const Token& token, const Identity& identity, const Member& self,
+                      const Config& config, const TransportFactory& factory,
+                      const JoinTimes& times) {
   Transport::Options options;
   auto local = *parse_address(
       config.listen);  // the same interface, so that the inviter sees the right source; any port
@@ -102,7 +107,8 @@ Result<JoinReply> ask(const Token& token, const Identity& identity, const Member
   auto outcome = newcomer.run(**transport, target, Clock::now() + times.total);
   if (outcome) return *std::move(outcome);
   return refused(fmt::format(
-      "no answer from {} in {} s: the inviting node must be running, its UDP port reachable, and the "
+      "no answer from {} in {} s: the inviting node must be running, its UDP port reachable, and "
+      "the "
       "token unused and not expired",
       fmt::join(token.addresses, ", "), static_cast<double>(times.total.count()) / 1000));
 }
@@ -124,7 +130,8 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
                                   claimed_addresses(setup->config()), NodeId{});
   auto reply = ask(*token, identity, self, setup->config(), factory, times);
   if (!reply) return tl::unexpected(reply.error());
-  if (const Status good = check_reply(*reply, *token, self); !good) return tl::unexpected(good.error());
+  if (const Status good = check_reply(*reply, *token, self); !good)
+    return tl::unexpected(good.error());
 
   const ClusterSecrets cluster{reply->cluster, reply->hash_key, reply->psk, reply->folders};
   std::vector<Member> members = reply->members;

@@ -11,16 +11,19 @@
 namespace syncline {
 namespace {
 
-// "::ffff:192.0.2.7" is how a socket for both families names an IPv4 peer; the others may have sockets for
-// IPv4 only.
+// "::ffff:192.0.2.7" is how a socket for both families names an IPv4 peer; the others may have
+// sockets for IPv4 only.
 std::string plain_host(const std::string& host) {
   constexpr std::string_view mapped = "::ffff:";
-  return host.starts_with(mapped) && host.find('.') != std::string::npos ? host.substr(mapped.size()) : host;
+  return host.starts_with(mapped) && host.find('.') != std::string::npos
+             ? host.substr(mapped.size())
+             : host;
 }
 
-// What the others are to call: a newcomer that listens on every interface cannot know by which of them it is
-// seen.
-std::vector<std::string> reachable(const std::vector<std::string>& claimed, const std::string& seen_at) {
+// What the others are to call: a newcomer that listens on every interface cannot know by which of
+// them it is seen.
+std::vector<std::string> reachable(const std::vector<std::string>& claimed,
+                                   const std::string& seen_at) {
   const auto seen = parse_address(seen_at);
   std::vector<std::string> out;
   for (const auto& text : claimed) {
@@ -40,7 +43,8 @@ std::string objection(const JoinRequest& request, const Key32& link_key, const A
   const Member& m = request.member;
   if (request.version != kProtocolVersion)
     return fmt::format(
-        "this cluster speaks protocol version {}, the newcomer {}: use the same version of syncline",
+        "this cluster speaks protocol version {}, the newcomer {}: use the same version of "
+        "syncline",
         kProtocolVersion, request.version);
   if (m.link_key != link_key || m.state != MemberState::joined || !verify(m, c.cluster.cluster))
     return "the newcomer's keys do not fit together";
@@ -48,11 +52,13 @@ std::string objection(const JoinRequest& request, const Key32& link_key, const A
     if (other.node == m.node || other.link_key == m.link_key)
       return fmt::format("a member with these keys is known already: {}", other.name);
     if (other.state == MemberState::joined && other.name == m.name)
-      return fmt::format("a member named {} is known already: choose another name with --name", m.name);
+      return fmt::format("a member named {} is known already: choose another name with --name",
+                         m.name);
   }
   const auto joined = std::ranges::count(c.members, MemberState::joined, &Member::state);
   if (static_cast<std::size_t>(joined) >= limits::members) return "the cluster is full";
-  if (c.members.size() >= limits::known_members) return "the cluster has had as many members as it can remember";
+  if (c.members.size() >= limits::known_members)
+    return "the cluster has had as many members as it can remember";
   return {};
 }
 
@@ -64,8 +70,8 @@ Admission refused(std::string reason) {
 
 }  // namespace
 
-Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id, const std::string& address,
-                const AdmitContext& context) {
+Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
+                const std::string& address, const AdmitContext& context) {
   const auto request = decode_join_request(bytes);
   if (!request) return refused(request.error().message);
   if (std::string reason = objection(*request, link_key, context); !reason.empty())
@@ -92,8 +98,9 @@ Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
 }
 
 Result<InviteReply> make_invitation(const InviteRequest& request, const ClusterId& cluster,
-                                    const Key32& own_link_key, const std::vector<std::string>& addresses,
-                                    Invites& invites, WallTime now) {
+                                    const Key32& own_link_key,
+                                    const std::vector<std::string>& addresses, Invites& invites,
+                                    WallTime now) {
   const auto invite = invites.create(request.uses, request.ttl_ms, now);
   if (!invite) return tl::unexpected(invite.error());
   Token token{cluster, own_link_key, invite->id, invite->secret, invite->expires, addresses};

@@ -16,14 +16,18 @@ bool Endpoint::is_v4() const { return std::equal(kMapped.begin(), kMapped.end(),
 
 bool Endpoint::is_loopback() const {
   if (is_v4()) return ip[12] == 127;
-  return ip[15] == 1 && std::all_of(ip.begin(), ip.end() - 1, [](std::uint8_t b) { return b == 0; });
+  return ip[15] == 1 &&
+         std::all_of(ip.begin(), ip.end() - 1, [](std::uint8_t b) { return b == 0; });
 }
 
 bool Endpoint::is_any() const {
-  return std::all_of(ip.begin() + (is_v4() ? 12 : 0), ip.end(), [](std::uint8_t b) { return b == 0; });
+  return std::all_of(ip.begin() + (is_v4() ? 12 : 0), ip.end(),
+                     [](std::uint8_t b) { return b == 0; });
 }
 
-Bytes Endpoint::rate_source() const { return Bytes(ip.begin(), is_v4() ? ip.end() : ip.begin() + 8); }
+Bytes Endpoint::rate_source() const {
+  return Bytes(ip.begin(), is_v4() ? ip.end() : ip.begin() + 8);
+}
 
 Bytes Endpoint::key() const {
   Bytes out(ip.begin(), ip.end());

@@ -11,8 +11,8 @@
 
 namespace syncline {
 
-// An IP address and a UDP port. IPv4 is kept in its IPv6-mapped form (::ffff:a.b.c.d), so that there is one
-// kind of address.
+// An IP address and a UDP port. IPv4 is kept in its IPv6-mapped form (::ffff:a.b.c.d), so that
+// there is one kind of address.
 struct Endpoint {
   std::array<std::uint8_t, 16> ip{};
   std::uint16_t port = 0;
@@ -29,7 +29,8 @@ struct Endpoint {
 
 std::string to_string(const Endpoint& endpoint);  // "1.2.3.4:5" or "[2001:db8::1]:5"
 
-// "HOST:PORT" or "[V6]:PORT"; an empty host or "*" means every address. Error: one line naming `text`.
+// "HOST:PORT" or "[V6]:PORT"; an empty host or "*" means every address. Error: one line naming
+// `text`.
 struct HostPort {
   std::string host;
   std::uint16_t port = 0;

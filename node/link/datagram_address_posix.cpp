@@ -26,7 +26,8 @@ Result<std::vector<Endpoint>> look_up(const HostPort& address, int flags) {
                 fmt::format("cannot resolve '{}': {}", address.host, gai_strerror(error)));
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> list(found, freeaddrinfo);
   std::vector<Endpoint> out;
-  for (const addrinfo* at = found; at && out.size() < limits::resolved_addresses; at = at->ai_next) {
+  for (const addrinfo* at = found; at && out.size() < limits::resolved_addresses;
+       at = at->ai_next) {
     auto endpoint = from_sockaddr(*at->ai_addr);
     if (!endpoint) continue;
     endpoint->port = address.port;

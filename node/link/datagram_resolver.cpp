@@ -13,7 +13,8 @@ struct Resolver::Query {
   std::optional<Result<std::vector<Endpoint>>> answer;  // guarded by mutex
 };
 
-// Detached: getaddrinfo cannot be interrupted, and a node that stops must not wait for a dead name server.
+// Detached: getaddrinfo cannot be interrupted, and a node that stops must not wait for a dead name
+// server.
 void Resolver::start(const std::shared_ptr<Query>& query, const HostPort& host) {
   ++*threads_;
   try {

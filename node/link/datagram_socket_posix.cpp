@@ -20,17 +20,19 @@
 namespace syncline {
 namespace {
 
-constexpr int kBufferBytes = 8 * 1024 * 1024;    // of the kernel, each way: two windows; it may grant less
+constexpr int kBufferBytes =
+    8 * 1024 * 1024;  // of the kernel, each way: two windows; it may grant less
 constexpr std::size_t kBatchBytes = 256 * 1024;  // waiting for flush()
 constexpr std::size_t kRuns = 64;                // system-call messages waiting for flush()
-constexpr std::size_t kRunBytes = 65'000;        // one UDP_SEGMENT message is at most one UDP payload
-constexpr std::size_t kRunSegments = 64;         // UDP_MAX_SEGMENTS of the kernels before 6.9
-constexpr std::size_t kReceiveMessages = 16;     // of one recvmmsg
-constexpr std::size_t kReceiveBytes = 65'536;    // one of them, after UDP_GRO
-constexpr std::chrono::milliseconds kNear{200};  // waking once too often is dearer than to put off the timer, on idle links
+constexpr std::size_t kRunBytes = 65'000;      // one UDP_SEGMENT message is at most one UDP payload
+constexpr std::size_t kRunSegments = 64;       // UDP_MAX_SEGMENTS of the kernels before 6.9
+constexpr std::size_t kReceiveMessages = 16;   // of one recvmmsg
+constexpr std::size_t kReceiveBytes = 65'536;  // one of them, after UDP_GRO
+constexpr std::chrono::milliseconds kNear{
+    200};  // waking once too often is dearer than to put off the timer, on idle links
 
-// Datagrams of one size to one address (the last may be shorter), next to each other: one UDP_SEGMENT
-// message.
+// Datagrams of one size to one address (the last may be shorter), next to each other: one
+// UDP_SEGMENT message.
 struct Run {
   Endpoint to;
   std::size_t begin = 0, bytes = 0, segment = 0, count = 0;
@@ -47,8 +49,10 @@ bool set(int fd, int level, int name, int value) {
 
 void set_buffers(int fd) {
 #ifdef SO_RCVBUFFORCE
-  if (!set(fd, SOL_SOCKET, SO_RCVBUFFORCE, kBufferBytes)) set(fd, SOL_SOCKET, SO_RCVBUF, kBufferBytes);
-  if (!set(fd, SOL_SOCKET, SO_SNDBUFFORCE, kBufferBytes)) set(fd, SOL_SOCKET, SO_SNDBUF, kBufferBytes);
+  if (!set(fd, SOL_SOCKET, SO_RCVBUFFORCE, kBufferBytes))
+    set(fd, SOL_SOCKET, SO_RCVBUF, kBufferBytes);
+  if (!set(fd, SOL_SOCKET, SO_SNDBUFFORCE, kBufferBytes))
+    set(fd, SOL_SOCKET, SO_SNDBUF, kBufferBytes);
 #else
   set(fd, SOL_SOCKET, SO_RCVBUF, kBufferBytes);
   set(fd, SOL_SOCKET, SO_SNDBUF, kBufferBytes);
@@ -144,11 +148,13 @@ PosixSocket::PosixSocket(Fd socket, Fd epoll, Fd timer, int family, const Option
   allow_fragments(true);
 }
 
-// "Do not fragment" is for probes: a path that has become narrower than our datagrams makes fragments, not a black hole.
+// "Do not fragment" is for probes: a path that has become narrower than our datagrams makes
+// fragments, not a black hole.
 void PosixSocket::allow_fragments(bool allowed) {
 #ifdef IP_MTU_DISCOVER
   set(fd_, IPPROTO_IP, IP_MTU_DISCOVER, allowed ? IP_PMTUDISC_DONT : IP_PMTUDISC_PROBE);
-  if (family_ == AF_INET6) set(fd_, IPPROTO_IPV6, IPV6_MTU_DISCOVER, allowed ? IPV6_PMTUDISC_DONT : IPV6_PMTUDISC_PROBE);
+  if (family_ == AF_INET6)
+    set(fd_, IPPROTO_IPV6, IPV6_MTU_DISCOVER, allowed ? IPV6_PMTUDISC_DONT : IPV6_PMTUDISC_PROBE);
 #endif
 }
 
@@ -156,14 +162,17 @@ bool PosixSocket::send_whole(const Endpoint& to, std::span<const std::uint8_t> d
   sockaddr_storage address;
   const socklen_t size = to_sockaddr(to, family_, address);
   allow_fragments(false);
-  const auto sent = sendto(fd_, datagram.data(), datagram.size(), MSG_NOSIGNAL | MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&address), size);
+  const auto sent = sendto(fd_, datagram.data(), datagram.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
+                           reinterpret_cast<sockaddr*>(&address), size);
   const int error = errno;
   allow_fragments(true);
   return sent >= 0 || error != EMSGSIZE;  // else as good as lost
 }
 
 void PosixSocket::wake_at(std::chrono::steady_clock::time_point time) {
-  if (wake_at_ && *wake_at_ <= time && (time - *wake_at_ < kNear || *wake_at_ <= std::chrono::steady_clock::now())) return;
+  if (wake_at_ && *wake_at_ <= time &&
+      (time - *wake_at_ < kNear || *wake_at_ <= std::chrono::steady_clock::now()))
+    return;
   wake_at_ = time;
   // The steady clock is CLOCK_MONOTONIC; zero would mean never.
   const auto ns = std::max<std::int64_t>(
@@ -260,12 +269,14 @@ std::size_t PosixSocket::send_runs(std::size_t from, Sent& outcome) {
   return outcome == Sent::yes ? 1 : 0;
 }
 
-// What to make of the first run, which the kernel did not take. Sent::yes: lost like any datagram (no route,
-// no permission).
+// What to make of the first run, which the kernel did not take. Sent::yes: lost like any datagram
+// (no route, no permission).
 PosixSocket::Sent PosixSocket::failed_run(const Run& run, int error) {
   if (error == EAGAIN || error == EWOULDBLOCK || error == ENOBUFS) return Sent::full;
   if (run.count == 1) return Sent::yes;
-  if (error == EIO) segments_ = false;  // the device cannot checksum: never try again. Anything else is this route's, or this moment's
+  if (error == EIO)
+    segments_ = false;  // the device cannot checksum: never try again. Anything else is this
+                        // route's, or this moment's
   return Sent::split;
 }
 
@@ -274,8 +285,8 @@ bool PosixSocket::send_split(Run& run) {
   const socklen_t to_size = to_sockaddr(run.to, family_, to);
   while (run.count > 0) {
     const std::size_t size = std::min(run.segment, run.bytes);
-    const auto sent =
-        sendto(fd_, out_.data() + run.begin, size, MSG_NOSIGNAL, reinterpret_cast<sockaddr*>(&to), to_size);
+    const auto sent = sendto(fd_, out_.data() + run.begin, size, MSG_NOSIGNAL,
+                             reinterpret_cast<sockaddr*>(&to), to_size);
     if (sent < 0 && errno == EINTR) continue;
     if (sent < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == ENOBUFS)) return false;
     run.begin += size;
@@ -326,7 +337,8 @@ bool PosixSocket::refill() {
   }
   int got = 0;
   do {
-    got = recvmmsg(fd_, messages.data(), options_.batches ? kReceiveMessages : 1, MSG_DONTWAIT, nullptr);
+    got = recvmmsg(fd_, messages.data(), options_.batches ? kReceiveMessages : 1, MSG_DONTWAIT,
+                   nullptr);
   } while (got < 0 && errno == EINTR);
   incoming_at_ = incoming_end_ = 0;
   drained_ = got <= 0;
@@ -347,7 +359,9 @@ bool PosixSocket::refill() {
     }
 #endif
   }
-  drained_ = options_.batches && got == 1 && incoming_[0].bytes == incoming_[0].segment;  // a single datagram: nothing is in full flow
+  drained_ =
+      options_.batches && got == 1 &&
+      incoming_[0].bytes == incoming_[0].segment;  // a single datagram: nothing is in full flow
   return true;
 }
 
@@ -361,7 +375,8 @@ Result<Fd> open_socket(const Endpoint& at, int family, const HostPort& listen) {
   const auto failed = [&](int error) {
     return fail(error == EADDRINUSE ? Error::Code::exists : Error::Code::io,
                 fmt::format("cannot listen on {}:{}: {}", listen.host.empty() ? "*" : listen.host,
-                            listen.port, error == EADDRINUSE ? "the port is in use" : std::strerror(error)));
+                            listen.port,
+                            error == EADDRINUSE ? "the port is in use" : std::strerror(error)));
   };
   Fd fd(socket(family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (fd.get() < 0) return failed(errno);
@@ -372,17 +387,21 @@ Result<Fd> open_socket(const Endpoint& at, int family, const HostPort& listen) {
   return fd;
 }
 
-Result<std::unique_ptr<DatagramSocket>> finish(Fd fd, int family, const DatagramSocket::Options& options) {
+Result<std::unique_ptr<DatagramSocket>> finish(Fd fd, int family,
+                                               const DatagramSocket::Options& options) {
   Fd epoll(epoll_create1(EPOLL_CLOEXEC));
   Fd timer(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK));
-  if (epoll.get() < 0 || timer.get() < 0 || !watch(epoll.get(), fd.get()) || !watch(epoll.get(), timer.get()))
+  if (epoll.get() < 0 || timer.get() < 0 || !watch(epoll.get(), fd.get()) ||
+      !watch(epoll.get(), timer.get()))
     return fail(Error::Code::io, fmt::format("cannot watch a socket: {}", std::strerror(errno)));
-  return std::make_unique<PosixSocket>(std::move(fd), std::move(epoll), std::move(timer), family, options);
+  return std::make_unique<PosixSocket>(std::move(fd), std::move(epoll), std::move(timer), family,
+                                       options);
 }
 
 }  // namespace
 
-Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& listen, const Options& options) {
+Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& listen,
+                                                             const Options& options) {
   Endpoint at;
   if (const auto number = numeric_endpoint(listen)) {
     at = *number;

@@ -13,15 +13,17 @@
 namespace syncline {
 namespace {
 
-// On an idle link. The initiator's ping and its acknowledgement tell both sides: the other one asks only where none has come.
+// On an idle link. The initiator's ping and its acknowledgement tell both sides: the other one asks
+// only where none has come.
 constexpr std::uint32_t kPingMs = 4000, kLatePingMs = 5000;
 constexpr std::uint32_t kMeasureMs = 30'000;  // but so often it measures the round trip itself
 constexpr std::uint32_t kTimeoutMs = 10'000;  // without an acknowledgement; the transport is faster
-// ENet would send again after RTT + 4 * variance, and both fall to 1-2 ms on a LAN: a peer that is scheduled
-// 5 ms late then has its whole window sent twice. A floor under the variance keeps the time-out above RTT +
-// 24 ms.
+// ENet would send again after RTT + 4 * variance, and both fall to 1-2 ms on a LAN: a peer that is
+// scheduled 5 ms late then has its whole window sent twice. A floor under the variance keeps the
+// time-out above RTT + 24 ms.
 constexpr std::uint32_t kVarianceFloorMs = 6;
-constexpr std::uint32_t kReorderMs = 3;  // and an eighth of the round trip: datagrams may overtake each other by so much
+constexpr std::uint32_t kReorderMs =
+    3;  // and an eighth of the round trip: datagrams may overtake each other by so much
 
 // ENet's clock: the low 32 bits of the steady clock's milliseconds; ENet compares with wrap-around.
 std::uint32_t enet_ms(Clock::time_point t) {
@@ -47,7 +49,8 @@ struct EnetLink::Handed {
   bool done = false;
 };
 
-EnetLink::EnetLink(EnetWire& wire, bool initiator) : wire_(wire), ping_ms_(initiator ? kPingMs : kLatePingMs) {}
+EnetLink::EnetLink(EnetWire& wire, bool initiator)
+    : wire_(wire), ping_ms_(initiator ? kPingMs : kLatePingMs) {}
 EnetLink::~EnetLink() = default;
 
 std::unique_ptr<EnetLink> EnetLink::create(const Options& options, EnetWire& wire) {
@@ -75,7 +78,8 @@ std::unique_ptr<EnetLink> EnetLink::create(const Options& options, EnetWire& wir
 
 void EnetLink::widen(std::size_t datagram_bytes) {
   enet_uint32& mtu = host_->peer().mtu;
-  mtu = std::max(mtu, static_cast<enet_uint32>(std::min<std::size_t>(datagram_bytes, ENET_PROTOCOL_MAXIMUM_MTU)));
+  mtu = std::max(mtu, static_cast<enet_uint32>(
+                          std::min<std::size_t>(datagram_bytes, ENET_PROTOCOL_MAXIMUM_MTU)));
 }
 
 std::uint32_t EnetLink::enet_time(Clock::time_point now) const { return enet_ms(now - excused_); }
@@ -87,28 +91,33 @@ void EnetLink::assert_settings() {
   peer.roundTripTimeVariance = std::max(peer.roundTripTimeVariance, kVarianceFloorMs);
 }
 
-// ENet looks for time-outs before it receives. Where this process did not run for a while, the acknowledgements are waiting: they go first.
+// ENet looks for time-outs before it receives. Where this process did not run for a while, the
+// acknowledgements are waiting: they go first.
 void EnetLink::hear_first(std::uint32_t now_ms) {
   ENetPeer& peer = host_->peer();
-  const bool due = !enet_list_empty(&peer.sentReliableCommands) && ENET_TIME_GREATER_EQUAL(now_ms, peer.nextTimeout);
+  const bool due = !enet_list_empty(&peer.sentReliableCommands) &&
+                   ENET_TIME_GREATER_EQUAL(now_ms, peer.nextTimeout);
   heard_first_ = due && !heard_first_;
   if (heard_first_) peer.nextTimeout = now_ms + 1;
 }
 
-// A datagram begins with its acknowledgements, each with the time at which was sent what it is for: whatever went before and is not
-// acknowledged has been overtaken.
+// A datagram begins with its acknowledgements, each with the time at which was sent what it is for:
+// whatever went before and is not acknowledged has been overtaken.
 void EnetLink::read_acks(BytesView datagram) {
   ENetProtocolHeader header;
   if (datagram.size() < sizeof header) return;
   std::memcpy(&header, datagram.data(), sizeof header);
-  const bool timed = (ENET_NET_TO_HOST_16(header.peerID) & ENET_PROTOCOL_HEADER_FLAG_SENT_TIME) != 0;
+  const bool timed =
+      (ENET_NET_TO_HOST_16(header.peerID) & ENET_PROTOCOL_HEADER_FLAG_SENT_TIME) != 0;
   datagram.remove_prefix(timed ? sizeof header : offsetof(ENetProtocolHeader, sentTime));
   const enet_uint32 now = host_->host->serviceTime;
   ENetProtocolAcknowledge ack;
   while (datagram.size() >= sizeof ack) {
     std::memcpy(&ack, datagram.data(), sizeof ack);
-    if ((ack.header.command & ENET_PROTOCOL_COMMAND_MASK) != ENET_PROTOCOL_COMMAND_ACKNOWLEDGE) return;
-    const enet_uint32 rtt = (now - ENET_NET_TO_HOST_16(ack.receivedSentTime)) & 0xFFFF;  // its low half is all that is sent
+    if ((ack.header.command & ENET_PROTOCOL_COMMAND_MASK) != ENET_PROTOCOL_COMMAND_ACKNOWLEDGE)
+      return;
+    const enet_uint32 rtt = (now - ENET_NET_TO_HOST_16(ack.receivedSentTime)) &
+                            0xFFFF;  // its low half is all that is sent
     if (!newest_acked_ || ENET_TIME_LESS(*newest_acked_, now - rtt)) newest_acked_ = now - rtt;
     measured_ms_ = now;
     least_ms_ = std::min(least_ms_ == 0 ? UINT32_MAX : least_ms_, std::max(1u, rtt));
@@ -116,16 +125,18 @@ void EnetLink::read_acks(BytesView datagram) {
   }
 }
 
-// ENet pings when nothing was acknowledged for a while; who answers needs no ping of its own while the other side's come. Zero: ENet
-// has not measured a round trip yet.
+// ENet pings when nothing was acknowledged for a while; who answers needs no ping of its own while
+// the other side's come. Zero: ENet has not measured a round trip yet.
 void EnetLink::put_off_ping() {
   ENetPeer& peer = host_->peer();
   const enet_uint32 now = host_->host->serviceTime;
-  if (ping_ms_ == kLatePingMs && peer.lastReceiveTime != 0 && now - measured_ms_ < kMeasureMs) peer.lastReceiveTime = now;
+  if (ping_ms_ == kLatePingMs && peer.lastReceiveTime != 0 && now - measured_ms_ < kMeasureMs)
+    peer.lastReceiveTime = now;
 }
 
-// What was sent clearly before something that has arrived is lost, and sent again at the next service(). A time-out of ENet takes
-// more than another round trip, for which all that follows in the lane would wait at the peer.
+// What was sent clearly before something that has arrived is lost, and sent again at the next
+// service(). A time-out of ENet takes more than another round trip, for which all that follows in
+// the lane would wait at the peer.
 void EnetLink::find_lost() {
   if (!newest_acked_) return;
   ENetPeer& peer = host_->peer();
@@ -152,10 +163,11 @@ void EnetLink::count_path() {
   acked_bytes_ = std::max(acked_bytes_, handed_bytes_ - in_flight_bytes());
 }
 
-// ENet doubles a command's time-out with every loss of it, and looks at the others only when that of the
-// oldest is over, so that a few unlucky datagrams hold up the link for seconds. How much is sent at all is
-// the window's business: one doubling is enough. Measured (link_bench paths): at 40 ms and 1 % loss 720
-// instead of 590 Mbit/s, at 500 Mbit/s 412 instead of 310, and a 10 Mbit/s line no longer stands still.
+// ENet doubles a command's time-out with every loss of it, and looks at the others only when that
+// of the oldest is over, so that a few unlucky datagrams hold up the link for seconds. How much is
+// sent at all is the window's business: one doubling is enough. Measured (link_bench paths): at 40
+// ms and 1 % loss 720 instead of 590 Mbit/s, at 500 Mbit/s 412 instead of 310, and a 10 Mbit/s line
+// no longer stands still.
 void EnetLink::limit_back_off() {
   ENetPeer& peer = host_->peer();
   const enet_uint32 most = 2 * (peer.roundTripTime + 4 * peer.roundTripTimeVariance);
@@ -222,7 +234,8 @@ Clock::time_point EnetLink::next_timer(Clock::time_point now) const {
     const auto left = static_cast<std::int32_t>(due - at);
     return now + std::chrono::milliseconds(std::clamp(left, 1, 10'000));
   };
-  if (!enet_list_empty(const_cast<ENetList*>(&peer.sentReliableCommands))) return in_ms(peer.nextTimeout);
+  if (!enet_list_empty(const_cast<ENetList*>(&peer.sentReliableCommands)))
+    return in_ms(peer.nextTimeout);
   if (!enet_list_empty(const_cast<ENetList*>(&peer.outgoingCommands)) ||
       !enet_list_empty(const_cast<ENetList*>(&peer.acknowledgements)))
     return in_ms(at + 1);
@@ -244,7 +257,8 @@ void EnetLink::hand(std::size_t lane, SharedBytes chunk) {
   handed_bytes_ += handed->bytes;
   undelivered_[lane] += handed->bytes;
   handed_[lane].push_back(std::move(handed));
-  if (enet_peer_send(&host_->peer(), static_cast<enet_uint8>(lane), packet) != 0) enet_packet_destroy(packet);
+  if (enet_peer_send(&host_->peer(), static_cast<enet_uint8>(lane), packet) != 0)
+    enet_packet_destroy(packet);
 }
 
 void EnetLink::chunk_acked(Handed& handed) {
@@ -260,7 +274,9 @@ void EnetLink::chunk_acked(Handed& handed) {
 }
 
 // ENet sends at once what its window allows, and ours is the narrower: nothing waits inside it.
-std::size_t EnetLink::in_flight_bytes() const { return host_->peer().reliableDataInTransit + unsent_bytes_; }
+std::size_t EnetLink::in_flight_bytes() const {
+  return host_->peer().reliableDataInTransit + unsent_bytes_;
+}
 
 EnetLink::Path EnetLink::path() const {
   const ENetPeer& peer = host_->peer();

@@ -14,16 +14,17 @@ struct _ENetEvent;
 
 namespace syncline {
 
-// One ENet connection: an ENet host of its own with a single peer, so that neither address nor slot is ever
-// shared, and the cost of a call does not grow with the number of members. One channel a lane, reliable and
-// ordered. One thread.
+// One ENet connection: an ENet host of its own with a single peer, so that neither address nor slot
+// is ever shared, and the cost of a call does not grow with the number of members. One channel a
+// lane, reliable and ordered. One thread.
 class EnetLink {
  public:
   struct Options {
     bool initiator = false;
     std::size_t datagram_bytes = 0;  // the longest ENet may make; the initiator's counts
   };
-  // Every call may come from inside service(); only `wire` may be used from there, not the link itself.
+  // Every call may come from inside service(); only `wire` may be used from there, not the link
+  // itself.
   struct Events {
     std::function<void()> connected;
     std::function<void(std::uint32_t code)> closed;  // by the peer, or given up; nothing follows
@@ -45,11 +46,12 @@ class EnetLink {
   // The chunk becomes ENet's. The caller watches in_flight_bytes() and undelivered_bytes() before.
   void hand(std::size_t lane, SharedBytes chunk);
   std::size_t in_flight_bytes() const;  // sent, or about to be, and not known to have arrived
-  // Handed over since the oldest chunk of the lane that has not arrived: what may be waiting for it at the
-  // peer.
+  // Handed over since the oldest chunk of the lane that has not arrived: what may be waiting for it
+  // at the peer.
   std::size_t undelivered_bytes(std::size_t lane) const { return undelivered_[lane]; }
 
-  // From now on its datagrams may have so many bytes. Never fewer: what has been cut already would not fit any more.
+  // From now on its datagrams may have so many bytes. Never fewer: what has been cut already would
+  // not fit any more.
   void widen(std::size_t datagram_bytes);
 
   // Of the lane, since the link began; grows when its oldest chunk has arrived.
@@ -57,20 +59,21 @@ class EnetLink {
 
   bool idle() const { return undelivered_[0] + undelivered_[1] + undelivered_[2] == 0; }
 
-  // Bytes that ENet itself lets be under way. ENet forgets it whenever a peer comes or goes, so it is set
-  // again and again.
+  // Bytes that ENet itself lets be under way. ENet forgets it whenever a peer comes or goes, so it
+  // is set again and again.
   void set_window(std::size_t bytes) { window_bytes_ = bytes; }
   struct Path {
     std::uint32_t rtt_ms = 0;
     std::uint64_t sent = 0, lost = 0;  // commands, of this link's life; lost: sent again
     std::uint64_t acked_bytes = 0;
-    std::uint32_t least_ms = 0;  // the shortest round trip that the last service() has heard of; 0: of none
+    std::uint32_t least_ms =
+        0;  // the shortest round trip that the last service() has heard of; 0: of none
     std::size_t datagram_bytes = 1;  // the longest
   };
   Path path() const;
 
-  // Tells the peer, with a code, that the link ends. `close` waits for the peer's word (`closed` is called),
-  // `close_now` does not.
+  // Tells the peer, with a code, that the link ends. `close` waits for the peer's word (`closed` is
+  // called), `close_now` does not.
   void close(std::uint32_t code, Clock::time_point now);
   void close_now(std::uint32_t code, Clock::time_point now);
 

@@ -67,7 +67,8 @@ int receive_current(ENetAddress* from, const ENetBuffer& buffer) {
 }  // namespace
 }  // namespace syncline
 
-// The functions ENet 1.3 calls, by its own names. They replace those of the library in the whole process.
+// The functions ENet 1.3 calls, by its own names. They replace those of the library in the whole
+// process.
 extern "C" {
 
 enet_uint32 enet_time_get(void) { return syncline::current.now_ms; }

@@ -12,14 +12,15 @@ class EnetWire {
   virtual ~EnetWire() = default;
   // One datagram in pieces.
   virtual void enet_send(std::span<const BytesView> pieces) = 0;
-  // The next datagram, already proven to be the peer's, into `out`; returns its size, 0 when there is none.
+  // The next datagram, already proven to be the peer's, into `out`; returns its size, 0 when there
+  // is none.
   virtual std::size_t enet_receive(std::span<std::uint8_t> out) = 0;
 };
 
-// ENet reaches the world through a few functions that the dynamic linker looks up in the executable first;
-// enet_socket.cpp defines them. While a scope lives, the ENet calls of this thread send and receive through
-// `wire` and see `now_ms` as the time. ENet must not be called outside of one. A scope within a scope takes
-// over until it ends.
+// ENet reaches the world through a few functions that the dynamic linker looks up in the executable
+// first; enet_socket.cpp defines them. While a scope lives, the ENet calls of this thread send and
+// receive through `wire` and see `now_ms` as the time. ENet must not be called outside of one. A
+// scope within a scope takes over until it ends.
 class EnetScope {
  public:
   EnetScope(EnetWire& wire, std::uint32_t now_ms);
@@ -32,8 +33,8 @@ class EnetScope {
   std::uint32_t outer_ms_;
 };
 
-// True when libenet really calls our functions. It does not where it was linked with -Bsymbolic-functions;
-// then nothing may be sent, because it would leave in clear.
+// True when libenet really calls our functions. It does not where it was linked with
+// -Bsymbolic-functions; then nothing may be sent, because it would leave in clear.
 bool enet_is_ours();
 
 // The only address an ENet peer ever has here: the connection is the address.

@@ -14,11 +14,12 @@ constexpr std::size_t kSmall = static_cast<std::size_t>(Lane::small);
 constexpr std::size_t kBulk = static_cast<std::size_t>(Lane::bulk);
 constexpr std::chrono::milliseconds kPaceStep{1};
 
-// What the faster lanes may put on top of a full window, so that they never wait for bulk data to be
-// acknowledged.
+// What the faster lanes may put on top of a full window, so that they never wait for bulk data to
+// be acknowledged.
 constexpr std::array<std::size_t, kLanes> kReserve{512 * 1024, 256 * 1024, 0};
-constexpr std::array<std::size_t, kLanes> kQueueBytes{
-    limits::link_control_queue_bytes, limits::link_small_queue_bytes, limits::link_bulk_queue_bytes};
+constexpr std::array<std::size_t, kLanes> kQueueBytes{limits::link_control_queue_bytes,
+                                                      limits::link_small_queue_bytes,
+                                                      limits::link_bulk_queue_bytes};
 
 constexpr std::array<std::size_t, kLanes> kUndelivered{limits::link_undelivered_fast_bytes,
                                                        limits::link_undelivered_fast_bytes,
@@ -51,20 +52,23 @@ const char* describe(std::uint32_t code) {
 
 }  // namespace
 
-std::unique_ptr<LinkConnection> LinkConnection::create(const Identity& identity, const HandshakeDone& done,
+std::unique_ptr<LinkConnection> LinkConnection::create(const Identity& identity,
+                                                       const HandshakeDone& done,
                                                        const Tuning& tuning, LinkOwner& owner,
                                                        Clock::time_point now) {
-  const std::size_t thought = identity.remote.is_loopback() ? PathMtu::kLongest : PathMtu::kEverywhere;
+  const std::size_t thought =
+      identity.remote.is_loopback() ? PathMtu::kLongest : PathMtu::kEverywhere;
   const std::size_t bytes = tuning.datagram_bytes == 0 ? thought : tuning.datagram_bytes;
-  std::unique_ptr<LinkConnection> self(new LinkConnection(identity, done, tuning, owner, bytes, now));
+  std::unique_ptr<LinkConnection> self(
+      new LinkConnection(identity, done, tuning, owner, bytes, now));
   self->enet_ = EnetLink::create({identity.initiator, bytes - kSealBytes}, *self);
   if (!self->enet_) return nullptr;
   return self;
 }
 
 LinkConnection::LinkConnection(const Identity& identity, const HandshakeDone& done,
-                               const Tuning& tuning, LinkOwner& owner,
-                               std::size_t datagram_bytes, Clock::time_point now)
+                               const Tuning& tuning, LinkOwner& owner, std::size_t datagram_bytes,
+                               Clock::time_point now)
     : identity_(identity),
       owner_(owner),
       channel_(tuning.keys),
@@ -73,7 +77,8 @@ LinkConnection::LinkConnection(const Identity& identity, const HandshakeDone& do
       now_(now),
       last_heard_(now),
       confirmed_(identity.initiator),
-      lanes_{LaneSender(chunk_bytes(datagram_bytes)), LaneSender(chunk_bytes(datagram_bytes)), LaneSender(chunk_bytes(datagram_bytes))},
+      lanes_{LaneSender(chunk_bytes(datagram_bytes)), LaneSender(chunk_bytes(datagram_bytes)),
+             LaneSender(chunk_bytes(datagram_bytes))},
       mtu_(datagram_bytes, identity.remote),
       probes_(tuning.probes && identity.role == Role::member) {
   channel_.install(done.secrets, identity.initiator, to_ms(now));
@@ -82,7 +87,8 @@ LinkConnection::LinkConnection(const Identity& identity, const HandshakeDone& do
 void LinkConnection::end(LinkEnd code, const std::string& reason, Clock::time_point now) {
   if (over()) return;
   reason_ = reason;
-  if (code != LinkEnd::none && channel_.can_send()) enet_->close_now(static_cast<std::uint32_t>(code), now);
+  if (code != LinkEnd::none && channel_.can_send())
+    enet_->close_now(static_cast<std::uint32_t>(code), now);
 }
 
 void LinkConnection::renew(const HandshakeDone& done, bool initiator, Clock::time_point now) {
@@ -92,11 +98,13 @@ void LinkConnection::renew(const HandshakeDone& done, bool initiator, Clock::tim
 
 void LinkConnection::keep_alive() { enet_send({}); }
 
-// What follows the end of a chunk is as a rule the next one, which another processor has read: it comes while this one is sealed.
+// What follows the end of a chunk is as a rule the next one, which another processor has read: it
+// comes while this one is sealed.
 static void fetch_next(BytesView chunk) {
   constexpr std::size_t line_bytes = 64, worth_it = 512;
   if (chunk.size() < worth_it) return;
-  for (std::size_t at = 0; at < chunk.size(); at += line_bytes) __builtin_prefetch(chunk.data() + chunk.size() + at);
+  for (std::size_t at = 0; at < chunk.size(); at += line_bytes)
+    __builtin_prefetch(chunk.data() + chunk.size() + at);
 }
 
 void LinkConnection::enet_send(std::span<const BytesView> pieces) {
@@ -105,7 +113,8 @@ void LinkConnection::enet_send(std::span<const BytesView> pieces) {
   std::size_t size = 0;
   for (BytesView piece : pieces) {
     assert(kSealBytes + size + piece.size() <= room.size());
-    if (!piece.empty()) std::memcpy(room.data() + kSealHeadBytes + size, piece.data(), piece.size());
+    if (!piece.empty())
+      std::memcpy(room.data() + kSealHeadBytes + size, piece.data(), piece.size());
     size += piece.size();
   }
   if (!pieces.empty()) fetch_next(pieces.back());
@@ -126,12 +135,14 @@ std::size_t LinkConnection::enet_receive(std::span<std::uint8_t> out) {
   return 0;
 }
 
-void LinkConnection::heard(const Endpoint& from, std::size_t bytes, const SecureChannel::Opened& opened) {
+void LinkConnection::heard(const Endpoint& from, std::size_t bytes,
+                           const SecureChannel::Opened& opened) {
   confirmed_ = true;
   last_heard_ = now_;
   unanswered_since_ = Clock::time_point::max();
   received_bytes_ += bytes;
-  if (opened.newest) identity_.remote = from;  // the peer may move: another address, another port of a NAT
+  if (opened.newest)
+    identity_.remote = from;  // the peer may move: another address, another port of a NAT
 }
 
 void LinkConnection::service(Clock::time_point now) {
@@ -147,7 +158,8 @@ void LinkConnection::service(Clock::time_point now) {
       .chunk = [this](std::size_t lane, BytesView chunk) { take_chunk(lane, chunk); },
   };
   enet_->service(now, events);
-  if (!over() && channel_.expired(to_ms(now))) end(LinkEnd::none, "the keys could not be renewed", now);
+  if (!over() && channel_.expired(to_ms(now)))
+    end(LinkEnd::none, "the keys could not be renewed", now);
   channel_.tick(to_ms(now));
   if (probes_ && up_ && !over()) watch_lanes(), probe_path();
   set_due(now);
@@ -169,7 +181,8 @@ void LinkConnection::take_chunk(std::size_t lane, BytesView chunk) {
     owner_.link_message(*this, static_cast<Lane>(lane), *std::move(message));
     if (over()) return;
   }
-  if (receiver.broken()) end(LinkEnd::broken, "the other side sent a message longer than allowed", now_);
+  if (receiver.broken())
+    end(LinkEnd::broken, "the other side sent a message longer than allowed", now_);
 }
 
 bool LinkConnection::push(Lane lane, const SharedParts& message, Clock::time_point now) {
@@ -179,7 +192,8 @@ bool LinkConnection::push(Lane lane, const SharedParts& message, Clock::time_poi
   if (over() || finishing_ || !up_) return false;
   if (lanes_[at].bytes() + bytes > kQueueBytes[at]) {
     refused_[at] = true;
-    if (lane == Lane::control) end(LinkEnd::overflow, "too many control messages were waiting", now);
+    if (lane == Lane::control)
+      end(LinkEnd::overflow, "too many control messages were waiting", now);
     return false;
   }
   lanes_[at].push(message);
@@ -192,9 +206,11 @@ void LinkConnection::pump(Clock::time_point now) {
   if (over() || !up_ || (!touched_ && paced_until_ > now)) return;
   touched_ = false;
   const bool waits = lanes_[kBulk].bytes() > 0 || (lanes_[kSmall].bytes() > 0 && is_stream(kSmall));
-  const bool limited = waits && (enet_->in_flight_bytes() >= window_.bytes() || window_.paced_until() > now);
+  const bool limited =
+      waits && (enet_->in_flight_bytes() >= window_.bytes() || window_.paced_until() > now);
   window_.update(enet_->path(), limited, now);
-  enet_->set_window(window_.bytes() + 2 * kReserve[0]);  // never what holds data back: our own account is
+  enet_->set_window(window_.bytes() +
+                    2 * kReserve[0]);  // never what holds data back: our own account is
   hand_over();
   enet_->flush(now);
   if (!enet_->idle()) unanswered_since_ = std::min(unanswered_since_, now);
@@ -206,7 +222,8 @@ void LinkConnection::pump(Clock::time_point now) {
   set_due(now);
 }
 
-// More than a few messages: it has to take its time, and to make the window its own. Thousands of small files are as good as a large one.
+// More than a few messages: it has to take its time, and to make the window its own. Thousands of
+// small files are as good as a large one.
 bool LinkConnection::is_stream(std::size_t lane) const {
   return lane == kBulk || (lane == kSmall && enet_->undelivered_bytes(lane) >= kReserve[lane]);
 }
@@ -215,7 +232,8 @@ bool LinkConnection::is_stream(std::size_t lane) const {
 void LinkConnection::hand_over() {
   paced_until_ = Clock::time_point::max();
   for (std::size_t lane = 0; lane < kLanes; ++lane) {
-    const std::size_t most = lane == kBulk ? window_.bulk_bytes(now_) : window_.bytes() + kReserve[lane];
+    const std::size_t most =
+        lane == kBulk ? window_.bulk_bytes(now_) : window_.bytes() + kReserve[lane];
     while (enet_->in_flight_bytes() < most && enet_->undelivered_bytes(lane) < kUndelivered[lane]) {
       if (lanes_[lane].bytes() == 0) break;
       Clock::time_point at = lane == kControl ? now_ : owner_.upload_rate().free_at(now_);
@@ -247,7 +265,8 @@ bool LinkConnection::tell_writable() {
   return told;
 }
 
-// Only after something was done: a time that is computed anew from `now` at every look is never reached.
+// Only after something was done: a time that is computed anew from `now` at every look is never
+// reached.
 void LinkConnection::set_due(Clock::time_point now) {
   due_ = std::min(enet_->next_timer(now), paced_until_);
   if (probes_ && up_) due_ = std::min(due_, mtu_.next());

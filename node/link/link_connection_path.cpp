@@ -1,4 +1,5 @@
-// How long the datagrams of a link are: what they make of PathMtu, and what is said beside ENet for it (LINKS.md, "How long datagrams are").
+// How long the datagrams of a link are: what they make of PathMtu, and what is said beside ENet for
+// it (LINKS.md, "How long datagrams are").
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,7 +11,8 @@
 namespace syncline {
 namespace {
 
-// The content of a datagram is ENet's unless this bit of its first byte is set, by which ENet says that it has compressed it: ours never does.
+// The content of a datagram is ENet's unless this bit of its first byte is set, by which ENet says
+// that it has compressed it: ours never does.
 constexpr std::uint8_t kBeside = 0x40, kProbe = kBeside | 1, kProbeAnswer = kBeside | 2;
 constexpr std::size_t kBesideBytes = 5;
 constexpr std::chrono::seconds kDoubtful{3};  // without a chunk arriving
@@ -21,7 +23,8 @@ bool LinkConnection::is_beside(std::uint8_t first_byte) { return (first_byte & k
 
 std::size_t LinkConnection::chunk_bytes(std::size_t datagram_bytes) {
   constexpr std::size_t fragment_head_bytes = 28;  // of ENet, in a datagram that is one fragment
-  constexpr std::size_t fragments = 16;            // whole ones, so that the datagrams of a batch are of one size
+  constexpr std::size_t fragments =
+      16;  // whole ones, so that the datagrams of a batch are of one size
   return (datagram_bytes - kSealBytes - fragment_head_bytes) * fragments;
 }
 
@@ -39,7 +42,9 @@ void LinkConnection::watch_lanes() {
       mtu_.doubt(now_);
     }
   }
-  if (mtu_.is_broken()) end(LinkEnd::none, fmt::format("datagrams of {} bytes do not arrive any more", mtu_.bytes()), now_);
+  if (mtu_.is_broken())
+    end(LinkEnd::none, fmt::format("datagrams of {} bytes do not arrive any more", mtu_.bytes()),
+        now_);
 }
 
 // Asks with a datagram of the length in question whether the path carries it.
@@ -53,11 +58,13 @@ void LinkConnection::probe_path() {
 }
 
 // Writes a whole datagram of our own, filled up with zeros. Returns its size.
-std::size_t LinkConnection::seal_beside(std::span<std::uint8_t> room, std::uint8_t kind, std::size_t probed, std::size_t datagram_bytes) {
+std::size_t LinkConnection::seal_beside(std::span<std::uint8_t> room, std::uint8_t kind,
+                                        std::size_t probed, std::size_t datagram_bytes) {
   Writer content;
   content.u8(kind), content.u32(static_cast<std::uint32_t>(probed));
   const std::span<std::uint8_t> into = room.subspan(kSealHeadBytes, datagram_bytes - kSealBytes);
-  std::fill(std::copy(content.data().begin(), content.data().end(), into.begin()), into.end(), std::uint8_t{0});
+  std::fill(std::copy(content.data().begin(), content.data().end(), into.begin()), into.end(),
+            std::uint8_t{0});
   const std::size_t sealed = channel_.seal(room, into.size());
   sent_bytes_ += sealed;
   return sealed;
@@ -69,7 +76,8 @@ void LinkConnection::take_beside(BytesView content) {
   const std::size_t bytes = r.u32();
   if (!r.ok()) return;
   if (kind == kProbe && channel_.can_send()) {
-    owner_.socket().commit(identity_.remote, seal_beside(owner_.socket().reserve(), kProbeAnswer, bytes, kSealBytes + kBesideBytes));
+    owner_.socket().commit(identity_.remote, seal_beside(owner_.socket().reserve(), kProbeAnswer,
+                                                         bytes, kSealBytes + kBesideBytes));
   } else if (kind == kProbeAnswer && mtu_.answered(bytes)) {
     enet_->widen(bytes - kSealBytes);
     for (LaneSender& lane : lanes_) lane.set_chunk_bytes(chunk_bytes(bytes));

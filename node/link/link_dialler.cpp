@@ -62,7 +62,8 @@ std::optional<Endpoint> LinkDialler::due(Clock::time_point now, Resolver& resolv
   return out;
 }
 
-// Finds out where the address whose turn it is leads to. False: its name is being looked up for the first time.
+// Finds out where the address whose turn it is leads to. False: its name is being looked up for the
+// first time.
 bool LinkDialler::look_up(Resolver& resolver, const DatagramSocket& socket) {
   const std::string& address = addresses_[at_];
   const auto answer = resolver.ask(address);
@@ -75,12 +76,14 @@ bool LinkDialler::look_up(Resolver& resolver, const DatagramSocket& socket) {
   const auto known = known_.find(address);
   if (known == known_.end()) return false;
   found_.assign(known->second.begin(), known->second.end());
-  std::erase_if(found_, [&](const Endpoint& e) { return !socket.can_reach(e) || e.is_any() || e.port == 0; });
+  std::erase_if(
+      found_, [&](const Endpoint& e) { return !socket.can_reach(e) || e.is_any() || e.port == 0; });
   if (found_.empty()) problem_ = fmt::format("'{}' cannot be reached from here", address);
   return true;
 }
 
-// Doubles, with a quarter of jitter either way, so that nodes that lost each other do not call in step.
+// Doubles, with a quarter of jitter either way, so that nodes that lost each other do not call in
+// step.
 void LinkDialler::back_off(Clock::time_point now) {
   const milliseconds base =
       std::min(kLongest, milliseconds(kFirst.count() << std::min<std::size_t>(rounds_, 10)));

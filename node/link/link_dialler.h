@@ -20,12 +20,17 @@ class LinkDialler {
   void set_addresses(std::vector<std::string> addresses, Resolver& resolver);
   const std::vector<std::string>& addresses() const { return addresses_; }
 
-  // The address to call now. nullopt: not yet. Nobody waits for a name that is being looked up: what it was last is called, and the others.
-  std::optional<Endpoint> due(Clock::time_point now, Resolver& resolver, const DatagramSocket& socket);
-  Clock::time_point next() const { return next_; }  // when due() may have an answer; max() without addresses
+  // The address to call now. nullopt: not yet. Nobody waits for a name that is being looked up:
+  // what it was last is called, and the others.
+  std::optional<Endpoint> due(Clock::time_point now, Resolver& resolver,
+                              const DatagramSocket& socket);
+  Clock::time_point next() const {
+    return next_;
+  }  // when due() may have an answer; max() without addresses
   // From the beginning, after `delay`: the link was up.
   void restart(Clock::time_point now, Clock::duration delay);
-  void forget_names(Resolver& resolver) const;  // nobody is called: what is still being looked up would be old by the next time
+  void forget_names(Resolver& resolver)
+      const;  // nobody is called: what is still being looked up would be old by the next time
   std::size_t rounds() const { return rounds_; }  // times that every address was called in vain
   const std::string& problem() const {
     return problem_;
@@ -34,7 +39,8 @@ class LinkDialler {
   // What the peer gave us against a flood; good for two minutes.
   void keep_cookie(const Mac& cookie, Clock::time_point now);
   std::optional<Mac> cookie(Clock::time_point now) const;
-  // Indices of unanswered calls; above limits::pending_inits the oldest is returned, to be forgotten.
+  // Indices of unanswered calls; above limits::pending_inits the oldest is returned, to be
+  // forgotten.
   std::optional<std::uint32_t> add_pending(std::uint32_t index);
   const std::deque<std::uint32_t>& pending() const { return pending_; }
   void forget_pending() { pending_.clear(); }
@@ -45,8 +51,8 @@ class LinkDialler {
 
   std::vector<std::string> addresses_;
   std::map<std::string, std::vector<Endpoint>> known_;  // as they were looked up last
-  std::deque<Endpoint> found_;  // of this round, still to be called
-  bool tried_ = false;          // this round was not only waiting for names
+  std::deque<Endpoint> found_;                          // of this round, still to be called
+  bool tried_ = false;                                  // this round was not only waiting for names
   std::size_t at_ = 0, rounds_ = 0;
   Clock::time_point next_{};
   std::string problem_;

@@ -28,7 +28,8 @@ void LaneSender::push(const SharedParts& message) {
     left -= part.size();
     std::size_t at = last_.empty() ? 0 : std::min(chunk_bytes_ - last_.size(), part.size());
     append(BytesView(part).substr(0, at), left);
-    for (; part.size() - at >= chunk_bytes_; at += chunk_bytes_) full_.push_back(part.part(at, chunk_bytes_));
+    for (; part.size() - at >= chunk_bytes_; at += chunk_bytes_)
+      full_.push_back(part.part(at, chunk_bytes_));
     append(BytesView(part).substr(at), left);
   }
   bytes_ += kHeadBytes + size;

@@ -8,15 +8,17 @@
 
 namespace syncline {
 
-// The messages of one lane as a stream: each is its length (u32, little-endian), then its bytes; the stream
-// is cut into chunks wherever a chunk is full. A chunk is one ENet packet. Small messages share one, large
-// ones span several.
+// The messages of one lane as a stream: each is its length (u32, little-endian), then its bytes;
+// the stream is cut into chunks wherever a chunk is full. A chunk is one ENet packet. Small
+// messages share one, large ones span several.
 
 // The messages that wait to be handed to ENet.
 class LaneSender {
  public:
   explicit LaneSender(std::size_t chunk_bytes) : chunk_bytes_(chunk_bytes) {}
-  void set_chunk_bytes(std::size_t bytes) { chunk_bytes_ = std::max(chunk_bytes_, bytes); }  // from the next chunk on; it only grows
+  void set_chunk_bytes(std::size_t bytes) {
+    chunk_bytes_ = std::max(chunk_bytes_, bytes);
+  }  // from the next chunk on; it only grows
 
   // Whole chunks of a part are not copied.
   void push(const SharedParts& message);
@@ -44,7 +46,8 @@ class LaneReceiver {
 
  private:
   BytesView chunk_;
-  Bytes head_, partial_;  // of a message begun in an earlier chunk: its length, and what has come of it
+  Bytes head_,
+      partial_;  // of a message begun in an earlier chunk: its length, and what has come of it
   bool broken_ = false;
 };
 

@@ -6,8 +6,9 @@
 
 namespace syncline {
 
-// How much a node may send, on all links together: a token bucket that may be overdrawn by one chunk, which the next one then waits
-// for. Its burst is what a tenth of a second brings, so that no more than that goes out at once after a pause. Time comes in.
+// How much a node may send, on all links together: a token bucket that may be overdrawn by one
+// chunk, which the next one then waits for. Its burst is what a tenth of a second brings, so that
+// no more than that goes out at once after a pause. Time comes in.
 class LinkRate {
  public:
   // Bytes a second; 0: no limit.

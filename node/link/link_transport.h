@@ -13,15 +13,15 @@
 
 namespace syncline {
 
-// Transport over one UDP socket. Who calls whom, which of two links between the same two nodes lives, and
-// when a link is given up; the links themselves are LinkConnection.
+// Transport over one UDP socket. Who calls whom, which of two links between the same two nodes
+// lives, and when a link is given up; the links themselves are LinkConnection.
 class LinkTransport final : public Transport, private LinkOwner {
  public:
   // Beyond Transport::Options, for tests.
   struct Tuning {
     SecureChannel::Limits keys;
     DatagramSocket::Options socket;
-    std::uint8_t ciphers = 0;  // 0: all that this CPU has
+    std::uint8_t ciphers = 0;        // 0: all that this CPU has
     std::size_t datagram_bytes = 0;  // as in LinkConnection::Tuning
     bool probes = true;
     Resolver::LookUp look_up = resolve;
@@ -46,7 +46,8 @@ class LinkTransport final : public Transport, private LinkOwner {
  private:
   using Id = std::uint64_t;  // of a connection; a join link's is its JoinLinkId
 
-  // Two nodes with the same keys, as of a machine that was copied, would replace each other's links for ever.
+  // Two nodes with the same keys, as of a machine that was copied, would replace each other's links
+  // for ever.
   struct Rivals {
     unsigned times = 0;    // a living link was replaced from another address
     Endpoint kept, other;  // once that is too often: whose link stays, and who is sent away
@@ -56,7 +57,8 @@ class LinkTransport final : public Transport, private LinkOwner {
     LinkPeer config;
     LinkDialler dialler;
     Id link = 0;                   // the one that counts; 0: none
-    std::deque<Id> unproven{};     // answers to its calls, of which it will go on with one; at most limits::pending_inits
+    std::deque<Id> unproven{};     // answers to its calls, of which it will go on with one; at most
+                                   // limits::pending_inits
     std::uint64_t last_stamp = 0;  // of its inits
     unsigned passed_over = 0;      // its inits that were left to our own call
     std::string reported;          // to dial_failed
@@ -83,8 +85,8 @@ class LinkTransport final : public Transport, private LinkOwner {
     HandshakeInitiator handshake;
   };
 
-  LinkTransport(const Options& options, const Tuning& tuning, std::unique_ptr<DatagramSocket> socket,
-                TransportHandler& handler);
+  LinkTransport(const Options& options, const Tuning& tuning,
+                std::unique_ptr<DatagramSocket> socket, TransportHandler& handler);
 
   // LinkOwner
   DatagramSocket& socket() override { return *socket_; }
@@ -106,7 +108,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   void report_end(LinkConnection& link);
   Clock::time_point next_time(bool flushed);
   Slot* slot(Id id);
-  LinkConnection* live(Id id);  // nullptr: no such connection, or it is over
+  LinkConnection* live(Id id);      // nullptr: no such connection, or it is over
   bool is_alone(const Peer& peer);  // neither linked nor about to be
   void end_unproven(Peer& peer, const std::string& reason);
   LinkConnection* link_to(const NodeId& node) const;
@@ -171,7 +173,8 @@ class LinkTransport final : public Transport, private LinkOwner {
     return std::max(now_, Clock::now());
   }  // never before what service() was told
   Clock::time_point now_{};
-  Clock::time_point promised_{};  // when service() asked to be called again at the latest, or was called
+  Clock::time_point
+      promised_{};  // when service() asked to be called again at the latest, or was called
 };
 
 }  // namespace syncline

@@ -22,7 +22,7 @@ constexpr milliseconds kShortestRound{20};
 constexpr std::chrono::seconds kLowestFor{30};  // routes change
 constexpr unsigned kQueuedRounds = 24;
 constexpr milliseconds kLongestDebt{50};
-constexpr milliseconds kBurst{2};               // what may leave at once after a pause
+constexpr milliseconds kBurst{2};  // what may leave at once after a pause
 constexpr std::uint32_t kLateMs = 5;
 constexpr unsigned kSilentRounds = 3;
 
@@ -30,12 +30,14 @@ constexpr unsigned kSilentRounds = 3;
 
 bool LinkWindow::is_far() const { return lowest_rtt_ms_ >= kNearMs; }
 
-// How long a round trip may take before it is said to wait in a queue. Busy hosts answer some milliseconds late.
+// How long a round trip may take before it is said to wait in a queue. Busy hosts answer some
+// milliseconds late.
 std::uint32_t LinkWindow::unqueued_ms() const {
   return lowest_rtt_ms_ + kLateMs + lowest_rtt_ms_ / 8;
 }
 
-// By the shortest of a round, since a process that runs late sees many that are too long, but hardly all.
+// By the shortest of a round, since a process that runs late sees many that are too long, but
+// hardly all.
 bool LinkWindow::is_queued(std::uint32_t least_ms) const {
   return lowest_rtt_ms_ > 0 && least_ms > unqueued_ms();
 }
@@ -60,7 +62,8 @@ void LinkWindow::update(const EnetLink::Path& path, bool limited, Clock::time_po
   }
   if (starting_ && limited_) window_ += path.acked_bytes - last_acked_;
   last_acked_ = path.acked_bytes;
-  if (now - round_begin_ >= std::max(kShortestRound, milliseconds(path.rtt_ms))) end_round(path, now);
+  if (now - round_begin_ >= std::max(kShortestRound, milliseconds(path.rtt_ms)))
+    end_round(path, now);
   window_ = std::clamp(window_, kSmallest, is_far() ? kLargest : kLargestNear);
 }
 
@@ -77,7 +80,8 @@ void LinkWindow::look_for_queue(std::uint32_t least_ms, Clock::time_point now) {
 }
 
 void LinkWindow::count_sent(std::size_t bytes, Clock::time_point now) {
-  if ((lowest_rtt_ms_ > 0 ? lowest_rtt_ms_ : rtt_ms_) < kNearMs) return;  // a busy host answers late on a short path, too
+  if ((lowest_rtt_ms_ > 0 ? lowest_rtt_ms_ : rtt_ms_) < kNearMs)
+    return;  // a busy host answers late on a short path, too
   // A window in less than a round trip, so that it is the window that counts; while doubling, two.
   const std::uint64_t percent = starting_ ? 200 : 120;
   const std::uint64_t ns = bytes * rtt_ms_ * 1'000'000 / window_ * 100 / percent;
@@ -86,12 +90,15 @@ void LinkWindow::count_sent(std::size_t bytes, Clock::time_point now) {
   paced_until_ = std::min(paced_until_, now + std::max(kLongestDebt, 2 * milliseconds(rtt_ms_)));
 }
 
-// Routes change, and a queue that stays though this window holds no more than the path is somebody else's: he would get it all.
+// Routes change, and a queue that stays though this window holds no more than the path is somebody
+// else's: he would get it all.
 void LinkWindow::measure_lowest(std::uint32_t least_ms, Clock::time_point now) {
   queued_rounds_ = is_queued(least_ms) ? queued_rounds_ + 1 : 0;
   const bool again = queued_rounds_ > kQueuedRounds || now - lowest_at_ > kLowestFor;
   if (lowest_rtt_ms_ != 0 && least_ms > lowest_rtt_ms_ && !again) return;
-  if (again && limited_ && !starting_) settle(bdp() * 3 / 4, is_far() ? 50 : 0);  // if it is ours, the next round shows the path without it
+  if (again && limited_ && !starting_)
+    settle(bdp() * 3 / 4,
+           is_far() ? 50 : 0);  // if it is ours, the next round shows the path without it
   lowest_rtt_ms_ = std::max<std::uint32_t>(1, least_ms);
   lowest_at_ = now;
 }
@@ -103,7 +110,8 @@ void LinkWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
       (path.acked_bytes - at_begin_.acked_bytes) * 1'000'000 / static_cast<std::uint64_t>(us);
 
   // A round of few datagrams may be all repetitions: what counts is their share of a full window.
-  const std::uint64_t sent = std::max<std::uint64_t>(path.sent - at_begin_.sent, window_ / path.datagram_bytes);
+  const std::uint64_t sent =
+      std::max<std::uint64_t>(path.sent - at_begin_.sent, window_ / path.datagram_bytes);
   const std::uint64_t lost = path.lost - at_begin_.lost;
   const bool overrun = lost * 3 > sent;  // what was delivered once does not count for long then
   rate_ = std::max(rate, rate_ - rate_ / (overrun ? 4 : 32));
@@ -135,7 +143,8 @@ void LinkWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
 // Down to what the path holds, but by no more than a share at a time.
 void LinkWindow::settle(std::uint64_t bytes, std::size_t keep_percent) {
   starting_ = false;
-  window_ = std::min<std::size_t>(window_, std::max<std::size_t>(bytes, window_ * keep_percent / 100));
+  window_ =
+      std::min<std::size_t>(window_, std::max<std::size_t>(bytes, window_ * keep_percent / 100));
 }
 
 }  // namespace syncline

@@ -6,23 +6,23 @@
 
 namespace syncline {
 
-// How many bytes may be under way on one link. ENet has no congestion control of its own: with its window
-// wide open a 100 Mbit/s bottleneck carries 1.7 Mbit/s. This one starts small, doubles until datagrams are
-// lost or queue up, then stays near what the path was seen to deliver in one round trip, probing for more. A
-// noisy line alone does not shrink it. On a long path it ends where a queue begins, since what no queue
-// holds is lost.
+// How many bytes may be under way on one link. ENet has no congestion control of its own: with its
+// window wide open a 100 Mbit/s bottleneck carries 1.7 Mbit/s. This one starts small, doubles until
+// datagrams are lost or queue up, then stays near what the path was seen to deliver in one round
+// trip, probing for more. A noisy line alone does not shrink it. On a long path it ends where a
+// queue begins, since what no queue holds is lost.
 class LinkWindow {
  public:
   std::size_t bytes() const { return window_; }
-  // Of them, for bulk data. On a short path all of them are a queue that the peer is working off: less of it where small things were sent of
-  // late, since the next one will wait behind it.
+  // Of them, for bulk data. On a short path all of them are a queue that the peer is working off:
+  // less of it where small things were sent of late, since the next one will wait behind it.
   std::size_t bulk_bytes(Clock::time_point now) const;
   void count_small(Clock::time_point now);
   // Before anything is handed over. `limited`: more is waiting than the window lets out.
   void update(const EnetLink::Path& path, bool limited, Clock::time_point now);
 
-  // On a long path a window is not sent in one burst, which no queue on the way would hold, but spread over
-  // the round trip: bulk data waits until this time.
+  // On a long path a window is not sent in one burst, which no queue on the way would hold, but
+  // spread over the round trip: bulk data waits until this time.
   Clock::time_point paced_until() const { return paced_until_; }
   void count_sent(std::size_t bytes, Clock::time_point now);
 

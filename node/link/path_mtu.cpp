@@ -9,13 +9,16 @@ constexpr std::size_t kEthernet = 1500, kTunnel = 1420;  // WireGuard's own, and
 constexpr std::size_t kIpv4Heads = 28, kIpv6Heads = 48;
 constexpr unsigned kTries = 3;  // datagrams get lost
 constexpr std::chrono::seconds kTryAgain{1};
-constexpr std::chrono::seconds kDoubtAgain{3};  // slow lines have much before it
+constexpr std::chrono::seconds kDoubtAgain{3};   // slow lines have much before it
 constexpr std::chrono::minutes kBeginAgain{10};  // routes change
 
 }  // namespace
 
 PathMtu::PathMtu(std::size_t first, const Endpoint& remote)
-    : lengths_{kLongest, kEthernet - (remote.is_v4() ? kIpv4Heads : kIpv6Heads), kTunnel - kIpv6Heads}, bytes_(first), first_(first) {}
+    : lengths_{kLongest, kEthernet - (remote.is_v4() ? kIpv4Heads : kIpv6Heads),
+               kTunnel - kIpv6Heads},
+      bytes_(first),
+      first_(first) {}
 
 std::optional<std::size_t> PathMtu::due(Clock::time_point now) {
   if (now < next_) return std::nullopt;
@@ -62,7 +65,8 @@ void PathMtu::believe() {
 
 bool PathMtu::answered(std::size_t bytes) {
   if (bytes == bytes_) believe();
-  if (bytes <= bytes_ || std::find(lengths_.begin(), lengths_.end(), bytes) == lengths_.end()) return false;
+  if (bytes <= bytes_ || std::find(lengths_.begin(), lengths_.end(), bytes) == lengths_.end())
+    return false;
   bytes_ = bytes;
   return true;
 }

@@ -15,22 +15,26 @@ void fill_random(void* out, std::size_t size) { randombytes_buf(out, size); }
 
 }  // namespace
 
-Result<std::unique_ptr<Transport>> Transport::create(const Options& options, TransportHandler& handler) {
+Result<std::unique_ptr<Transport>> Transport::create(const Options& options,
+                                                     TransportHandler& handler) {
   return LinkTransport::create(options, {}, handler);
 }
 
-Result<std::unique_ptr<Transport>> LinkTransport::create(const Options& options, const Tuning& tuning,
+Result<std::unique_ptr<Transport>> LinkTransport::create(const Options& options,
+                                                         const Tuning& tuning,
                                                          TransportHandler& handler) {
   if (sodium_init() < 0) return fail(Error::Code::unsupported, "libsodium cannot be initialised");
   if (!enet_is_ours())
-    return fail(Error::Code::unsupported,
-                "this libenet was linked with -Bsymbolic-functions: its datagrams cannot be encrypted; "
-                "install another");
+    return fail(
+        Error::Code::unsupported,
+        "this libenet was linked with -Bsymbolic-functions: its datagrams cannot be encrypted; "
+        "install another");
   const Result<HostPort> listen = parse_host_port(options.listen);
   if (!listen) return tl::unexpected(listen.error());
   auto socket = DatagramSocket::bind(*listen, tuning.socket);
   if (!socket) return tl::unexpected(socket.error());
-  return std::unique_ptr<Transport>(new LinkTransport(options, tuning, std::move(*socket), handler));
+  return std::unique_ptr<Transport>(
+      new LinkTransport(options, tuning, std::move(*socket), handler));
 }
 
 LinkTransport::LinkTransport(const Options& options, const Tuning& tuning,
@@ -70,8 +74,10 @@ void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
       ++at;
       continue;
     }
-    // Only to one that is gone it is said, for it believes it: who leaves takes all the others off its list.
-    const LinkEnd code = found != wanted.end() && found->second->gone ? LinkEnd::not_member : LinkEnd::finished;
+    // Only to one that is gone it is said, for it believes it: who leaves takes all the others off
+    // its list.
+    const LinkEnd code =
+        found != wanted.end() && found->second->gone ? LinkEnd::not_member : LinkEnd::finished;
     std::deque<Id> all = peer.unproven;
     all.push_back(peer.link);
     for (Id id : all)

@@ -11,11 +11,14 @@ namespace {
 
 // A call of ours that young may still be answered.
 constexpr std::chrono::seconds kOwnCallFor{1};
-// So often a peer's init is left to our own call, then it is answered: perhaps only the peer can reach us.
+// So often a peer's init is left to our own call, then it is answered: perhaps only the peer can
+// reach us.
 constexpr unsigned kPassOver = 3;
-// A node that moves or is restarted does not do that so often. Even, so that the one that was there first stays.
+// A node that moves or is restarted does not do that so often. Even, so that the one that was there
+// first stays.
 constexpr unsigned kReplacedTimes = 4;
-constexpr std::chrono::seconds kRivalsFor{30};  // since the last sign of the second one, which calls every 5 s or so
+constexpr std::chrono::seconds kRivalsFor{
+    30};  // since the last sign of the second one, which calls every 5 s or so
 constexpr std::chrono::minutes kTellRivals{1};
 
 noise::DhKeys new_ephemeral() {
@@ -47,12 +50,14 @@ const char* describe(Refusal why) {
 void LinkTransport::answer(const DatagramSocket::Received& datagram) {
   if (datagram.bytes.size() != wire::init_bytes) return;
   const auto type = static_cast<DatagramType>(byte_at(datagram.bytes, wire::type_at));
-  if ((type != DatagramType::init && type != DatagramType::join_init) || !mac1_ok_(datagram.bytes)) return;
+  if ((type != DatagramType::init && type != DatagramType::join_init) || !mac1_ok_(datagram.bytes))
+    return;
 
   const auto ms = static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count());
   const Bytes from = datagram.from.key();
-  switch (gate_.admit(cookies_.mac2_ok(datagram.bytes, from, ms), datagram.from.rate_source(), ms)) {
+  switch (
+      gate_.admit(cookies_.mac2_ok(datagram.bytes, from, ms), datagram.from.rate_source(), ms)) {
     case HandshakeGate::Verdict::drop:
       return;
     case HandshakeGate::Verdict::ask_cookie:
@@ -69,7 +74,8 @@ void LinkTransport::answer(const DatagramSocket::Received& datagram) {
     answer_newcomer(responder, datagram);
 }
 
-void LinkTransport::answer_member(HandshakeResponder& responder, const DatagramSocket::Received& datagram) {
+void LinkTransport::answer_member(HandshakeResponder& responder,
+                                  const DatagramSocket::Received& datagram) {
   const auto node = node_of_key_.find(responder.caller());
   if (node == node_of_key_.end()) return refuse(datagram, Refusal::not_member);
   if (!responder.read_payload(options_.cluster_psk)) return;
@@ -79,10 +85,12 @@ void LinkTransport::answer_member(HandshakeResponder& responder, const DatagramS
 
   LinkConnection* link = live(peer.link);
   const bool renewal = link && link->confirmed() && responder.session() == link->session();
-  if (!renewal && link && are_two(peer.rivals) && datagram.from != peer.rivals.kept && datagram.from != link->remote())
+  if (!renewal && link && are_two(peer.rivals) && datagram.from != peer.rivals.kept &&
+      datagram.from != link->remote())
     return send_second_away(peer.rivals, datagram);
   if (!renewal && leave_to_our_call(peer)) {
-    if (++peer.passed_over == 1) peer.dialler.restart(now_, {});  // it is there now, which it may not have been when we called
+    if (++peer.passed_over == 1)
+      peer.dialler.restart(now_, {});  // it is there now, which it may not have been when we called
     return;
   }
   auto accepted = responder.accept(new_index(), ciphers_, !renewal, new_ephemeral());
@@ -93,29 +101,33 @@ void LinkTransport::answer_member(HandshakeResponder& responder, const DatagramS
   } else {
     forget_calls(peer.dialler);
     if (peer.unproven.size() == limits::pending_inits) {
-      if (LinkConnection* oldest = live(peer.unproven.front())) oldest->end(LinkEnd::none, "called again", now_);
+      if (LinkConnection* oldest = live(peer.unproven.front()))
+        oldest->end(LinkEnd::none, "called again", now_);
       peer.unproven.pop_front();
     }
     const Id id = next_id_++;
-    const LinkConnection::Identity who{
-        id, LinkConnection::Role::member, false, node->second, responder.caller(), {}, datagram.from};
+    const LinkConnection::Identity who{id,           LinkConnection::Role::member, false,
+                                       node->second, responder.caller(),           {},
+                                       datagram.from};
     if (!add_link(who, accepted->done)) return;
     peer.unproven.push_back(id);
   }
   reply(datagram.from, accepted->response);
 }
 
-// Both call at once: the call of the smaller key goes on, so the other's init is left unanswered for a while.
+// Both call at once: the call of the smaller key goes on, so the other's init is left unanswered
+// for a while.
 bool LinkTransport::leave_to_our_call(const Peer& peer) const {
   if (!(own_.public_key < peer.config.public_key) || peer.passed_over >= kPassOver) return false;
   const auto link = slots_.find(peer.link);
   if (link != slots_.end() && !link->second.link->over())
     return link->second.link->identity().initiator && !link->second.link->up() &&
            now_ - link->second.link->born() < kOwnCallFor;
-  return std::any_of(peer.dialler.pending().begin(), peer.dialler.pending().end(), [&](std::uint32_t index) {
-    const auto call = calls_.find(index);
-    return call != calls_.end() && now_ - call->second.sent < kOwnCallFor;
-  });
+  return std::any_of(peer.dialler.pending().begin(), peer.dialler.pending().end(),
+                     [&](std::uint32_t index) {
+                       const auto call = calls_.find(index);
+                       return call != calls_.end() && now_ - call->second.sent < kOwnCallFor;
+                     });
 }
 
 void LinkTransport::count_replaced(Rivals& rivals, const Endpoint& old, const Endpoint& by) const {
@@ -135,24 +147,28 @@ bool LinkTransport::are_two(const Rivals& rivals) const {
 void LinkTransport::send_second_away(Rivals& rivals, const DatagramSocket::Received& datagram) {
   rivals.seen = now_;
   rivals.other = datagram.from;
-  if (now_ - rivals.told < kTellRivals) return reply(datagram.from, refusal_reply(datagram.bytes, Refusal::second));
+  if (now_ - rivals.told < kTellRivals)
+    return reply(datagram.from, refusal_reply(datagram.bytes, Refusal::second));
   rivals.told = now_;
   refuse(datagram, Refusal::second);
 }
 
-void LinkTransport::answer_newcomer(HandshakeResponder& responder, const DatagramSocket::Received& datagram) {
+void LinkTransport::answer_newcomer(HandshakeResponder& responder,
+                                    const DatagramSocket::Received& datagram) {
   const std::optional<Key32> secret = handler_.token_secret(responder.token_id());
   if (!secret || !responder.read_payload(*secret)) return refuse(datagram, Refusal::token);
   if (!has_room_for_newcomer()) return;
   auto accepted = responder.accept(new_index(), ciphers_, true, new_ephemeral());
   if (!accepted) return;
-  const LinkConnection::Identity who{next_id_++,         LinkConnection::Role::join_in, false,        {},
-                                     responder.caller(), responder.token_id(),          datagram.from};
+  const LinkConnection::Identity who{
+      next_id_++,         LinkConnection::Role::join_in, false,        {},
+      responder.caller(), responder.token_id(),          datagram.from};
   if (!add_link(who, accepted->done)) return;
   reply(datagram.from, accepted->response);
 }
 
-// The oldest that has not gone on yet makes room: whoever replays recorded inits would else keep everybody out.
+// The oldest that has not gone on yet makes room: whoever replays recorded inits would else keep
+// everybody out.
 bool LinkTransport::has_room_for_newcomer() {
   std::size_t newcomers = 0;
   LinkConnection* oldest = nullptr;
@@ -169,7 +185,8 @@ bool LinkTransport::has_room_for_newcomer() {
 
 void LinkTransport::refuse(const DatagramSocket::Received& datagram, Refusal why) {
   reply(datagram.from, refusal_reply(datagram.bytes, why));
-  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count();
+  const auto ms =
+      std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count();
   if (refusals_told_.take(static_cast<std::uint64_t>(ms)))
     handler_.caller_refused(to_string(datagram.from), describe(why));
 }

@@ -16,7 +16,8 @@ constexpr std::size_t kRoundsBeforeComplaint = 3;
 
 std::uint64_t wall_ns() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::nanoseconds>(now).count());
+  return static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::nanoseconds>(now).count());
 }
 
 noise::DhKeys new_ephemeral() {
@@ -49,7 +50,8 @@ void LinkTransport::call_all() {
   std::vector<Id> joins;
   for (auto& [id, joining] : joining_) joins.push_back(id);
   for (Id id : joins)
-    if (const auto found = joining_.find(id); found != joining_.end()) call_inviter(id, found->second);
+    if (const auto found = joining_.find(id); found != joining_.end())
+      call_inviter(id, found->second);
   for (auto& [id, reason] : std::exchange(joins_failed_, {})) handler_.join_closed(id, reason);
 }
 
@@ -67,12 +69,14 @@ void LinkTransport::call_peer(const NodeId& node, Peer& peer) {
   if (problem.empty()) problem = peer.dialler.problem();
   if (problem.empty() && peer.dialler.rounds() > kRoundsBeforeComplaint && peer.reported.empty())
     problem = no_answer(peer.dialler.addresses());
-  if (!problem.empty()) report_dial(node, problem);  // last: the handler may take the peer off the list
+  if (!problem.empty())
+    report_dial(node, problem);  // last: the handler may take the peer off the list
 }
 
 void LinkTransport::call_inviter(Id id, Joining& joining) {
   if (now_ >= joining.deadline) {
-    const std::string& problem = joining.problem.empty() ? joining.dialler.problem() : joining.problem;
+    const std::string& problem =
+        joining.problem.empty() ? joining.dialler.problem() : joining.problem;
     return close_join(id, problem.empty() ? no_answer(joining.dialler.addresses()) : problem);
   }
   const auto to = joining.dialler.due(now_, resolver_, *socket_);
@@ -91,7 +95,8 @@ void LinkTransport::renew_keys() {
   for (auto& [id, slot] : slots_) {
     LinkConnection& link = *slot.link;
     const LinkConnection::Identity& who = link.identity();
-    const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count();
+    const auto ms =
+        std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count();
     if (link.over() || !link.up() || !who.initiator || who.role != LinkConnection::Role::member ||
         now_ < slot.renew_at || !link.channel().wants_rekey(static_cast<std::uint64_t>(ms)))
       continue;
@@ -103,7 +108,8 @@ void LinkTransport::renew_keys() {
     options.psk = options_.cluster_psk;
     options.session = link.session();
     if (const auto peer = peers_.find(who.node); peer != peers_.end())
-      (void)send_init(Call::For::renewal, who.node, id, options, link.remote(), peer->second.dialler);
+      (void)send_init(Call::For::renewal, who.node, id, options, link.remote(),
+                      peer->second.dialler);
   }
 }
 
@@ -148,7 +154,8 @@ void LinkTransport::call_done(const Call& call, const HandshakeDone& done, const
     const JoinTarget target = found->second.target;
     forget_calls(found->second.dialler);
     joining_.erase(found);
-    add_link({call.id, Role::join_out, true, {}, target.inviter_public_key, target.token_id, from}, done);
+    add_link({call.id, Role::join_out, true, {}, target.inviter_public_key, target.token_id, from},
+             done);
     return;
   }
   const auto found = peers_.find(call.node);
@@ -167,7 +174,8 @@ void LinkTransport::call_done(const Call& call, const HandshakeDone& done, const
   end_unproven(peer, "our own call came first");
   forget_calls(peer.dialler);
   const Id id = next_id_++;
-  if (add_link({id, Role::member, true, call.node, peer.config.public_key, {}, from}, done)) peer.link = id;
+  if (add_link({id, Role::member, true, call.node, peer.config.public_key, {}, from}, done))
+    peer.link = id;
 }
 
 // A refusal is not authentic, so a member is called again all the same; a newcomer's call is over.

@@ -11,12 +11,14 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr std::size_t kBudget = 2048;  // datagrams of one service(): some milliseconds
-constexpr seconds kSilence{9};         // without one authentic datagram the peer is gone: two pings and more
-constexpr seconds kUnanswered{4};      // the same while it owes acknowledgements: readers may be sent to it, and `wait` waits for it
-constexpr seconds kStall{1};           // later than asked for: it was we who did not run
+constexpr seconds kSilence{
+    9};  // without one authentic datagram the peer is gone: two pings and more
+constexpr seconds kUnanswered{4};  // the same while it owes acknowledgements: readers may be sent
+                                   // to it, and `wait` waits for it
+constexpr seconds kStall{1};       // later than asked for: it was we who did not run
 constexpr seconds kAfterStall{3};
-constexpr seconds kUnproven{2};        // for the caller's first datagram after our answer
-constexpr seconds kConnecting{5};      // from the handshake to a link that is up
+constexpr seconds kUnproven{2};    // for the caller's first datagram after our answer
+constexpr seconds kConnecting{5};  // from the handshake to a link that is up
 constexpr std::chrono::minutes kJoinFor{2};
 constexpr milliseconds kReconnect{50};
 
@@ -35,9 +37,10 @@ Clock::time_point LinkTransport::service(Clock::time_point now) {
   return promised_ = next_time(socket_->flush());
 }
 
-// A process that was stopped, swapped out or held up by its disk has no word of its peers' silence: what they said may be waiting in the
-// socket. That time is taken out of the links' clocks, before they have seen it: they must never run backwards. After a long stall the
-// peers are likely to have given up, and have only a moment to show that they have not.
+// A process that was stopped, swapped out or held up by its disk has no word of its peers' silence:
+// what they said may be waiting in the socket. That time is taken out of the links' clocks, before
+// they have seen it: they must never run backwards. After a long stall the peers are likely to have
+// given up, and have only a moment to show that they have not.
 void LinkTransport::set_time(Clock::time_point now) {
   now_ = now;
   const auto stall = now_ - promised_;
@@ -53,7 +56,8 @@ void LinkTransport::receive() {
     const DatagramSocket::Received* datagram = socket_->peek();
     if (!datagram) break;
     const auto index = receiver_index(datagram->bytes);
-    const bool data = index && byte_at(datagram->bytes, 0) == static_cast<std::uint8_t>(DatagramType::data);
+    const bool data =
+        index && byte_at(datagram->bytes, 0) == static_cast<std::uint8_t>(DatagramType::data);
     const bool whole = data && datagram->bytes.size() >= kSealBytes;
     const auto found = whole ? by_index_.find(*index) : by_index_.end();
     if (found != by_index_.end() && live(found->second)) {
@@ -94,8 +98,9 @@ void LinkTransport::serve(Id id) {
   if (link.over()) sweep();
 }
 
-// The caller has shown that it is alive: its link replaces the one there was. A peer that calls after it has answered our own
-// call is another process by then and knows nothing of that link; calls at the same time were settled by leave_to_our_call().
+// The caller has shown that it is alive: its link replaces the one there was. A peer that calls
+// after it has answered our own call is another process by then and knows nothing of that link;
+// calls at the same time were settled by leave_to_our_call().
 void LinkTransport::on_proven(LinkConnection& link) {
   if (link.identity().role != LinkConnection::Role::member) return;
   const auto found = peers_.find(link.identity().node);
@@ -127,7 +132,8 @@ void LinkTransport::run_timers() {
 void LinkTransport::check_age(LinkConnection& link) {
   using Role = LinkConnection::Role;
   const auto age = now_ - link.born();
-  if (!link.confirmed() && age >= kUnproven) return link.end(LinkEnd::none, "the caller did not go on", now_);
+  if (!link.confirmed() && age >= kUnproven)
+    return link.end(LinkEnd::none, "the caller did not go on", now_);
   if (!link.up() && age >= kConnecting) return link.end(LinkEnd::none, "no answer", now_);
   if (now_ - link.last_heard() >= kSilence)
     return link.end(LinkEnd::none, "no answer for 9 seconds", now_);
@@ -154,12 +160,13 @@ void LinkTransport::pump_in_turns() {
   std::vector<LinkConnection*> links;
   for (auto& [id, slot] : slots_) links.push_back(slot.link.get());
   if (links.empty()) return;
-  std::rotate(links.begin(), links.begin() + static_cast<std::ptrdiff_t>(++turn_ % links.size()), links.end());
+  std::rotate(links.begin(), links.begin() + static_cast<std::ptrdiff_t>(++turn_ % links.size()),
+              links.end());
   for (LinkConnection* link : links) link->pump(now_);
 }
 
-// Takes out the connections that are over, then tells. The handler may call anything, so nothing is held
-// meanwhile.
+// Takes out the connections that are over, then tells. The handler may call anything, so nothing is
+// held meanwhile.
 void LinkTransport::sweep() {
   std::vector<std::unique_ptr<LinkConnection>> ended;
   for (auto it = slots_.begin(); it != slots_.end();) {
@@ -201,13 +208,15 @@ Clock::time_point LinkTransport::next_time(bool flushed) {
   for (auto& [id, slot] : slots_) {
     const LinkConnection& link = *slot.link;
     next = std::min({next, link.due(), link.last_heard() + kSilence});
-    if (link.up() && link.unanswered_since() != Clock::time_point::max()) next = std::min(next, link.unanswered_since() + kUnanswered);
+    if (link.up() && link.unanswered_since() != Clock::time_point::max())
+      next = std::min(next, link.unanswered_since() + kUnanswered);
     if (!link.confirmed()) next = std::min(next, link.born() + kUnproven);
     if (!link.up()) next = std::min(next, link.born() + kConnecting);
   }
   for (auto& [node, peer] : peers_)
     if (is_alone(peer)) next = std::min(next, peer.dialler.next());
-  for (auto& [id, joining] : joining_) next = std::min({next, joining.dialler.next(), joining.deadline});
+  for (auto& [id, joining] : joining_)
+    next = std::min({next, joining.dialler.next(), joining.deadline});
   if (!joins_failed_.empty()) next = now_;
   return std::max(next, now_);
 }
@@ -223,7 +232,8 @@ LinkConnection* LinkTransport::live(Id id) {
 }
 
 bool LinkTransport::is_alone(const Peer& peer) {
-  return !live(peer.link) && std::none_of(peer.unproven.begin(), peer.unproven.end(), [this](Id id) { return live(id) != nullptr; });
+  return !live(peer.link) && std::none_of(peer.unproven.begin(), peer.unproven.end(),
+                                          [this](Id id) { return live(id) != nullptr; });
 }
 
 void LinkTransport::end_unproven(Peer& peer, const std::string& reason) {
@@ -236,12 +246,15 @@ LinkConnection* LinkTransport::link_to(const NodeId& node) const {
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return nullptr;
   const auto found = slots_.find(peer->second.link);
-  if (found == slots_.end() || found->second.link->over() || !found->second.link->up()) return nullptr;
+  if (found == slots_.end() || found->second.link->over() || !found->second.link->up())
+    return nullptr;
   return found->second.link.get();
 }
 
-LinkConnection* LinkTransport::add_link(const LinkConnection::Identity& identity, const HandshakeDone& done) {
-  auto link = LinkConnection::create(identity, done, {tuning_.keys, tuning_.datagram_bytes, tuning_.probes}, *this, now_);
+LinkConnection* LinkTransport::add_link(const LinkConnection::Identity& identity,
+                                        const HandshakeDone& done) {
+  auto link = LinkConnection::create(
+      identity, done, {tuning_.keys, tuning_.datagram_bytes, tuning_.probes}, *this, now_);
   if (!link) return nullptr;
   Slot& slot = slots_[identity.id];
   slot.link = std::move(link);
@@ -269,7 +282,8 @@ void LinkTransport::link_connected(LinkConnection& link) {
   handler_.link_up(who.node);
 }
 
-// What had cut this node off from one member had likely cut it off from the others, too: they are not left to their back-off.
+// What had cut this node off from one member had likely cut it off from the others, too: they are
+// not left to their back-off.
 void LinkTransport::call_again(const NodeId& but) {
   for (auto& [node, peer] : peers_) {
     if (node != but && peer.dialler.rounds() > 1 && is_alone(peer)) peer.dialler.restart(now_, {});
@@ -285,7 +299,8 @@ void LinkTransport::link_message(LinkConnection& link, Lane lane, SharedBytes me
 }
 
 void LinkTransport::link_writable(LinkConnection& link, Lane lane) {
-  if (link.identity().role == LinkConnection::Role::member) handler_.writable(link.identity().node, lane);
+  if (link.identity().role == LinkConnection::Role::member)
+    handler_.writable(link.identity().node, lane);
 }
 
 }  // namespace syncline

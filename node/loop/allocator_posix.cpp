@@ -13,8 +13,8 @@ namespace syncline {
 // For the next burst: to get it anew costs a tenth of the time of 10,000 small files.
 constexpr int kKeptBytes = 32 << 20;
 
-// mallopt(3). Both thresholds grow by themselves, too, but only once a mapped block is freed, and then up to
-// twice its size only.
+// mallopt(3). Both thresholds grow by themselves, too, but only once a mapped block is freed, and
+// then up to twice its size only.
 void tune_allocator() {
 #if defined(__GLIBC__) && !defined(SYNCLINE_TCMALLOC)
   constexpr int piece_bytes = 4 << 20;

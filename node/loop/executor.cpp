@@ -51,8 +51,8 @@ void Executor::hand_over() {
   if (wake) work_.notify_one();
 }
 
-// One at a time: to wake a thread takes longer than most tasks, and many tasks come at once. The caller does it once he has let go of the
-// lock, for which the woken one would wait.
+// One at a time: to wake a thread takes longer than most tasks, and many tasks come at once. The
+// caller does it once he has let go of the lock, for which the woken one would wait.
 bool Executor::must_wake() {
   if (waking_ || asleep_ == 0 || (ready_.empty() && !bulk_may())) return false;
   return waking_ = true;

@@ -14,7 +14,8 @@ std::uint32_t local_minute_of_day() {
 std::uint64_t machine_up_ms() {
   timespec up{};
   if (clock_gettime(CLOCK_BOOTTIME, &up) != 0) return 0;
-  return static_cast<std::uint64_t>(up.tv_sec) * 1000 + static_cast<std::uint64_t>(up.tv_nsec) / 1'000'000;
+  return static_cast<std::uint64_t>(up.tv_sec) * 1000 +
+         static_cast<std::uint64_t>(up.tv_nsec) / 1'000'000;
 }
 
 }  // namespace syncline

@@ -78,7 +78,8 @@ void Loop::before_wait(std::function<void()> fn) {
   p.fn = std::move(fn);
   p.handle.data = &p;
   uv_prepare_init(&loop_, &p.handle);
-  uv_prepare_start(&p.handle, [](uv_prepare_t* h) { static_cast<Holder<uv_prepare_t>*>(h->data)->fn(); });
+  uv_prepare_start(&p.handle,
+                   [](uv_prepare_t* h) { static_cast<Holder<uv_prepare_t>*>(h->data)->fn(); });
 }
 
 Loop::Alarm& Loop::alarm(std::function<void()> fn) {
@@ -95,13 +96,14 @@ void Loop::Alarm::set(std::chrono::steady_clock::time_point when) {
     uv_timer_stop(&handle_);
     return;
   }
-  // Rounded up: libuv counts whole milliseconds, and an alarm before its time would only be set again.
+  // Rounded up: libuv counts whole milliseconds, and an alarm before its time would only be set
+  // again.
   const auto wait = std::max<std::int64_t>(
       0, duration_cast<milliseconds>(when - steady_clock::now() + microseconds(999)).count());
   uv_update_time(handle_.loop);
   uv_timer_start(
-      &handle_, [](uv_timer_t* h) { static_cast<Alarm*>(h->data)->fn_(); }, static_cast<std::uint64_t>(wait),
-      0);
+      &handle_, [](uv_timer_t* h) { static_cast<Alarm*>(h->data)->fn_(); },
+      static_cast<std::uint64_t>(wait), 0);
 }
 
 void Loop::on_stop_signal(std::function<void()> fn) {
@@ -111,7 +113,8 @@ void Loop::on_stop_signal(std::function<void()> fn) {
     s.handle.data = &s;
     uv_signal_init(&loop_, &s.handle);
     uv_signal_start(
-        &s.handle, [](uv_signal_t* h, int) { static_cast<Holder<uv_signal_t>*>(h->data)->fn(); }, number);
+        &s.handle, [](uv_signal_t* h, int) { static_cast<Holder<uv_signal_t>*>(h->data)->fn(); },
+        number);
   }
 }
 

@@ -11,8 +11,8 @@
 
 namespace syncline {
 
-// The node's event loop: one thread that owns the replica, the index's writing side and the links. A thin
-// face over libuv.
+// The node's event loop: one thread that owns the replica, the index's writing side and the links.
+// A thin face over libuv.
 class Loop {
  public:
   Loop();
@@ -24,7 +24,7 @@ class Loop {
 
   // Calls `fn` whenever `fd` is readable, until the loop ends.
   void watch(int fd, std::function<void()> fn);
-  void unwatch(int fd);  // before it is closed
+  void unwatch(int fd);        // before it is closed
   void heed(int fd, bool on);  // off: what it says waits until it is on again
   // Calls `fn` each time before the loop waits for something to happen.
   void before_wait(std::function<void()> fn);

@@ -6,27 +6,33 @@
 
 namespace syncline {
 
-// A context covers all earlier versions of an actor, those too that lost unseen: the base tells what was really there.
+// A context covers all earlier versions of an actor, those too that lost unseen: the base tells
+// what was really there.
 static bool overwrites(const Record& by, const Record& loser) {
   return by.context.covers(loser.dot) && !by.base.is_zero() && by.base == loser.content.hash;
 }
 
-// Why no version can be restored at `target`; empty: it can. What gave way there, or became a directory, nobody would find among the
-// conflicts, but for the version that has won at the conflict's `own` path.
-static std::string in_the_way(const Index& index, FolderId folder, const std::string& target, const std::string& own) {
+// Why no version can be restored at `target`; empty: it can. What gave way there, or became a
+// directory, nobody would find among the conflicts, but for the version that has won at the
+// conflict's `own` path.
+static std::string in_the_way(const Index& index, FolderId folder, const std::string& target,
+                              const std::string& own) {
   const auto kind_at = [&](std::string_view path) {
     const auto entry = index.get(folder, path);
-    if (entry && entry->live && entry->live->content.kind != Kind::deleted) return entry->live->content.kind;
+    if (entry && entry->live && entry->live->content.kind != Kind::deleted)
+      return entry->live->content.kind;
     return entry && entry->disk ? entry->disk->state.content.kind : Kind::deleted;
   };
   for (std::string_view above = parent_path(target); !above.empty(); above = parent_path(above)) {
     const Kind kind = kind_at(above);
-    if (kind != Kind::deleted && kind != Kind::directory) return std::string(above) + " is no directory; choose another path with --as";
+    if (kind != Kind::deleted && kind != Kind::directory)
+      return std::string(above) + " is no directory; choose another path with --as";
   }
   const Kind kind = kind_at(target);
   if (kind == Kind::directory && index.has_live_child(folder, target))
     return target + " is a directory with files in it; choose another path with --as";
-  return kind != Kind::deleted && target != own ? target + " is there already; choose another path" : "";
+  return kind != Kind::deleted && target != own ? target + " is there already; choose another path"
+                                                : "";
 }
 
 Hlc Replica::Impl::next_time(Hlc above) {
@@ -35,7 +41,8 @@ Hlc Replica::Impl::next_time(Hlc above) {
 }
 
 Dot Replica::Impl::next_dot() {
-  if (own_seq == 0 && planted(Fault::counter_restored)) own_seq = pushed_seq = index.vector().get(options.actor);
+  if (own_seq == 0 && planted(Fault::counter_restored))
+    own_seq = pushed_seq = index.vector().get(options.actor);
   if (own_seq == 0) {
     // The first thing an actor says is whose it is, so that conflicts can name the node.
     own_seq = 1;
@@ -53,8 +60,9 @@ Dot Replica::Impl::next_dot() {
   return dot;
 }
 
-// Gives a new version its dot, and bounds its context, to which every run of a node that writes here adds an actor. Forgotten are the runs of long ago,
-// never a node's latest one before those: should somebody still come with a version of theirs, it is listed once too often.
+// Gives a new version its dot, and bounds its context, to which every run of a node that writes
+// here adds an actor. Forgotten are the runs of long ago, never a node's latest one before those:
+// should somebody still come with a version of theirs, it is listed once too often.
 void Replica::Impl::stamp(Record& record) {
   record.dot = next_dot();
   const auto& seen = record.context.entries();
@@ -73,13 +81,16 @@ void Replica::Impl::stamp(Record& record) {
     latest[runs.back().node] = std::max(latest[runs.back().node], runs.back().began);
   }
   for (Run& run : runs) run.latest = run.began == latest.at(run.node);
-  std::ranges::sort(runs, [](const Run& a, const Run& b) { return std::tuple(a.latest, a.began) > std::tuple(b.latest, b.began); });
+  std::ranges::sort(runs, [](const Run& a, const Run& b) {
+    return std::tuple(a.latest, a.began) > std::tuple(b.latest, b.began);
+  });
   runs.resize(tuning::context_kept);
   record.context = {};
   for (const Run& run : runs) record.context.raise(run.seen.actor, run.seen.seq);
 }
 
-void Replica::Impl::accept(Record record, std::optional<Entries::Attachment> attachment, const NodeId& from) {
+void Replica::Impl::accept(Record record, std::optional<Entries::Attachment> attachment,
+                           const NodeId& from) {
   clock.observe(record.hlc);
   const FolderId folder = record.folder;
   const std::string path = record.path;
@@ -115,31 +126,40 @@ void Replica::Impl::accept(Record record, std::optional<Entries::Attachment> att
     (attachment->encoding == Encoding::raw ? raw : delta) = std::move(attachment->bytes);
   }
   if (raw) keep_listed(record, *raw);  // the repair may have made a loser of it
-  accepted.push_back({{folder, path}, record.content.kind == Kind::directory, record.dot, from, std::move(raw), std::move(delta)});
+  accepted.push_back({{folder, path},
+                      record.content.kind == Kind::directory,
+                      record.dot,
+                      from,
+                      std::move(raw),
+                      std::move(delta)});
   path_changed(folder, path);
 }
 
-// Once all of a message is known: a renamed file's new path and its old one come together. A directory is made before what is in it, which may
-// have been looked at first.
+// Once all of a message is known: a renamed file's new path and its old one come together. A
+// directory is made before what is in it, which may have been looked at first.
 void Replica::Impl::start_accepted() {
   std::ranges::stable_partition(accepted, &Accepted::is_directory);
   for (Accepted& a : std::exchange(accepted, {})) {
     const PathEntry* entry = index.peek(a.key.folder, a.key.path);
     const bool fits = entry && entry->live && entry->live->dot == a.dot;
     const bool is_gone = fits && !entry->disk && entry->live->content.kind == Kind::deleted;
-    start_work(a.key.folder, a.key.path, a.from, fits ? std::move(a.bytes) : std::nullopt, fits ? std::move(a.delta) : std::nullopt);
-    // A loss of power may have left a directory that was made for it, and taken it: now that one has nothing to hold.
+    start_work(a.key.folder, a.key.path, a.from, fits ? std::move(a.bytes) : std::nullopt,
+               fits ? std::move(a.delta) : std::nullopt);
+    // A loss of power may have left a directory that was made for it, and taken it: now that one
+    // has nothing to hold.
     if (is_gone) drop_made_parent(a.key.folder, std::string(parent_path(a.key.path)));
   }
 }
 
-// If the version has lost and is listed: its bytes came with it, and may be nowhere else by tomorrow.
+// If the version has lost and is listed: its bytes came with it, and may be nowhere else by
+// tomorrow.
 void Replica::Impl::keep_listed(const Record& record, SharedBytes bytes) {
   if (index.counts(record.folder).open_conflicts == 0) return;
   const auto listed = index.conflict(record.folder, record.path, record.dot);
   if (!listed || listed->resolved || !owns(record.folder)) return;
   const Hash128& hash = record.content.hash;
-  start_job(record.folder, "#" + to_hex(hash), false, StageVersionJob{hash, record.content.size, std::move(bytes)});
+  start_job(record.folder, "#" + to_hex(hash), false,
+            StageVersionJob{hash, record.content.size, std::move(bytes)});
 }
 
 void Replica::Impl::accept(Conflict entry, const NodeId&) {
@@ -154,7 +174,8 @@ void Replica::Impl::accept(Conflict entry, const NodeId&) {
   if (known) return;
   // Who lists it may have found its bytes: who said before that he has not is asked again.
   vain_rounds.erase(entry.loser.content.hash);
-  if (const auto fetch = fetches.find(entry.loser.content.hash); fetch != fetches.end()) fetch->second.refused.clear();
+  if (const auto fetch = fetches.find(entry.loser.content.hash); fetch != fetches.end())
+    fetch->second.refused.clear();
   if (was_replaced_here(entry.loser.dot)) return resolve(entry);
   // The entry may have come after the version that makes it void.
   const auto live = index.get(entry.loser.folder, entry.loser.path);
@@ -205,10 +226,12 @@ void Replica::Impl::push_own(Record record, std::optional<Entries::Attachment> a
   push.insert(place.base(), {std::move(record), std::move(attachment)});
 }
 
-// What overwrote a version may itself be overwritten before anybody else has heard of it: then only this node can tell that the first one
-// was seen, should it lose to something else meanwhile.
+// What overwrote a version may itself be overwritten before anybody else has heard of it: then only
+// this node can tell that the first one was seen, should it lose to something else meanwhile.
 void Replica::Impl::remember_replaced(const Record& by, const PathEntry& entry) {
-  if (!entry.disk || entry.disk->dot.seq == 0 || by.base.is_zero() || by.base != entry.disk->state.content.hash) return;
+  if (!entry.disk || entry.disk->dot.seq == 0 || by.base.is_zero() ||
+      by.base != entry.disk->state.content.hash)
+    return;
   replaced_here.push_back(entry.disk->dot);
   if (replaced_here.size() > tuning::replaced_max) replaced_here.pop_front();
 }
@@ -216,9 +239,12 @@ void Replica::Impl::remember_replaced(const Record& by, const PathEntry& entry) 
 void Replica::Impl::raise_conflict(const Record& loser, const Record& winner) {
   if (loser.folder == kClusterFolder) return;
   if (index.conflict(loser.folder, loser.path, loser.dot) || was_replaced_here(loser.dot)) return;
-  // Its news may come late, after those of the version that overwrote it, and that one may have lost as well.
+  // Its news may come late, after those of the version that overwrote it, and that one may have
+  // lost as well.
   const auto others = index.conflicts_of(loser.folder, loser.path);
-  if (std::any_of(others.begin(), others.end(), [&](const Conflict& c) { return overwrites(c.loser, loser); })) return;
+  if (std::any_of(others.begin(), others.end(),
+                  [&](const Conflict& c) { return overwrites(c.loser, loser); }))
+    return;
   Conflict entry{.loser = loser,
                  .winner = winner.dot,
                  .detected = Hlc::at_ms(now.wall_ms),
@@ -237,8 +263,8 @@ void Replica::Impl::resolve(Conflict entry) {
   ensure_version(entry);
 }
 
-// What somebody overwrote after having seen it needs no entry any more. Every node comes to the same: a
-// resolved entry stays so.
+// What somebody overwrote after having seen it needs no entry any more. Every node comes to the
+// same: a resolved entry stays so.
 void Replica::Impl::resolve_dominated(const Record& by) {
   if (planted(Fault::dominated_listed)) return;
   if (by.folder == kClusterFolder || index.counts(by.folder).open_conflicts == 0) return;
@@ -247,12 +273,14 @@ void Replica::Impl::resolve_dominated(const Record& by) {
   }
 }
 
-// The tree must be a tree: what is live needs directories above it. The repair's content and time are
-// functions of the records alone, so that nodes making it at once agree, and any real write of the path wins
-// over it.
+// The tree must be a tree: what is live needs directories above it. The repair's content and time
+// are functions of the records alone, so that nodes making it at once agree, and any real write of
+// the path wins over it.
 void Replica::Impl::repair_around(FolderId folder, const std::string& path, unsigned depth) {
   // A node that takes nothing over leaves it to the others.
-  if (path == kRootPath || is_own_path(path) || depth > limits::path_bytes || mode(folder) == FolderMode::send_only) return;
+  if (path == kRootPath || is_own_path(path) || depth > limits::path_bytes ||
+      mode(folder) == FolderMode::send_only)
+    return;
   const PathEntry* entry = index.peek(folder, path);
   if (!entry || !entry->live) return;
   const Kind kind = entry->live->content.kind;
@@ -261,11 +289,13 @@ void Replica::Impl::repair_around(FolderId folder, const std::string& path, unsi
     return;
   }
   if (kind == Kind::deleted) return;
-  // The directories in between may have no records: who made them may have lost them before he told.
+  // The directories in between may have no records: who made them may have lost them before he
+  // told.
   for (std::string_view parent = parent_path(path); !parent.empty(); parent = parent_path(parent)) {
     const PathEntry* above = index.peek(folder, parent);
     if (!above || !above->live) continue;
-    if (above->live->content.kind != Kind::directory) make_directory(folder, std::string(parent), depth + 1);
+    if (above->live->content.kind != Kind::directory)
+      make_directory(folder, std::string(parent), depth + 1);
     return;
   }
 }
@@ -274,10 +304,11 @@ void Replica::Impl::make_directory(FolderId folder, const std::string& path, uns
   PathEntry entry = *index.get(folder, path);
   const Record was = *entry.live;
   Record repair{.folder = folder, .path = path};
-  repair.content = {
-      .kind = Kind::directory, .mode = 0755, .mtime_ns = static_cast<std::int64_t>(was.hlc.ms()) * 1'000'000};
-  // It has not "seen" what it replaces: the merge then lists a file that had to give way, the same entry on
-  // every node.
+  repair.content = {.kind = Kind::directory,
+                    .mode = 0755,
+                    .mtime_ns = static_cast<std::int64_t>(was.hlc.ms()) * 1'000'000};
+  // It has not "seen" what it replaces: the merge then lists a file that had to give way, the same
+  // entry on every node.
   repair.context = was.context;
   repair.hlc = was.hlc.next();
   stamp(repair);
@@ -316,13 +347,15 @@ Status Replica::restore_conflict(FolderId folder, const std::string& path, const
     return fail(Error::Code::refused, "this node only receives: restore it on another one");
   if (r.is_ignored(folder, target, conflict->loser.content.kind))
     return fail(Error::Code::refused, target + " is ignored by " + std::string(kIgnoreFile));
-  if (std::string why = in_the_way(r.index, folder, target, path); !why.empty()) return fail(Error::Code::refused, std::move(why));
+  if (std::string why = in_the_way(r.index, folder, target, path); !why.empty())
+    return fail(Error::Code::refused, std::move(why));
   PathEntry entry = r.index.get(folder, target).value_or(PathEntry{});
   Record record = conflict->loser;
   record.path = target;
   record.context = {};
   record.base = {};
-  // What has not come to this disk nobody has seen who restores something over it: it is to be listed in its turn.
+  // What has not come to this disk nobody has seen who restores something over it: it is to be
+  // listed in its turn.
   if (entry.live && !entry.behind()) {
     record.context = entry.live->context;
     record.context.raise(entry.live->dot);
@@ -330,8 +363,8 @@ Status Replica::restore_conflict(FolderId folder, const std::string& path, const
     record.context = entry.disk->context;
     record.context.raise(entry.disk->dot);
   }
-  // Only on its own path does the restored version stand for the loser; elsewhere it is a copy, and this
-  // path's entry is resolved as such.
+  // Only on its own path does the restored version stand for the loser; elsewhere it is a copy, and
+  // this path's entry is resolved as such.
   if (target == path) {
     record.context.merge(conflict->loser.context);
     record.context.raise(loser);

@@ -1,4 +1,5 @@
-// Pending paths that cannot be begun yet: before the first scan has looked at them, and where there is no room.
+// Pending paths that cannot be begun yet: before the first scan has looked at them, and where there
+// is no room.
 #include "node/replica/impl.h"
 
 namespace syncline {
@@ -33,7 +34,8 @@ void Replica::Impl::looked_at(const PathKey& key) {
   const auto entry = index.get(key.folder, key.path);
   if (!owns(key.folder) || !entry || !entry->pending()) return;
   const bool fits = what.dot == entry->live->dot;
-  begin_work(key, *entry, what.from, fits ? what.bytes : std::nullopt, fits ? what.delta : std::nullopt);
+  begin_work(key, *entry, what.from, fits ? what.bytes : std::nullopt,
+             fits ? what.delta : std::nullopt);
 }
 
 void Replica::Impl::drop_awaited(const PathKey& key) {
@@ -68,8 +70,9 @@ void Replica::Impl::put_off(FolderId folder, bool merely_large) {
   crowded_since.try_emplace(folder, now.mono_ms);
 }
 
-// Takes up pending paths that found no room when they came: passes over the pending list in tree order, a slice at a time, until one pass
-// has met nothing that it could not start. Deletions follow in a pass of their own.
+// Takes up pending paths that found no room when they came: passes over the pending list in tree
+// order, a slice at a time, until one pass has met nothing that it could not start. Deletions
+// follow in a pass of their own.
 void Replica::Impl::next_backlog() {
   if (backlog.empty() || now.mono_ms < backlog_at_ms) return;
   for (const FolderId folder : std::vector<FolderId>(backlog.begin(), backlog.end())) {
@@ -77,7 +80,9 @@ void Replica::Impl::next_backlog() {
     Pass& pass = passes[folder];
     const std::size_t before = works.size();
     bool more = true;
-    for (unsigned slices = 0; more && slices < tuning::backlog_slices && works.size() < tuning::works_max * 3 / 4; ++slices) {
+    for (unsigned slices = 0;
+         more && slices < tuning::backlog_slices && works.size() < tuning::works_max * 3 / 4;
+         ++slices) {
       const auto slice = index.pending(folder, pass.cursor, 256);
       for (const std::string& path : slice) {
         const PathKey key{folder, path};

@@ -1,5 +1,6 @@
-// When this node holds an actor's log up to some seq. Logs are compacted: who sends one leaves out what somebody else has overwritten, and what
-// overwrote it comes with that one's log. Should its only holder forget it before that (a loss of power, an old image restored), the overwritten
+// When this node holds an actor's log up to some seq. Logs are compacted: who sends one leaves out
+// what somebody else has overwritten, and what overwrote it comes with that one's log. Should its
+// only holder forget it before that (a loss of power, an old image restored), the overwritten
 // version lives again, and a node that had counted it as held would never ask for it.
 #include <algorithm>
 
@@ -22,7 +23,8 @@ void Replica::Impl::take_claim(const Entries& m) {
   claim.upto = m.upto;
   claim.seen = std::max(claim.seen, m.upto);
   claim.needs.merge(m.needs);
-  claim.wait_ms = std::clamp<std::uint64_t>(2 * claim.wait_ms, tuning::foreign_gap_ms, tuning::claim_ms_max);
+  claim.wait_ms =
+      std::clamp<std::uint64_t>(2 * claim.wait_ms, tuning::foreign_gap_ms, tuning::claim_ms_max);
   claim.until_ms = now.mono_ms + claim.wait_ms;
   settle_claims();
 }
@@ -50,10 +52,12 @@ void Replica::Impl::settle_claims() {
 }
 
 bool Replica::Impl::is_known_beyond(const ActorId& actor, std::uint64_t seq) const {
-  return std::any_of(links.begin(), links.end(), [&](const auto& l) { return l.second.vector.get(actor) > seq; });
+  return std::any_of(links.begin(), links.end(),
+                     [&](const auto& l) { return l.second.vector.get(actor) > seq; });
 }
 
-// What was taken in vain, and of which nobody has more: those who had it have forgotten it, and would never ask for it.
+// What was taken in vain, and of which nobody has more: those who had it have forgotten it, and
+// would never ask for it.
 void Replica::Impl::expire_claims() {
   const std::vector<NodeId>& all = member_ids();
   const bool all_linked = std::all_of(all.begin(), all.end(), [this](const NodeId& m) {
@@ -87,7 +91,9 @@ void Replica::Impl::load_claims() {
   for (Reader r(saved); r.ok() && r.left() > 0;) {
     const auto actor = r.id<ActorId>();
     const std::uint64_t seen = r.u64();
-    if (r.ok() && index.vector().get(actor) < seen) claims[actor] = {.upto = 0, .seen = seen, .needs = {}, .until_ms = tuning::foreign_gap_ms, .wait_ms = 0};
+    if (r.ok() && index.vector().get(actor) < seen)
+      claims[actor] = {
+          .upto = 0, .seen = seen, .needs = {}, .until_ms = tuning::foreign_gap_ms, .wait_ms = 0};
   }
 }
 

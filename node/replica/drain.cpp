@@ -44,7 +44,8 @@ void Replica::Impl::on(Peer& peer, Settled& m) {
     draining.phase = Phase::leaving;
     draining.left_ms = now.mono_ms;
     draining.round = 0;
-    log(false, peer.name + " has everything that is here; no longer ready, until `syncline resume`");
+    log(false,
+        peer.name + " has everything that is here; no longer ready, until `syncline resume`");
   } else if (draining.phase == Phase::leaving && own_seq > draining.asked_seq) {
     draining.round = 0;  // something has been written since it was asked
   } else if (draining.phase == Phase::leaving) {
@@ -57,15 +58,22 @@ void Replica::Impl::on(Peer& peer, Settled& m) {
 bool Replica::Impl::has_all_of(const Settling& settling) const {
   if (!index.vector().covers(settling.vector)) return false;
   if (planted(Fault::records_are_enough)) return true;
-  if (!std::all_of(settling.folders.begin(), settling.folders.end(), [this](FolderId folder) { return owns(folder); })) return false;
+  if (!std::all_of(settling.folders.begin(), settling.folders.end(),
+                   [this](FolderId folder) { return owns(folder); }))
+    return false;
   const auto fetching = [](const auto& f) { return f.second.purpose == Fetch::For::version; };
   if (!version_queue.empty() || !version_jobs.empty() || !later_versions.empty()) return false;
   if (std::any_of(fetches.begin(), fetches.end(), fetching)) return false;
-  const auto works_here = [this](FolderId folder) { return !stopped.contains(folder) && scanned.contains(folder); };
+  const auto works_here = [this](FolderId folder) {
+    return !stopped.contains(folder) && scanned.contains(folder);
+  };
   // A path that is held here shows something else, or nothing.
-  const auto holds = [this](FolderId folder) { return index.counts(folder).unapplied + index.counts(folder).unpublished > 0; };
+  const auto holds = [this](FolderId folder) {
+    return index.counts(folder).unapplied + index.counts(folder).unpublished > 0;
+  };
   if (std::any_of(settling.folders.begin(), settling.folders.end(), holds)) return false;
-  return std::all_of(options.folders.begin(), options.folders.end(), works_here) && !is_pending(settling.vector, true);
+  return std::all_of(options.folders.begin(), options.folders.end(), works_here) &&
+         !is_pending(settling.vector, true);
 }
 
 void Replica::Impl::tick_drain() {
@@ -78,11 +86,14 @@ void Replica::Impl::tick_drain() {
   if (due) settle_due_ms = now.mono_ms + tuning::settle_ms;
   // What is read for its delta has no record yet that others could have.
   using Phase = DrainView::Phase;
-  const bool asks = draining.phase == Phase::spreading ||
-                    (draining.phase == Phase::leaving && now.mono_ms >= draining.left_ms + tuning::leave_ms);
+  const bool asks =
+      draining.phase == Phase::spreading ||
+      (draining.phase == Phase::leaving && now.mono_ms >= draining.left_ms + tuning::leave_ms);
   const bool all_written =
-      publishing.empty() && std::all_of(options.folders.begin(), options.folders.end(),
-                                        [this](FolderId folder) { return scanned.contains(folder) || paused.contains(folder); });
+      publishing.empty() &&
+      std::all_of(options.folders.begin(), options.folders.end(), [this](FolderId folder) {
+        return scanned.contains(folder) || paused.contains(folder);
+      });
   if (asks && draining.round == 0 && all_written) ask_to_settle();
 }
 
@@ -97,12 +108,14 @@ Status Replica::drain(Now now) {
   Impl& r = *impl_;
   r.now = now;
   const auto& members = r.member_ids();
-  if (std::all_of(members.begin(), members.end(), [&r](const NodeId& m) { return m == r.options.self; }))
+  if (std::all_of(members.begin(), members.end(),
+                  [&r](const NodeId& m) { return m == r.options.self; }))
     return fail(Error::Code::refused, "this node is the only member: nobody else has its files");
   r.index.put_meta(kDrainKey, "1");
   using Phase = DrainView::Phase;
   Drain& d = r.draining;
-  d.phase = d.phase == Phase::off || d.phase == Phase::spreading ? Phase::spreading : Phase::leaving;
+  d.phase =
+      d.phase == Phase::off || d.phase == Phase::spreading ? Phase::spreading : Phase::leaving;
   d.round = 0;
   return {};
 }
@@ -119,7 +132,7 @@ DrainView Replica::drain_view() const {
   for (const NodeId& m : r.member_ids()) {
     const auto link = r.links.find(m);
     if (m == r.options.self) continue;
-    (r.draining.have.contains(m)                       ? view.have
+    (r.draining.have.contains(m)                     ? view.have
      : link != r.links.end() && link->second.greeted ? view.lacking
                                                      : view.absent)
         .push_back(m);

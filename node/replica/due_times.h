@@ -9,7 +9,8 @@
 
 namespace syncline {
 
-// When each of some paths is due. What is due costs its own number, however many wait. Owner's thread; times are monotonic, in ms.
+// When each of some paths is due. What is due costs its own number, however many wait. Owner's
+// thread; times are monotonic, in ms.
 class DueTimes {
  public:
   static constexpr std::uint64_t never = UINT64_MAX;

@@ -11,7 +11,8 @@ constexpr std::size_t kEventsMax = 512;
 constexpr std::size_t kBytesMax = 16 << 20;  // one event may bring a signature on top of that
 static_assert(kBytesMax + limits::kept_signature_bytes < limits::kv_batch_bytes);
 
-std::vector<Effect> step_batch(Replica& replica, const Index& index, std::deque<Event>& events, const std::function<Now()>& now) {
+std::vector<Effect> step_batch(Replica& replica, const Index& index, std::deque<Event>& events,
+                               const std::function<Now()>& now) {
   std::vector<Effect> all;
   const auto step = [&](const Event& event, bool more) {
     auto effects = replica.step(event, now(), more);

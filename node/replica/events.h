@@ -6,18 +6,18 @@
 #include <variant>
 #include <vector>
 
-#include "protocol/ignore.h"
 #include "protocol/ids.h"
+#include "protocol/ignore.h"
 #include "protocol/lane.h"
 #include "protocol/record.h"
 #include "storage/folder/folder.h"
 
-// What goes into the replica and what comes out of it. Plain values, so that the simulator and the real node
-// drive the same core.
+// What goes into the replica and what comes out of it. Plain values, so that the simulator and the
+// real node drive the same core.
 namespace syncline {
 
-// A point in the node's time. `mono_ms` never goes back; `wall_ms` (since the Unix epoch) is whatever the
-// machine's clock says.
+// A point in the node's time. `mono_ms` never goes back; `wall_ms` (since the Unix epoch) is
+// whatever the machine's clock says.
 struct Now {
   std::uint64_t mono_ms = 0;
   std::uint64_t wall_ms = 0;
@@ -25,9 +25,10 @@ struct Now {
 
 using JobId = std::uint64_t;
 
-// Work on the folder, done elsewhere (worker threads, or at once in the simulator). Jobs with the same
-// `strand` run in the order in which they were given out; others in any order, at the same time. But for what is new in one directory
-// (new_directories.h): that goes together, and may cross a look at one of its paths.
+// Work on the folder, done elsewhere (worker threads, or at once in the simulator). Jobs with the
+// same `strand` run in the order in which they were given out; others in any order, at the same
+// time. But for what is new in one directory (new_directories.h): that goes together, and may cross
+// a look at one of its paths.
 struct ApplyJob {
   ApplyRequest request;
   bool waits = false;  // for looks at its path, and goes alone: something was in its way before
@@ -105,17 +106,18 @@ struct FileJob {
   std::string strand;
   bool bulk = false;  // may wait for jobs that are not
   std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob,
-               StageDeltaJob, StageVersionJob, StageDropJob, RoomJob, HasVersionJob, DropVersionJob, MakeDeltaJob, RestoreTimeJob>
+               StageDeltaJob, StageVersionJob, StageDropJob, RoomJob, HasVersionJob, DropVersionJob,
+               MakeDeltaJob, RestoreTimeJob>
       work;
 };
 
-// A job's outcome: what its Folder call returned (bool: HasVersionJob; Signature: staged or null; Bytes: read
-// or delta; a number: free bytes).
+// A job's outcome: what its Folder call returned (bool: HasVersionJob; Signature: staged or null;
+// Bytes: read or delta; a number: free bytes).
 struct Staged {
   std::shared_ptr<const Signature> signature;
 };
-using FileOutcome =
-    std::variant<ApplyResult, Result<SharedBytes>, StageProgress, Result<Staged>, bool, Result<Fingerprint>, Result<std::uint64_t>>;
+using FileOutcome = std::variant<ApplyResult, Result<SharedBytes>, StageProgress, Result<Staged>,
+                                 bool, Result<Fingerprint>, Result<std::uint64_t>>;
 
 // ---- events
 // -----------------------------------------------------------------------------------------------------------------
@@ -159,15 +161,15 @@ struct FolderStopped {
   FolderId folder = 0;
   std::string reason;
   bool paused = false;  // by an administrator
-};  // empty reason: it goes on, and a ScanFinished follows
+};                      // empty reason: it goes on, and a ScanFinished follows
 struct ScanFinished {
   FolderId folder = 0;
 };  // every difference of the first scan, or of one by changed rules, was given as Observed before
 struct IgnoreChanged {
   FolderId folder = 0;
   std::shared_ptr<const IgnoreRules> rules;
-};  // the folder's rules as of now. Told before anything is observed, and whenever they change; the ScanFinished of a scan by these
-    // rules follows
+};  // the folder's rules as of now. Told before anything is observed, and whenever they change; the
+    // ScanFinished of a scan by these rules follows
 struct WroteLate {
   FolderId folder = 0;
   LateWrite late;
@@ -176,16 +178,17 @@ struct KeptFound {
   FolderId folder = 0;
   std::vector<Hash128> contents;
   std::vector<Record> losers{};  // what they were, as far as they say so (Folder::loser)
-};  // after a start: kept versions that no open conflict needs
+};                               // after a start: kept versions that no open conflict needs
 struct Tick {};
 
-using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable, Observed, FileDone, Durable,
-                           FolderStopped, ScanFinished, IgnoreChanged, WroteLate, KeptFound, Tick>;
+using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable,
+                           Observed, FileDone, Durable, FolderStopped, ScanFinished, IgnoreChanged,
+                           WroteLate, KeptFound, Tick>;
 
 // ---- effects
 // ----------------------------------------------------------------------------------------------------------------
-// The owner commits the index first, then carries the effects out in order: nothing leaves that a crash of
-// the process could undo.
+// The owner commits the index first, then carries the effects out in order: nothing leaves that a
+// crash of the process could undo.
 
 struct Send {
   NodeId peer;
@@ -201,8 +204,8 @@ struct LookAt {
   std::string path;
   bool subtree = false;
   bool asked = false;
-};  // observe this path (again), always reading it; asked: reading only what has changed, and coming back as
-    // an Observed that was asked for, whatever was found
+};  // observe this path (again), always reading it; asked: reading only what has changed, and
+    // coming back as an Observed that was asked for, whatever was found
 struct FlushIndex {};      // somebody waits for durability
 struct MembersChanged {};  // records of the cluster's own folder changed
 struct WaitOver {
@@ -216,6 +219,7 @@ struct LogLine {
   std::string text;
 };
 
-using Effect = std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver, LogLine>;
+using Effect =
+    std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver, LogLine>;
 
 }  // namespace syncline

@@ -11,7 +11,8 @@ namespace syncline {
 void Replica::Impl::start_fetch(Fetch fetch, const NodeId& first) {
   const Hash128 hash = fetch.hash;
   if (const auto it = fetches.find(hash); it != fetches.end()) {
-    // Only a conflict's bytes can meet a fetch of the same content: paths take turns by take_staging().
+    // Only a conflict's bytes can meet a fetch of the same content: paths take turns by
+    // take_staging().
     if (it->second.purpose == Fetch::For::version && fetch.purpose == Fetch::For::work) {
       content_failed(fetch.path, tuning::retry_min_ms);
     } else if (const auto entry = fetch.purpose == Fetch::For::version
@@ -30,7 +31,8 @@ void Replica::Impl::start_fetch(Fetch fetch, const NodeId& first) {
   fetch.serial = next_fetch++;
   Fetch& f = fetches[hash] = std::move(fetch);
   if (links.contains(first)) f.peer = f.first = first;
-  if (const NodeId before = before_in_line(f, first); !before.is_zero()) f.peer = before, f.in_line = true;
+  if (const NodeId before = before_in_line(f, first); !before.is_zero())
+    f.peer = before, f.in_line = true;
   // Anything that takes more than one piece may have been begun before.
   if (f.encoding == Encoding::raw && f.size > limits::range_bytes) {
     return start_fetch_job(f, StageProgressJob{hash});
@@ -41,7 +43,8 @@ void Replica::Impl::start_fetch(Fetch fetch, const NodeId& first) {
 
 void Replica::Impl::choose_peer(Fetch& fetch) {
   fetch.in_line = false;
-  if (const auto first = links.find(fetch.first); first != links.end() && first->second.greeted && !fetch.tried.contains(fetch.first)) {
+  if (const auto first = links.find(fetch.first);
+      first != links.end() && first->second.greeted && !fetch.tried.contains(fetch.first)) {
     fetch.peer = fetch.first;
     return;
   }
@@ -58,7 +61,8 @@ void Replica::Impl::choose_peer(Fetch& fetch) {
 
 // What a peer owes us is bounded, so that its queues are.
 static bool credit_left(const Peer& peer, std::size_t credit = tuning::bulk_credit_bytes) {
-  return (peer.owed_bytes < credit && peer.wants.size() < tuning::small_wants_max) || planted(Fault::credit_ignored);
+  return (peer.owed_bytes < credit && peer.wants.size() < tuning::small_wants_max) ||
+         planted(Fault::credit_ignored);
 }
 
 // Takes a want off the peer's account, because it was answered or never will be.
@@ -70,7 +74,9 @@ static WantRef take_want(Peer& peer, std::map<std::uint64_t, WantRef>::iterator 
 }
 
 // What has come and is not on disk yet is bounded, too: the link may be faster.
-static bool is_far_ahead(const Fetch& f) { return f.encoding == Encoding::raw && f.asked >= f.written + tuning::unwritten_bytes; }
+static bool is_far_ahead(const Fetch& f) {
+  return f.encoding == Encoding::raw && f.asked >= f.written + tuning::unwritten_bytes;
+}
 
 // Asks for as much as the credit allows.
 void Replica::Impl::ask(Fetch& f) {
@@ -79,7 +85,8 @@ void Replica::Impl::ask(Fetch& f) {
   const auto link = links.find(f.peer);
   if (link == links.end()) return;  // nobody left: fetch_timeouts() ends it
   Peer& peer = link->second;
-  const std::size_t credit = tuning::bulk_credit_bytes + (sought(f.path) ? tuning::sought_credit_bytes : 0);
+  const std::size_t credit =
+      tuning::bulk_credit_bytes + (sought(f.path) ? tuning::sought_credit_bytes : 0);
   const std::size_t step = std::min<std::uint64_t>(f.total - f.asked, tuning::asked_at_once_bytes);
   const bool may = peer.owed_bytes + step <= credit || planted(Fault::credit_ignored);
   while (may && f.asked < f.total && credit_left(peer, credit) && !is_far_ahead(f)) {
@@ -91,7 +98,8 @@ void Replica::Impl::ask(Fetch& f) {
                     .base = f.base,
                     .encoding = f.encoding,
                     .offset = f.asked};
-    item.length = static_cast<std::uint32_t>(std::min<std::uint64_t>(f.total - f.asked, limits::range_bytes));
+    item.length =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(f.total - f.asked, limits::range_bytes));
     f.asked += item.length;
     peer.wants[item.id] = {f.hash, item.offset, item.length};
     peer.owed_bytes += item.length;
@@ -130,7 +138,8 @@ void Replica::Impl::on(Peer& peer, Piece& m) {
     it->second.progress_ms = now.mono_ms;
     peer.lane_progress_ms[it->second.is_bulk()] = now.mono_ms;
   }
-  if (it != fetches.end() && it->second.peer == peer.node && !it->second.finishing && it->second.progress_known)
+  if (it != fetches.end() && it->second.peer == peer.node && !it->second.finishing &&
+      it->second.progress_known)
     take_piece(it->second, ref, m);
   ask_more(peer);
 }
@@ -158,7 +167,8 @@ void Replica::Impl::take_piece(Fetch& f, const WantRef& ref, Piece& m) {
 
 void Replica::Impl::write_arrived(Fetch& f) {
   StageWriteJob job{f.hash, {}, f.size};
-  for (std::size_t bytes = 0; !f.arrived.empty() && bytes < tuning::written_at_once_bytes; f.arrived.erase(f.arrived.begin())) {
+  for (std::size_t bytes = 0; !f.arrived.empty() && bytes < tuning::written_at_once_bytes;
+       f.arrived.erase(f.arrived.begin())) {
     auto& [offset, piece] = *f.arrived.begin();
     bytes += piece.size();
     f.writing.push_back(offset);
@@ -172,8 +182,10 @@ void Replica::Impl::ask_more(Peer& peer) {
   for (auto it = hungry.begin(); it != hungry.end() && credit_left(peer);) {
     const auto fetch = fetches.find(*it);
     const bool over = fetch == fetches.end() || fetch->second.asked >= fetch->second.total;
-    if (over || fetch->second.peer == peer.node) it = hungry.erase(it);  // ask() puts it back
-    else ++it;
+    if (over || fetch->second.peer == peer.node)
+      it = hungry.erase(it);  // ask() puts it back
+    else
+      ++it;
     if (!over && fetch->second.peer == peer.node) ask(fetch->second);
   }
 }
@@ -185,13 +197,15 @@ void Replica::Impl::on(Peer& peer, Unavailable& m) {
   const auto it = fetches.find(hash);
   if (it != fetches.end()) std::erase(it->second.want_ids, m.id);
   if (it != fetches.end() && it->second.peer == peer.node && !it->second.finishing) {
-    if (it->second.encoding == Encoding::raw && !it->second.in_line) it->second.refused.insert(peer.node);
+    if (it->second.encoding == Encoding::raw && !it->second.in_line)
+      it->second.refused.insert(peer.node);
     fetch_failed_at(hash);
   }
   ask_more(peer);
 }
 
-// The peer being asked cannot give it: the whole instead of the delta, then the next peer, then later.
+// The peer being asked cannot give it: the whole instead of the delta, then the next peer, then
+// later.
 void Replica::Impl::fetch_failed_at(Hash128 hash) {
   Fetch& f = fetches.at(hash);
   forget_wants(f);
@@ -203,7 +217,9 @@ void Replica::Impl::fetch_failed_at(Hash128 hash) {
     fetches.erase(hash);
     return start_fetch(std::move(whole), peer);
   }
-  if (!f.peer.is_zero() && !f.in_line) f.tried.insert(f.peer);  // who stands before this node may have it in the end, or say that it has not
+  if (!f.peer.is_zero() && !f.in_line)
+    f.tried.insert(
+        f.peer);  // who stands before this node may have it in the end, or say that it has not
   f.peer = {};
   f.asked = f.written;  // writes under way still count
   if (!f.writing.empty() || !f.progress_known) return;
@@ -218,12 +234,17 @@ void Replica::Impl::fetch_failed_at(Hash128 hash) {
   start_fetch_job(f, StageProgressJob{hash});
 }
 
-// The path has moved on to another content: what is on its way is no use any more, and may be nowhere by now.
+// The path has moved on to another content: what is on its way is no use any more, and may be
+// nowhere by now.
 void Replica::Impl::abandon_fetch(const PathKey& key, const Content& wanted) {
   const auto work = works.find(key);
-  if (work == works.end() || work->second.applying || work->second.target.content.hash == wanted.hash) return;
+  if (work == works.end() || work->second.applying ||
+      work->second.target.content.hash == wanted.hash)
+    return;
   const auto fetch = fetches.find(work->second.target.content.hash);
-  if (fetch == fetches.end() || fetch->second.purpose != Fetch::For::work || fetch->second.path != key) return;
+  if (fetch == fetches.end() || fetch->second.purpose != Fetch::For::work ||
+      fetch->second.path != key)
+    return;
   forget_wants(fetch->second);
   fetches.erase(fetch);
   end_work(key);
@@ -231,14 +252,19 @@ void Replica::Impl::abandon_fetch(const PathKey& key, const Content& wanted) {
 
 // What was fetched of a content that nobody here wants any more.
 void Replica::Impl::drop_staged(FolderId folder, const Hash128& hash) {
-  if (hash.is_zero() || staging.contains(hash) || fetches.contains(hash) || index.conflict_needs(hash)) return;
+  if (hash.is_zero() || staging.contains(hash) || fetches.contains(hash) ||
+      index.conflict_needs(hash))
+    return;
   start_job(folder, "#" + to_hex(hash), true, StageDropJob{hash});
 }
 
 // The same of a path that nothing is done to now: something may have come before an attempt failed.
 void Replica::Impl::drop_replaced(const PathEntry& before, const Content& now) {
-  if (!before.live || !before.pending() || before.live->content.kind != Kind::file || before.live->content.hash == now.hash) return;
-  if (!works.contains({before.live->folder, before.live->path})) drop_staged(before.live->folder, before.live->content.hash);
+  if (!before.live || !before.pending() || before.live->content.kind != Kind::file ||
+      before.live->content.hash == now.hash)
+    return;
+  if (!works.contains({before.live->folder, before.live->path}))
+    drop_staged(before.live->folder, before.live->content.hash);
 }
 
 // What has been asked is on its way, though nobody waits for it: a place is free when it has come.
@@ -288,7 +314,8 @@ void Replica::Impl::fetch_job_done(const FetchJob& job, FileOutcome& outcome) {
     if (*staged) {
       f.progress_ms = now.mono_ms;
       f.later.insert(written.begin(), written.end());
-      while (f.later.erase(f.written) > 0) f.written = std::min(f.size, f.written + limits::range_bytes);
+      while (f.later.erase(f.written) > 0)
+        f.written = std::min(f.size, f.written + limits::range_bytes);
       go_on_relaying(hash, false);
     } else {
       f.failed = true;
@@ -322,9 +349,9 @@ void Replica::Impl::end_fetch(Hash128 hash, bool ok) {
       if (!ok)
         version_in_vain(c, f.refused);
       else if (f.size <= limits::range_bytes) {
-        version_jobs[start_job(
-            f.path.folder, "#" + to_hex(hash), false,
-            StageVersionJob{hash, f.size, SharedBytes(std::move(f.delta))})] = {c, false};
+        version_jobs[start_job(f.path.folder, "#" + to_hex(hash), false,
+                               StageVersionJob{hash, f.size, SharedBytes(std::move(f.delta))})] = {
+            c, false};
       }
       break;
     }
@@ -375,7 +402,9 @@ void Replica::Impl::fetch_timeouts() {
     const std::size_t owed = peer.wants.size();
     for (auto want = peer.wants.begin(); want != peer.wants.end();) {  // an answer may be lost
       const auto it = want++;
-      if (it->second.forgotten_ms != 0 && now.mono_ms > it->second.forgotten_ms + tuning::want_timeout_ms) take_want(peer, it);
+      if (it->second.forgotten_ms != 0 &&
+          now.mono_ms > it->second.forgotten_ms + tuning::want_timeout_ms)
+        take_want(peer, it);
     }
     if (peer.wants.size() < owed) ask_more(peer);
   }
@@ -384,9 +413,11 @@ void Replica::Impl::fetch_timeouts() {
     const bool waiting = !f.finishing && f.writing.empty() && f.progress_known;
     // The lane is one queue: while pieces of others come, this one's may be behind them.
     const auto link = links.find(f.peer);
-    const std::uint64_t lane_ms = link == links.end() ? 0 : link->second.lane_progress_ms[f.is_bulk()];
+    const std::uint64_t lane_ms =
+        link == links.end() ? 0 : link->second.lane_progress_ms[f.is_bulk()];
     const bool is_late = now.mono_ms > std::max(f.progress_ms, lane_ms) + tuning::want_timeout_ms ||
-                         now.mono_ms > f.progress_ms + (f.in_line ? tuning::relay_timeout_ms : tuning::want_expiry_ms);
+                         now.mono_ms > f.progress_ms + (f.in_line ? tuning::relay_timeout_ms
+                                                                  : tuning::want_expiry_ms);
     if (waiting && (f.peer.is_zero() || is_late)) late.push_back(hash);
   }
   for (const Hash128& hash : late) {

@@ -19,8 +19,8 @@ void Replica::Impl::begin_find(std::uint64_t id, Find& find) {
   judge_find(id, find);
 }
 
-// What is known by now, and what to do about it. `just_changed`: the path is as the index says at this very
-// moment.
+// What is known by now, and what to do about it. `just_changed`: the path is as the index says at
+// this very moment.
 void Replica::Impl::judge_find(std::uint64_t id, Find& find, bool just_changed) {
   if (find.second_row || find.state != State::under_way) return;
   if (stopped.contains(find.path.folder)) {
@@ -31,7 +31,8 @@ void Replica::Impl::judge_find(std::uint64_t id, Find& find, bool just_changed) 
   if (is_withheld(find.path, entry)) return end_find(id, find, State::nowhere);
   const bool live = is_live(entry);
   if (live && entry->pending()) return bring(find);
-  if (live && (just_changed || !find.waiting.contains(options.self))) return end_find(id, find, State::here);
+  if (live && (just_changed || !find.waiting.contains(options.self)))
+    return end_find(id, find, State::here);
   if (!find.looking) {
     find.looking = true;
     want_look(find.path, {{}, id});
@@ -97,7 +98,8 @@ void Replica::Impl::tick_finds() {
       find.silent.merge(find.waiting);
       find.waiting.clear();
       judge_find(id, find);
-    } else if ((find.hastened && !works.contains(find.path)) || stopped.contains(find.path.folder)) {
+    } else if ((find.hastened && !works.contains(find.path)) ||
+               stopped.contains(find.path.folder)) {
       judge_find(id, find);
     }
   }
@@ -123,7 +125,9 @@ bool Replica::Impl::missed_lately(const PathKey& key) {
 }
 
 void Replica::Impl::remember_miss(const PathKey& key) {
-  const auto old = [&](const Finds::Miss& miss) { return now.mono_ms >= miss.since_ms + tuning::miss_ms; };
+  const auto old = [&](const Finds::Miss& miss) {
+    return now.mono_ms >= miss.since_ms + tuning::miss_ms;
+  };
   if (finds.misses.size() >= tuning::misses_max && !finds.misses.contains(key)) {
     std::erase_if(finds.misses, [&](const auto& m) { return old(m.second); });
     if (finds.misses.size() >= tuning::misses_max) finds.misses.clear();

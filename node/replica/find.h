@@ -1,6 +1,6 @@
 #pragma once
-// Fetch on miss, as the replica keeps it (find.cpp): who is looked for, who was asked, what was found
-// nowhere.
+// Fetch on miss, as the replica keeps it (find.cpp): who is looked for, who was asked, what was
+// found nowhere.
 #include <cstdint>
 #include <map>
 #include <set>
@@ -13,21 +13,23 @@
 namespace syncline {
 
 namespace tuning {
-inline constexpr std::size_t finds_max = 256;  // of this node's readers, those in the second row included
-// Above what others may have asked of a peer, so that what a reader waits for is never behind them. Both
-// together stay below what the daemon keeps for a full lane.
+inline constexpr std::size_t finds_max =
+    256;  // of this node's readers, those in the second row included
+// Above what others may have asked of a peer, so that what a reader waits for is never behind them.
+// Both together stay below what the daemon keeps for a full lane.
 inline constexpr std::size_t sought_credit_bytes = 2 << 20;
 inline constexpr std::size_t questions_max = 4096;  // of peers, waiting for a look at the disk
 inline constexpr std::size_t misses_max = 4096;     // paths found nowhere lately
 inline constexpr std::uint64_t miss_ms = 1000;      // how lately
-// Of one path within that time; the next reader gets the answer from memory. Not the first one: who looks
-// whether a name is taken, uploads to it and reads it back must not be told what was true before.
+// Of one path within that time; the next reader gets the answer from memory. Not the first one: who
+// looks whether a name is taken, uploads to it and reads it back must not be told what was true
+// before.
 inline constexpr unsigned misses_asked = 8;
 }  // namespace tuning
 
-// A path that readers wait for. At most two of one path at a time: the one whose questions are out, and
-// behind it one that all who came since share. An answer speaks of the moment at which it was given: whoever
-// came later must not be told it.
+// A path that readers wait for. At most two of one path at a time: the one whose questions are out,
+// and behind it one that all who came since share. An answer speaks of the moment at which it was
+// given: whoever came later must not be told it.
 struct Find {
   PathKey path{};
   FindView::State state = FindView::State::under_way;
@@ -53,7 +55,8 @@ struct Finds {
   std::map<PathKey, std::uint64_t> first_row, second_row;
   std::uint64_t next_id = 1;
 
-  // Looks at the disk, one of a path at a time; `later` came while it was under way and wants another.
+  // Looks at the disk, one of a path at a time; `later` came while it was under way and wants
+  // another.
   struct Looking {
     std::vector<DiskQuestion> now, later;
   };

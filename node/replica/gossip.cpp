@@ -11,8 +11,10 @@ namespace syncline {
 
 void Replica::Impl::send(const NodeId& node, Lane lane, const Message& message) {
   SharedParts parts = encode_shared(message);
-  // Pieces of large files are as a rule compressed already, and a fast link is faster than the compression.
-  effects.push_back(Send{node, lane, lane == Lane::small ? pack(std::move(parts)) : std::move(parts)});
+  // Pieces of large files are as a rule compressed already, and a fast link is faster than the
+  // compression.
+  effects.push_back(
+      Send{node, lane, lane == Lane::small ? pack(std::move(parts)) : std::move(parts)});
 }
 
 void Replica::Impl::link_up(const NodeId& node) {
@@ -40,9 +42,12 @@ void Replica::Impl::link_down(const NodeId& node) {
   choose_near();
   std::erase_if(streams, [&](const auto& s) { return s.second.peer == node; });
   std::erase_if(probes, [&](const auto& p) { return p.first.first == node; });
-  // What only this peer claimed to have may never come: it lost power, and its index is back where it was before.
+  // What only this peer claimed to have may never come: it lost power, and its index is back where
+  // it was before.
   std::erase_if(gaps, [&](const auto& gap) {
-    return std::none_of(links.begin(), links.end(), [&](const auto& l) { return l.second.vector.get(gap.first) > index.vector().get(gap.first); });
+    return std::none_of(links.begin(), links.end(), [&](const auto& l) {
+      return l.second.vector.get(gap.first) > index.vector().get(gap.first);
+    });
   });
   settlings.erase(node);
   draining.have.erase(node);
@@ -56,7 +61,8 @@ void Replica::Impl::received(const NodeId& node, const SharedBytes& bytes) {
   if (it == links.end()) return;
   Result<Message> message = decode_shared(bytes);
   if (!message)
-    return problem(fmt::format("{} sent a {}; it was ignored", it->second.name, message.error().message));
+    return problem(
+        fmt::format("{} sent a {}; it was ignored", it->second.name, message.error().message));
   if (!it->second.greeted && !std::holds_alternative<Hello>(*message)) return;
   if (std::holds_alternative<Entries>(*message)) count_answered(it->second, bytes.size());
   std::visit([&](auto& m) { on(it->second, m); }, *message);
@@ -92,17 +98,19 @@ void Replica::Impl::on(Peer& peer, Hello& m) {
   lag.due_ms = 0;
 }
 
-// Ahead of everybody it can see: most likely it is this clock that is wrong, and its times would win over all
-// others' for as long.
+// Ahead of everybody it can see: most likely it is this clock that is wrong, and its times would
+// win over all others' for as long.
 void Replica::Impl::judge_clock() {
   const auto greeted = [](const auto& l) { return l.second.greeted; };
   if (std::none_of(links.begin(), links.end(), greeted)) return;
-  const bool wrong = std::all_of(links.begin(), links.end(),
-                                 [](const auto& l) { return !l.second.greeted || l.second.clock_behind; });
+  const bool wrong = std::all_of(links.begin(), links.end(), [](const auto& l) {
+    return !l.second.greeted || l.second.clock_behind;
+  });
   if (wrong == !clock_problem.empty()) return;
-  clock_problem = wrong ? "this node's clock is more than a minute ahead of every linked member's; set the "
-                          "clocks (chrony or ntpd)"
-                        : "";
+  clock_problem =
+      wrong ? "this node's clock is more than a minute ahead of every linked member's; set the "
+              "clocks (chrony or ntpd)"
+            : "";
   if (wrong) {
     for (const FolderId folder : options.folders) end_awaiting(folder);
     return log(true, clock_problem);
@@ -120,16 +128,19 @@ void Replica::Impl::tick_clock() {
   }
   if (clock_problem.empty()) return;
   for (auto& [node, peer] : links)
-    peer.clock_behind = peer.clock_behind && ours > peer.clock_ms + static_cast<std::int64_t>(limits::clock_ahead_ms);
+    peer.clock_behind = peer.clock_behind &&
+                        ours > peer.clock_ms + static_cast<std::int64_t>(limits::clock_ahead_ms);
   judge_clock();
 }
 
 // Nobody's records are refused, here or by those who are linked.
 bool Replica::Impl::is_understood() const {
   if (!clock_problem.empty()) return false;
-  const bool refuses = std::any_of(refused_until.begin(), refused_until.end(), [this](const auto& r) { return now.mono_ms < r.second; });
+  const bool refuses = std::any_of(refused_until.begin(), refused_until.end(),
+                                   [this](const auto& r) { return now.mono_ms < r.second; });
   return !refuses && std::all_of(links.begin(), links.end(), [this](const auto& l) {
-    return l.second.greeted && l.second.vector.get(options.actor) >= index.vector().get(options.actor);
+    return l.second.greeted &&
+           l.second.vector.get(options.actor) >= index.vector().get(options.actor);
   });
 }
 
@@ -159,9 +170,10 @@ void Replica::Impl::tell_news(Peer& peer) {
   announce(peer, false);
 }
 
-// Everybody hears of a version from its writer. That it has come here is for those whom the writer does not reach: if each node told all
-// others, every change would cost the square of their number. So each tells a few, chosen such that word gets to everyone in about as many
-// steps as their number has digits, whoever is cut off from whom; the others learn by digests.
+// Everybody hears of a version from its writer. That it has come here is for those whom the writer
+// does not reach: if each node told all others, every change would cost the square of their number.
+// So each tells a few, chosen such that word gets to everyone in about as many steps as their
+// number has digits, whoever is cut off from whom; the others learn by digests.
 void Replica::Impl::choose_near() {
   std::vector<Peer*> ring;  // from this node on
   const auto add = [&ring](auto& link) {
@@ -171,7 +183,8 @@ void Replica::Impl::choose_near() {
   const auto after = links.upper_bound(options.self);
   std::for_each(after, links.end(), add);
   std::for_each(links.begin(), after, add);
-  for (std::size_t distance = 1; distance <= ring.size(); distance *= options.gossip.factor) ring[distance - 1]->near = true;
+  for (std::size_t distance = 1; distance <= ring.size(); distance *= options.gossip.factor)
+    ring[distance - 1]->near = true;
   if (ring.size() > options.gossip.all_up_to) return;
   for (Peer* peer : ring) peer->near = true;
 }
@@ -199,7 +212,8 @@ void Replica::Impl::on(Peer& peer, Announce& m) {
 }
 
 void Replica::Impl::push_if_level(Peer& peer) {
-  if (problems.contains({kClusterFolder, ""})) peers_due_ms = 0;  // it may be the last that had to hear what this node wrote
+  if (problems.contains({kClusterFolder, ""}))
+    peers_due_ms = 0;  // it may be the last that had to hear what this node wrote
   if (peer.pushing || own_seq == 0 || peer.vector.get(options.actor) < pushed_seq) return;
   peer.pushing = true;
   peer.push_from = pushed_seq;
@@ -218,8 +232,9 @@ void Replica::Impl::plan_digest(Peer& peer) {
   peer.digest_by = peer.digest_at + tuning::unsettled_ms;
 }
 
-// Whoever has the same vector, or knows ours, needs no more than its hash; whoever does not, asks. While something has just come few have
-// the same: it waits for a quiet moment, and where none comes it costs less to tell the peer first.
+// Whoever has the same vector, or knows ours, needs no more than its hash; whoever does not, asks.
+// While something has just come few have the same: it waits for a quiet moment, and where none
+// comes it costs less to tell the peer first.
 void Replica::Impl::send_digest(Peer& peer) {
   const std::uint64_t settled_at = risen_ms + tuning::settled_ms;
   if (now.mono_ms < std::min(settled_at, peer.digest_by)) {
@@ -243,7 +258,8 @@ void Replica::Impl::on(Peer& peer, Digest& m) {
 
 void Replica::Impl::on(Peer& peer, AskVector&) { announce(peer, true); }
 
-// The peer holds that much. What it has more than this node is remembered, so that nobody need compare whole vectors to find it again.
+// The peer holds that much. What it has more than this node is remembered, so that nobody need
+// compare whole vectors to find it again.
 void Replica::Impl::heard(Peer& peer, const ActorId& actor, std::uint64_t seq) {
   peer.vector.raise(actor, seq);
   if (actor == options.actor) count_heard(peer);
@@ -252,35 +268,43 @@ void Replica::Impl::heard(Peer& peer, const ActorId& actor, std::uint64_t seq) {
   any_leads = true;
 }
 
-// Asks for what the peer has and this node lacks. Where the writer itself is linked its push is probably on
-// the way: others are asked only for a gap that stays.
+// Asks for what the peer has and this node lacks. Where the writer itself is linked its push is
+// probably on the way: others are asked only for a gap that stays.
 void Replica::Impl::look_for_gaps(Peer& peer, bool at_once) {
-  std::erase_if(peer.leads, [&](const ActorId& a) { return index.vector().get(a) >= peer.vector.get(a); });
+  std::erase_if(peer.leads,
+                [&](const ActorId& a) { return index.vector().get(a) >= peer.vector.get(a); });
   for (const ActorId& actor : peer.leads) {
     const auto refused = refused_until.find(actor);
     if (refused != refused_until.end() && now.mono_ms < refused->second) continue;
     const auto [gap, fresh] = gaps.try_emplace(actor, now.mono_ms);
-    if (const auto claim = claims.find(actor); claim != claims.end() && claim->second.upto >= peer.vector.get(actor)) {
+    if (const auto claim = claims.find(actor);
+        claim != claims.end() && claim->second.upto >= peer.vector.get(actor)) {
       if (now.mono_ms < claim->second.until_ms) continue;
-      claim->second.upto = 0, claim->second.needs = {};  // what had overwritten the rest does not come: nobody may have it any more
+      claim->second.upto = 0,
+      claim->second
+          .needs = {};  // what had overwritten the rest does not come: nobody may have it any more
     }
     const bool lost = peer.push_lost == actor;  // no push of it is on its way
     if (lost) peer.push_lost = {};
-    if (at_once || lost || now.mono_ms >= gap->second + gap_patience_ms(peer, actor)) need(peer, actor);
+    if (at_once || lost || now.mono_ms >= gap->second + gap_patience_ms(peer, actor))
+      need(peer, actor);
   }
 }
 
 std::uint64_t Replica::Impl::gap_patience_ms(const Peer& peer, const ActorId& actor) const {
   if (peer.actor == actor) return tuning::gap_ms;
-  const bool writer_linked =
-      std::any_of(links.begin(), links.end(), [&](const auto& l) { return l.second.greeted && l.second.actor == actor; });
+  const bool writer_linked = std::any_of(links.begin(), links.end(), [&](const auto& l) {
+    return l.second.greeted && l.second.actor == actor;
+  });
   return writer_linked ? tuning::foreign_gap_ms : tuning::gap_ms;
 }
 
-// One stream an actor at a time: what comes by another way meanwhile makes its answer shorter, not wrong.
+// One stream an actor at a time: what comes by another way meanwhile makes its answer shorter, not
+// wrong.
 void Replica::Impl::need(Peer& peer, const ActorId& actor) {
   const auto it = streams.find(actor);
-  if (it != streams.end() && now.mono_ms < it->second.since_ms + tuning::want_timeout_ms && links.contains(it->second.peer))
+  if (it != streams.end() && now.mono_ms < it->second.since_ms + tuning::want_timeout_ms &&
+      links.contains(it->second.peer))
     return;
   const std::uint64_t after = taken_upto(actor);
   streams[actor] = {peer.node, after, now.mono_ms};
@@ -303,7 +327,8 @@ static std::size_t wire_bytes(const Entries::Item& item) {
   return entry + (item.attachment ? item.attachment->bytes.size() + 8 : 0);
 }
 
-// What was pushed before the peer had read our Hello is lost: asked again for the same after a while, it gets an answer.
+// What was pushed before the peer had read our Hello is lost: asked again for the same after a
+// while, it gets an answer.
 bool Replica::Impl::may_put_off(Peer& peer, std::uint64_t after) const {
   if (peer.put_off_after != after) {
     peer.put_off_after = after;
@@ -315,14 +340,17 @@ bool Replica::Impl::may_put_off(Peer& peer, std::uint64_t after) const {
 void Replica::Impl::on(Peer& peer, Need& m) {
   for (const Need::Item& wanted : m.items) {
     const std::uint64_t top = index.vector().get(wanted.actor);
-    const bool pushed = wanted.actor == options.actor && peer.pushing && wanted.after >= peer.push_from &&
-                        may_put_off(peer, wanted.after);
+    const bool pushed = wanted.actor == options.actor && peer.pushing &&
+                        wanted.after >= peer.push_from && may_put_off(peer, wanted.after);
     if (pushed || top <= wanted.after) {  // it is on its way already, or there is nothing
       send(peer.node, Lane::small, Entries{wanted.actor, wanted.after, wanted.after, {}, {}});
       continue;
     }
-    auto entries = index.log(wanted.actor, wanted.after, limits::entries_per_message, tuning::entries_bytes);
-    std::erase_if(entries, [top](const LogEntry& e) { return e.seq > top; });  // here, but not held yet (claims)
+    auto entries =
+        index.log(wanted.actor, wanted.after, limits::entries_per_message, tuning::entries_bytes);
+    std::erase_if(entries, [top](const LogEntry& e) {
+      return e.seq > top;
+    });  // here, but not held yet (claims)
     Entries reply{wanted.actor, wanted.after, top, {}, {}};
     std::size_t bytes = 0;
     for (const LogEntry& e : entries) {
@@ -331,15 +359,18 @@ void Replica::Impl::on(Peer& peer, Need& m) {
       bytes += wire_bytes(reply.items.back());
     }
     // Cut short: it says so by claiming no more than it carries.
-    if (!entries.empty() && (reply.items.size() < entries.size() ||
-                             entries.size() >= limits::entries_per_message || entries.back().seq < top)) {
+    if (!entries.empty() &&
+        (reply.items.size() < entries.size() || entries.size() >= limits::entries_per_message ||
+         entries.back().seq < top)) {
       reply.upto = entries[reply.items.size() - 1].seq;
     }
     if (reply.items.size() < reply.upto - reply.after) {
       for (const auto& e : index.vector().entries())
-        if (e.actor != wanted.actor && peer.vector.get(e.actor) < e.seq) reply.needs.raise(e.actor, e.seq);
+        if (e.actor != wanted.actor && peer.vector.get(e.actor) < e.seq)
+          reply.needs.raise(e.actor, e.seq);
     }
-    // It has come to the end of ours, and the lane keeps the order: pushes may follow. Before, they would find a gap and be for nothing.
+    // It has come to the end of ours, and the lane keeps the order: pushes may follow. Before, they
+    // would find a gap and be for nothing.
     if (wanted.actor == options.actor) {
       peer.pushing = reply.upto == top;
       peer.push_from = wanted.after;
@@ -348,10 +379,12 @@ void Replica::Impl::on(Peer& peer, Need& m) {
   }
 }
 
-// Of who has a clock far ahead of ours, no record may be: once it is in, everybody's clock follows it. It is let in when that clock has been set
-// right, as its writer cannot take it back: refused for ever, it would hold up all that he writes after it.
+// Of who has a clock far ahead of ours, no record may be: once it is in, everybody's clock follows
+// it. It is let in when that clock has been set right, as its writer cannot take it back: refused
+// for ever, it would hold up all that he writes after it.
 bool Replica::Impl::clock_acceptable(Peer& peer, const Entries& m) {
-  if (peer.clock_ms <= clock_ms(now) + static_cast<std::int64_t>(limits::clock_ahead_ms)) return true;
+  if (peer.clock_ms <= clock_ms(now) + static_cast<std::int64_t>(limits::clock_ahead_ms))
+    return true;
   const std::uint64_t limit_ms = now.wall_ms + limits::clock_ahead_ms;
   for (const auto& item : m.items) {
     const Record* record = std::get_if<Record>(&item.entry);
@@ -359,8 +392,8 @@ bool Replica::Impl::clock_acceptable(Peer& peer, const Entries& m) {
     const std::uint64_t ahead = record->hlc.ms() - now.wall_ms;
     refused_until[m.actor] = now.mono_ms + tuning::refused_ms;
     gaps.erase(m.actor), streams.erase(m.actor);
-    problem(fmt::format("what {} writes is refused: its clock is {} s ahead of this node's", peer.name,
-                            ahead / 1000));
+    problem(fmt::format("what {} writes is refused: its clock is {} s ahead of this node's",
+                        peer.name, ahead / 1000));
     send(peer.node, Lane::control, Refusal{m.actor, ahead});
     return false;
   }
@@ -371,7 +404,8 @@ bool Replica::Impl::clock_acceptable(Peer& peer, const Entries& m) {
 void Replica::Impl::on(Peer& peer, Entries& m) {
   const auto stream = streams.find(m.actor);
   const bool nothing = m.items.empty() && m.upto == m.after;
-  const bool reply = stream != streams.end() && stream->second.peer == peer.node && (nothing || stream->second.after == m.after);
+  const bool reply = stream != streams.end() && stream->second.peer == peer.node &&
+                     (nothing || stream->second.after == m.after);
   if (reply) streams.erase(stream);
   const std::uint64_t have = taken_upto(m.actor);
   if (m.actor == options.actor) return;
@@ -394,18 +428,20 @@ void Replica::Impl::on(Peer& peer, Entries& m) {
   }
   start_accepted();
   take_claim(m);
-  if (reply && peer.vector.get(m.actor) > m.upto) need(peer, m.actor);  // the stream was cut: on with it
+  if (reply && peer.vector.get(m.actor) > m.upto)
+    need(peer, m.actor);  // the stream was cut: on with it
 }
 
 void Replica::Impl::on(Peer& peer, Refusal& m) {
   if (m.actor != options.actor) return;
-  problem(fmt::format("this node's clock is {} s ahead of {}'s, which refuses what it writes; set the "
-                          "clocks (chrony or ntpd)",
-                          m.ahead_ms / 1000, peer.name));
+  problem(
+      fmt::format("this node's clock is {} s ahead of {}'s, which refuses what it writes; set the "
+                  "clocks (chrony or ntpd)",
+                  m.ahead_ms / 1000, peer.name));
 }
 
-// Sends what this step wrote to every linked peer, small contents included: one one-way trip from close() to
-// visible.
+// Sends what this step wrote to every linked peer, small contents included: one one-way trip from
+// close() to visible.
 void Replica::Impl::flush_push() {
   if (own_seq == pushed_seq) return;
   std::size_t first = 0;

@@ -43,7 +43,8 @@ struct Replica::Impl {
   HlcClock clock;
   Hlc saved_clock{};  // as the index has it
   Now now;
-  std::uint64_t ticked_ms = 0;  // when tick() ran last: what is due by time is counted from there, whoever else comes meanwhile
+  std::uint64_t ticked_ms = 0;  // when tick() ran last: what is due by time is counted from there,
+                                // whoever else comes meanwhile
   std::mt19937_64 random;
   std::vector<Effect> effects;
   std::uint64_t started_ms = 0;
@@ -52,7 +53,8 @@ struct Replica::Impl {
   // what this node writes
   std::uint64_t own_seq = 0, pushed_seq = 0;
   std::vector<Entries::Item> push;  // of this step, seqs in (pushed_seq, own_seq]
-  std::deque<Dot> replaced_here;    // versions that this node's applications have overwritten, the latest last
+  std::deque<Dot>
+      replaced_here;  // versions that this node's applications have overwritten, the latest last
 
   std::map<NodeId, Peer> links;
   std::uint64_t peers_due_ms = 0;  // when something is to be said to one of them at the earliest
@@ -68,7 +70,8 @@ struct Replica::Impl {
 
   std::map<PathKey, Work> works;
   std::vector<Rename> renames;
-  std::vector<Rename> past_renames;  // that the run before had under way, until the first scan is over
+  std::vector<Rename>
+      past_renames;  // that the run before had under way, until the first scan is over
   Retries retries;
   std::map<PathKey, Publishing> publishing;
   std::map<Hash128, unsigned> vain_rounds;  // of a conflict's bytes that every member was asked for
@@ -77,14 +80,14 @@ struct Replica::Impl {
   std::set<Hash128> hungry;  // of them, those that may have more to ask for than the credit allowed
   std::multimap<PathKey, Intent> intents;  // of the runs before, until the path has been looked at
   std::vector<unsigned> free_slots;
-  // While a path is observed that a run before was changing when it died, and that shows neither what was there nor what was to be: the
-  // greatest time of what its writer may have seen.
+  // While a path is observed that a run before was changing when it died, and that shows neither
+  // what was there nor what was to be: the greatest time of what its writer may have seen.
   std::optional<Hlc> unsure;
   std::map<PathKey, Disturbed> disturbed;
   std::uint64_t applies_done = 0, disturbed_floor = 0;
   std::set<PathKey> look_after_applies;  // directories, when what is under way below them has ended
   std::map<PathKey, Awaited> awaited;
-  std::vector<Accepted> accepted;  // of the message being read
+  std::vector<Accepted> accepted;      // of the message being read
   std::map<Hash128, PathKey> staging;  // whose staged content this is: one path at a time
   std::multimap<Hash128, PathKey> staging_waiters;
   std::map<JobId, PathKey> work_jobs;
@@ -94,15 +97,16 @@ struct Replica::Impl {
   std::map<FolderId, KnownFile> last_texts;  // written here, for the next one's delta to refer to
   std::map<JobId, PathKey> time_jobs;
   std::map<JobId, VersionJob> version_jobs;
-  DueTimes touched;        // directories whose mtime an apply disturbed: when to set it back
+  DueTimes touched;  // directories whose mtime an apply disturbed: when to set it back
   using Kept = std::pair<FolderId, Hash128>;
   std::set<Kept> kept;  // contents known to be in versions/ though no conflict says so
   std::multimap<std::uint64_t, Conflict> later_versions;  // by when to look again
   std::uint64_t next_timeouts_ms = 0;
-  std::deque<Conflict> version_queue;       // conflicts whose bytes are to be fetched
+  std::deque<Conflict> version_queue;  // conflicts whose bytes are to be fetched
   std::map<FolderId, Pass> passes;
-  std::set<FolderId> backlog;               // folders with pending paths that are not being worked on
-  std::map<FolderId, std::uint64_t> crowded_since;  // with paths among them that are not merely large
+  std::set<FolderId> backlog;  // folders with pending paths that are not being worked on
+  std::map<FolderId, std::uint64_t>
+      crowded_since;  // with paths among them that are not merely large
   std::uint64_t backlog_at_ms = 0;
   std::size_t bulk_works = 0, held_bytes = 0, applying_bytes = 0;
   JobId next_job = 1;
@@ -117,19 +121,25 @@ struct Replica::Impl {
   std::map<FolderId, std::string> stopped;
   std::set<FolderId> paused;  // of these, the ones that an administrator has stopped
   std::set<FolderId> scanned;
-  bool is_new_here(FolderId folder) const { return index.meta(scanned_name(folder)).value_or("").empty(); }  // it has never been scanned to the end
+  bool is_new_here(FolderId folder) const {
+    return index.meta(scanned_name(folder)).value_or("").empty();
+  }  // it has never been scanned to the end
   std::map<PathKey, ProblemView> problems;
   DueTimes unread;  // paths that could not be looked at: when to try again
-  bool fit = false;        // for readers, as the others have been told: their `wait` for all waits for this node
-  bool confirmed = false;  // all have said that it does, and what they had until then is here: readers may come
+  bool fit =
+      false;  // for readers, as the others have been told: their `wait` for all waits for this node
+  bool confirmed =
+      false;  // all have said that it does, and what they had until then is here: readers may come
   bool logged_ready = false;
   static constexpr std::string_view kBeenReady = "been ready";  // in the index
-  bool been_ready = false;  // at some time
+  bool been_ready = false;                                      // at some time
   std::optional<std::uint64_t> cut_off_ms;  // when it was found last that this node has no majority
-  Readiness readiness{.reason = "first scan under way"};  // as tick() has judged: what others are told and what balancers are told agree
-  const VersionVector started_with;  // this index's vector
+  Readiness readiness{.reason = "first scan under way"};  // as tick() has judged: what others are
+                                                          // told and what balancers are told agree
+  const VersionVector started_with;                       // this index's vector
   Lag lag;
-  std::map<PathKey, bool> stuck;  // pending paths that cannot be brought to disk, as their problem says; true: no space
+  std::map<PathKey, bool>
+      stuck;  // pending paths that cannot be brought to disk, as their problem says; true: no space
   std::map<FolderId, Shortage> shortages;
   Drain draining;
   std::map<NodeId, Settling> settlings;
@@ -138,16 +148,18 @@ struct Replica::Impl {
   mutable bool members_known = false;
   mutable std::optional<std::size_t> linked_known{};  // of these, as long as they are the same
   mutable std::string departed;  // why this node is no member any more, or empty
-  std::map<Kept, Drop> drops;  // kept versions that nobody seems to need any more
+  std::map<Kept, Drop> drops;    // kept versions that nobody seems to need any more
   std::map<JobId, Kept> drop_jobs;
   std::map<std::uint64_t, Wait> waits;
-  std::map<NodeId, std::uint64_t> leaving_until;  // members that were ready a moment ago, and may still get readers
+  std::map<NodeId, std::uint64_t>
+      leaving_until;  // members that were ready a moment ago, and may still get readers
   std::map<std::pair<NodeId, std::uint64_t>, LocalProbe> probes;  // of peers, not answered yet
   std::uint64_t next_wait = 1, durable = 0;
   std::uint64_t synced_ms = 0;  // what was on the disk at this time of the wall clock is durable
-  Unsynced unsynced;  // the next such time, once that batch is
+  Unsynced unsynced;            // the next such time, once that batch is
   void note_synced(std::uint64_t batch);
-  static constexpr std::uint64_t kThisCommit = UINT64_MAX;  // stands for the number of the batch that the current step becomes
+  static constexpr std::uint64_t kThisCommit =
+      UINT64_MAX;  // stands for the number of the batch that the current step becomes
 
   Impl(Index& i, ReplicaOptions o);
 
@@ -158,7 +170,9 @@ struct Replica::Impl {
   const std::vector<NodeId>& member_ids() const;
   const std::string& why_departed() const;
   void problem(const PathKey& key, std::string text);
-  void problem(std::string text) { problem(PathKey{kClusterFolder, ""}, std::move(text)); }  // of the node as a whole
+  void problem(std::string text) {
+    problem(PathKey{kClusterFolder, ""}, std::move(text));
+  }  // of the node as a whole
   void no_problem(const PathKey& key);
   void log(bool warning, std::string text) { effects.push_back(LogLine{warning, std::move(text)}); }
   JobId start_job(FolderId folder, std::string strand, bool bulk, decltype(FileJob::work) work);
@@ -172,7 +186,7 @@ struct Replica::Impl {
   std::size_t linked_members();
   Readiness fitness();
   void tick_ready(), log_ready(), confirm();
-  void offer(Peer& peer), on_echo(Peer& peer);
+  void offer(Peer&peer), on_echo(Peer&peer);
   Readiness not_synced() const;
   std::string not_found_yet() const, looking_for() const;
   std::string too_far_behind(const Readiness& r) const;
@@ -224,12 +238,12 @@ struct Replica::Impl {
   std::uint64_t gap_patience_ms(const Peer& peer, const ActorId& actor) const;
   void need(Peer& peer, const ActorId& actor);
   std::uint64_t taken_upto(const ActorId& actor) const;  // claims.cpp
-  void take_claim(const Entries& m), settle_claims(), expire_claims(), save_claims(), load_claims();
+  void take_claim(const Entries&m), settle_claims(), expire_claims(), save_claims(), load_claims();
   bool is_known_beyond(const ActorId& actor, std::uint64_t seq) const;
   bool clock_acceptable(Peer& peer, const Entries& m);
 
   // pace.cpp
-  void count_pushed(Peer& peer, std::size_t bytes), count_answered(Peer& peer, std::size_t bytes);
+  void count_pushed(Peer&peer, std::size_t bytes), count_answered(Peer&peer, std::size_t bytes);
   void count_heard(Peer& peer);
 
   // accept.cpp
@@ -240,10 +254,14 @@ struct Replica::Impl {
   void accept(Conflict entry, const NodeId& from);
   void start_accepted();
   void keep_listed(const Record& record, SharedBytes bytes);
-  // A version made here; `disk` is what the tree shows of it (nullopt: nothing). False if it lost to a version unseen.
-  bool accept_own(Record record, PathEntry entry, std::optional<OnDisk> disk, std::optional<Entries::Attachment> attachment);
+  // A version made here; `disk` is what the tree shows of it (nullopt: nothing). False if it lost
+  // to a version unseen.
+  bool accept_own(Record record, PathEntry entry, std::optional<OnDisk> disk,
+                  std::optional<Entries::Attachment> attachment);
   void push_own(Record record, std::optional<Entries::Attachment> attachment);
-  bool was_replaced_here(const Dot& dot) const { return std::find(replaced_here.begin(), replaced_here.end(), dot) != replaced_here.end(); }
+  bool was_replaced_here(const Dot& dot) const {
+    return std::find(replaced_here.begin(), replaced_here.end(), dot) != replaced_here.end();
+  }
   void remember_replaced(const Record& by, const PathEntry& entry);
   void raise_conflict(const Record& loser, const Record& winner);
   void resolve(Conflict entry);
@@ -266,17 +284,23 @@ struct Replica::Impl {
   bool is_applying_below(const PathKey& key) const;
   void disturb(const PathKey& key);
   bool is_our_doing(const PathKey& key, const Observation& observation, PathEntry& entry);
-  void take_observation(const PathKey& key, const Observation& observation, PathEntry& entry, std::uint64_t as_of);
+  void take_observation(const PathKey& key, const Observation& observation, PathEntry& entry,
+                        std::uint64_t as_of);
   void not_read(const PathKey& key, const PathEntry& entry, const std::string& why);
   void look_at_unread();
   void give_way(const PathKey& key, const Observation& o, PathEntry& entry);
-  void observed_absent(FolderId folder, const std::string& path, PathEntry& entry, bool at_start, std::uint64_t as_of = UINT64_MAX);
+  void observed_absent(FolderId folder, const std::string& path, PathEntry& entry, bool at_start,
+                       std::uint64_t as_of = UINT64_MAX);
   bool clear_above(FolderId folder, const std::string& path, bool at_start, std::uint64_t as_of);
-  void observed_present(FolderId folder, const Observation& observation, PathEntry& entry, bool at_start, std::uint64_t as_of);
+  void observed_present(FolderId folder, const Observation& observation, PathEntry& entry,
+                        bool at_start, std::uint64_t as_of);
   void vanish_below(FolderId folder, const std::string& directory, bool at_start);
-  void delete_local(FolderId folder, const std::string& path, const PathEntry& entry, bool at_start);
-  void publish(FolderId folder, const Observation& observation, const PathEntry& entry, bool at_start, std::optional<Entries::Attachment> attachment);
-  void start_delta(FolderId folder, const Observation& o, const std::shared_ptr<const Signature>& base);
+  void delete_local(FolderId folder, const std::string& path, const PathEntry& entry,
+                    bool at_start);
+  void publish(FolderId folder, const Observation& observation, const PathEntry& entry,
+               bool at_start, std::optional<Entries::Attachment> attachment);
+  void start_delta(FolderId folder, const Observation& o,
+                   const std::shared_ptr<const Signature>& base);
   void delta_made(JobId id, const Result<SharedBytes>& delta);
   unsigned no_copies = 0;  // new files in a row
   bool has_spread(FolderId folder, const std::string& path, const Hash128& content);
@@ -316,12 +340,16 @@ struct Replica::Impl {
   void keep_stray(const PathKey& key, const Hash128& hash);
 
   // power.cpp
-  bool recovering = false;    // from a loss of power: the first scan is not over, or not all members have told what they know
+  bool recovering = false;  // from a loss of power: the first scan is not over, or not all members
+                            // have told what they know
   bool heard_members = false, recovery_waits = false;  // for the first scan of some folder
-  std::map<FolderId, std::string> distrusted_at;  // where the pass over what is distrusted stands, once they have
-  std::map<PathKey, OnDisk> suspects_seen;  // what there was at distrusted paths, and of which version its mark said so
+  std::map<FolderId, std::string>
+      distrusted_at;  // where the pass over what is distrusted stands, once they have
+  std::map<PathKey, OnDisk>
+      suspects_seen;  // what there was at distrusted paths, and of which version its mark said so
   std::uint64_t started_wall_ms = 0;  // of the machine, where that is known
-  std::set<Dot> ousted;  // live versions that an apply had put aside for one that nobody may know any more
+  std::set<Dot>
+      ousted;  // live versions that an apply had put aside for one that nobody may know any more
   std::set<FolderId> surveyed;  // scanned since: what was not distrusted then is known
   void load_recovery();
   void tick_recovery();
@@ -336,19 +364,23 @@ struct Replica::Impl {
   bool is_former(const PathKey& key, const Observation& observation, PathEntry& entry) const;
   void settle_leftover(const PathKey& key, const PathEntry& entry);
   void leave_to_live(const PathKey& key, const Observation& observation, PathEntry& entry);
-  void publish_leftover(const PathKey& key, const Observation& observation, PathEntry entry, bool at_its_time);
+  void publish_leftover(const PathKey& key, const Observation& observation, PathEntry entry,
+                        bool at_its_time);
 
   // work.cpp
   void start_work(FolderId folder, const std::string& path, const NodeId& from = {},
-                  std::optional<SharedBytes> bytes = std::nullopt, std::optional<SharedBytes> delta = std::nullopt);
+                  std::optional<SharedBytes> bytes = std::nullopt,
+                  std::optional<SharedBytes> delta = std::nullopt);
   bool await_look(const PathKey& key, Awaited what);
   bool keep_awaited(const PathKey& key, Awaited what);
   void looked_at(const PathKey& key);
   void drop_awaited(const PathKey& key);
   void end_awaiting(FolderId folder);
-  void hold_for_next(Work& work, std::optional<SharedBytes> bytes, std::optional<SharedBytes> delta, const Dot& dot, const NodeId& from);
+  void hold_for_next(Work& work, std::optional<SharedBytes> bytes, std::optional<SharedBytes> delta,
+                     const Dot& dot, const NodeId& from);
   bool spare(const PathKey& key, const Record& live, const DiskState& disk);
-  void begin_work(const PathKey& key, const PathEntry& entry, const NodeId& from, std::optional<SharedBytes> bytes, std::optional<SharedBytes> delta);
+  void begin_work(const PathKey& key, const PathEntry& entry, const NodeId& from,
+                  std::optional<SharedBytes> bytes, std::optional<SharedBytes> delta);
   void apply_work(const PathKey& key, Work& work);
   void take_made_parents(const Record& target, const ApplyResult& result);
   void made_parent(FolderId folder, const std::string& path);
@@ -379,7 +411,8 @@ struct Replica::Impl {
   bool await_rename(const PathKey& key, const Record& live);
   void ended_in_rename(const PathKey& key);
   bool is_renaming_below(const PathKey& directory) const;
-  bool has_moved(const PathKey& from, const PathEntry& old, const PathKey& to, const PathEntry& there) const;
+  bool has_moved(const PathKey& from, const PathEntry& old, const PathKey& to,
+                 const PathEntry& there) const;
   bool check_rename(Rename& r);
   bool has_works_within(const PathKey& directory) const;
   bool begin_rename(Rename& r);
@@ -407,12 +440,14 @@ struct Replica::Impl {
   void job_done(JobId id, FileOutcome& outcome);
   void hasten(FolderId folder, std::string_view directory);
   void retry_later(const PathKey& key, std::uint64_t min_ms = tuning::retry_min_ms);
-  void local_version_displaced(const PathKey& key, const DiskState& displaced, const std::optional<OnDisk>& before);
+  void local_version_displaced(const PathKey& key, const DiskState& displaced,
+                               const std::optional<OnDisk>& before);
   void put_off(FolderId folder, bool merely_large = false);
   void next_backlog();
   bool lacks_room(const PathKey& key, const Content& content);  // room.cpp
-  void no_room(const PathKey& key, std::uint64_t bytes), await_room(const PathKey& key, Shortage& shortage, std::uint64_t bytes);
-  void ask_for_room(), room_told(JobId id, const Result<std::uint64_t>& free);
+  void no_room(const PathKey&key, std::uint64_t bytes),
+      await_room(const PathKey&key, Shortage&shortage, std::uint64_t bytes);
+  void ask_for_room(), room_told(JobId id, const Result<std::uint64_t>&free);
   void touch_parent(FolderId folder, const std::string& path);
   void touch(const PathKey& directory);
   void restore_times();
@@ -432,7 +467,8 @@ struct Replica::Impl {
   void write_arrived(Fetch& f);
   void ask_more(Peer& peer);
   void abandon_fetch(const PathKey& key, const Content& wanted);
-  void drop_staged(FolderId folder, const Hash128& hash), drop_replaced(const PathEntry& before, const Content& now);
+  void drop_staged(FolderId folder, const Hash128&hash),
+      drop_replaced(const PathEntry&before, const Content&now);
   void forget_wants(Fetch& f);
   void start_fetch_job(const Fetch& f, decltype(FileJob::work) work);
   void end_fetch(Hash128 hash, bool ok);
@@ -464,7 +500,7 @@ struct Replica::Impl {
   void path_changed(FolderId folder, const std::string& path);
   void answer_probes();
   bool cannot_promise(FolderId folder) const;
-  void ask_waits(const NodeId& node), not_ready_any_more(const NodeId& node);
+  void ask_waits(const NodeId&node), not_ready_any_more(const NodeId&node);
   bool begin_wait(std::uint64_t id, Wait& wait);
   void ask_wait(const NodeId& node, std::uint64_t id, Wait& wait);
   void ask_members(std::uint64_t id, Wait& wait);

@@ -1,5 +1,5 @@
-// What is being applied is in the index before it happens: after a kill -9 the tree may show it though the index does not say so, and it
-// must not pass for an application's work.
+// What is being applied is in the index before it happens: after a kill -9 the tree may show it
+// though the index does not say so, and it must not pass for an application's work.
 #include <algorithm>
 #include <charconv>
 
@@ -8,7 +8,9 @@
 namespace syncline {
 
 static constexpr std::string_view kIntents = "apply/";
-static std::string intent_name(unsigned slot) { return std::string(kIntents) + std::to_string(slot); }
+static std::string intent_name(unsigned slot) {
+  return std::string(kIntents) + std::to_string(slot);
+}
 
 void Replica::Impl::load_intents() {
   std::map<unsigned, Bytes> in_use;
@@ -44,12 +46,14 @@ void Replica::Impl::look_for_intents() {
   for (const auto& [key, intent] : intents) effects.push_back(LookAt{key.folder, key.path});
 }
 
-// A run before was changing this path when it died. True if what is there is explained by that; else `entry` may know better what there
-// was, and `unsure` says that this is not certain.
+// A run before was changing this path when it died. True if what is there is explained by that;
+// else `entry` may know better what there was, and `unsure` says that this is not certain.
 bool Replica::Impl::take_intent(const PathKey& key, const Observation& o, PathEntry& entry) {
   using State = Observation::State;
   const auto [first, last] = intents.equal_range(key);
-  if (first == last || (o.state != State::present && o.state != State::absent && o.state != State::unchanged)) return false;
+  if (first == last ||
+      (o.state != State::present && o.state != State::absent && o.state != State::unchanged))
+    return false;
   std::vector<Record> targets;
   for (auto it = first; it != last; ++it) {
     free_slot(it->second.slot);
@@ -60,12 +64,15 @@ bool Replica::Impl::take_intent(const PathKey& key, const Observation& o, PathEn
   const Content& shown = o.disk.content;
   for (const Record& target : targets) {
     const bool deletion = target.content.kind == Kind::deleted;
-    if (deletion != (o.state == State::absent) || (!deletion && !same_but_for_mtime(target.content, shown))) continue;
+    if (deletion != (o.state == State::absent) ||
+        (!deletion && !same_but_for_mtime(target.content, shown)))
+      continue;
     if (deletion) {
       entry.disk.reset();
     } else if (target.content.mtime_ns == shown.mtime_ns) {
       entry.disk = OnDisk{o.disk, target.dot, target.context, target.hlc};
-    } else if (shown.kind == Kind::directory) {  // an entry came or went since, perhaps by our doing: the time is still to be set
+    } else if (shown.kind == Kind::directory) {  // an entry came or went since, perhaps by our
+                                                 // doing: the time is still to be set
       if (entry.disk)
         entry.disk->state = o.disk;
       else
@@ -85,9 +92,11 @@ bool Replica::Impl::take_intent(const PathKey& key, const Observation& o, PathEn
   return false;
 }
 
-// The directories above it were made along with it, where the index knows of none: it may be looked at before they are.
+// The directories above it were made along with it, where the index knows of none: it may be looked
+// at before they are.
 void Replica::Impl::made_parents_of(const PathKey& key) {
-  for (std::string_view above = parent_path(key.path); !above.empty() && key.path != kRootPath; above = parent_path(above)) {
+  for (std::string_view above = parent_path(key.path); !above.empty() && key.path != kRootPath;
+       above = parent_path(above)) {
     const auto entry = index.get(key.folder, above);
     if (entry && entry->disk) return;
     made_parent(key.folder, std::string(above));
@@ -104,11 +113,12 @@ void Replica::Impl::forget_intents(const PathKey& key) {
 // Some path below `key` was being made: then so was this directory, perhaps.
 bool Replica::Impl::above_an_intent(const PathKey& key) const {
   const auto next = intents.lower_bound({key.folder, key.path + "/"});
-  return next != intents.end() && next->first.folder == key.folder && next->first.path.starts_with(key.path + "/");
+  return next != intents.end() && next->first.folder == key.folder &&
+         next->first.path.starts_with(key.path + "/");
 }
 
-// The owner commits before the job starts: whatever a crash leaves of the apply is then known for ours. False: no slot is free (after a
-// series of crashes, until the first scan is over).
+// The owner commits before the job starts: whatever a crash leaves of the apply is then known for
+// ours. False: no slot is free (after a series of crashes, until the first scan is over).
 bool Replica::Impl::remember_intent(Work& work) {
   if (free_slots.empty()) return false;
   work.slot = free_slots.back();

@@ -6,8 +6,9 @@
 
 namespace syncline {
 
-// An application went on writing into a file that had been replaced under it. That is the latest write of the path, made without having
-// seen what took its place: it wins, and what it did not see is listed.
+// An application went on writing into a file that had been replaced under it. That is the latest
+// write of the path, made without having seen what took its place: it wins, and what it did not see
+// is listed.
 void Replica::Impl::wrote_late(FolderId folder, const LateWrite& late) {
   // What it was may have been kept for a conflict, by that very file.
   if (index.conflict_needs(late.replaced)) look_for_kept(folder, late.replaced);
@@ -15,17 +16,23 @@ void Replica::Impl::wrote_late(FolderId folder, const LateWrite& late) {
   if (path.empty()) {
     const std::string where = ".syncline/versions/" + to_hex(late.disk.content.hash);
     kept.emplace(folder, late.disk.content.hash);
-    return problem({folder, where}, "bytes that an application wrote into a replaced file, whose name is not known any more, are kept here");
+    return problem({folder, where},
+                   "bytes that an application wrote into a replaced file, whose name is not known "
+                   "any more, are kept here");
   }
   if (!is_first_report({folder, path}, late.disk.content)) return;
   Record record{.folder = folder, .path = path, .content = late.disk.content};
   record.base = late.replaced;
   PathEntry entry = index.get(folder, path).value_or(PathEntry{});
   if (entry.live && !worth_a_conflict(entry.live->content, record.content)) return;
-  if (mode(folder) == FolderMode::receive_only) return keep_stray({folder, path}, record.content.hash);
+  if (mode(folder) == FolderMode::receive_only)
+    return keep_stray({folder, path}, record.content.hash);
   const auto listed = index.conflicts_of(folder, path);
   // (A loss of power may have taken the word that it was told of before.)
-  if (std::any_of(listed.begin(), listed.end(), [&](const Conflict& c) { return !c.resolved && !worth_a_conflict(c.loser.content, record.content); })) return;
+  if (std::any_of(listed.begin(), listed.end(), [&](const Conflict& c) {
+        return !c.resolved && !worth_a_conflict(c.loser.content, record.content);
+      }))
+    return;
   for (const Conflict& c : listed) {
     if (c.resolved || c.loser.content.hash != late.replaced) continue;
     record.context = c.loser.context;  // that one the writer had in his hand
@@ -39,13 +46,17 @@ void Replica::Impl::wrote_late(FolderId folder, const LateWrite& late) {
   accept_own(std::move(record), std::move(entry), disk, std::nullopt);
 }
 
-// Where it was. After a crash a long path may be missing: then it is the longest of those that have what took its place, or what it was.
+// Where it was. After a crash a long path may be missing: then it is the longest of those that have
+// what took its place, or what it was.
 std::string Replica::Impl::place_of(FolderId folder, const LateWrite& late) const {
   if (!late.path.empty()) return late.path;
   constexpr std::size_t places_max = 64;
   for (const Hash128& content : {late.by, late.replaced}) {
-    const auto places = content.is_zero() ? std::vector<std::string>{} : index.paths_with(folder, content, places_max);
-    const auto longest = std::max_element(places.begin(), places.end(), [](const auto& a, const auto& b) { return a.size() < b.size(); });
+    const auto places = content.is_zero() ? std::vector<std::string>{}
+                                          : index.paths_with(folder, content, places_max);
+    const auto longest =
+        std::max_element(places.begin(), places.end(),
+                         [](const auto& a, const auto& b) { return a.size() < b.size(); });
     if (longest != places.end()) return *longest;
   }
   return {};

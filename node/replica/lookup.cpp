@@ -34,12 +34,13 @@ void Replica::Impl::ask_finds(const NodeId& node) {
   }
 }
 
-// Its link is down: it answers nothing any more, and its own questions are void (their numbers may come
-// again).
+// Its link is down: it answers nothing any more, and its own questions are void (their numbers may
+// come again).
 void Replica::Impl::silence_finds(const NodeId& node) {
   for (auto& [key, looking] : finds.looks) {
     for (auto* questions : {&looking.now, &looking.later})
-      finds.questions -= std::erase_if(*questions, [&](const DiskQuestion& q) { return q.peer == node; });
+      finds.questions -=
+          std::erase_if(*questions, [&](const DiskQuestion& q) { return q.peer == node; });
   }
   std::vector<std::uint64_t> ids;
   for (const auto& [key, id] : finds.first_row) ids.push_back(id);
@@ -74,7 +75,8 @@ void Replica::Impl::on(Peer& peer, LookupAnswer& m) {
 void Replica::Impl::on(Peer& peer, Lookup& m) {
   const PathKey key{m.folder, std::move(m.path)};
   const DiskQuestion question{peer.node, m.id};
-  if (finds.questions >= tuning::questions_max) return answer_question(question, {.id = m.id, .what = What::unsure});
+  if (finds.questions >= tuning::questions_max)
+    return answer_question(question, {.id = m.id, .what = What::unsure});
   const auto entry = index.get(key.folder, key.path);
   if (entry && entry->live && entry->live->content.kind != Kind::deleted)
     return answer_question(question, {.id = m.id, .what = What::live, .dot = entry->live->dot});
@@ -83,8 +85,8 @@ void Replica::Impl::on(Peer& peer, Lookup& m) {
   want_look(key, question);
 }
 
-// One look of a path at a time. Whoever comes while it is under way may be told what it finds, but not that
-// it finds nothing: it may have looked before the question came.
+// One look of a path at a time. Whoever comes while it is under way may be told what it finds, but
+// not that it finds nothing: it may have looked before the question came.
 void Replica::Impl::want_look(const PathKey& key, const DiskQuestion& question) {
   finds.questions += !question.peer.is_zero();
   const auto [it, idle] = finds.looks.try_emplace(key);
@@ -99,8 +101,8 @@ void Replica::Impl::looked(FolderId folder, const Observation& observation) {
   const Finds::Looking looking = std::move(it->second);
   finds.looks.erase(it);
   for (const auto* questions : {&looking.now, &looking.later}) {
-    finds.questions -= static_cast<std::size_t>(
-        std::count_if(questions->begin(), questions->end(), [](const auto& q) { return !q.peer.is_zero(); }));
+    finds.questions -= static_cast<std::size_t>(std::count_if(
+        questions->begin(), questions->end(), [](const auto& q) { return !q.peer.is_zero(); }));
   }
   const LookupAnswer answer = judge_disk(key, observation);
   for (const DiskQuestion& question : looking.now) answer_question(question, answer);
@@ -130,8 +132,8 @@ LookupAnswer Replica::Impl::judge_disk(const PathKey& key, const Observation& o)
     case Seen::present:
       break;
   }
-  // What its tombstone has yet to remove is none; anything else is a version that could not be made of it
-  // just now.
+  // What its tombstone has yet to remove is none; anything else is a version that could not be made
+  // of it just now.
   const bool to_go =
       entry && entry->disk && entry->disk->state.content == o.disk.content && !works.contains(key);
   return {.what = to_go ? What::none : What::unsure};
@@ -149,8 +151,8 @@ void Replica::Impl::answer_question(const DiskQuestion& question, const LookupAn
   judge_find(question.id, it->second);
 }
 
-// Behind what this step has written: the asker then has the version already, most times, when it learns of
-// it.
+// Behind what this step has written: the asker then has the version already, most times, when it
+// learns of it.
 void Replica::Impl::flush_replies() {
   for (const Finds::Reply& reply : std::exchange(finds.replies, {})) {
     if (links.contains(reply.peer)) send(reply.peer, Lane::control, reply.message);

@@ -1,4 +1,5 @@
-// New files go no faster than the others can take them: contents that find no room there are dropped, asked for, and read a second time.
+// New files go no faster than the others can take them: contents that find no room there are
+// dropped, asked for, and read a second time.
 #include <algorithm>
 
 #include "node/replica/impl.h"
@@ -8,7 +9,8 @@ namespace syncline {
 void Replica::Impl::count_pushed(Peer& peer, std::size_t bytes) {
   Ahead& a = peer.ahead;
   if (a.parts.empty()) a.since_ms = now.mono_ms;
-  const bool goes_on = !a.parts.empty() && (a.parts.back().bytes < tuning::ahead_part_bytes || a.parts.size() >= tuning::ahead_parts_max);
+  const bool goes_on = !a.parts.empty() && (a.parts.back().bytes < tuning::ahead_part_bytes ||
+                                            a.parts.size() >= tuning::ahead_parts_max);
   if (!goes_on) a.parts.emplace_back();
   a.parts.back().upto = pushed_seq;
   a.parts.back().bytes += bytes;
@@ -44,6 +46,8 @@ bool Replica::is_ahead(Now now) const {
 }
 
 // (What a reader waits for comes by the same lane.)
-bool Replica::is_full() const { return impl_->applying_bytes > tuning::applying_bytes_max && impl_->finds.first_row.empty(); }
+bool Replica::is_full() const {
+  return impl_->applying_bytes > tuning::applying_bytes_max && impl_->finds.first_row.empty();
+}
 
 }  // namespace syncline

@@ -44,23 +44,27 @@ void Replica::Impl::step(const Event& event, Now at, bool more) {
     Impl& r;
     void operator()(const LinkUp& e) { r.link_up(e.peer); }
     void operator()(const LinkPath& e) {
-      if (const auto link = r.links.find(e.peer); link != r.links.end()) link->second.rtt_ms = e.rtt_ms;
+      if (const auto link = r.links.find(e.peer); link != r.links.end())
+        link->second.rtt_ms = e.rtt_ms;
     }
     void operator()(const LinkDown& e) { r.link_down(e.peer); }
     void operator()(const Received& e) { r.received(e.peer, e.message); }
     void operator()(const SendRefused& e) {
       const auto it = r.links.find(e.peer);
-      if (it != r.links.end() && e.lane == Lane::small) it->second.pushing = false;  // until it has caught up by asking
+      if (it != r.links.end() && e.lane == Lane::small)
+        it->second.pushing = false;  // until it has caught up by asking
     }
     void operator()(const LaneWritable& e) {
       const auto it = r.links.find(e.peer);
       if (it == r.links.end() || !it->second.greeted || it->second.pushing) return;
-      r.send(e.peer, Lane::small, Entries{r.options.actor, 0, 0, {}, {}});  // an answer may have been lost
-      r.announce(it->second, true);                                     // it asks for what it missed
+      r.send(e.peer, Lane::small,
+             Entries{r.options.actor, 0, 0, {}, {}});  // an answer may have been lost
+      r.announce(it->second, true);                    // it asks for what it missed
     }
     void operator()(const Observed& e) {
       r.observed(e.folder, e.observation, e.as_of);
-      if (!e.observation.vacated.empty() && e.observation.disk.content.kind == Kind::file) r.left_behind(e.folder, e.observation, e.as_of);
+      if (!e.observation.vacated.empty() && e.observation.disk.content.kind == Kind::file)
+        r.left_behind(e.folder, e.observation, e.as_of);
       if (e.asked) r.looked(e.folder, e.observation);
     }
     void operator()(const FileDone& e) {
@@ -83,26 +87,31 @@ void Replica::Impl::step(const Event& event, Now at, bool more) {
       } else if (r.owns(e.folder) && r.stopped[e.folder] != e.reason) {
         r.stopped[e.folder] = e.reason;
         e.paused ? void(r.paused.insert(e.folder)) : void(r.paused.erase(e.folder));
-        r.scanned.erase(e.folder);  // nobody looks meanwhile: what the next scan finds has happened at some time
+        r.scanned.erase(e.folder);  // nobody looks meanwhile: what the next scan finds has happened
+                                    // at some time
         r.end_awaiting(e.folder);
       }
     }
     void operator()(const WroteLate& e) { r.wrote_late(e.folder, e.late); }
     void operator()(const KeptFound& e) {
       for (const Hash128& hash : e.contents) r.kept.emplace(e.folder, hash);
-      // After a loss of power the index may have forgotten that it lists them, and nobody else have heard of it.
+      // After a loss of power the index may have forgotten that it lists them, and nobody else have
+      // heard of it.
       for (const Record& loser : e.losers) {
         const auto entry = r.index.get(loser.folder, loser.path);
         const bool known = entry && entry->live;
         if (known && entry->live->dot == loser.dot) r.ousted.insert(loser.dot);
-        if (loser.folder != e.folder || (known && !worth_a_conflict(entry->live->content, loser.content))) continue;
+        if (loser.folder != e.folder ||
+            (known && !worth_a_conflict(entry->live->content, loser.content)))
+          continue;
         r.raise_conflict(loser, known ? *entry->live : loser);
         if (known) r.resolve_dominated(*entry->live);
       }
     }
     void operator()(const IgnoreChanged& e) { r.on_rules(e.folder, e.rules); }
     void operator()(const ScanFinished& e) {
-      if (!r.clock_problem.empty()) return;  // nothing of it was taken: another follows when the clock is right
+      if (!r.clock_problem.empty())
+        return;  // nothing of it was taken: another follows when the clock is right
       if (!r.owns(e.folder) || r.stopped.contains(e.folder)) return;
       r.scanned.insert(e.folder);
       if (r.is_new_here(e.folder)) r.index.put_meta(scanned_name(e.folder), "1");
@@ -195,7 +204,8 @@ std::uint64_t Replica::Impl::next_tick() const {
 }
 
 static constexpr const char* kLeft = "this node has left the cluster";
-static constexpr const char* kEvicted = "this node was evicted from the cluster; to come back it joins with a new home";
+static constexpr const char* kEvicted =
+    "this node was evicted from the cluster; to come back it joins with a new home";
 
 // Empty: it is a member.
 const std::string& Replica::Impl::why_departed() const {
@@ -208,7 +218,8 @@ const std::vector<NodeId>& Replica::Impl::member_ids() const {
   members_known = true;
   if (!planted(Fault::members_miscounted)) linked_known.reset();
   members = options.members;
-  for (const auto& [path, entry] : index.below(kClusterFolder, "members", "", limits::known_members)) {
+  for (const auto& [path, entry] :
+       index.below(kClusterFolder, "members", "", limits::known_members)) {
     if (!entry.live || entry.live->content.kind != Kind::value) continue;
     const auto raw = from_hex(std::string_view(path).substr(std::string_view("members/").size()));
     if (raw && raw->size() == NodeId::size) members.push_back(NodeId::from(*raw));
@@ -228,7 +239,8 @@ const std::vector<NodeId>& Replica::Impl::member_ids() const {
 
 void Replica::Impl::problem(const PathKey& key, std::string text) {
   const auto it = problems.find(key);
-  if (it != problems.end() ? it->second.text == text : problems.size() >= tuning::problems_max) return;
+  if (it != problems.end() ? it->second.text == text : problems.size() >= tuning::problems_max)
+    return;
   problems[key] = {key.folder, key.path, text, now.wall_ms};
   log(true, key.path.empty() ? text : key.path + ": " + text);
 }
@@ -238,7 +250,8 @@ void Replica::Impl::no_problem(const PathKey& key) {
   if (!unread.empty()) unread.erase(key);
 }
 
-JobId Replica::Impl::start_job(FolderId folder, std::string strand, bool bulk, decltype(FileJob::work) work) {
+JobId Replica::Impl::start_job(FolderId folder, std::string strand, bool bulk,
+                               decltype(FileJob::work) work) {
   effects.push_back(StartJob{{next_job, folder, std::move(strand), bulk, std::move(work)}});
   return next_job++;
 }
@@ -278,7 +291,8 @@ void Replica::put_value(const std::string& path, const std::optional<Bytes>& val
 std::map<std::string, Bytes> Replica::values(const std::string& prefix) const {
   std::map<std::string, Bytes> out;
   for (const auto& [path, entry] : impl_->index.below(kClusterFolder, prefix, "", SIZE_MAX)) {
-    if (entry.live && entry.live->content.kind == Kind::value) out[path] = entry.live->content.target;
+    if (entry.live && entry.live->content.kind == Kind::value)
+      out[path] = entry.live->content.target;
   }
   return out;
 }
@@ -288,8 +302,10 @@ std::vector<PeerView> Replica::peers() const {
   const VersionVector& own = impl_->index.vector();
   for (const auto& [node, peer] : impl_->links) {
     PeerView v{node, peer.name, peer.greeted, peer.ready, 0, 0};
-    for (const auto& e : own.entries()) v.behind += e.seq - std::min(e.seq, peer.vector.get(e.actor));
-    for (const auto& e : peer.vector.entries()) v.ahead += e.seq - std::min(e.seq, own.get(e.actor));
+    for (const auto& e : own.entries())
+      v.behind += e.seq - std::min(e.seq, peer.vector.get(e.actor));
+    for (const auto& e : peer.vector.entries())
+      v.ahead += e.seq - std::min(e.seq, own.get(e.actor));
     out.push_back(std::move(v));
   }
   return out;
@@ -299,15 +315,16 @@ std::vector<TransferView> Replica::transfers() const {
   std::vector<TransferView> out;
   for (const auto& [hash, f] : impl_->fetches) {
     if (f.size > limits::range_bytes)
-      out.push_back(
-          {f.path.folder, f.path.path, f.total, f.encoding == Encoding::delta ? f.delta.size() : f.written, f.peer});
+      out.push_back({f.path.folder, f.path.path, f.total,
+                     f.encoding == Encoding::delta ? f.delta.size() : f.written, f.peer});
   }
   return out;
 }
 
 std::vector<ProblemView> Replica::problems() const {
   std::vector<ProblemView> out;
-  if (!impl_->clock_problem.empty()) out.push_back({kClusterFolder, "", impl_->clock_problem, impl_->now.wall_ms});
+  if (!impl_->clock_problem.empty())
+    out.push_back({kClusterFolder, "", impl_->clock_problem, impl_->now.wall_ms});
   for (const auto& [folder, rules] : impl_->rules) {
     for (const IgnoreProblem& p : rules->problems())
       out.push_back({folder, std::string(kIgnoreFile), p.text, impl_->now.wall_ms});
@@ -324,8 +341,9 @@ std::string Replica::folder_stopped(FolderId folder) const {
 bool Replica::idle() const {
   const Impl& r = *impl_;
   assert(!r.works.empty() || r.applying_bytes == 0);
-  return !r.recovering && r.works.empty() && r.renames.empty() && r.fetches.empty() && r.publishing.empty() && r.touched.empty() &&
-         r.streams.empty() && r.gaps.empty() && r.sweeps.empty() && r.version_queue.empty() && r.version_jobs.empty();
+  return !r.recovering && r.works.empty() && r.renames.empty() && r.fetches.empty() &&
+         r.publishing.empty() && r.touched.empty() && r.streams.empty() && r.gaps.empty() &&
+         r.sweeps.empty() && r.version_queue.empty() && r.version_jobs.empty();
 }
 
 bool Replica::recovering() const { return impl_->recovering || impl_->index.distrusts_any(); }

@@ -8,14 +8,17 @@
 
 namespace syncline {
 
-// Paths to be taken up again, and when. A path that is being tried keeps its place, so that its back-off grows until it succeeds.
+// Paths to be taken up again, and when. A path that is being tried keeps its place, so that its
+// back-off grows until it succeeds.
 class Retries {
  public:
   static constexpr std::uint64_t never = DueTimes::never;
 
   bool contains(const PathKey& key) const { return entries_.contains(key); }
   std::size_t size() const { return entries_.size(); }
-  bool is_tried(const PathKey& key) const { return contains(key) && due_.at_ms(key) == never; }  // now
+  bool is_tried(const PathKey& key) const {
+    return contains(key) && due_.at_ms(key) == never;
+  }                                           // now
   unsigned count(const PathKey& key) const {  // of failures
     const auto it = entries_.find(key);
     return it == entries_.end() ? 0 : it->second.count;
@@ -31,7 +34,8 @@ class Retries {
   }
   std::uint64_t next_ms() const { return due_.next_ms(); }
 
-  void failed(const PathKey& key, std::uint64_t now_ms, std::uint64_t min_ms, std::uint64_t max_ms) {
+  void failed(const PathKey& key, std::uint64_t now_ms, std::uint64_t min_ms,
+              std::uint64_t max_ms) {
     Entry& e = entries_[key];
     e.backoff_ms = std::clamp(e.backoff_ms * 2, min_ms, max_ms);
     ++e.count;

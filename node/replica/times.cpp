@@ -9,7 +9,8 @@ void Replica::Impl::touch_parent(FolderId folder, const std::string& path) {
 }
 
 void Replica::Impl::touch(const PathKey& directory) {
-  if (touched.at_ms(directory) == DueTimes::never) touched.set(directory, now.mono_ms + tuning::retry_min_ms);
+  if (touched.at_ms(directory) == DueTimes::never)
+    touched.set(directory, now.mono_ms + tuning::retry_min_ms);
 }
 
 // Sets back the mtimes that our own changes of entries disturbed, once a directory's burst is over.
@@ -20,7 +21,8 @@ void Replica::Impl::restore_times() {
       continue;
     }
     const auto entry = index.get(key.folder, key.path);
-    const bool directory = entry && entry->disk && entry->disk->state.content.kind == Kind::directory;
+    const bool directory =
+        entry && entry->disk && entry->disk->state.content.kind == Kind::directory;
     if (!directory || entry->disk->dot.seq == 0) {  // no record to take the time from, yet
       touched.erase(key);
       continue;
@@ -32,9 +34,13 @@ void Replica::Impl::restore_times() {
 }
 
 void Replica::Impl::time_restored(const PathKey& key, const Result<Fingerprint>& print) {
-  if (!print && !renames.empty() && renaming(key)) return touched.set(key, now.mono_ms + tuning::retry_min_ms);  // it has another name by now
-  const bool is_unreadable = !print && print.error().code == Error::Code::io;  // once it is not, its time must not pass for an application's
-  if (touched.at_ms(key) == DueTimes::never) is_unreadable ? touched.set(key, now.mono_ms + tuning::retry_max_ms) : touched.erase(key);
+  if (!print && !renames.empty() && renaming(key))
+    return touched.set(key, now.mono_ms + tuning::retry_min_ms);  // it has another name by now
+  const bool is_unreadable =
+      !print && print.error().code ==
+                    Error::Code::io;  // once it is not, its time must not pass for an application's
+  if (touched.at_ms(key) == DueTimes::never)
+    is_unreadable ? touched.set(key, now.mono_ms + tuning::retry_max_ms) : touched.erase(key);
   auto entry = index.get(key.folder, key.path);
   if (!entry || !entry->disk || entry->disk->state.content.kind != Kind::directory) return;
   if (print) {

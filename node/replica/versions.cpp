@@ -16,7 +16,8 @@ void Replica::Impl::ensure_version(const Conflict& entry) {
   }
   end_unfiled({entry.loser.folder, entry.loser.path});
   if (index.conflict_needs(content.hash)) return;
-  if (const auto fetch = fetches.find(content.hash); fetch != fetches.end() && fetch->second.purpose == Fetch::For::version) {
+  if (const auto fetch = fetches.find(content.hash);
+      fetch != fetches.end() && fetch->second.purpose == Fetch::For::version) {
     forget_wants(fetch->second);
     fetches.erase(fetch);
   }
@@ -49,7 +50,8 @@ void Replica::Impl::drop_version(FolderId folder, const Hash128& hash) {
   drops.try_emplace(Kept{folder, hash}, Drop{now.mono_ms + tuning::retry_max_ms, false});
 }
 
-// Not at once, and never while an apply may be filing the same bytes: an entry that was resolved is often followed by the next one.
+// Not at once, and never while an apply may be filing the same bytes: an entry that was resolved is
+// often followed by the next one.
 void Replica::Impl::next_drops() {
   for (auto it = drops.begin(); it != drops.end();) {
     const auto& [folder, hash] = it->first;
@@ -60,7 +62,8 @@ void Replica::Impl::next_drops() {
     }
     const bool needed = index.conflict_needs(hash) || kept.contains(it->first);
     const bool in_use = std::any_of(works.begin(), works.end(), [&](const auto& w) {
-      return w.second.target.content.hash == hash || (w.second.applying && w.second.expected.content.hash == hash);
+      return w.second.target.content.hash == hash ||
+             (w.second.applying && w.second.expected.content.hash == hash);
     });
     if (needed) {
       it = drops.erase(it);
@@ -80,8 +83,9 @@ void Replica::Impl::next_versions() {
   while (!version_queue.empty() && version_jobs.size() < tuning::bulk_works_max) {
     const Conflict entry = std::move(version_queue.front());
     version_queue.pop_front();
-    const JobId id = start_job(entry.loser.folder, "#" + to_hex(entry.loser.content.hash), false,
-                               HasVersionJob{entry.loser.content.hash, recovering || index.after_power_loss()});
+    const JobId id =
+        start_job(entry.loser.folder, "#" + to_hex(entry.loser.content.hash), false,
+                  HasVersionJob{entry.loser.content.hash, recovering || index.after_power_loss()});
     version_jobs[id] = {entry, false};
   }
 }
@@ -92,14 +96,17 @@ void Replica::Impl::version_job_done(VersionJob job, const FileOutcome& outcome)
   const PathKey key{loser.folder, loser.path};
   if (!entry || entry->resolved || !owns(loser.folder)) {
     end_unfiled(key);
-    if (index.conflict_needs(loser.content.hash)) look_for_kept(loser.folder, loser.content.hash);  // it was looked for on behalf of others, too
+    if (index.conflict_needs(loser.content.hash))
+      look_for_kept(loser.folder,
+                    loser.content.hash);  // it was looked for on behalf of others, too
     return;
   }
   const bool* has = std::get_if<bool>(&outcome);
   const auto* copied = std::get_if<Result<Staged>>(&outcome);
   if ((has && *has) || (copied && *copied)) return end_unfiled(key);
   const bool full = copied && copied->error().code == Error::Code::full;
-  if (full || (copied && !job.copying)) {  // at once, they would be fetched and thrown away without end
+  if (full ||
+      (copied && !job.copying)) {  // at once, they would be fetched and thrown away without end
     problem(key, std::string(kUnfiled) + (full ? kNoSpace : copied->error().message));
     later_versions.emplace(now.mono_ms + tuning::retry_max_ms, job.entry);
     return;
@@ -107,9 +114,9 @@ void Replica::Impl::version_job_done(VersionJob job, const FileOutcome& outcome)
   if (!job.copying) {
     const auto sources = index.paths_with(loser.folder, loser.content.hash, 1);
     if (!sources.empty()) {
-      const JobId id =
-          start_job(loser.folder, "#" + to_hex(loser.content.hash), loser.content.size > limits::range_bytes,
-                    StageCopyJob{loser.content.hash, loser.content.size, sources.front(), true});
+      const JobId id = start_job(
+          loser.folder, "#" + to_hex(loser.content.hash), loser.content.size > limits::range_bytes,
+          StageCopyJob{loser.content.hash, loser.content.size, sources.front(), true});
       version_jobs[id] = {job.entry, true};
       return;
     }

@@ -17,14 +17,17 @@ bool Replica::Impl::shows(FolderId folder, const std::string& path, const Dot& d
 
 void Replica::Impl::on(Peer& peer, Probe& m) {
   const std::pair key{peer.node, m.id};
-  if (probes.size() >= tuning::probes_max) return;  // it counts as lacking: the asker's time-out says so
+  if (probes.size() >= tuning::probes_max)
+    return;                               // it counts as lacking: the asker's time-out says so
   const PathKey about{m.folder, m.path};  // the probe goes with its answer
   probes[key] = {peer.node, std::move(m), 0, now.mono_ms + tuning::probe_ms};
   path_changed(about.folder, about.path);
 }
 
 // A folder that has stopped by itself may come back without what counts as durable with the index.
-bool Replica::Impl::cannot_promise(FolderId folder) const { return stopped.contains(folder) && !paused.contains(folder); }
+bool Replica::Impl::cannot_promise(FolderId folder) const {
+  return stopped.contains(folder) && !paused.contains(folder);
+}
 
 void Replica::Impl::path_changed(FolderId folder, const std::string& path) {
   wake_below(folder, path);
@@ -49,7 +52,8 @@ void Replica::Impl::answer_probes() {
     LocalProbe& p = it->second;
     p.never |= p.probe.durable && cannot_promise(p.probe.folder);
     const bool at_once = !p.probe.durable || planted(Fault::durable_at_once);
-    const bool shown = !p.never && p.durable_batch != 0 && (at_once || is_durable({p.probe.folder, p.probe.path}, p.durable_batch));
+    const bool shown = !p.never && p.durable_batch != 0 &&
+                       (at_once || is_durable({p.probe.folder, p.probe.path}, p.durable_batch));
     const bool answered = shown || p.never;
     if (answered) send(p.peer, Lane::control, ProbeAnswer{p.probe.id, !shown});
     it = answered || now.mono_ms > p.expires_ms ? probes.erase(it) : std::next(it);
@@ -72,8 +76,8 @@ void Replica::Impl::ask_waits(const NodeId& node) {
   }
 }
 
-// Balancers have not noticed yet: who waits for all must not be told that all have it while readers are still
-// sent to this one.
+// Balancers have not noticed yet: who waits for all must not be told that all have it while readers
+// are still sent to this one.
 void Replica::Impl::not_ready_any_more(const NodeId& node) {
   std::erase_if(leaving_until, [this](const auto& l) { return l.second <= now.mono_ms; });
   leaving_until[node] = now.mono_ms + tuning::leave_ms;
@@ -83,13 +87,14 @@ void Replica::Impl::check_waits() {
   for (auto& [id, wait] : waits) check_wait(id, wait);
 }
 
-// From now on it is about the version that the path has. False: what was seen of it is no version yet (a delta is being made), or an
-// apply has it in hand.
+// From now on it is about the version that the path has. False: what was seen of it is no version
+// yet (a delta is being made), or an apply has it in hand.
 bool Replica::Impl::begin_wait(std::uint64_t id, Wait& wait) {
   if (wait.begun || wait.over) return wait.begun;
   if (publishing.contains(wait.path) || works.contains(wait.path)) return false;
   const auto entry = index.get(wait.path.folder, wait.path.path);
-  if (!entry || !entry->disk || entry->disk->dot.seq == 0) {  // it went meanwhile: nobody has it, nor will
+  if (!entry || !entry->disk ||
+      entry->disk->dot.seq == 0) {  // it went meanwhile: nobody has it, nor will
     wait.over = true;
     effects.push_back(WaitOver{id});
     return false;
@@ -101,25 +106,30 @@ bool Replica::Impl::begin_wait(std::uint64_t id, Wait& wait) {
   return true;
 }
 
-// All that are not known to have it: once, and again before they forget it, or where they had too many to remember.
+// All that are not known to have it: once, and again before they forget it, or where they had too
+// many to remember.
 void Replica::Impl::ask_members(std::uint64_t id, Wait& wait) {
   if (now.mono_ms < wait.ask_again_ms) return;
   wait.ask_again_ms = now.mono_ms + tuning::probe_again_ms;
   for (const auto& [node, peer] : links) {
-    if (peer.greeted && !wait.have.contains(node) && !wait.never.contains(node)) ask_wait(node, id, wait);
+    if (peer.greeted && !wait.have.contains(node) && !wait.never.contains(node))
+      ask_wait(node, id, wait);
   }
 }
 
 void Replica::Impl::ask_wait(const NodeId& node, std::uint64_t id, Wait& wait) {
   wait.asked.insert(node);
-  send(node, Lane::control, Probe{id, wait.path.folder, wait.path.path, wait.dot, wait.hlc, wait.goal.durable});
+  send(node, Lane::control,
+       Probe{id, wait.path.folder, wait.path.path, wait.dot, wait.hlc, wait.goal.durable});
 }
 
 void Replica::Impl::check_wait(std::uint64_t id, Wait& wait) {
   if (wait.over || !begin_wait(id, wait)) return;
   ask_members(id, wait);
   if (wait.goal.durable && cannot_promise(wait.path.folder)) wait.never.insert(options.self);
-  if (!wait.never.contains(options.self) && (!wait.goal.durable || is_durable(wait.path, wait.own_durable_batch))) wait.have.insert(options.self);
+  if (!wait.never.contains(options.self) &&
+      (!wait.goal.durable || is_durable(wait.path, wait.own_durable_batch)))
+    wait.have.insert(options.self);
   std::set<NodeId> members{options.self};
   for (const NodeId& m : member_ids()) members.insert(m);
   wait.absent.clear();
@@ -139,12 +149,15 @@ void Replica::Impl::check_wait(std::uint64_t id, Wait& wait) {
       ++reachable_lacking;
   }
   // Who has left since does not count any more.
-  const auto have = static_cast<std::size_t>(std::count_if(wait.have.begin(), wait.have.end(), [&](const NodeId& m) { return members.contains(m); }));
+  const auto have = static_cast<std::size_t>(std::count_if(
+      wait.have.begin(), wait.have.end(), [&](const NodeId& m) { return members.contains(m); }));
   std::size_t goal = 0;
   const std::size_t majority = members.size() / 2 + 1;
   switch (wait.goal.who) {
-    case WaitGoal::Who::all:  // who is cut off with a minority has no readers, and cannot speak for those that have
-      goal = std::max(have + reachable_lacking, members.size() >= 3 && !options.limits.without_majority ? majority : 1);
+    case WaitGoal::Who::all:  // who is cut off with a minority has no readers, and cannot speak for
+                              // those that have
+      goal = std::max(have + reachable_lacking,
+                      members.size() >= 3 && !options.limits.without_majority ? majority : 1);
       break;
     case WaitGoal::Who::majority:
       goal = majority;
@@ -158,8 +171,8 @@ void Replica::Impl::check_wait(std::uint64_t id, Wait& wait) {
   if (wait.over) effects.push_back(WaitOver{id});
 }
 
-Result<std::uint64_t> Replica::start_wait(FolderId folder, const std::string& path, const WaitGoal& goal,
-                                          Now now) {
+Result<std::uint64_t> Replica::start_wait(FolderId folder, const std::string& path,
+                                          const WaitGoal& goal, Now now) {
   Impl& r = *impl_;
   r.now = now;
   if (const auto stopped = r.stopped.find(folder); stopped != r.stopped.end())
@@ -174,7 +187,8 @@ Result<std::uint64_t> Replica::start_wait(FolderId folder, const std::string& pa
   if (!entry || !entry->disk || !entry->disk->state.present() || entry->disk->dot.seq == 0) {
     return fail(Error::Code::not_found, path + ": this node has no such path");
   }
-  if (r.waits.size() >= tuning::probes_max) return fail(Error::Code::full, "too many waits at once");
+  if (r.waits.size() >= tuning::probes_max)
+    return fail(Error::Code::full, "too many waits at once");
   const std::uint64_t id = r.next_wait++;
   Wait& wait = r.waits[id];
   wait = {.path = {folder, path}, .goal = goal};
@@ -192,7 +206,10 @@ WaitView Replica::wait_state(std::uint64_t id) const {
   std::set<NodeId> members{impl_->options.self};
   for (const NodeId& m : impl_->member_ids()) members.insert(m);
   for (const NodeId& m : members) {
-    (wait.have.contains(m) ? view.have : wait.absent.contains(m) ? view.absent : view.lacking).push_back(m);
+    (wait.have.contains(m)     ? view.have
+     : wait.absent.contains(m) ? view.absent
+                               : view.lacking)
+        .push_back(m);
   }
   return view;
 }
@@ -224,7 +241,8 @@ bool Replica::Impl::is_durable(const PathKey& key, std::uint64_t batch) {
   Doubt& doubt = it->second;
   if (doubt.durable_batch == 0) {
     const auto entry = index.get(key.folder, key.path);
-    const bool brought_again = entry && entry->disk && entry->disk->dot.seq == 0;  // it is under way
+    const bool brought_again =
+        entry && entry->disk && entry->disk->dot.seq == 0;  // it is under way
     if (brought_again || (entry && entry->disk && entry->disk->state == doubt.known)) return false;
     doubt.durable_batch = kThisCommit;
     effects.push_back(FlushIndex{});
@@ -241,20 +259,25 @@ void Replica::doubt(FolderId folder, const std::string& path) {
   doubt.known = entry->disk->state, doubt.durable_batch = 0;
 }
 
-void Replica::was_read(FolderId folder, const std::string& path, const DiskState& known, const Result<Hash128>& found, Now now) {
+void Replica::was_read(FolderId folder, const std::string& path, const DiskState& known,
+                       const Result<Hash128>& found, Now now) {
   Impl& r = *impl_;
   r.now = now;
   const auto it = r.doubts.find({folder, path});
   if (it == r.doubts.end() || it->second.durable_batch != 0 || !(it->second.known == known)) return;
-  if (!found && (found.error().code == Error::Code::busy || found.error().code == Error::Code::not_found)) return;  // looks tell what there is
+  if (!found &&
+      (found.error().code == Error::Code::busy || found.error().code == Error::Code::not_found))
+    return;  // looks tell what there is
   if (found == known.content.hash) {
     r.doubts.erase(it);
     return r.answer_probes();
   }
   const auto entry = r.index.get(folder, path);
   // This node's own may be nowhere else, and what the system remembers of it is whole.
-  const bool is_others = entry && entry->live && r.node_of(entry->live->dot.actor) != r.options.self;
-  if (is_others && !std::exchange(it->second.mended, true)) return void(repair(folder, path, known, found.value_or(Hash128{}), now));
+  const bool is_others =
+      entry && entry->live && r.node_of(entry->live->dot.actor) != r.options.self;
+  if (is_others && !std::exchange(it->second.mended, true))
+    return void(repair(folder, path, known, found.value_or(Hash128{}), now));
   r.problem({folder, path}, "the disk has failed and lacks some of its bytes: write it once more");
 }
 

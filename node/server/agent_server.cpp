@@ -29,9 +29,12 @@ struct Asker {
 Result<sockaddr_storage> socket_address(const Address& address) {
   sockaddr_storage out{};
   const std::string host = address.host == "localhost" ? "127.0.0.1" : address.host;
-  if (uv_ip4_addr(host.c_str(), address.port, reinterpret_cast<sockaddr_in*>(&out)) == 0) return out;
-  if (uv_ip6_addr(host.c_str(), address.port, reinterpret_cast<sockaddr_in6*>(&out)) == 0) return out;
-  return fail(Error::Code::invalid, fmt::format("agent: {} is no address of this machine", address.host));
+  if (uv_ip4_addr(host.c_str(), address.port, reinterpret_cast<sockaddr_in*>(&out)) == 0)
+    return out;
+  if (uv_ip6_addr(host.c_str(), address.port, reinterpret_cast<sockaddr_in6*>(&out)) == 0)
+    return out;
+  return fail(Error::Code::invalid,
+              fmt::format("agent: {} is no address of this machine", address.host));
 }
 
 }  // namespace
@@ -48,12 +51,14 @@ struct AgentServer::Impl {
     uv_tcp_init(tcp.loop, &asker->tcp);
     asker->tcp.data = asker;
     auto* stream = reinterpret_cast<uv_stream_t*>(&asker->tcp);
-    if (uv_accept(reinterpret_cast<uv_stream_t*>(&tcp), stream) != 0 || askers.size() >= limits::agent_clients)
+    if (uv_accept(reinterpret_cast<uv_stream_t*>(&tcp), stream) != 0 ||
+        askers.size() >= limits::agent_clients)
       return asker->close();
     askers.insert(asker);
     asker->among = &askers;
     asker->line = line() + "\n";
-    const uv_buf_t buffer = uv_buf_init(asker->line.data(), static_cast<unsigned>(asker->line.size()));
+    const uv_buf_t buffer =
+        uv_buf_init(asker->line.data(), static_cast<unsigned>(asker->line.size()));
     asker->write.data = asker;
     const auto sent = [](uv_write_t* w, int) { static_cast<Asker*>(w->data)->close(); };
     if (uv_write(&asker->write, stream, &buffer, 1, sent) != 0) asker->close();
@@ -79,15 +84,18 @@ Result<std::unique_ptr<AgentServer>> AgentServer::start(uv_loop_t* loop, const s
   };
   if (error == 0) error = uv_listen(reinterpret_cast<uv_stream_t*>(&impl->tcp), 64, connected);
   if (error == UV_EADDRINUSE)
-    return fail(Error::Code::busy, fmt::format("agent: {} is in use by another program; choose another in config.toml",
-                                               address->text()));
+    return fail(Error::Code::busy,
+                fmt::format("agent: {} is in use by another program; choose another in config.toml",
+                            address->text()));
   if (error != 0)
-    return fail(Error::Code::io, fmt::format("agent: cannot listen on {}: {}", address->text(), uv_strerror(error)));
+    return fail(Error::Code::io,
+                fmt::format("agent: cannot listen on {}: {}", address->text(), uv_strerror(error)));
   sockaddr_storage bound{};
   int size = sizeof bound;
   uv_tcp_getsockname(&impl->tcp, reinterpret_cast<sockaddr*>(&bound), &size);
-  impl->local.port = ntohs(bound.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6&>(bound).sin6_port
-                                                       : reinterpret_cast<sockaddr_in&>(bound).sin_port);
+  impl->local.port =
+      ntohs(bound.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6&>(bound).sin6_port
+                                        : reinterpret_cast<sockaddr_in&>(bound).sin_port);
   return server;
 }
 

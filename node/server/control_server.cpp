@@ -13,8 +13,8 @@
 namespace syncline {
 namespace {
 
-// One connection. Its handle keeps it alive (shared) until libuv has closed it, so that late answers and
-// write callbacks find it.
+// One connection. Its handle keeps it alive (shared) until libuv has closed it, so that late
+// answers and write callbacks find it.
 class Client : public std::enable_shared_from_this<Client> {
  public:
   using Gone = std::function<void(const std::shared_ptr<Client>&)>;
@@ -40,7 +40,8 @@ class Client : public std::enable_shared_from_this<Client> {
     closed_ = true;
     const auto keep = shared_from_this();
     if (gone_) std::exchange(gone_, {})(keep);
-    uv_close(reinterpret_cast<uv_handle_t*>(&pipe_), [](uv_handle_t* h) { self(h).alive_.reset(); });
+    uv_close(reinterpret_cast<uv_handle_t*>(&pipe_),
+             [](uv_handle_t* h) { self(h).alive_.reset(); });
   }
 
  private:
@@ -134,7 +135,8 @@ struct ControlServer::Impl {
   std::shared_ptr<Impl> alive;  // until the handle is closed
 };
 
-Result<std::unique_ptr<ControlServer>> ControlServer::start(uv_loop_t* loop, const std::string& path,
+Result<std::unique_ptr<ControlServer>> ControlServer::start(uv_loop_t* loop,
+                                                            const std::string& path,
                                                             ControlHandler& handler) {
   if (const Status good = check_socket_path(path); !good) return tl::unexpected(good.error());
   remove_socket(path);

@@ -14,8 +14,8 @@ Status check_socket_path(const std::string& path) {
   constexpr std::size_t most = sizeof(sockaddr_un::sun_path) - 1;
   if (path.size() <= most) return {};
   return fail(Error::Code::refused,
-              fmt::format("{}: too long for a socket ({} bytes, at most {}): use a shorter --home", path,
-                          path.size(), most));
+              fmt::format("{}: too long for a socket ({} bytes, at most {}): use a shorter --home",
+                          path, path.size(), most));
 }
 
 Status make_socket_private(const std::string& path) {

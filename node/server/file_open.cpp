@@ -29,12 +29,15 @@ void split_before(std::deque<std::string>& names, std::string_view path) {
   names.insert(names.begin(), parts.begin(), parts.end());
 }
 
-std::string joined(const std::vector<std::string>& names) { return fmt::format("{}", fmt::join(names, "/")); }
+std::string joined(const std::vector<std::string>& names) {
+  return fmt::format("{}", fmt::join(names, "/"));
+}
 
 }  // namespace
 
 Result<OpenedFile> FileOpener::open(std::string& path) const {
-  if (!is_canonical_path(path) || path == kRootPath || is_own_path(path)) return tl::unexpected(refused(path));
+  if (!is_canonical_path(path) || path == kRootPath || is_own_path(path))
+    return tl::unexpected(refused(path));
   auto opened = open_here(path);
   if (opened || opened.error().code != Error::Code::not_found) return opened;
   auto target = follow(path);
@@ -47,7 +50,8 @@ Result<OpenedFile> FileOpener::open(std::string& path) const {
 // No component of the path is a symlink, or it is not found: the file system follows none.
 Result<OpenedFile> FileOpener::open_here(const std::string& path) const {
   const auto known = entry_of(path);
-  if (known && known->pending()) return fail(Error::Code::not_found, "its newest version is not here yet");
+  if (known && known->pending())
+    return fail(Error::Code::not_found, "its newest version is not here yet");
   auto file = fs.open(path);
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();
@@ -60,9 +64,9 @@ Result<OpenedFile> FileOpener::open_here(const std::string& path) const {
   return out;
 }
 
-// Where the symlinks on the way lead to, as far as they are on the disk; the path itself if there are none.
-// Every one is read here and judged by name, so that none can lead out of the folder or to what is the node's
-// own.
+// Where the symlinks on the way lead to, as far as they are on the disk; the path itself if there
+// are none. Every one is read here and judged by name, so that none can lead out of the folder or
+// to what is the node's own.
 Result<std::string> FileOpener::follow(const std::string& path) const {
   std::vector<std::string> done;
   std::deque<std::string> rest;
@@ -80,7 +84,8 @@ Result<std::string> FileOpener::follow(const std::string& path) const {
     done.push_back(name);
     if (!on_disk) continue;
     const std::string here = joined(done);
-    const auto stat = is_own_path(here) ? Result<FileStat>(tl::unexpected(refused(path))) : fs.stat(here);
+    const auto stat =
+        is_own_path(here) ? Result<FileStat>(tl::unexpected(refused(path))) : fs.stat(here);
     if (!stat && stat.error().code == Error::Code::refused) return tl::unexpected(stat.error());
     on_disk = stat.has_value();
     if (!stat || stat->type != FileType::symlink) continue;
@@ -96,8 +101,8 @@ Result<std::string> FileOpener::follow(const std::string& path) const {
   return target;
 }
 
-// The content hash itself is never shown: whoever could have many of his own files hashed might learn the
-// secret behind it.
+// The content hash itself is never shown: whoever could have many of his own files hashed might
+// learn the secret behind it.
 std::string FileOpener::etag(const std::optional<PathEntry>& known, const FileStat& stat) const {
   if (known && known->disk && known->disk->state.content.kind == Kind::file) {
     Fingerprint print = known->disk->state.print;
@@ -107,12 +112,13 @@ std::string FileOpener::etag(const std::optional<PathEntry>& known, const FileSt
     if (print == stat.print) {
       const Hash128& hash = known->disk->state.content.hash;
       std::array<unsigned char, 16> out;
-      crypto_generichash(out.data(), out.size(), hash.bytes.data(), hash.bytes.size(), secret.bytes.data(),
-                         secret.bytes.size());
+      crypto_generichash(out.data(), out.size(), hash.bytes.data(), hash.bytes.size(),
+                         secret.bytes.data(), secret.bytes.size());
       return "\"" + to_hex(BytesView(reinterpret_cast<const char*>(out.data()), out.size())) + "\"";
     }
   }
-  return fmt::format("W/\"{:x}-{:x}\"", static_cast<std::uint64_t>(stat.print.mtime_ns), stat.print.size);
+  return fmt::format("W/\"{:x}-{:x}\"", static_cast<std::uint64_t>(stat.print.mtime_ns),
+                     stat.print.size);
 }
 
 }  // namespace syncline

@@ -9,8 +9,8 @@
 
 namespace syncline {
 
-// Opens what a reader may have of a folder: FileSource::open() on any file system and whatever knows the
-// paths.
+// Opens what a reader may have of a folder: FileSource::open() on any file system and whatever
+// knows the paths.
 struct FileOpener {
   FileSystem& fs;
   std::function<std::optional<PathEntry>(const std::string& path)> entry_of;

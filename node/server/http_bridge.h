@@ -14,9 +14,11 @@ namespace syncline {
 // Between the HTTP threads and the loop: questions go over, answers come back, until it is closed.
 class HttpBridge : public std::enable_shared_from_this<HttpBridge> {
  public:
-  HttpBridge(ControlHandler& handler, HttpServer::Post post) : handler_(handler), post_(std::move(post)) {}
+  HttpBridge(ControlHandler& handler, HttpServer::Post post)
+      : handler_(handler), post_(std::move(post)) {}
 
-  // Any thread but the loop's, where `question` runs and is answered. nullopt: no answer in time, or closed.
+  // Any thread but the loop's, where `question` runs and is answered. nullopt: no answer in time,
+  // or closed.
   template <class T>
   std::optional<T> call(std::function<void(std::function<void(T)>)> question,
                         std::chrono::milliseconds patience) {
@@ -37,9 +39,11 @@ class HttpBridge : public std::enable_shared_from_this<HttpBridge> {
     return std::move(*slot);
   }
 
-  std::optional<Result<ControlReply>> ask(const ControlRequest& request, std::chrono::milliseconds patience) {
+  std::optional<Result<ControlReply>> ask(const ControlRequest& request,
+                                          std::chrono::milliseconds patience) {
     return call<Result<ControlReply>>(
-        [this, request](ControlAnswer answer) { handler_.handle(request, std::move(answer)); }, patience);
+        [this, request](ControlAnswer answer) { handler_.handle(request, std::move(answer)); },
+        patience);
   }
 
   void close() {

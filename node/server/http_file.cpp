@@ -15,8 +15,8 @@ namespace {
 constexpr std::chrono::milliseconds kPatience{limits::find_patience_ms};
 constexpr unsigned kRounds = 3;  // a path may change between being found and being opened
 
-// One answer under way: one descriptor, one buffer, and the place that it takes. Its body is made of pieces
-// of text and slices of the file.
+// One answer under way: one descriptor, one buffer, and the place that it takes. Its body is made
+// of pieces of text and slices of the file.
 class Sending {
  public:
   Sending(OpenedFile opened, std::shared_ptr<HttpPlace> place)
@@ -26,22 +26,25 @@ class Sending {
     parts_.push_back({size_, std::move(text), 0, 0}), size_ += parts_.back().text.size();
   }
   void add(const http::Slice& slice) {
-    parts_.push_back({size_, {}, slice.first, slice.last - slice.first + 1}), size_ += parts_.back().bytes;
+    parts_.push_back({size_, {}, slice.first, slice.last - slice.first + 1}),
+        size_ += parts_.back().bytes;
   }
   std::size_t size() const { return size_; }
 
-  // Some of the body from `offset` on. False breaks the connection off: whoever has got a part then knows
-  // that it is one.
+  // Some of the body from `offset` on. False breaks the connection off: whoever has got a part then
+  // knows that it is one.
   bool send(std::size_t offset, httplib::DataSink& sink) {
-    const auto after = std::upper_bound(parts_.begin(), parts_.end(), offset,
-                                        [](std::size_t at, const Part& part) { return at < part.start; });
+    const auto after =
+        std::upper_bound(parts_.begin(), parts_.end(), offset,
+                         [](std::size_t at, const Part& part) { return at < part.start; });
     const Part& part = *std::prev(after);
     const std::size_t into = offset - part.start;
     if (!part.text.empty()) return sink.write(part.text.data() + into, part.text.size() - into);
     piece_.resize(std::min<std::size_t>(part.bytes - into, limits::http_piece_bytes));
     const auto got = opened_.file->read_at(part.first + into, piece_);
     if (!got || *got != piece_.size()) return false;
-    const auto now = opened_.file->stat();  // after the read: what was written in place before it shows
+    const auto now =
+        opened_.file->stat();  // after the read: what was written in place before it shows
     const Fingerprint& then = opened_.stat.print;
     if (!now || now->print.size != then.size || now->print.mtime_ns != then.mtime_ns) return false;
     return sink.write(piece_.data(), piece_.size());
@@ -70,12 +73,15 @@ bool not_modified(const httplib::Request& request, const std::string& etag, std:
   return since && modified <= *since;
 }
 
-http::Ranges wanted_ranges(const httplib::Request& request, const OpenedFile& opened, std::int64_t modified) {
-  const bool asked = request.method == "GET" &&
-                     (!request.has_header("If-Range") ||
-                      http::range_holds(request.get_header_value("If-Range"), opened.etag, modified));
+http::Ranges wanted_ranges(const httplib::Request& request, const OpenedFile& opened,
+                           std::int64_t modified) {
+  const bool asked =
+      request.method == "GET" &&
+      (!request.has_header("If-Range") ||
+       http::range_holds(request.get_header_value("If-Range"), opened.etag, modified));
   if (!asked) return {};
-  return http::choose_ranges({request.ranges.begin(), request.ranges.end()}, opened.stat.print.size);
+  return http::choose_ranges({request.ranges.begin(), request.ranges.end()},
+                             opened.stat.print.size);
 }
 
 std::string content_range(const http::Slice& slice, std::uint64_t size) {
@@ -89,8 +95,8 @@ std::string add_parts(Sending& sending, const http::Ranges& ranges, const std::s
   randombytes_buf(noise.data(), noise.size());
   const std::string boundary = to_hex(BytesView(noise.data(), noise.size()));
   for (const http::Slice& slice : ranges.slices) {
-    sending.add(fmt::format("\r\n--{}\r\nContent-Type: {}\r\nContent-Range: {}\r\n\r\n", boundary, type,
-                            content_range(slice, size)));
+    sending.add(fmt::format("\r\n--{}\r\nContent-Type: {}\r\nContent-Range: {}\r\n\r\n", boundary,
+                            type, content_range(slice, size)));
     sending.add(slice);
   }
   sending.add(fmt::format("\r\n--{}--\r\n", boundary));
@@ -110,14 +116,14 @@ void send_file(const http::Ranges& ranges, httplib::Response& response, std::str
   } else {  // without a length the library would ask for a body without end
     return response.set_content("", type);
   }
-  response.set_content_provider(sending->size(), type,
-                                [sending](std::size_t offset, std::size_t, httplib::DataSink& sink) {
-                                  return sending->send(offset, sink);
-                                });
+  response.set_content_provider(
+      sending->size(), type, [sending](std::size_t offset, std::size_t, httplib::DataSink& sink) {
+        return sending->send(offset, sink);
+      });
 }
 
-void answer_file(const httplib::Request& request, httplib::Response& response, const std::string& path,
-                 OpenedFile opened, std::shared_ptr<HttpPlace> place) {
+void answer_file(const httplib::Request& request, httplib::Response& response,
+                 const std::string& path, OpenedFile opened, std::shared_ptr<HttpPlace> place) {
   const std::uint64_t size = opened.stat.print.size;
   const std::int64_t modified = seconds_of(opened.stat.print.mtime_ns);
   response.set_header("ETag", opened.etag);
@@ -149,19 +155,22 @@ void HttpFiles::answer(httplib::Request& request, httplib::Response& response) {
     reply(request, response, std::move(place));
   else
     refuse({Error::Code::busy, "too many files are being sent at once; try again"}, response);
-  request.ranges.clear();  // the library would take them from the body again, and miscounts several (0.11.4)
+  request.ranges
+      .clear();  // the library would take them from the body again, and miscounts several (0.11.4)
 }
 
 void HttpFiles::reply(const httplib::Request& request, httplib::Response& response,
                       std::shared_ptr<HttpPlace> place) {
   const bool first = request.target.starts_with(kPrefix);
-  auto path = http::decode_path(std::string_view(request.target).substr(first ? kPrefix.size() : kFolderPrefix.size()));
+  auto path = http::decode_path(
+      std::string_view(request.target).substr(first ? kPrefix.size() : kFolderPrefix.size()));
   if (!path) return refuse(path.error(), response);
   std::string folder;
   if (!first) {
     folder = path->substr(0, path->find('/'));
     path->erase(0, folder.size() + 1);
-    if (folder.empty() || path->empty()) return refuse({Error::Code::invalid, "it is /v1/folder/NAME/PATH"}, response);
+    if (folder.empty() || path->empty())
+      return refuse({Error::Code::invalid, "it is /v1/folder/NAME/PATH"}, response);
   }
   for (unsigned round = 0; round < kRounds; ++round) {
     auto opened = source_.open(folder, *path);
@@ -176,14 +185,16 @@ void HttpFiles::reply(const httplib::Request& request, httplib::Response& respon
 }
 
 // True: it is here now. Otherwise the response says why not.
-bool HttpFiles::fetch(const std::string& folder, const std::string& path, httplib::Response& response) {
+bool HttpFiles::fetch(const std::string& folder, const std::string& path,
+                      httplib::Response& response) {
   const HttpPlace place(finding_, limits::http_finds);
   if (!place.got()) {
     refuse({Error::Code::busy, "too many missing files are waited for; try again"}, response);
     return false;
   }
   const auto found = bridge_->call<FoundFile>(
-      [this, folder, path](FindAnswer answer) { source_.find(folder, path, std::move(answer)); }, kPatience);
+      [this, folder, path](FindAnswer answer) { source_.find(folder, path, std::move(answer)); },
+      kPatience);
   if (found && found->where == FoundFile::Where::here) return true;
   if (found && found->where == FoundFile::Where::nowhere)
     refuse({Error::Code::not_found, "no member has this file"}, response);
@@ -197,17 +208,20 @@ void HttpFiles::refuse(const Error& why, httplib::Response& response) {
   const int status = why.code == Error::Code::refused ? 404 : http_status_of(why.code);
   if (status == 404) count(missed);
   if (status == 503) count(unavailable);
-  http_reply_error(response, status, status == 404 ? Error::Code::not_found : why.code, why.message);
+  http_reply_error(response, status, status == 404 ? Error::Code::not_found : why.code,
+                   why.message);
 }
 
 std::string HttpFiles::metrics_text() const {
   static constexpr std::array<const char*, 4> kNames{"served", "fetched", "missed", "unavailable"};
   std::string out =
-      "# HELP syncline_file_requests_total Requests of /v1/file: from disk at once, after a fetch, 404, "
+      "# HELP syncline_file_requests_total Requests of /v1/file: from disk at once, after a fetch, "
+      "404, "
       "503.\n"
       "# TYPE syncline_file_requests_total counter\n";
   for (std::size_t i = 0; i < kNames.size(); ++i)
-    out += fmt::format("syncline_file_requests_total{{result=\"{}\"}} {}\n", kNames[i], counts_[i].load());
+    out += fmt::format("syncline_file_requests_total{{result=\"{}\"}} {}\n", kNames[i],
+                       counts_[i].load());
   return out;
 }
 

@@ -9,15 +9,17 @@
 
 namespace syncline {
 
-// httplib's server with connections of our own: the library's take whatever they are sent, begin their
-// time-outs anew with every byte, and come to an end at the first one that cannot be accepted.
+// httplib's server with connections of our own: the library's take whatever they are sent, begin
+// their time-outs anew with every byte, and come to an end at the first one that cannot be
+// accepted.
 class HttpListener final : public httplib::Server {
  public:
   ~HttpListener() override { end(); }
 
   // After the library's bind, in place of its listen.
   void begin();
-  // From now on nobody is waited for: not for the rest of a request, nor until an answer has been taken.
+  // From now on nobody is waited for: not for the rest of a request, nor until an answer has been
+  // taken.
   void end();
 
  private:

@@ -99,7 +99,8 @@ void HttpListener::end() {
     ::shutdown(svr_sock_, SHUT_RDWR);  // wakes accept()
   }
   accepting_.join();
-  ::close(svr_sock_.exchange(INVALID_SOCKET));  // tells the library, too: no further piece of a file
+  ::close(
+      svr_sock_.exchange(INVALID_SOCKET));  // tells the library, too: no further piece of a file
   pool_.shutdown();
 }
 

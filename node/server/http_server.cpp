@@ -23,8 +23,8 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kAnswer{3'000};      // a loop that is silent for so long is not healthy
 constexpr milliseconds kWaitMargin{1'000};  // a wait ends itself; this much later we do
-// Of one connection, doubled by the kernel: large enough for a balancer next door, small enough for a slow
-// reader to be seen to take some of it before he is given up.
+// Of one connection, doubled by the kernel: large enough for a balancer next door, small enough for
+// a slow reader to be seen to take some of it before he is given up.
 constexpr int kSendBufferBytes = 128 * 1024;
 constexpr const char* kJson = "application/json";
 constexpr const char* kText = "text/plain; charset=utf-8";
@@ -58,12 +58,13 @@ struct HttpServer::Impl {
       // The library's own variable, const only for handlers.
       auto& request = const_cast<httplib::Request&>(q);
       const auto admitted = admit(q, r);
-      if (admitted == httplib::Server::HandlerResponse::Handled || !files || !HttpFiles::is_of(q.target)) {
+      if (admitted == httplib::Server::HandlerResponse::Handled || !files ||
+          !HttpFiles::is_of(q.target)) {
         request.ranges.clear();  // the library would send an answer as many times as it is asked to
         return admitted;
       }
-      // Here rather than by a route: a route's pattern would be matched character by character, and is not
-      // given the target as it came.
+      // Here rather than by a route: a route's pattern would be matched character by character, and
+      // is not given the target as it came.
       files->answer(request, r);
       return httplib::Server::HandlerResponse::Handled;
     });
@@ -113,8 +114,10 @@ struct HttpServer::Impl {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->ready ? 200 : 503;
     if (!state) return response.set_content("the node does not answer\n", kText);
-    std::string text = state->ready ? std::string(state_name(state->state)) + "\n"
-                                    : told("not ready", fmt::format("{}: {}", state_name(state->state), state->reason));
+    std::string text =
+        state->ready
+            ? std::string(state_name(state->state)) + "\n"
+            : told("not ready", fmt::format("{}: {}", state_name(state->state), state->reason));
     if (open) {
       for (const FolderBehind& f : state->folders)
         text += fmt::format("{}: {} changes, {} s behind\n", as_utf8(f.name), f.changes, f.seconds);
@@ -139,16 +142,19 @@ struct HttpServer::Impl {
                               reply->error().message);
     std::string text = json_text(**reply);
     if (text.size() > limits::control_reply_bytes)
-      return http_reply_error(response, 500, Error::Code::full, "the answer is too long to be sent");
+      return http_reply_error(response, 500, Error::Code::full,
+                              "the answer is too long to be sent");
     response.set_content(text + "\n", kJson);
   }
 
   void wait(Request request, Response response) {
     const auto wanted = parse_wait(request.body);
-    if (!wanted) return http_reply_error(response, 400, wanted.error().code, wanted.error().message);
+    if (!wanted)
+      return http_reply_error(response, 400, wanted.error().code, wanted.error().message);
     const HttpPlace place(waits, limits::http_waits);
     if (!place.got())
-      return http_reply_error(response, 503, Error::Code::busy, "too many waits at once; try again");
+      return http_reply_error(response, 503, Error::Code::busy,
+                              "too many waits at once; try again");
     const auto reply = bridge->ask(*wanted, milliseconds(wanted->timeout_ms) + kWaitMargin);
     if (!reply) return http_reply_silent(response);
     if (!*reply)
@@ -173,14 +179,13 @@ struct HttpServer::Impl {
     }
     const int error = errno;
     if (local.port == 0)
-      return fail(
-          error == EADDRINUSE ? Error::Code::busy : Error::Code::io,
-          error == EADDRINUSE
-              ? fmt::format(
-                    "http: {} is in use by another program; choose another with --http or in config.toml",
-                    address->text())
-              : fmt::format("http: cannot listen on {}: {}", address->text(),
-                            error ? std::strerror(error) : "no such host"));
+      return fail(error == EADDRINUSE ? Error::Code::busy : Error::Code::io,
+                  error == EADDRINUSE
+                      ? fmt::format("http: {} is in use by another program; choose another with "
+                                    "--http or in config.toml",
+                                    address->text())
+                      : fmt::format("http: cannot listen on {}: {}", address->text(),
+                                    error ? std::strerror(error) : "no such host"));
     return {};
   }
 
@@ -195,8 +200,9 @@ struct HttpServer::Impl {
 
 HttpServer::HttpServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-Result<std::unique_ptr<HttpServer>> HttpServer::start(const Options& options, ControlHandler& handler,
-                                                      Post post, FileSource* files) {
+Result<std::unique_ptr<HttpServer>> HttpServer::start(const Options& options,
+                                                      ControlHandler& handler, Post post,
+                                                      FileSource* files) {
   auto impl = std::make_unique<Impl>(options, handler, std::move(post), files);
   impl->configure();
   if (const Status bound = impl->bind(); !bound) return tl::unexpected(bound.error());

@@ -37,9 +37,11 @@ class Family {
   std::string_view name_;
 };
 
-// Names may be given twice by accident (two nodes admitting at once): the id keeps the series apart.
+// Names may be given twice by accident (two nodes admitting at once): the id keeps the series
+// apart.
 std::string labels(const PeerStatus& peer) {
-  return fmt::format("{{peer=\"{}\",id=\"{}\"}}", escaped(peer.name), to_hex(peer.id).substr(0, 16));
+  return fmt::format("{{peer=\"{}\",id=\"{}\"}}", escaped(peer.name),
+                     to_hex(peer.id).substr(0, 16));
 }
 std::string labels(const FolderStatus& folder) {
   return fmt::format("{{folder=\"{}\"}}", escaped(folder.name));
@@ -61,11 +63,14 @@ std::string metrics_text(const StatusReply& s) {
   Family(out, "syncline_info", "gauge", "Always 1; the labels say what runs here.")
       .add(fmt::format("{{node=\"{}\",version=\"{}\"}}", escaped(s.node), escaped(s.version)), 1);
   Family(out, "syncline_ready", "gauge", "1 when /readyz answers 200.").add("", s.ready ? 1 : 0);
-  Family(out, "syncline_healthy", "gauge", "1 when /healthz answers 200.").add("", s.healthy ? 1 : 0);
+  Family(out, "syncline_healthy", "gauge", "1 when /healthz answers 200.")
+      .add("", s.healthy ? 1 : 0);
   Family(out, "syncline_state", "gauge", "Always 1; the label says in which state the node is.")
       .add(fmt::format("{{state=\"{}\"}}", state_name(s.state)), 1);
-  Family(out, "syncline_uptime_seconds", "gauge", "Since this process started.").add("", s.uptime_seconds);
-  Family(out, "syncline_transfers", "gauge", "Large contents on their way here.").add("", s.transfers.size());
+  Family(out, "syncline_uptime_seconds", "gauge", "Since this process started.")
+      .add("", s.uptime_seconds);
+  Family(out, "syncline_transfers", "gauge", "Large contents on their way here.")
+      .add("", s.transfers.size());
   Family(out, "syncline_problems", "gauge", "Things an administrator should look at.")
       .add("", s.totals.problems);
   Family(out, "syncline_sent_bytes_total", "counter", "UDP payload sent to all peers.")
@@ -77,8 +82,8 @@ std::string metrics_text(const StatusReply& s) {
        [](P p) { return p.linked ? 1 : 0; });
   each(out, s.peers, "syncline_peer_ready", "gauge", "1 when the peer says it has caught up.",
        [](P p) { return p.ready ? 1 : 0; });
-  each(out, s.peers, "syncline_peer_behind_entries", "gauge", "Log entries the peer is known to lack.",
-       [](P p) { return p.behind; });
+  each(out, s.peers, "syncline_peer_behind_entries", "gauge",
+       "Log entries the peer is known to lack.", [](P p) { return p.behind; });
   each(out, s.peers, "syncline_peer_rtt_seconds", "gauge", "Round-trip time of the link.",
        [](P p) { return p.rtt_us / 1e6; });
   each(out, s.peers, "syncline_peer_sent_bytes_total", "counter", "UDP payload sent.",
@@ -88,10 +93,13 @@ std::string metrics_text(const StatusReply& s) {
 
   each(out, s.folders, "syncline_folder_ok", "gauge", "0 while scanning, catching up or stopped.",
        [](F f) { return f.state == FolderState::ok ? 1 : 0; });
-  each(out, s.folders, "syncline_folder_stopped", "gauge", "1 when the node refuses to sync this folder.",
+  each(out, s.folders, "syncline_folder_stopped", "gauge",
+       "1 when the node refuses to sync this folder.",
        [](F f) { return f.state == FolderState::stopped ? 1 : 0; });
-  each(out, s.folders, "syncline_folder_files", "gauge", "Live files.", [](F f) { return f.files; });
-  each(out, s.folders, "syncline_folder_bytes", "gauge", "Bytes of live files.", [](F f) { return f.bytes; });
+  each(out, s.folders, "syncline_folder_files", "gauge", "Live files.",
+       [](F f) { return f.files; });
+  each(out, s.folders, "syncline_folder_bytes", "gauge", "Bytes of live files.",
+       [](F f) { return f.bytes; });
   each(out, s.folders, "syncline_folder_directories", "gauge", "Live directories.",
        [](F f) { return f.directories; });
   each(out, s.folders, "syncline_folder_pending", "gauge", "Versions known but not yet visible.",

@@ -11,8 +11,9 @@
 
 namespace syncline {
 
-// Threads for connections, made when they are needed, at most limits::http_threads. httplib's own pool queues
-// without a bound; here a full queue blocks the accepting thread, and the kernel's backlog bounds the rest.
+// Threads for connections, made when they are needed, at most limits::http_threads. httplib's own
+// pool queues without a bound; here a full queue blocks the accepting thread, and the kernel's
+// backlog bounds the rest.
 class HttpPool {
  public:
   // Kept for the next connections; what a burst took beyond them ends.
@@ -81,8 +82,9 @@ class HttpPool {
   }
 
   std::mutex mutex_;
-  std::condition_variable work_;     // for the threads: a job, or the end
-  std::condition_variable changed_;  // for the caller: room in the queue, or a thread that has ended
+  std::condition_variable work_;  // for the threads: a job, or the end
+  std::condition_variable
+      changed_;  // for the caller: room in the queue, or a thread that has ended
   std::deque<std::function<void()>> jobs_;
   Threads threads_, ended_;
   std::size_t idle_ = 0;

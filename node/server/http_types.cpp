@@ -102,12 +102,15 @@ std::string content_type(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
   const auto dot = name.rfind('.');
   std::string ending(dot == std::string_view::npos || dot == 0 ? "" : name.substr(dot + 1));
-  std::transform(ending.begin(), ending.end(), ending.begin(),
-                 [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
-  const auto found = std::lower_bound(std::begin(kTypes), std::end(kTypes), ending,
-                                      [](const Type& type, const std::string& e) { return type.ending < e; });
-  return std::string(found != std::end(kTypes) && found->ending == ending ? found->name
-                                                                          : "application/octet-stream");
+  std::transform(ending.begin(), ending.end(), ending.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  });
+  const auto found =
+      std::lower_bound(std::begin(kTypes), std::end(kTypes), ending,
+                       [](const Type& type, const std::string& e) { return type.ending < e; });
+  return std::string(found != std::end(kTypes) && found->ending == ending
+                         ? found->name
+                         : "application/octet-stream");
 }
 
 }  // namespace syncline::http

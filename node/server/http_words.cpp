@@ -40,7 +40,8 @@ constexpr std::int64_t kDateMin = 0, kDateMax = 253'402'300'799;  // 1970 to 999
 std::optional<int> number(std::string_view digits) {
   int value = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (error != std::errc{} || end != digits.data() + digits.size() || value < 0) return std::nullopt;
+  if (error != std::errc{} || end != digits.data() + digits.size() || value < 0)
+    return std::nullopt;
   return value;
 }
 
@@ -62,9 +63,9 @@ std::string date(std::int64_t unix_seconds) {
   const year_month_day ymd(day);
   const hh_mm_ss hms(time - day);
   return fmt::format("{}, {:02} {} {:04} {:02}:{:02}:{:02} GMT", kDays[weekday(day).c_encoding()],
-                     static_cast<unsigned>(ymd.day()), kMonths[static_cast<unsigned>(ymd.month()) - 1],
-                     static_cast<int>(ymd.year()), hms.hours().count(), hms.minutes().count(),
-                     hms.seconds().count());
+                     static_cast<unsigned>(ymd.day()),
+                     kMonths[static_cast<unsigned>(ymd.month()) - 1], static_cast<int>(ymd.year()),
+                     hms.hours().count(), hms.minutes().count(), hms.seconds().count());
 }
 
 std::optional<std::int64_t> parse_date(std::string_view text) {
@@ -74,7 +75,8 @@ std::optional<std::int64_t> parse_date(std::string_view text) {
   const auto day = number(text.substr(5, 2)), year_number = number(text.substr(12, 4)),
              hour = number(text.substr(17, 2)), minute = number(text.substr(20, 2)),
              second = number(text.substr(23, 2));
-  if (month == kMonths.end() || !day || !year_number || !hour || !minute || !second) return std::nullopt;
+  if (month == kMonths.end() || !day || !year_number || !hour || !minute || !second)
+    return std::nullopt;
   const year_month_day ymd{year(*year_number),
                            std::chrono::month(static_cast<unsigned>(month - kMonths.begin()) + 1),
                            std::chrono::day(static_cast<unsigned>(*day))};
@@ -109,7 +111,8 @@ bool range_holds(std::string_view header, std::string_view etag, std::int64_t mo
   return when && *when == modified_seconds;
 }
 
-Ranges choose_ranges(const std::vector<std::pair<std::int64_t, std::int64_t>>& wanted, std::uint64_t size) {
+Ranges choose_ranges(const std::vector<std::pair<std::int64_t, std::int64_t>>& wanted,
+                     std::uint64_t size) {
   Ranges out;
   if (wanted.empty() || wanted.size() > limits::http_ranges) return out;
   std::uint64_t sum = 0;
@@ -119,7 +122,8 @@ Ranges choose_ranges(const std::vector<std::pair<std::int64_t, std::int64_t>>& w
       if (last <= 0 || size == 0) continue;
       slice = {size - std::min(size, static_cast<std::uint64_t>(last)), size - 1};
     } else {
-      slice = {static_cast<std::uint64_t>(first), last < 0 ? size - 1 : static_cast<std::uint64_t>(last)};
+      slice = {static_cast<std::uint64_t>(first),
+               last < 0 ? size - 1 : static_cast<std::uint64_t>(last)};
       if (slice.first >= size) continue;
       slice.last = std::min(slice.last, size - 1);
     }

@@ -16,8 +16,9 @@ using json::Json;
 // The word in "request".
 std::string_view request_name(const ControlRequest& request) {
   static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
-      "status", "ready", "members", "invite", "conflicts", "show", "restore", "drop", "wait", "revert",
-      "drain", "resume", "leave", "evict", "verify", "folder_add", "folder_remove", "folder_pause", "folder_resume"};
+      "status", "ready",      "members",       "invite",       "conflicts",    "show",  "restore",
+      "drop",   "wait",       "revert",        "drain",        "resume",       "leave", "evict",
+      "verify", "folder_add", "folder_remove", "folder_pause", "folder_resume"};
   return words[request.index()];
 }
 
@@ -34,7 +35,8 @@ std::optional<ControlRequest> request_named(std::string_view name) {
 Result<Json> parse_object(std::string_view text, std::size_t limit) {
   if (text.size() > limit) return fail(Error::Code::invalid, "too long");
   Json object = Json::parse(text, nullptr, false);
-  if (object.is_discarded() || !object.is_object()) return fail(Error::Code::invalid, "no JSON object");
+  if (object.is_discarded() || !object.is_object())
+    return fail(Error::Code::invalid, "no JSON object");
   return object;
 }
 
@@ -58,7 +60,8 @@ Status check(const WaitRequest& wait) {
   return {};
 }
 Status check(const InviteRequest& invite) {
-  if (invite.uses == 0 || invite.ttl_ms == 0) return fail(Error::Code::invalid, "0 uses or no time to live");
+  if (invite.uses == 0 || invite.ttl_ms == 0)
+    return fail(Error::Code::invalid, "0 uses or no time to live");
   return {};
 }
 Status check(const EvictRequest& evict) {
@@ -66,7 +69,8 @@ Status check(const EvictRequest& evict) {
   return {};
 }
 Status check(const FolderAddRequest& add) {
-  if (add.path.empty() || add.path.front() != '/') return fail(Error::Code::invalid, "\"path\" is missing, or not absolute");
+  if (add.path.empty() || add.path.front() != '/')
+    return fail(Error::Code::invalid, "\"path\" is missing, or not absolute");
   return {};
 }
 template <class T>
@@ -98,13 +102,16 @@ std::string encode_request(const ControlRequest& request) {
   Json object{{"request", request_name(request)}};
   json::Out io(object);
   std::visit([&](const auto& r) { fields(io, r); }, request);
-  if (const auto* wait = std::get_if<WaitRequest>(&request)) object["nodes"] = nodes_json(wait->nodes);
+  if (const auto* wait = std::get_if<WaitRequest>(&request))
+    object["nodes"] = nodes_json(wait->nodes);
   return line(object);
 }
 
 Result<ControlRequest> decode_request(std::string_view text) {
   const auto object = parse_object(text, limits::control_request_bytes);
-  const auto bad = [](const std::string& why) { return fail(Error::Code::invalid, "bad request: " + why); };
+  const auto bad = [](const std::string& why) {
+    return fail(Error::Code::invalid, "bad request: " + why);
+  };
   if (!object) return bad(object.error().message);
   const auto name = object->find("request");
   if (name == object->end() || !name->is_string()) return bad("\"request\" is missing");
@@ -182,7 +189,8 @@ std::string json_text(const ControlReply& reply, int indent) {
 std::string folders_json(const StatusReply& status) {
   Json folders = json::to_json(status)["folders"];
   for (const std::string& name : status.elsewhere)
-    folders.push_back(json::to_json(FolderStatus{.name = name, .path = {}, .state = FolderState::elsewhere, .reason = {}}));
+    folders.push_back(json::to_json(
+        FolderStatus{.name = name, .path = {}, .state = FolderState::elsewhere, .reason = {}}));
   return line(folders);
 }
 
@@ -202,23 +210,30 @@ Result<WaitFor> parse_wait_for(std::string_view text) {
   if (text == "majority") return WaitFor{WaitFor::What::majority, 0};
   std::uint32_t count = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (error != std::errc{} || end != text.data() + text.size() || count == 0 || count > limits::members)
-    return fail(Error::Code::invalid,
-                fmt::format("nodes must be all, majority or a number from 1 to {}", limits::members));
+  if (error != std::errc{} || end != text.data() + text.size() || count == 0 ||
+      count > limits::members)
+    return fail(
+        Error::Code::invalid,
+        fmt::format("nodes must be all, majority or a number from 1 to {}", limits::members));
   return WaitFor{WaitFor::What::count, count};
 }
 
 std::string_view code_name(Error::Code code) { return names(code)[static_cast<std::size_t>(code)]; }
 std::string_view kind_name(Kind kind) { return names(kind)[static_cast<std::size_t>(kind)]; }
-std::string_view state_name(FolderState state) { return names(state)[static_cast<std::size_t>(state)]; }
-std::string_view state_name(NodeState state) { return names(state)[static_cast<std::size_t>(state)]; }
+std::string_view state_name(FolderState state) {
+  return names(state)[static_cast<std::size_t>(state)];
+}
+std::string_view state_name(NodeState state) {
+  return names(state)[static_cast<std::size_t>(state)];
+}
 
 std::string conflict_id(const Record& loser) {
   Writer w;
   w.u32(loser.folder), write(w, loser.dot), w.raw(loser.path);
   std::array<unsigned char, 16> hash;
-  crypto_generichash(hash.data(), hash.size(), reinterpret_cast<const unsigned char*>(w.data().data()),
-                     w.data().size(), nullptr, 0);
+  crypto_generichash(hash.data(), hash.size(),
+                     reinterpret_cast<const unsigned char*>(w.data().data()), w.data().size(),
+                     nullptr, 0);
   return to_hex(BytesView(reinterpret_cast<const char*>(hash.data()), 6));
 }
 

@@ -9,11 +9,12 @@
 #include "protocol/error.h"
 #include "protocol/record.h"
 
-// What the command line asks of its node. One request is one line of JSON on the local stream socket
-// HOME/control.sock (0600), the reply one line: {"ok":true, ...} or {"ok":false, "code":"not_found",
-// "error":"one line"}. A client may ask again on the same connection once it has the reply. Unknown fields
-// are ignored, so that an older side understands a newer one. A string that is not UTF-8 (a file name) is
-// sent twice: as "path", for the eye, and exactly, as "path_hex". PROTOCOL.md, "Control".
+// What the command line asks of its node. One request is one line of JSON on the local stream
+// socket HOME/control.sock (0600), the reply one line: {"ok":true, ...} or {"ok":false,
+// "code":"not_found", "error":"one line"}. A client may ask again on the same connection once it
+// has the reply. Unknown fields are ignored, so that an older side understands a newer one. A
+// string that is not UTF-8 (a file name) is sent twice: as "path", for the eye, and exactly, as
+// "path_hex". PROTOCOL.md, "Control".
 namespace syncline {
 
 struct Done {
@@ -54,8 +55,9 @@ struct MemberStatus {
   bool self = false;
   bool linked = false;  // true for self
   std::vector<std::string> addresses;
-  std::string http;         // HOST:PORT that its HTTP server is bound to; empty: it has not told
-  std::string admitted_by;  // name, or hex id of a node that nobody knows any more; empty for the founder
+  std::string http;  // HOST:PORT that its HTTP server is bound to; empty: it has not told
+  std::string
+      admitted_by;  // name, or hex id of a node that nobody knows any more; empty for the founder
   bool operator==(const MemberStatus&) const = default;
 };
 struct MembersReply {
@@ -114,8 +116,9 @@ struct ConflictsRequest {
 
 struct ConflictShowReply {
   ConflictEntry conflict;
-  std::string winner_file;  // absolute path of the live file on this machine, empty when there is none
-  std::string loser_file;   // absolute path of the kept bytes, empty when they are not on this node
+  std::string
+      winner_file;  // absolute path of the live file on this machine, empty when there is none
+  std::string loser_file;  // absolute path of the kept bytes, empty when they are not on this node
   bool operator==(const ConflictShowReply&) const = default;
 };
 struct ConflictShowRequest {  // behind `show` and `diff`
@@ -148,7 +151,7 @@ struct WaitFor {
   bool operator==(const WaitFor&) const = default;
 };
 struct WaitReply {
-  bool done = false;                               // false: the time is over, or it cannot succeed any more
+  bool done = false;  // false: the time is over, or it cannot succeed any more
   std::vector<std::string> have, lacking, absent;  // names; absent: down, cut off or catching up
   bool operator==(const WaitReply&) const = default;
 };
@@ -170,13 +173,14 @@ struct RevertReply {
 struct RevertRequest {  // Error::not_found: nothing was changed there
   using Reply = RevertReply;
   std::string folder;  // name; may be empty where there is one
-  std::string path;    // absolute, or relative to the folder: it and all below; empty: the whole folder
+  std::string
+      path;  // absolute, or relative to the folder: it and all below; empty: the whole folder
   bool operator==(const RevertRequest&) const = default;
 };
 
 // Takes the node out of service: no reader is sent to it once another member has all that it has.
 struct DrainReply {
-  bool done = false;                               // false: the time is over; the node goes on with it
+  bool done = false;  // false: the time is over; the node goes on with it
   NodeState state = NodeState::draining;
   std::vector<std::string> have, lacking, absent;  // names of the other members; absent: not linked
   bool operator==(const DrainReply&) const = default;
@@ -186,7 +190,8 @@ struct DrainRequest {  // Error::refused: there is no other member
   std::uint64_t timeout_ms = 60'000;  // at most limits::wait_timeout_ms
   bool operator==(const DrainRequest&) const = default;
 };
-// Takes the node out of service as DrainRequest does, then out of the cluster, for good. DrainReply::state is `stopped` once it has left.
+// Takes the node out of service as DrainRequest does, then out of the cluster, for good.
+// DrainReply::state is `stopped` once it has left.
 struct LeaveRequest {  // Error::refused: there is no other member
   using Reply = DrainReply;
   std::uint64_t timeout_ms = 60'000;  // at most limits::wait_timeout_ms
@@ -199,30 +204,34 @@ struct EvictReply {
   NodeId id;
   bool operator==(const EvictReply&) const = default;
 };
-struct EvictRequest {  // Error::not_found: no such member; refused: it is this node, or gone already
+struct EvictRequest {  // Error::not_found: no such member; refused: it is this node, or gone
+                       // already
   using Reply = EvictReply;
   std::string node;  // its name, or an unambiguous start of its id, of at least 4 digits
   bool operator==(const EvictRequest&) const = default;
 };
-// Reads every file and every kept version again, and compares them with the index. Asked until it is done; meanwhile replies tell how far it is.
+// Reads every file and every kept version again, and compares them with the index. Asked until it
+// is done; meanwhile replies tell how far it is.
 struct VerifyReply {
   std::uint64_t run = 0;
   bool done = false;
   bool repair = false;
   std::uint64_t files = 0, bytes = 0;  // read and compared
   std::uint64_t kept = 0;              // losers of conflicts, the same
-  std::uint64_t changed = 0;           // passed over: being changed, or changed since the node looked last
-  std::uint64_t pending = 0;           // paths on their way to this node's disk
+  std::uint64_t changed = 0;  // passed over: being changed, or changed since the node looked last
+  std::uint64_t pending = 0;  // paths on their way to this node's disk
   std::uint64_t damaged_count = 0, unreadable_count = 0, repaired = 0;
-  std::vector<std::string> damaged, unreadable;   // at most limits::status_held paths
-  std::vector<std::string> agree, differ, absent;  // members: with the same versions, with others, not linked
+  std::vector<std::string> damaged, unreadable;  // at most limits::status_held paths
+  std::vector<std::string> agree, differ,
+      absent;  // members: with the same versions, with others, not linked
   bool operator==(const VerifyReply&) const = default;
 };
 struct VerifyRequest {  // Error::busy: one is under way that does not do the same
   using Reply = VerifyReply;
   bool repair = false;
-  std::uint64_t run = 0;             // of an earlier reply; 0: begins
-  std::uint64_t timeout_ms = 10'000;  // at most limits::wait_timeout_ms: then the reply tells how far it is
+  std::uint64_t run = 0;  // of an earlier reply; 0: begins
+  std::uint64_t timeout_ms =
+      10'000;  // at most limits::wait_timeout_ms: then the reply tells how far it is
   bool operator==(const VerifyRequest&) const = default;
 };
 struct ResumeRequest {
@@ -230,7 +239,8 @@ struct ResumeRequest {
   bool operator==(const ResumeRequest&) const = default;
 };
 
-// A folder of the cluster, on this node. Its name is the same everywhere; where it is, is each node's own affair.
+// A folder of the cluster, on this node. Its name is the same everywhere; where it is, is each
+// node's own affair.
 struct FolderReply {
   std::string name;
   std::string path;      // here
@@ -247,7 +257,8 @@ struct FolderAddRequest {  // Error::refused: the path or the name is not usable
   bool operator==(const FolderAddRequest&) const = default;
 };
 // This node takes no part any more; the files stay where they are.
-struct FolderRemoveRequest {  // Error::not_found; refused: it is the one that the node was made with
+struct FolderRemoveRequest {  // Error::not_found; refused: it is the one that the node was made
+                              // with
   using Reply = FolderReply;
   std::string name;
   bool operator==(const FolderRemoveRequest&) const = default;
@@ -262,29 +273,32 @@ struct FolderPauseRequest {
 struct FolderResumeRequest {
   using Reply = FolderReply;
   std::string name;
-  bool accept_deletions = false;  // what its next scan misses was deleted on purpose, however much it is
+  bool accept_deletions =
+      false;  // what its next scan misses was deleted on purpose, however much it is
   bool operator==(const FolderResumeRequest&) const = default;
 };
 
 using ControlRequest =
     std::variant<StatusRequest, ReadyRequest, MembersRequest, InviteRequest, ConflictsRequest,
-                 ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest, RevertRequest,
-                 DrainRequest, ResumeRequest, LeaveRequest, EvictRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
-                 FolderPauseRequest, FolderResumeRequest>;
-using ControlReply = std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply, ConflictsReply,
-                                  ConflictShowReply, RestoreReply, WaitReply, RevertReply, DrainReply, EvictReply, VerifyReply, FolderReply>;
+                 ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest,
+                 RevertRequest, DrainRequest, ResumeRequest, LeaveRequest, EvictRequest,
+                 VerifyRequest, FolderAddRequest, FolderRemoveRequest, FolderPauseRequest,
+                 FolderResumeRequest>;
+using ControlReply = std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply,
+                                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply,
+                                  RevertReply, DrainReply, EvictReply, VerifyReply, FolderReply>;
 
-// Lines without their newline. Decoding fails with Error::invalid (malformed, missing or too long) or, for a
-// reply, with the error that the node sent. encode_reply turns a reply above limits::control_reply_bytes into
-// Error::full.
+// Lines without their newline. Decoding fails with Error::invalid (malformed, missing or too long)
+// or, for a reply, with the error that the node sent. encode_reply turns a reply above
+// limits::control_reply_bytes into Error::full.
 std::string encode_request(const ControlRequest& request);
 Result<ControlRequest> decode_request(std::string_view line);
 std::string encode_reply(const Result<ControlReply>& reply);
 template <class Reply>  // one of ControlReply's
 Result<Reply> decode_reply(std::string_view line);
 
-// What `--json` prints and HTTP answers: the reply's fields; of ConflictsReply the bare array. indent < 0:
-// one line.
+// What `--json` prints and HTTP answers: the reply's fields; of ConflictsReply the bare array.
+// indent < 0: one line.
 std::string json_text(const ControlReply& reply, int indent = -1);
 
 // What `init` and `join` print with --json.
@@ -295,7 +309,8 @@ struct SetupReport {
   std::string home, folder, listen, http;
 };
 std::string json_text(const SetupReport& report);
-// What `syncline folder list --json` prints: the array of a status's folders, those elsewhere behind them.
+// What `syncline folder list --json` prints: the array of a status's folders, those elsewhere
+// behind them.
 std::string folders_json(const StatusReply& status);
 
 // The body of POST /v1/wait: WaitRequest's fields, all but "path" optional.
@@ -309,7 +324,8 @@ std::string_view kind_name(Kind kind);
 std::string_view state_name(FolderState state);
 std::string_view state_name(NodeState state);
 
-// 12 hex digits of BLAKE2b-128 over folder (u32), the loser's dot and path: the same on every node, for ever.
+// 12 hex digits of BLAKE2b-128 over folder (u32), the loser's dot and path: the same on every node,
+// for ever.
 std::string conflict_id(const Record& loser);
 
 }  // namespace syncline

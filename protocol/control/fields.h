@@ -11,7 +11,8 @@ namespace syncline {
 using Words = std::string_view;
 
 inline const auto& names(FolderState) {
-  static constexpr std::array<Words, 6> words{"ok", "scanning", "catching up", "stopped", "paused", "elsewhere"};
+  static constexpr std::array<Words, 6> words{"ok",      "scanning", "catching up",
+                                              "stopped", "paused",   "elsewhere"};
   return words;
 }
 inline const auto& names(NodeState) {
@@ -24,8 +25,9 @@ inline const auto& names(Kind) {
   return words;
 }
 inline const auto& names(Error::Code) {
-  static constexpr std::array<Words, 9> words{"refused", "invalid",     "not_found", "exists",   "busy",
-                                              "full",    "unsupported", "io",        "timed_out"};
+  static constexpr std::array<Words, 9> words{"refused",     "invalid", "not_found",
+                                              "exists",      "busy",    "full",
+                                              "unsupported", "io",      "timed_out"};
   return words;
 }
 
@@ -51,7 +53,8 @@ void fields(Io& io, T& v) {
   io("name", v.name), io("path", v.path), io("state", v.state), io("reason", v.reason);
   io("files", v.files), io("bytes", v.bytes), io("directories", v.directories);
   io("pending", v.pending), io("behind_seconds", v.behind_seconds), io("conflicts", v.conflicts);
-  io("mode", v.mode), io("rules", v.rules), io("unpublished", v.unpublished), io("unapplied", v.unapplied);
+  io("mode", v.mode), io("rules", v.rules), io("unpublished", v.unpublished),
+      io("unapplied", v.unapplied);
   io("held", v.held, limits::status_held);
 }
 
@@ -69,8 +72,10 @@ void fields(Io& io, T& v) {
 
 template <class Io, json::Is<StatusTotals> T>
 void fields(Io& io, T& v) {
-  io("files", v.files), io("bytes", v.bytes), io("conflicts", v.conflicts), io("pending", v.pending);
-  io("sent_bytes", v.sent_bytes), io("received_bytes", v.received_bytes), io("problems", v.problems);
+  io("files", v.files), io("bytes", v.bytes), io("conflicts", v.conflicts),
+      io("pending", v.pending);
+  io("sent_bytes", v.sent_bytes), io("received_bytes", v.received_bytes),
+      io("problems", v.problems);
 }
 
 template <class Io, json::Is<StatusReply> T>
@@ -78,10 +83,12 @@ void fields(Io& io, T& v) {
   io("node", v.node, limits::node_name_bytes), io("id", v.id), io("cluster", v.cluster);
   io("version", v.version), io("ready", v.ready), io("state", v.state), io("reason", v.reason);
   io("healthy", v.healthy), io("unhealthy", v.unhealthy);
-  io("listen", v.listen), io("http", v.http), io("now", v.now), io("uptime_seconds", v.uptime_seconds);
+  io("listen", v.listen), io("http", v.http), io("now", v.now),
+      io("uptime_seconds", v.uptime_seconds);
   io("peers", v.peers, limits::members), io("folders", v.folders, limits::folders);
   io("elsewhere", v.elsewhere, limits::folders);
-  io("transfers", v.transfers, limits::status_transfers), io("problems", v.problems, limits::status_problems);
+  io("transfers", v.transfers, limits::status_transfers),
+      io("problems", v.problems, limits::status_problems);
   io("totals", v.totals);
 }
 
@@ -104,7 +111,8 @@ void fields(Io& io, T& v) {
 
 template <class Io, json::Is<MemberStatus> T>
 void fields(Io& io, T& v) {
-  io("name", v.name, limits::node_name_bytes), io("id", v.id), io("state", v.state), io("self", v.self);
+  io("name", v.name, limits::node_name_bytes), io("id", v.id), io("state", v.state),
+      io("self", v.self);
   io("linked", v.linked), io("addresses", v.addresses, limits::addresses);
   io("http", v.http, limits::address_bytes), io("admitted_by", v.admitted_by);
 }
@@ -120,12 +128,14 @@ void fields(Io& io, T& v) {
 
 template <class Io, json::Is<ConflictSide> T>
 void fields(Io& io, T& v) {
-  io("node", v.node), io("time", v.time), io("kind", v.kind), io("size", v.size), io("mode", v.mode, 07777);
+  io("node", v.node), io("time", v.time), io("kind", v.kind), io("size", v.size),
+      io("mode", v.mode, 07777);
   io("mtime", v.mtime), io("hash", v.hash), io("target", v.target, limits::symlink_target_bytes);
 }
 template <class Io, json::Is<ConflictEntry> T>
 void fields(Io& io, T& v) {
-  io("id", v.id), io("folder", v.folder), io("path", v.path, limits::path_bytes), io("winner", v.winner);
+  io("id", v.id), io("folder", v.folder), io("path", v.path, limits::path_bytes),
+      io("winner", v.winner);
   io("loser", v.loser), io("detected", v.detected);
 }
 template <class Io, json::Is<ConflictsReply> T>
@@ -149,13 +159,15 @@ void fields(Io& io, T& v) {
 
 template <class Io, json::Is<SetupReport> T>
 void fields(Io& io, T& v) {
-  io("node", v.node), io("id", v.id), io("cluster", v.cluster), io("home", v.home), io("folder", v.folder);
+  io("node", v.node), io("id", v.id), io("cluster", v.cluster), io("home", v.home),
+      io("folder", v.folder);
   io("listen", v.listen), io("http", v.http);
 }
 
 template <class Io, json::Is<WaitReply> T>
 void fields(Io& io, T& v) {
-  io("done", v.done), io("have", v.have, limits::members), io("lacking", v.lacking, limits::members);
+  io("done", v.done), io("have", v.have, limits::members),
+      io("lacking", v.lacking, limits::members);
   io("absent", v.absent, limits::members);
 }
 
@@ -169,18 +181,19 @@ void fields(Io& io, T& v) {
 }
 template <class Io, class T>
 requires json::Is<T, DrainRequest> || json::Is<T, LeaveRequest>
-void fields(Io& io, T& v) {
-  io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
-}
+void fields(Io& io, T& v) { io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms); }
 template <class Io, json::Is<VerifyRequest> T>
 void fields(Io& io, T& v) {
   io("repair", v.repair), io("run", v.run), io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
 }
 template <class Io, json::Is<VerifyReply> T>
 void fields(Io& io, T& v) {
-  io("run", v.run), io("done", v.done), io("repair", v.repair), io("files", v.files), io("bytes", v.bytes);
-  io("kept", v.kept), io("changed", v.changed), io("pending", v.pending), io("damaged_count", v.damaged_count);
-  io("unreadable_count", v.unreadable_count), io("repaired", v.repaired), io("damaged", v.damaged, limits::status_held);
+  io("run", v.run), io("done", v.done), io("repair", v.repair), io("files", v.files),
+      io("bytes", v.bytes);
+  io("kept", v.kept), io("changed", v.changed), io("pending", v.pending),
+      io("damaged_count", v.damaged_count);
+  io("unreadable_count", v.unreadable_count), io("repaired", v.repaired),
+      io("damaged", v.damaged, limits::status_held);
   io("unreadable", v.unreadable, limits::status_held), io("agree", v.agree, limits::members);
   io("differ", v.differ, limits::members), io("absent", v.absent, limits::members);
 }
@@ -209,7 +222,8 @@ void fields(Io& io, T& v) {
 }
 template <class Io, json::Is<FolderAddRequest> T>
 void fields(Io& io, T& v) {
-  io("path", v.path, limits::control_path_bytes), io("name", v.name, limits::name_bytes), io("mode", v.mode, limits::name_bytes);
+  io("path", v.path, limits::control_path_bytes), io("name", v.name, limits::name_bytes),
+      io("mode", v.mode, limits::name_bytes);
   io("durability", v.durability, limits::name_bytes);
 }
 template <class Io, class T>
@@ -221,7 +235,8 @@ void fields(Io& io, T& v) {
 }
 template <class Io, json::Is<FolderReply> T>
 void fields(Io& io, T& v) {
-  io("name", v.name, limits::name_bytes), io("path", v.path, limits::control_path_bytes), io("founded", v.founded);
+  io("name", v.name, limits::name_bytes), io("path", v.path, limits::control_path_bytes),
+      io("founded", v.founded);
 }
 template <class Io, json::Is<WaitRequest> T>  // without "nodes", which is a word or a number
 void fields(Io& io, T& v) {

@@ -12,9 +12,9 @@
 #include "protocol/error.h"
 #include "protocol/ids.h"
 
-// Private to protocol/control*.cpp: writing and reading structs as JSON objects. A struct is described once,
-// by `template <class Io, class T> void fields(Io& io, T& v)` naming its members, so that both directions
-// cannot drift apart.
+// Private to protocol/control*.cpp: writing and reading structs as JSON objects. A struct is
+// described once, by `template <class Io, class T> void fields(Io& io, T& v)` naming its members,
+// so that both directions cannot drift apart.
 namespace syncline::json {
 
 using Json = nlohmann::ordered_json;  // fields keep their order: people read this
@@ -53,7 +53,9 @@ class Out {
   void put(const char* name, T v) {
     object_[name] = v;
   }
-  void put(const char* name, const WallTime& v) { object_[name] = v.ms == 0 ? Json() : Json(iso8601(v)); }
+  void put(const char* name, const WallTime& v) {
+    object_[name] = v.ms == 0 ? Json() : Json(iso8601(v));
+  }
   template <std::size_t N, class Tag>
   void put(const char* name, const FixedBytes<N, Tag>& v) {
     object_[name] = to_hex(v);
@@ -87,14 +89,16 @@ class Out {
   Json& object_;
 };
 
-// Reads the fields that are there into the struct; the first that has the wrong type or is too long makes it
-// fail. What is absent keeps its value: which fields a request cannot do without, its decoder says.
+// Reads the fields that are there into the struct; the first that has the wrong type or is too long
+// makes it fail. What is absent keeps its value: which fields a request cannot do without, its
+// decoder says.
 class In {
  public:
   explicit In(const Json& object) : object_(object) {
     if (!object.is_object()) fail("an object is wanted");
   }
-  // `limit`: bytes of a string, items of a list, greatest value of an integer (0: no bound but its type's).
+  // `limit`: bytes of a string, items of a list, greatest value of an integer (0: no bound but its
+  // type's).
   template <class T>
   void operator()(const char* name, T& v, std::size_t limit = 0) {
     if (!error_.empty()) return;
@@ -115,10 +119,13 @@ class In {
  private:
   static constexpr std::size_t kText = 4096;  // bound of strings that name none
 
-  void wrong(const char* name, const char* wanted) { fail(fmt::format("\"{}\" must be {}", name, wanted)); }
+  void wrong(const char* name, const char* wanted) {
+    fail(fmt::format("\"{}\" must be {}", name, wanted));
+  }
   void raw(const char* name, const Json& j, std::string& v, std::size_t limit) {
     const auto bytes = j.is_string() ? from_hex(j.get_ref<const std::string&>()) : std::nullopt;
-    if (!bytes || bytes->size() > (limit ? limit : kText)) return wrong(name, "hexadecimal, not too long");
+    if (!bytes || bytes->size() > (limit ? limit : kText))
+      return wrong(name, "hexadecimal, not too long");
     v = *bytes;
   }
   void get(const char* name, const Json& j, std::string& v, std::size_t limit) {
@@ -153,7 +160,8 @@ class In {
   void get(const char* name, const Json& j, E& v, std::size_t) {
     const auto& words = names(v);
     for (std::size_t i = 0; i < words.size(); ++i)
-      if (j.is_string() && j.get_ref<const std::string&>() == words[i]) return void(v = static_cast<E>(i));
+      if (j.is_string() && j.get_ref<const std::string&>() == words[i])
+        return void(v = static_cast<E>(i));
     wrong(name, "one of the known words");
   }
   template <class T>

@@ -14,8 +14,9 @@ struct PeerStatus {
   NodeId id;
   std::string address;  // where it is reached now, or is dialled
   bool linked = false;
-  bool ready = false;        // it says that it has caught up
-  std::uint64_t behind = 0;  // log entries that this node has and the peer, as far as we know, lacks
+  bool ready = false;  // it says that it has caught up
+  std::uint64_t behind =
+      0;  // log entries that this node has and the peer, as far as we know, lacks
   std::uint32_t rtt_us = 0;
   std::uint64_t sent_bytes = 0;  // UDP payloads, since this node started
   std::uint64_t received_bytes = 0;
@@ -24,7 +25,16 @@ struct PeerStatus {
 };
 
 // Whether readers may be sent to a node: the first two say yes.
-enum class NodeState : std::uint8_t { ready, draining, drained, starting, catching_up, cut_off, stopped, paused };
+enum class NodeState : std::uint8_t {
+  ready,
+  draining,
+  drained,
+  starting,
+  catching_up,
+  cut_off,
+  stopped,
+  paused
+};
 
 // paused: by `syncline folder pause`; elsewhere: the cluster has it, this node does not.
 enum class FolderState : std::uint8_t { ok, scanning, catching_up, stopped, paused, elsewhere };
@@ -32,7 +42,8 @@ enum class FolderState : std::uint8_t { ok, scanning, catching_up, stopped, paus
 // A path that is not as the cluster has it, and is not to be.
 struct HeldStatus {
   std::string path;
-  bool here = false;  // changed on this node and not published; else changed elsewhere and not taken over
+  bool here =
+      false;  // changed on this node and not published; else changed elsewhere and not taken over
   bool operator==(const HeldStatus&) const = default;
 };
 
@@ -46,11 +57,13 @@ struct FolderStatus {
   std::uint64_t directories = 0;
   std::uint64_t pending = 0;    // versions known but not yet visible here
   std::uint64_t conflicts = 0;  // open
-  std::uint64_t behind_seconds = 0;  // how long the oldest pending one has been, large files left out
-  std::string mode{};           // send-receive, receive-only, send-only
-  std::uint64_t rules = 0;      // of .synclineignore
-  std::uint64_t unpublished = 0, unapplied = 0;  // paths changed here, elsewhere, that the mode keeps back
-  std::vector<HeldStatus> held{};                // of these, at most limits::status_held
+  std::uint64_t behind_seconds =
+      0;                    // how long the oldest pending one has been, large files left out
+  std::string mode{};       // send-receive, receive-only, send-only
+  std::uint64_t rules = 0;  // of .synclineignore
+  std::uint64_t unpublished = 0,
+                unapplied = 0;     // paths changed here, elsewhere, that the mode keeps back
+  std::vector<HeldStatus> held{};  // of these, at most limits::status_held
   bool operator==(const FolderStatus&) const = default;
 };
 
@@ -91,16 +104,17 @@ struct StatusReply {
   std::string version;  // of the program
   bool ready = false;
   NodeState state = NodeState::starting;
-  std::string reason;     // of any state but ready
+  std::string reason;  // of any state but ready
   bool healthy = true;
   std::string unhealthy;  // why not
-  std::string listen;  // really bound
-  std::string http;    // really bound
-  WallTime now;        // this node's clock
+  std::string listen;     // really bound
+  std::string http;       // really bound
+  WallTime now;           // this node's clock
   std::uint64_t uptime_seconds = 0;
   std::vector<PeerStatus> peers;
   std::vector<FolderStatus> folders;
-  std::vector<std::string> elsewhere;     // names of the cluster's folders that this node does not have
+  std::vector<std::string>
+      elsewhere;  // names of the cluster's folders that this node does not have
   std::vector<TransferStatus> transfers;  // at most limits::status_transfers
   std::vector<ProblemStatus> problems;    // at most limits::status_problems
   StatusTotals totals;

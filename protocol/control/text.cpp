@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::uint64_t kLastMs = 253'402'300'799'999;  // 9999-12-31T23:59:59.999Z
 
-// Bytes of the well-formed UTF-8 sequence at the front of `text` (RFC 3629, section 4), 0 for none. `point`
-// is its code point.
+// Bytes of the well-formed UTF-8 sequence at the front of `text` (RFC 3629, section 4), 0 for none.
+// `point` is its code point.
 std::size_t sequence(std::string_view text, std::uint32_t& point) {
   const auto at = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
   if (text.empty()) return 0;
@@ -64,7 +64,8 @@ std::string printable(std::string_view text) { return cleaned(text, true); }
 
 std::string shell_word(std::string_view text) {
   const auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || std::string_view("/._-:").find(c) != std::string_view::npos;
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("/._-:").find(c) != std::string_view::npos;
   };
   if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
   std::string out = "'";
@@ -97,15 +98,18 @@ std::optional<WallTime> parse_iso8601(std::string_view text) {
     std::from_chars(text.data() + from, text.data() + from + size, value);
     return value;
   };
-  const year_month_day date{year(static_cast<int>(number(0, 4))), month(number(5, 2)), day(number(8, 2))};
-  if (!date.ok() || number(0, 4) < 1970 || number(11, 2) > 23 || number(14, 2) > 59 || number(17, 2) > 59)
+  const year_month_day date{year(static_cast<int>(number(0, 4))), month(number(5, 2)),
+                            day(number(8, 2))};
+  if (!date.ok() || number(0, 4) < 1970 || number(11, 2) > 23 || number(14, 2) > 59 ||
+      number(17, 2) > 59)
     return std::nullopt;
   const auto moment = sys_days(date) + hours(number(11, 2)) + minutes(number(14, 2)) +
                       seconds(number(17, 2)) + milliseconds(number(20, 3));
   return WallTime{static_cast<std::uint64_t>(moment.time_since_epoch().count())};
 }
 
-std::optional<std::string> default_home(bool root, const char* xdg_state_home, const char* user_home) {
+std::optional<std::string> default_home(bool root, const char* xdg_state_home,
+                                        const char* user_home) {
   if (root) return "/var/lib/syncline";
   // The XDG base directory specification: a relative path is to be ignored.
   if (xdg_state_home && *xdg_state_home == '/') return fmt::format("{}/syncline", xdg_state_home);

@@ -21,10 +21,12 @@ struct Functions {
 
 Functions choose() {
   if (sodium_init() < 0 || !crypto_aead_aes256gcm_is_available()) return {};
-  if (imb_get_version() != IMB_VERSION_NUM) return {};  // its structures change their size under one soname
+  if (imb_get_version() != IMB_VERSION_NUM)
+    return {};  // its structures change their size under one soname
   const std::unique_ptr<IMB_MGR, void (*)(IMB_MGR*)> manager(alloc_mb_mgr(0), free_mb_mgr);
   if (!manager) return {};
-  // It asks the CPU alone, and not whether the kernel keeps such registers; where that does not, it would die of SIGILL.
+  // It asks the CPU alone, and not whether the kernel keeps such registers; where that does not, it
+  // would die of SIGILL.
   if (__builtin_cpu_supports("avx512f"))
     init_mb_mgr_auto(manager.get(), nullptr);
   else if (__builtin_cpu_supports("avx2"))
@@ -53,19 +55,21 @@ AesGcm::AesGcm(const Key32& key) : expanded_(std::make_unique<Expanded>()) {
   functions().expand(key.bytes.data(), &expanded_->key);
 }
 
-void AesGcm::seal(std::span<std::uint8_t> text, Tag tag, std::span<const std::uint8_t> head, Nonce nonce) const {
+void AesGcm::seal(std::span<std::uint8_t> text, Tag tag, std::span<const std::uint8_t> head,
+                  Nonce nonce) const {
   gcm_context_data context;
-  functions().seal(&expanded_->key, &context, text.data(), text.data(), text.size(), nonce.data(), head.data(), head.size(), tag.data(),
-                   tag.size());
+  functions().seal(&expanded_->key, &context, text.data(), text.data(), text.size(), nonce.data(),
+                   head.data(), head.size(), tag.data(), tag.size());
 }
 
-bool AesGcm::open(std::span<const std::uint8_t> sealed, std::span<const std::uint8_t, 16> tag, std::span<const std::uint8_t> head, Nonce nonce,
+bool AesGcm::open(std::span<const std::uint8_t> sealed, std::span<const std::uint8_t, 16> tag,
+                  std::span<const std::uint8_t> head, Nonce nonce,
                   std::span<std::uint8_t> out) const {
   assert(out.size() == sealed.size());
   gcm_context_data context;
   std::array<std::uint8_t, 16> found;
-  functions().open(&expanded_->key, &context, out.data(), sealed.data(), sealed.size(), nonce.data(), head.data(), head.size(), found.data(),
-                   found.size());
+  functions().open(&expanded_->key, &context, out.data(), sealed.data(), sealed.size(),
+                   nonce.data(), head.data(), head.size(), found.data(), found.size());
   if (crypto_verify_16(found.data(), tag.data()) == 0) return true;
   sodium_memzero(out.data(), out.size());
   return false;
@@ -83,16 +87,20 @@ AesGcm::AesGcm(const Key32& key) : expanded_(std::make_unique<Expanded>()) {
   crypto_aead_aes256gcm_beforenm(&expanded_->key, key.bytes.data());
 }
 
-void AesGcm::seal(std::span<std::uint8_t> text, Tag tag, std::span<const std::uint8_t> head, Nonce nonce) const {
-  crypto_aead_aes256gcm_encrypt_detached_afternm(text.data(), tag.data(), nullptr, text.data(), text.size(), head.data(), head.size(), nullptr,
+void AesGcm::seal(std::span<std::uint8_t> text, Tag tag, std::span<const std::uint8_t> head,
+                  Nonce nonce) const {
+  crypto_aead_aes256gcm_encrypt_detached_afternm(text.data(), tag.data(), nullptr, text.data(),
+                                                 text.size(), head.data(), head.size(), nullptr,
                                                  nonce.data(), &expanded_->key);
 }
 
-bool AesGcm::open(std::span<const std::uint8_t> sealed, std::span<const std::uint8_t, 16> tag, std::span<const std::uint8_t> head, Nonce nonce,
+bool AesGcm::open(std::span<const std::uint8_t> sealed, std::span<const std::uint8_t, 16> tag,
+                  std::span<const std::uint8_t> head, Nonce nonce,
                   std::span<std::uint8_t> out) const {
   assert(out.size() == sealed.size());
-  return crypto_aead_aes256gcm_decrypt_detached_afternm(out.data(), nullptr, sealed.data(), sealed.size(), tag.data(), head.data(), head.size(),
-                                                        nonce.data(), &expanded_->key) == 0;
+  return crypto_aead_aes256gcm_decrypt_detached_afternm(
+             out.data(), nullptr, sealed.data(), sealed.size(), tag.data(), head.data(),
+             head.size(), nonce.data(), &expanded_->key) == 0;
 }
 
 #endif

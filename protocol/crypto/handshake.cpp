@@ -74,7 +74,8 @@ std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version
     case Refusal::stale:
       return "this node's clock is behind what the other side has seen of it";
     case Refusal::second:
-      return "a second node with this node's keys is linked there: the copy must be stopped, and join with a new home";
+      return "a second node with this node's keys is linked there: the copy must be stopped, and "
+             "join with a new home";
   }
   return std::nullopt;
 }
@@ -110,10 +111,11 @@ std::optional<std::uint32_t> receiver_index(BytesView datagram) {
 Result<HandshakeInitiator> HandshakeInitiator::start(const Options& options,
                                                      const std::optional<Mac>& cookie) {
   const Bytes header = init_header(options);
-  HandshakeInitiator self(
-      options, noise::Initiator(psk_after(options.kind), prologue(options.kind, options.cluster, header),
-                                options.own, options.responder, options.psk));
-  const std::optional<Bytes> noise = self.state_.write_first(options.ephemeral, init_payload(options));
+  HandshakeInitiator self(options, noise::Initiator(psk_after(options.kind),
+                                                    prologue(options.kind, options.cluster, header),
+                                                    options.own, options.responder, options.psk));
+  const std::optional<Bytes> noise =
+      self.state_.write_first(options.ephemeral, init_payload(options));
   if (!noise) return fail(Error::Code::invalid, "the peer's link key is not a usable X25519 key");
   self.init_ = header + *noise;
   append_macs(self.init_, options.responder, cookie);
@@ -145,13 +147,17 @@ HandshakeInitiator::Outcome HandshakeInitiator::receive(BytesView datagram) {
 }
 
 HandshakeInitiator::Outcome HandshakeInitiator::receive_response(BytesView datagram) {
-  if (datagram.size() != wire::response_bytes || byte_at(datagram, wire::version_at) != kLinkVersion ||
+  if (datagram.size() != wire::response_bytes ||
+      byte_at(datagram, wire::version_at) != kLinkVersion ||
       datagram.substr(2, 2) != BytesView("\0\0", 2))
     return Ignored{};
-  const std::optional<Bytes> payload = state_.read_second(datagram.substr(wire::response_header_bytes));
+  const std::optional<Bytes> payload =
+      state_.read_second(datagram.substr(wire::response_header_bytes));
   if (!payload) {
-    if (options_.kind == HandshakeKind::join) return Ignored{};  // its key was checked with the init
-    return Refused{"the other side's answer is not authentic: its cluster secret differs from this node's"};
+    if (options_.kind == HandshakeKind::join)
+      return Ignored{};  // its key was checked with the init
+    return Refused{
+        "the other side's answer is not authentic: its cluster secret differs from this node's"};
   }
   Reader r(*payload);
   const std::uint32_t peer_index = r.u32();
@@ -168,7 +174,8 @@ HandshakeInitiator::Outcome HandshakeInitiator::receive_response(BytesView datag
 HandshakeResponder::HandshakeResponder(HandshakeKind kind, BytesView init, noise::Responder state)
     : kind_(kind), init_(init), state_(std::move(state)) {}
 
-std::variant<HandshakeResponder, Refusal> HandshakeResponder::open(const Options& options, BytesView init) {
+std::variant<HandshakeResponder, Refusal> HandshakeResponder::open(const Options& options,
+                                                                   BytesView init) {
   if (byte_at(init, wire::version_at) != kLinkVersion) return Refusal::version;
   const HandshakeKind kind =
       byte_at(init, wire::type_at) == static_cast<std::uint8_t>(DatagramType::join_init)
@@ -176,7 +183,8 @@ std::variant<HandshakeResponder, Refusal> HandshakeResponder::open(const Options
           : HandshakeKind::member;
   const BytesView header = init.substr(0, wire::init_header_bytes);
   HandshakeResponder self(
-      kind, init, noise::Responder(psk_after(kind), prologue(kind, options.cluster, header), options.own));
+      kind, init,
+      noise::Responder(psk_after(kind), prologue(kind, options.cluster, header), options.own));
   const BytesView noise = init.substr(kNoiseAt, wire::init_mac1_at - kNoiseAt);
   const std::optional<Key32> caller = self.state_.read_static(noise);
   if (!caller) return Refusal::cannot_read;
@@ -196,9 +204,8 @@ bool HandshakeResponder::read_payload(const Key32& psk) {
   return r.ok();
 }
 
-std::optional<HandshakeResponder::Accepted> HandshakeResponder::accept(std::uint32_t own_index,
-                                                                       std::uint8_t own_ciphers, bool fresh,
-                                                                       const noise::DhKeys& ephemeral) {
+std::optional<HandshakeResponder::Accepted> HandshakeResponder::accept(
+    std::uint32_t own_index, std::uint8_t own_ciphers, bool fresh, const noise::DhKeys& ephemeral) {
   const unsigned common = ciphers_ & own_ciphers;
   Cipher cipher = Cipher::aes256_gcm;
   if ((common & static_cast<unsigned>(Cipher::aes256_gcm)) == 0) cipher = Cipher::chacha20_poly1305;

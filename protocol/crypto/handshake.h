@@ -2,20 +2,21 @@
 #include <memory>
 #include <variant>
 
-#include "protocol/error.h"
 #include "protocol/crypto/handshake_cookie.h"
 #include "protocol/crypto/handshake_noise.h"
 #include "protocol/crypto/secure_channel.h"
+#include "protocol/error.h"
 
-// How two nodes agree on the keys of a link: Noise IKpsk2 between members, IKpsk1 for a newcomer with a token
-// (LINKS.md, "Handshake"). Bytes in, outcome out; time, randomness and every decision (is this a member? is
-// the token good?) come from the caller. sodium_init() must have succeeded.
+// How two nodes agree on the keys of a link: Noise IKpsk2 between members, IKpsk1 for a newcomer
+// with a token (LINKS.md, "Handshake"). Bytes in, outcome out; time, randomness and every decision
+// (is this a member? is the token good?) come from the caller. sodium_init() must have succeeded.
 namespace syncline {
 
 enum class HandshakeKind : std::uint8_t { member, join };
 using TokenId = std::array<std::uint8_t, wire::token_id_bytes>;
 
-// Why a responder sends an init away. Only whoever knows the responder's public key gets one (mac1).
+// Why a responder sends an init away. Only whoever knows the responder's public key gets one
+// (mac1).
 enum class Refusal : std::uint8_t {
   version = 1,      // speaks another version
   cannot_read = 2,  // made for another cluster
@@ -24,13 +25,13 @@ enum class Refusal : std::uint8_t {
   stale = 5,        // not newer than an init already seen
   second = 6,       // somebody else with the caller's key is linked already
 };
-// The 24 bytes that say so, in answer to `init` (wire::init_bytes long or, of another version, at least that
-// long).
+// The 24 bytes that say so, in answer to `init` (wire::init_bytes long or, of another version, at
+// least that long).
 Bytes refusal_reply(BytesView init, Refusal why);
 
-// Keys of a new channel, and whether the responder took the init as a new link (fresh) or as new keys of the
-// session named in it. `session` names the link that began with this handshake, should it be fresh: equal on
-// both sides, never 0.
+// Keys of a new channel, and whether the responder took the init as a new link (fresh) or as new
+// keys of the session named in it. `session` names the link that began with this handshake, should
+// it be fresh: equal on both sides, never 0.
 struct HandshakeDone {
   ChannelSecrets secrets;
   std::uint64_t session = 0;
@@ -63,7 +64,8 @@ class HandshakeInitiator {
   struct Refused {
     std::string reason;
   };  // one line; a hint that the path to the peer can forge: go on waiting as well
-  using Outcome = std::variant<Ignored, HandshakeDone, Refused, Mac>;  // Mac: the cookie for the next try
+  using Outcome =
+      std::variant<Ignored, HandshakeDone, Refused, Mac>;  // Mac: the cookie for the next try
   // Any datagram whose receiver index is ours and that is no data.
   Outcome receive(BytesView datagram);
 
@@ -77,7 +79,8 @@ class HandshakeInitiator {
   Bytes init_;
 };
 
-// The responder's side of one handshake. Order of calls: open, (decide), read_payload, (decide), accept.
+// The responder's side of one handshake. Order of calls: open, (decide), read_payload, (decide),
+// accept.
 class HandshakeResponder {
  public:
   struct Options {
@@ -91,8 +94,8 @@ class HandshakeResponder {
   const Key32& caller() const { return caller_; }  // authentic once read_payload() has succeeded
   const TokenId& token_id() const { return token_id_; }
 
-  // `psk`: the cluster's, or the secret of the token. False: the init is not authentic, or the token's secret
-  // differs.
+  // `psk`: the cluster's, or the secret of the token. False: the init is not authentic, or the
+  // token's secret differs.
   bool read_payload(const Key32& psk);
   std::uint64_t timestamp() const { return timestamp_; }
   std::uint64_t session() const { return session_; }
@@ -101,8 +104,8 @@ class HandshakeResponder {
     Bytes response;
     HandshakeDone done;
   };
-  // `fresh`: not taken as new keys for session(). nullopt: no cipher in common, or keys that are not usable
-  // points.
+  // `fresh`: not taken as new keys for session(). nullopt: no cipher in common, or keys that are
+  // not usable points.
   std::optional<Accepted> accept(std::uint32_t own_index, std::uint8_t own_ciphers, bool fresh,
                                  const noise::DhKeys& ephemeral);
 
@@ -118,7 +121,8 @@ class HandshakeResponder {
   std::uint8_t ciphers_ = 0;
 };
 
-// The index a response, cookie, refusal or data datagram is addressed to; nullopt: it is none of these.
+// The index a response, cookie, refusal or data datagram is addressed to; nullopt: it is none of
+// these.
 std::optional<std::uint32_t> receiver_index(BytesView datagram);
 
 }  // namespace syncline

@@ -27,11 +27,14 @@ Key32 cookie_key(const Key32& responder) { return labelled_key("syncline cookie"
 
 Mac mac(BytesView key, BytesView data) {
   Mac out;
-  crypto_generichash(out.bytes.data(), out.bytes.size(), raw(data), data.size(), raw(key), key.size());
+  crypto_generichash(out.bytes.data(), out.bytes.size(), raw(data), data.size(), raw(key),
+                     key.size());
   return out;
 }
 
-bool same(const Mac& a, BytesView b) { return sodium_memcmp(a.bytes.data(), b.data(), Mac::size) == 0; }
+bool same(const Mac& a, BytesView b) {
+  return sodium_memcmp(a.bytes.data(), b.data(), Mac::size) == 0;
+}
 
 }  // namespace
 
@@ -43,8 +46,9 @@ void append_macs(Bytes& init, const Key32& responder, const std::optional<Mac>& 
 Mac1Check::Mac1Check(const Key32& own_public_key) : key_(mac1_key(own_public_key)) {}
 
 bool Mac1Check::operator()(BytesView init) const {
-  return init.size() == wire::init_bytes && same(mac(key_.view(), init.substr(0, wire::init_mac1_at)),
-                                                 init.substr(wire::init_mac1_at, Mac::size));
+  return init.size() == wire::init_bytes &&
+         same(mac(key_.view(), init.substr(0, wire::init_mac1_at)),
+              init.substr(wire::init_mac1_at, Mac::size));
 }
 
 CookieJar::CookieJar(const Key32& own_public_key, FillRandom random)
@@ -72,7 +76,8 @@ bool CookieJar::mac2_ok(BytesView init, BytesView source, std::uint64_t now_ms) 
   if (init.substr(kMac2At) == Mac{}.view()) return false;  // no cookie: the common case
   for (const Key32* secret : {&secret_, &previous_}) {
     const Mac cookie = mac(secret->view(), source);
-    if (same(mac(cookie.view(), init.substr(0, kMac2At)), init.substr(kMac2At, Mac::size))) return true;
+    if (same(mac(cookie.view(), init.substr(0, kMac2At)), init.substr(kMac2At, Mac::size)))
+      return true;
   }
   return false;
 }
@@ -86,9 +91,10 @@ Bytes CookieJar::reply(BytesView init, BytesView source, std::uint64_t now_ms) {
   out[wire::version_at] = static_cast<char>(kLinkVersion);
   out.replace(wire::index_at, 4, init.substr(wire::index_at, 4));
   random_(out.data() + kReplyNonceAt, kNonceBytes);
-  crypto_aead_xchacha20poly1305_ietf_encrypt(
-      raw(out) + kReplyNonceAt + kNonceBytes, nullptr, cookie.bytes.data(), Mac::size,
-      raw(init) + wire::init_mac1_at, Mac::size, nullptr, raw(out) + kReplyNonceAt, seal_key_.bytes.data());
+  crypto_aead_xchacha20poly1305_ietf_encrypt(raw(out) + kReplyNonceAt + kNonceBytes, nullptr,
+                                             cookie.bytes.data(), Mac::size,
+                                             raw(init) + wire::init_mac1_at, Mac::size, nullptr,
+                                             raw(out) + kReplyNonceAt, seal_key_.bytes.data());
   return out;
 }
 
@@ -97,8 +103,8 @@ std::optional<Mac> open_cookie(BytesView reply, const Key32& responder, BytesVie
   Mac cookie;
   const unsigned char* nonce = raw(reply) + kReplyNonceAt;
   const int failed = crypto_aead_xchacha20poly1305_ietf_decrypt(
-      cookie.bytes.data(), nullptr, nullptr, nonce + kNonceBytes, Mac::size + 16, raw(mac1), mac1.size(),
-      nonce, cookie_key(responder).bytes.data());
+      cookie.bytes.data(), nullptr, nullptr, nonce + kNonceBytes, Mac::size + 16, raw(mac1),
+      mac1.size(), nonce, cookie_key(responder).bytes.data());
   if (failed) return std::nullopt;
   return cookie;
 }

@@ -5,9 +5,9 @@
 
 #include "protocol/crypto/handshake_wire.h"
 
-// The cheap checks in front of the handshake, as in WireGuard (Donenfeld, NDSS 2017, section 5.4.7): mac1
-// proves that the caller knows whom he calls, mac2 that he can receive at the address he calls from. Pure;
-// times are monotonic milliseconds.
+// The cheap checks in front of the handshake, as in WireGuard (Donenfeld, NDSS 2017,
+// section 5.4.7): mac1 proves that the caller knows whom he calls, mac2 that he can receive at the
+// address he calls from. Pure; times are monotonic milliseconds.
 namespace syncline {
 
 // Fills a buffer with unpredictable bytes.
@@ -28,8 +28,8 @@ class Mac1Check {
   Key32 key_;
 };
 
-// The responder's side of cookies: makes and checks them without keeping anything about the caller. The
-// secret behind them changes every two minutes; the one before still counts.
+// The responder's side of cookies: makes and checks them without keeping anything about the caller.
+// The secret behind them changes every two minutes; the one before still counts.
 class CookieJar {
  public:
   CookieJar(const Key32& own_public_key, FillRandom random);
@@ -47,8 +47,8 @@ class CookieJar {
   std::uint64_t born_ms_ = 0;
 };
 
-// The caller's side: the cookie inside a reply to the init that carried `mac1`. nullopt: forged, or not for
-// that init.
+// The caller's side: the cookie inside a reply to the init that carried `mac1`. nullopt: forged, or
+// not for that init.
 std::optional<Mac> open_cookie(BytesView reply, const Key32& responder, BytesView mac1);
 
 }  // namespace syncline

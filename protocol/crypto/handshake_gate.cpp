@@ -24,7 +24,8 @@ bool TokenBucket::take(std::uint64_t now_ms) {
   return have >= 1000;
 }
 
-HandshakeGate::Verdict HandshakeGate::admit(bool has_cookie, BytesView source, std::uint64_t now_ms) {
+HandshakeGate::Verdict HandshakeGate::admit(bool has_cookie, BytesView source,
+                                            std::uint64_t now_ms) {
   if (open_.take(now_ms)) return Verdict::answer;
   if (!has_cookie) return cookies_.take(now_ms) ? Verdict::ask_cookie : Verdict::drop;
 

@@ -7,11 +7,12 @@
 
 namespace syncline {
 
-// A budget that refills: `take` succeeds `burst` times at once and `per_second` times a second in the long
-// run.
+// A budget that refills: `take` succeeds `burst` times at once and `per_second` times a second in
+// the long run.
 class TokenBucket {
  public:
-  TokenBucket(std::uint32_t per_second, std::uint32_t burst) : per_second_(per_second), burst_(burst) {}
+  TokenBucket(std::uint32_t per_second, std::uint32_t burst)
+      : per_second_(per_second), burst_(burst) {}
   bool take(std::uint64_t now_ms);
   bool full(std::uint64_t now_ms) const;
 
@@ -22,16 +23,16 @@ class TokenBucket {
   bool used_ = false;
 };
 
-// Decides what an init that passed mac1 may cost us. Few of them are answered at once; above that rate the
-// caller must first show by a cookie that it owns its address, and then each source has a rate of its own.
-// Bounds the work (some 160 us a handshake: a sixth of a core at most, whatever comes in) and the memory
-// (limits::handshake_sources).
+// Decides what an init that passed mac1 may cost us. Few of them are answered at once; above that
+// rate the caller must first show by a cookie that it owns its address, and then each source has a
+// rate of its own. Bounds the work (some 160 us a handshake: a sixth of a core at most, whatever
+// comes in) and the memory (limits::handshake_sources).
 class HandshakeGate {
  public:
   enum class Verdict : std::uint8_t { answer, ask_cookie, drop };
 
-  // `source`: what one attacker has only one of, at most 16 bytes: an IPv4 address or an IPv6 /64. Monotonic
-  // milliseconds.
+  // `source`: what one attacker has only one of, at most 16 bytes: an IPv4 address or an IPv6 /64.
+  // Monotonic milliseconds.
   Verdict admit(bool has_cookie, BytesView source, std::uint64_t now_ms);
 
  private:

@@ -54,7 +54,8 @@ std::array<Hash512, N> hkdf(const Hash512& chaining_key, BytesView input) {
 
 bool mix_dh(SymmetricState& state, const Key32& secret, const Key32& public_key) {
   Key32 shared;
-  if (crypto_scalarmult(shared.bytes.data(), secret.bytes.data(), public_key.bytes.data()) != 0) return false;
+  if (crypto_scalarmult(shared.bytes.data(), secret.bytes.data(), public_key.bytes.data()) != 0)
+    return false;
   state.mix_key(shared.view());
   wipe(shared);
   return true;
@@ -62,8 +63,8 @@ bool mix_dh(SymmetricState& state, const Key32& secret, const Key32& public_key)
 
 void mix_ephemeral(SymmetricState& state, BytesView public_key) {
   state.mix_hash(public_key);
-  state.mix_key(
-      public_key);  // with a pre-shared key in the pattern, `e` is mixed into the key as well (section 9.2)
+  state.mix_key(public_key);  // with a pre-shared key in the pattern, `e` is mixed into the key as
+                              // well (section 9.2)
 }
 
 std::array<unsigned char, 12> nonce_bytes(std::uint64_t n) {
@@ -119,8 +120,9 @@ void SymmetricState::mix_key_and_hash(BytesView input) {
 Bytes SymmetricState::seal(BytesView plain) {
   Bytes out(plain.size() + kTagBytes, '\0');
   const auto nonce = nonce_bytes(nonce_++);
-  crypto_aead_chacha20poly1305_ietf_encrypt(raw(out), nullptr, raw(plain), plain.size(), hash_.bytes.data(),
-                                            kHashBytes, nullptr, nonce.data(), key_.bytes.data());
+  crypto_aead_chacha20poly1305_ietf_encrypt(raw(out), nullptr, raw(plain), plain.size(),
+                                            hash_.bytes.data(), kHashBytes, nullptr, nonce.data(),
+                                            key_.bytes.data());
   mix_hash(out);
   return out;
 }
@@ -129,9 +131,9 @@ std::optional<Bytes> SymmetricState::open(BytesView sealed) {
   if (sealed.size() < kTagBytes) return std::nullopt;
   Bytes out(sealed.size() - kTagBytes, '\0');
   const auto nonce = nonce_bytes(nonce_);
-  if (crypto_aead_chacha20poly1305_ietf_decrypt(raw(out), nullptr, nullptr, raw(sealed), sealed.size(),
-                                                hash_.bytes.data(), kHashBytes, nonce.data(),
-                                                key_.bytes.data()) != 0)
+  if (crypto_aead_chacha20poly1305_ietf_decrypt(raw(out), nullptr, nullptr, raw(sealed),
+                                                sealed.size(), hash_.bytes.data(), kHashBytes,
+                                                nonce.data(), key_.bytes.data()) != 0)
     return std::nullopt;
   ++nonce_;
   mix_hash(sealed);
@@ -169,7 +171,8 @@ std::optional<Bytes> Initiator::read_second(BytesView message) {
   SymmetricState next = state_;  // a forged message must not spoil the handshake
   const Key32 remote = Key32::from(message);
   mix_ephemeral(next, remote.view());
-  if (!mix_dh(next, ephemeral_.secret, remote) || !mix_dh(next, own_.secret, remote)) return std::nullopt;
+  if (!mix_dh(next, ephemeral_.secret, remote) || !mix_dh(next, own_.secret, remote))
+    return std::nullopt;
   if (after_ == PskAfter::second) next.mix_key_and_hash(psk_.view());
   std::optional<Bytes> payload = next.open(message.substr(Key32::size));
   if (payload) state_ = next;
@@ -188,7 +191,8 @@ std::optional<Key32> Responder::read_static(BytesView message) {
   remote_ephemeral_ = Key32::from(message);
   mix_ephemeral(state_, remote_ephemeral_.view());
   if (!mix_dh(state_, own_.secret, remote_ephemeral_)) return std::nullopt;
-  const std::optional<Bytes> key = state_.open(message.substr(Key32::size, kStaticEnd - Key32::size));
+  const std::optional<Bytes> key =
+      state_.open(message.substr(Key32::size, kStaticEnd - Key32::size));
   if (!key) return std::nullopt;
   return remote_static_ = Key32::from(*key);
 }

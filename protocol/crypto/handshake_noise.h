@@ -6,10 +6,10 @@
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
 
-// The Noise Protocol Framework (noiseprotocol.org, revision 34), as far as Syncline uses it: the pattern IK
-// with a pre-shared key, over X25519, ChaCha20-Poly1305 and BLAKE2b. No IO, no clock, no randomness: the
-// caller brings the ephemeral keys. sodium_init() must have succeeded. Every object wipes its secrets when it
-// dies.
+// The Noise Protocol Framework (noiseprotocol.org, revision 34), as far as Syncline uses it: the
+// pattern IK with a pre-shared key, over X25519, ChaCha20-Poly1305 and BLAKE2b. No IO, no clock, no
+// randomness: the caller brings the ephemeral keys. sodium_init() must have succeeded. Every object
+// wipes its secrets when it dies.
 namespace syncline::noise {
 
 // An X25519 key pair.
@@ -29,8 +29,8 @@ inline constexpr std::size_t kStaticEnd =
     32 + 32 + kTagBytes;  // message 1: e, then the sealed static key, then the payload
 using Hash512 = FixedBytes<kHashBytes, struct NoiseHashTag>;
 
-// What both sides hold when the handshake is done. `transcript` is the handshake hash: equal on both sides,
-// public.
+// What both sides hold when the handshake is done. `transcript` is the handshake hash: equal on
+// both sides, public.
 struct SplitKeys {
   ~SplitKeys();
   Key32 first;   // initiator to responder
@@ -50,7 +50,8 @@ class SymmetricState {
   void mix_key(BytesView input);
   void mix_key_and_hash(BytesView input);
   Bytes seal(BytesView plain);
-  std::optional<Bytes> open(BytesView sealed);  // nullopt: not authentic; the state is then unchanged
+  std::optional<Bytes> open(
+      BytesView sealed);  // nullopt: not authentic; the state is then unchanged
   SplitKeys split() const;
 
  private:
@@ -64,11 +65,13 @@ class SymmetricState {
 // The side that speaks first and knows the other's static key.
 class Initiator {
  public:
-  Initiator(PskAfter after, BytesView prologue, const DhKeys& own, const Key32& responder, const Key32& psk);
+  Initiator(PskAfter after, BytesView prologue, const DhKeys& own, const Key32& responder,
+            const Key32& psk);
   ~Initiator();
   // nullopt: the responder's key is not a usable point.
   std::optional<Bytes> write_first(const DhKeys& ephemeral, BytesView payload);
-  // The payload of message 2. nullopt: forged, or the pre-shared keys differ; the true answer may still come.
+  // The payload of message 2. nullopt: forged, or the pre-shared keys differ; the true answer may
+  // still come.
   std::optional<Bytes> read_second(BytesView message);
   SplitKeys split() const { return state_.split(); }
 
@@ -79,16 +82,17 @@ class Initiator {
   SymmetricState state_;
 };
 
-// The side that answers. Message 1 is read in two steps, because who calls decides which pre-shared key
-// applies.
+// The side that answers. Message 1 is read in two steps, because who calls decides which pre-shared
+// key applies.
 class Responder {
  public:
   Responder(PskAfter after, BytesView prologue, const DhKeys& own);
   ~Responder();
-  // The initiator's static key. nullopt: forged, or made with another prologue or for another responder.
+  // The initiator's static key. nullopt: forged, or made with another prologue or for another
+  // responder.
   std::optional<Key32> read_static(BytesView message);
-  // The payload of the same message; `psk` counts here only with PskAfter::first. nullopt: forged or another
-  // key.
+  // The payload of the same message; `psk` counts here only with PskAfter::first. nullopt: forged
+  // or another key.
   std::optional<Bytes> read_payload(BytesView message, const Key32& psk);
   // nullopt: the initiator's keys are not usable points.
   std::optional<Bytes> write_second(const DhKeys& ephemeral, BytesView payload);

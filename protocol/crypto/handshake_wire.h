@@ -4,8 +4,8 @@
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
 
-// What the datagrams of a link look like from outside: the first byte and the places every parser shares
-// (LINKS.md).
+// What the datagrams of a link look like from outside: the first byte and the places every parser
+// shares (LINKS.md).
 namespace syncline {
 
 enum class DatagramType : std::uint8_t {
@@ -17,7 +17,8 @@ enum class DatagramType : std::uint8_t {
   join_init = 6,  // newcomer calls its inviter
 };
 
-// Of everything a link carries, the messages above it included. Spoken by both ends or there is no link.
+// Of everything a link carries, the messages above it included. Spoken by both ends or there is no
+// link.
 inline constexpr std::uint8_t kLinkVersion = 3;
 
 // Where the fields lie. Type, version, index and macs of an init stay there in every later version.
@@ -25,13 +26,16 @@ namespace wire {
 inline constexpr std::size_t type_at = 0, version_at = 1, code_at = 2, index_at = 4;
 inline constexpr std::size_t mac_bytes = 16;
 inline constexpr std::size_t token_id_bytes = 8;
-inline constexpr std::size_t init_header_bytes = 16;   // type, version, 2 zero, sender's index, token id
-inline constexpr std::size_t init_payload_bytes = 24;  // timestamp, session to continue, ciphers, 7 zero
+inline constexpr std::size_t init_header_bytes =
+    16;  // type, version, 2 zero, sender's index, token id
+inline constexpr std::size_t init_payload_bytes =
+    24;  // timestamp, session to continue, ciphers, 7 zero
 inline constexpr std::size_t init_mac1_at = init_header_bytes + 80 + init_payload_bytes + 16;
 inline constexpr std::size_t init_bytes = init_mac1_at + 2 * mac_bytes;
 inline constexpr std::size_t response_header_bytes = 8;   // type, version, 2 zero, receiver's index
 inline constexpr std::size_t response_payload_bytes = 8;  // sender's index, cipher, fresh, 2 zero
-inline constexpr std::size_t response_bytes = response_header_bytes + 32 + response_payload_bytes + 16;
+inline constexpr std::size_t response_bytes =
+    response_header_bytes + 32 + response_payload_bytes + 16;
 inline constexpr std::size_t cookie_bytes = 8 + 24 + mac_bytes + 16;
 inline constexpr std::size_t refusal_bytes = 8 + mac_bytes;
 }  // namespace wire

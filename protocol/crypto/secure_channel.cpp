@@ -14,12 +14,14 @@ constexpr std::size_t kIndexAt = 1;
 constexpr std::size_t kCounterAt = 5;
 
 std::uint64_t counter_of(BytesView datagram) {
-  return u32_at(datagram, kCounterAt) | static_cast<std::uint64_t>(u32_at(datagram, kCounterAt + 4)) << 32;
+  return u32_at(datagram, kCounterAt) | static_cast<std::uint64_t>(u32_at(datagram, kCounterAt + 4))
+                                            << 32;
 }
 
 template <class T>
 void put(std::uint8_t* out, T value) {
-  for (std::size_t i = 0; i < sizeof value; ++i) out[i] = static_cast<std::uint8_t>(value >> (8 * i));
+  for (std::size_t i = 0; i < sizeof value; ++i)
+    out[i] = static_cast<std::uint8_t>(value >> (8 * i));
 }
 
 // Both ciphers take 12 bytes: four zeros, then the counter as it stands in the datagram.
@@ -90,7 +92,8 @@ std::size_t ChannelKeys::seal(std::span<std::uint8_t> datagram, std::size_t plai
   const auto nonce = nonce_of(datagram.data());
   std::uint8_t* text = datagram.data() + kSealHeadBytes;
   if (ciphers_->aes_send)
-    ciphers_->aes_send->seal({text, plain_size}, AesGcm::Tag(text + plain_size, kSealTagBytes), datagram.first(kSealHeadBytes), nonce);
+    ciphers_->aes_send->seal({text, plain_size}, AesGcm::Tag(text + plain_size, kSealTagBytes),
+                             datagram.first(kSealHeadBytes), nonce);
   else
     crypto_aead_chacha20poly1305_ietf_encrypt(text, nullptr, text, plain_size, datagram.data(),
                                               kSealHeadBytes, nullptr, nonce.data(),
@@ -99,18 +102,23 @@ std::size_t ChannelKeys::seal(std::span<std::uint8_t> datagram, std::size_t plai
 }
 
 std::optional<std::size_t> ChannelKeys::open(BytesView datagram, std::span<std::uint8_t> out) {
-  if (datagram.size() < kSealBytes || out.size() < datagram.size() - kSealBytes) return std::nullopt;
+  if (datagram.size() < kSealBytes || out.size() < datagram.size() - kSealBytes)
+    return std::nullopt;
   const std::uint64_t counter = counter_of(datagram);
   if (!window_.is_new(counter) || counter == UINT64_MAX) return std::nullopt;
   const auto* head = reinterpret_cast<const std::uint8_t*>(datagram.data());
   const std::uint8_t* sealed = head + kSealHeadBytes;
   const auto nonce = nonce_of(head);
   const std::size_t size = datagram.size() - kSealBytes;
-  const bool opened = ciphers_->aes_receive
-                          ? ciphers_->aes_receive->open({sealed, size}, std::span<const std::uint8_t, kSealTagBytes>(sealed + size, kSealTagBytes),
-                                                        {head, kSealHeadBytes}, nonce, out.first(size))
-                          : crypto_aead_chacha20poly1305_ietf_decrypt(out.data(), nullptr, nullptr, sealed, size + kSealTagBytes, head,
-                                                                      kSealHeadBytes, nonce.data(), ciphers_->receive.bytes.data()) == 0;
+  const bool opened =
+      ciphers_->aes_receive
+          ? ciphers_->aes_receive->open(
+                {sealed, size},
+                std::span<const std::uint8_t, kSealTagBytes>(sealed + size, kSealTagBytes),
+                {head, kSealHeadBytes}, nonce, out.first(size))
+          : crypto_aead_chacha20poly1305_ietf_decrypt(
+                out.data(), nullptr, nullptr, sealed, size + kSealTagBytes, head, kSealHeadBytes,
+                nonce.data(), ciphers_->receive.bytes.data()) == 0;
   if (!opened) return std::nullopt;
   window_.mark(counter);
   return size;
@@ -134,7 +142,8 @@ std::size_t SecureChannel::seal(std::span<std::uint8_t> datagram, std::size_t pl
   return current_->seal(datagram, plain_size);
 }
 
-std::optional<SecureChannel::Opened> SecureChannel::open(BytesView datagram, std::span<std::uint8_t> out,
+std::optional<SecureChannel::Opened> SecureChannel::open(BytesView datagram,
+                                                         std::span<std::uint8_t> out,
                                                          std::uint64_t now_ms) {
   if (datagram.size() < kSealBytes) return std::nullopt;
   const std::uint32_t index = u32_at(datagram, kIndexAt);

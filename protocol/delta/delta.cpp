@@ -11,8 +11,8 @@
 namespace syncline {
 namespace {
 
-// The operations of all segments in order. A segment may have run into the next one, which then begins too
-// early: the first come has it, so that a block across the border stays one copy.
+// The operations of all segments in order. A segment may have run into the next one, which then
+// begins too early: the first come has it, so that a block across the border stays one copy.
 class Plan {
  public:
   void add(std::uint64_t begin, const std::vector<DeltaOp>& ops) {
@@ -49,12 +49,14 @@ class SegmentedScan {
   SegmentedScan(const Signature& base, const HashKey& key, const DeltaSource& target,
                 const DeltaOptions& options)
       : base_(base), target_(target), options_(options), index_(base) {
-    for (std::size_t i = 0; i < options.lanes; ++i) lanes_.emplace_back(base, key, index_, target, options.target_signature);
+    for (std::size_t i = 0; i < options.lanes; ++i)
+      lanes_.emplace_back(base, key, index_, target, options.target_signature);
   }
 
   Status round(Plan& plan) {
     const std::uint64_t begin = plan.covered();
-    const std::uint64_t blocks = std::min(options_.segment_bytes, limits::file_bytes) / base_.block_bytes;
+    const std::uint64_t blocks =
+        std::min(options_.segment_bytes, limits::file_bytes) / base_.block_bytes;
     const std::uint64_t segment = std::max<std::uint64_t>(blocks, 1) * base_.block_bytes;
     const std::uint64_t segments = (target_.bytes - begin + segment - 1) / segment;
     const auto busy = static_cast<std::size_t>(std::min<std::uint64_t>(segments, lanes_.size()));
@@ -115,8 +117,9 @@ Result<DeltaHeader> peek_delta_header(BytesView front) {
   header.target_hash = r.id<Hash128>();
   header.target_bytes = r.varint();
   if (refers) header.reference_hash = r.id<Hash128>(), header.reference_bytes = r.varint();
-  if (!ours || !r.ok() || header.base_bytes > limits::file_bytes || header.target_bytes > limits::file_bytes ||
-      refers != (header.reference_bytes > 0) || header.reference_bytes > limits::delta_reference_bytes) {
+  if (!ours || !r.ok() || header.base_bytes > limits::file_bytes ||
+      header.target_bytes > limits::file_bytes || refers != (header.reference_bytes > 0) ||
+      header.reference_bytes > limits::delta_reference_bytes) {
     return fail(Error::Code::invalid, "malformed delta header");
   }
   return header;

@@ -13,15 +13,18 @@
 namespace syncline {
 namespace {
 
-// Of a target so small the literals are one frame, so that a text that has changed in several places in the same way (the files of a tar) is sent
-// once: two versions of a package of 22 MB then need 1.08 MB, and 1.78 in frames of a batch each. Level 10 packs some 45 MB/s (EPYC 9005, zstd
+// Of a target so small the literals are one frame, so that a text that has changed in several
+// places in the same way (the files of a tar) is sent once: two versions of a package of 22 MB then
+// need 1.08 MB, and 1.78 in frames of a batch each. Level 10 packs some 45 MB/s (EPYC 9005, zstd
 // 1.5.4); of larger ones each lane packs for itself, and 1 does 500 MB/s, which a fast link needs.
 constexpr std::uint64_t kSmallTargetBytes = 32 << 20;
 constexpr int kSmallLevel = 10, kLargeLevel = 1;
 constexpr std::size_t kSampleBytes = 16 * 1024;
 constexpr int kWindowLogMin = 10;  // zstd's own
 constexpr std::size_t kCompressFromBytes = 64;
-constexpr std::size_t kReferenceFromBytes = 256 * 1024;  // of literals: to read a reference, and have zstd learn it, takes a tenth of a second
+constexpr std::size_t kReferenceFromBytes =
+    256 *
+    1024;  // of literals: to read a reference, and have zstd learn it, takes a tenth of a second
 constexpr std::size_t kReferenceSampleBytes = 128 * 1024;
 constexpr std::size_t kBatchPieces = 4096;
 constexpr std::size_t kChunksPerLane = 8;  // enough work for a lane to be worth its start
@@ -37,8 +40,9 @@ struct FreeZstd {
 
 }  // namespace
 
-// What one lane needs to encode literals by itself. Those that it packs in one batch, or all of a small target, are one zstd frame, each flushed
-// to its end, so that a later one may refer to the text of those before.
+// What one lane needs to encode literals by itself. Those that it packs in one batch, or all of a
+// small target, are one zstd frame, each flushed to its end, so that a later one may refer to the
+// text of those before.
 struct DeltaEncoder::Lane {
   explicit Lane(const DeltaSource& target) : source(target) {}
 
@@ -49,7 +53,8 @@ struct DeltaEncoder::Lane {
       piece.packs = piece.op.kind == DeltaOp::Kind::literal && compress && pays(piece.op);
       if (piece.packs) last = &piece;
     }
-    if (last != nullptr && !goes_on && !begin_frame(small, literal_bytes)) return status = fail(Error::Code::full, "no memory to compress"), void();
+    if (last != nullptr && !goes_on && !begin_frame(small, literal_bytes))
+      return status = fail(Error::Code::full, "no memory to compress"), void();
     goes_on = small && (goes_on || last != nullptr);
     if (small) last = nullptr;  // nobody knows yet which is
     for (Piece& piece : pieces) {
@@ -68,16 +73,19 @@ struct DeltaEncoder::Lane {
     return true;
   }
 
-  // For so many bytes. Where their number is not known beforehand zstd would have tables for megabytes, and clear them each time.
+  // For so many bytes. Where their number is not known beforehand zstd would have tables for
+  // megabytes, and clear them each time.
   static void set_window(ZSTD_CCtx* context, std::uint64_t bytes) {
-    const int log = std::clamp(static_cast<int>(std::bit_width(bytes)), kWindowLogMin, kDeltaWindowLogMax);
+    const int log =
+        std::clamp(static_cast<int>(std::bit_width(bytes)), kWindowLogMin, kDeltaWindowLogMax);
     ZSTD_CCtx_setParameter(context, ZSTD_c_windowLog, log);
     const bool few = log < kDeltaWindowLogMin;  // 0: as the level has it
     ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, few ? log + 1 : 0);
     ZSTD_CCtx_setParameter(context, ZSTD_c_chainLog, few ? log : 0);
   }
 
-  // The context's next frame, of so many bytes, may copy from the reference, which the window is to reach from the last literal, too.
+  // The context's next frame, of so many bytes, may copy from the reference, which the window is to
+  // reach from the last literal, too.
   void refer(ZSTD_CCtx* context, std::uint64_t bytes) const {
     if (reference.empty()) return;
     set_window(context, reference.size() + bytes);
@@ -85,16 +93,20 @@ struct DeltaEncoder::Lane {
     ZSTD_CCtx_refPrefix(context, reference.data(), reference.size());
   }
 
-  // Takes the reference if the first bytes of all these literals are a quarter shorter with it than without.
-  bool take_reference(const DeltaReference& other, std::span<const Piece> pieces, std::size_t literal_bytes) {
+  // Takes the reference if the first bytes of all these literals are a quarter shorter with it than
+  // without.
+  bool take_reference(const DeltaReference& other, std::span<const Piece> pieces,
+                      std::size_t literal_bytes) {
     Bytes sample;
     for (const Piece& piece : pieces) {
       if (piece.op.kind != DeltaOp::Kind::literal) continue;
-      sample += fetch(piece.op.offset, static_cast<std::size_t>(piece.op.bytes) * kReferenceSampleBytes / literal_bytes);
+      sample += fetch(piece.op.offset, static_cast<std::size_t>(piece.op.bytes) *
+                                           kReferenceSampleBytes / literal_bytes);
     }
     const std::size_t alone = packed_bytes(sample);
     reference.resize(static_cast<std::size_t>(other.bytes));
-    if (status && read_exactly(other.read, 0, reference) && packed_bytes(sample) <= alone / 4 * 3) return true;
+    if (status && read_exactly(other.read, 0, reference) && packed_bytes(sample) <= alone / 4 * 3)
+      return true;
     reference = {};
     return false;
   }
@@ -106,7 +118,8 @@ struct DeltaEncoder::Lane {
     ZSTD_CCtx_setParameter(sampler.get(), ZSTD_c_compressionLevel, 5);
     refer(sampler.get(), sample.size());
     packed.resize(ZSTD_compressBound(sample.size()));
-    const std::size_t bytes = ZSTD_compress2(sampler.get(), packed.data(), packed.size(), sample.data(), sample.size());
+    const std::size_t bytes =
+        ZSTD_compress2(sampler.get(), packed.data(), packed.size(), sample.data(), sample.size());
     return ZSTD_isError(bytes) != 0 ? sample.size() : bytes;
   }
 
@@ -118,7 +131,8 @@ struct DeltaEncoder::Lane {
     if (!status) return false;
     if (!sampler) sampler.reset(ZSTD_createCCtx());
     packed.resize(bytes - bytes / 16);
-    return sampler && ZSTD_isError(ZSTD_compressCCtx(sampler.get(), packed.data(), packed.size(), sample.data(), sample.size(), 1)) == 0;
+    return sampler && ZSTD_isError(ZSTD_compressCCtx(sampler.get(), packed.data(), packed.size(),
+                                                     sample.data(), sample.size(), 1)) == 0;
   }
 
   void encode(Piece& piece, bool last) {
@@ -134,16 +148,19 @@ struct DeltaEncoder::Lane {
     packed.resize(ZSTD_compressBound(bytes));
     ZSTD_inBuffer in{literal.data(), literal.size(), 0};
     ZSTD_outBuffer out{packed.data(), packed.size(), 0};
-    const std::size_t left = ZSTD_compressStream2(zstd.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_flush);
-    if (left != 0 || out.pos > bytes + kPackedExcess) return status = fail(Error::Code::invalid, "zstd packs to more than it says"), void();
+    const std::size_t left =
+        ZSTD_compressStream2(zstd.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_flush);
+    if (left != 0 || out.pos > bytes + kPackedExcess)
+      return status = fail(Error::Code::invalid, "zstd packs to more than it says"), void();
     head.varint(op_code(DeltaCode::literal_zstd, bytes)), head.varint(out.pos);
     piece.encoded.assign(head.data()).append(packed.data(), out.pos);
   }
 
-  // Not by way of a SourceWindow: literals may lie far apart, and reading ahead would read most of the file
-  // again.
+  // Not by way of a SourceWindow: literals may lie far apart, and reading ahead would read most of
+  // the file again.
   BytesView fetch(std::uint64_t offset, std::size_t bytes) {
-    if (source.view.data() != nullptr) return source.view.substr(static_cast<std::size_t>(offset), bytes);
+    if (source.view.data() != nullptr)
+      return source.view.substr(static_cast<std::size_t>(offset), bytes);
     raw.resize(bytes);
     if (status) status = read_exactly(source.read, offset, raw);
     return raw;
@@ -158,7 +175,8 @@ struct DeltaEncoder::Lane {
   Bytes packed;
 };
 
-DeltaEncoder::DeltaEncoder(const DeltaSource& target, const DeltaOptions& options, const DeltaSink& sink)
+DeltaEncoder::DeltaEncoder(const DeltaSource& target, const DeltaOptions& options,
+                           const DeltaSink& sink)
     : options_(options), sink_(sink), small_(target.bytes <= kSmallTargetBytes) {
   for (std::size_t i = 0; i < options.lanes; ++i) lanes_.push_back(std::make_unique<Lane>(target));
 }
@@ -166,10 +184,14 @@ DeltaEncoder::~DeltaEncoder() = default;
 
 Status DeltaEncoder::write_header() {
   const DeltaReference& reference = options_.reference;
-  const bool may_refer = reference.bytes > 0 && options_.compress && small_ && batch_literal_bytes_ >= kReferenceFromBytes;
-  const bool refers = may_refer && lanes_[0]->take_reference(reference, std::span(batch_).first(batched_), batch_literal_bytes_);
+  const bool may_refer = reference.bytes > 0 && options_.compress && small_ &&
+                         batch_literal_bytes_ >= kReferenceFromBytes;
+  const bool refers =
+      may_refer &&
+      lanes_[0]->take_reference(reference, std::span(batch_).first(batched_), batch_literal_bytes_);
   Writer w;
-  w.raw(refers ? kReferringDeltaMagic : kDeltaMagic), w.id(header_.base_hash), w.varint(header_.base_bytes);
+  w.raw(refers ? kReferringDeltaMagic : kDeltaMagic), w.id(header_.base_hash),
+      w.varint(header_.base_bytes);
   w.id(header_.target_hash), w.varint(header_.target_bytes);
   if (refers) w.id(reference.hash), w.varint(reference.bytes);
   return write(w.data());
@@ -183,12 +205,13 @@ Status DeltaEncoder::add(const DeltaOp& op) {
   stats_.literal_bytes += op.bytes;
   expected_ += op.bytes;
   for (std::uint64_t done = 0; done < op.bytes;) {
-    const auto bytes =
-        static_cast<std::size_t>(std::min<std::uint64_t>(op.bytes - done, limits::delta_chunk_bytes));
+    const auto bytes = static_cast<std::size_t>(
+        std::min<std::uint64_t>(op.bytes - done, limits::delta_chunk_bytes));
     next_piece({DeltaOp::Kind::literal, op.offset + done, bytes});
     batch_literal_bytes_ += bytes;
     done += bytes;
-    const bool enough = batch_literal_bytes_ >= kChunksPerLane * lanes_.size() * limits::delta_chunk_bytes;
+    const bool enough =
+        batch_literal_bytes_ >= kChunksPerLane * lanes_.size() * limits::delta_chunk_bytes;
     if (!enough && batched_ < kBatchPieces) continue;
     if (const Status status = encode_batch(); !status) return status;
   }
@@ -201,12 +224,13 @@ DeltaEncoder::Piece& DeltaEncoder::next_piece(const DeltaOp& op) {
   return batch_[batched_++];
 }
 
-// The offset is written relative to where the base would be had the literals since the last copy replaced as
-// many of its bytes: 0 for pages rewritten in place.
+// The offset is written relative to where the base would be had the literals since the last copy
+// replaced as many of its bytes: 0 for pages rewritten in place.
 void DeltaEncoder::encode_copy(Piece& piece) {
   Writer w;
   w.varint(op_code(DeltaCode::copy, piece.op.bytes));
-  w.signed_varint(static_cast<std::int64_t>(piece.op.offset) - static_cast<std::int64_t>(expected_));
+  w.signed_varint(static_cast<std::int64_t>(piece.op.offset) -
+                  static_cast<std::int64_t>(expected_));
   piece.encoded = w.data();
   expected_ = piece.op.offset + piece.op.bytes;
   stats_.copied_bytes += piece.op.bytes;
@@ -214,12 +238,14 @@ void DeltaEncoder::encode_copy(Piece& piece) {
 }
 
 Status DeltaEncoder::encode_batch(bool last) {
-  if (const Status status = std::exchange(begun_, true) ? Status{} : write_header(); !status) return status;
+  if (const Status status = std::exchange(begun_, true) ? Status{} : write_header(); !status)
+    return status;
   const std::size_t lanes = small_ ? 1 : lanes_.size();
   const std::uint64_t literal_bytes = last ? batch_literal_bytes_ : header_.target_bytes;
   const auto work = [&](std::size_t lane) {
     const std::size_t from = batched_ * lane / lanes, to = batched_ * (lane + 1) / lanes;
-    lanes_[lane]->encode(std::span(batch_).subspan(from, to - from), options_.compress, small_, literal_bytes);
+    lanes_[lane]->encode(std::span(batch_).subspan(from, to - from), options_.compress, small_,
+                         literal_bytes);
   };
   if (batch_literal_bytes_ > 0) run_lanes(options_, lanes, work);
   for (const auto& lane : lanes_) {
@@ -229,15 +255,16 @@ Status DeltaEncoder::encode_batch(bool last) {
     if (const Status status = write(batch_[i].encoded); !status) return status;
   }
   batched_ = batch_literal_bytes_ = 0;
-  batch_.resize(
-      std::min(batch_.size(), kChunksPerLane * lanes_.size()));  // or each piece might come to hold a chunk
+  batch_.resize(std::min(
+      batch_.size(), kChunksPerLane * lanes_.size()));  // or each piece might come to hold a chunk
   return {};
 }
 
 Status DeltaEncoder::write(BytesView encoded) {
   stats_.delta_bytes += encoded.size();
   if (stats_.delta_bytes > options_.max_delta_bytes) {
-    return fail(Error::Code::full, fmt::format("the delta would exceed {} bytes", options_.max_delta_bytes));
+    return fail(Error::Code::full,
+                fmt::format("the delta would exceed {} bytes", options_.max_delta_bytes));
   }
   if (out_.size() + encoded.size() > kFlushBytes) {
     if (const Status status = flush(); !status) return status;

@@ -9,15 +9,18 @@
 namespace syncline {
 
 inline constexpr BytesView kDeltaMagic{"SLD\x02", 4}, kReferringDeltaMagic{"SLD\x03", 4};
-// What a receiver keeps of the literals before, for the packed ones to refer to: so much at most, and this much at least where there is as much.
+// What a receiver keeps of the literals before, for the packed ones to refer to: so much at most,
+// and this much at least where there is as much.
 inline constexpr int kDeltaWindowLogMax = 24, kDeltaWindowLogMin = 21;
-// By which a packed literal may be longer than its bytes: what comes before it in its frame decided that it is packed at all.
+// By which a packed literal may be longer than its bytes: what comes before it in its frame decided
+// that it is packed at all.
 inline constexpr std::size_t kPackedExcess = 32;
-// The low two bits of the number that begins every operation (DELTA.md); the rest is its length in target
-// bytes.
+// The low two bits of the number that begins every operation (DELTA.md); the rest is its length in
+// target bytes.
 enum class DeltaCode : std::uint8_t { end = 0, copy = 1, literal = 2, literal_zstd = 3 };
 
-// Turns operations into the bytes of a delta. One thread calls it; literals are compressed in lanes.
+// Turns operations into the bytes of a delta. One thread calls it; literals are compressed in
+// lanes.
 class DeltaEncoder {
  public:
   DeltaEncoder(const DeltaSource& target, const DeltaOptions& options, const DeltaSink& sink);
@@ -46,12 +49,13 @@ class DeltaEncoder {
   const DeltaSink& sink_;
   const bool small_;  // its literals are one frame
   std::vector<std::unique_ptr<Lane>> lanes_;
-  std::vector<Piece> batch_;  // the first batched_ are in use; the others keep their buffers, which the
-                              // kernel would clear anew
+  std::vector<Piece> batch_;  // the first batched_ are in use; the others keep their buffers, which
+                              // the kernel would clear anew
   std::size_t batched_ = 0;
   std::size_t batch_literal_bytes_ = 0;
   DeltaHeader header_;
-  bool begun_ = false;          // the header is written: with the first batch, whose literals say whether the reference is of use
+  bool begun_ = false;  // the header is written: with the first batch, whose literals say whether
+                        // the reference is of use
   std::uint64_t expected_ = 0;  // base offset at which the next copy is expected
   Bytes out_;
   DeltaStats stats_;

@@ -2,8 +2,8 @@
 
 namespace syncline {
 
-// A bound on the work for one weak sum, however the sums were prepared. At a load of 2/3 honest sums sit
-// within ten or so slots of their own.
+// A bound on the work for one weak sum, however the sums were prepared. At a load of 2/3 honest
+// sums sit within ten or so slots of their own.
 static constexpr std::size_t kProbesMax = 64;
 
 BlockIndex::BlockIndex(const Signature& base)

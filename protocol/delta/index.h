@@ -8,9 +8,10 @@
 
 namespace syncline {
 
-// Finds a block of full length by its sums. Blocks of equal content count once (the first of them); where
-// somebody has prepared many blocks whose weak sums collide, the later ones are left out: that costs bytes on
-// the wire, never time. Some 16 bytes a block. Immutable; the signature must outlive it.
+// Finds a block of full length by its sums. Blocks of equal content count once (the first of them);
+// where somebody has prepared many blocks whose weak sums collide, the later ones are left out:
+// that costs bytes on the wire, never time. Some 16 bytes a block. Immutable; the signature must
+// outlive it.
 class BlockIndex {
  public:
   explicit BlockIndex(const Signature& base);

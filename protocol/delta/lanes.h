@@ -14,7 +14,8 @@ void run_lanes(const DeltaOptions& options, std::size_t lanes, const Work& work)
     return;
   }
   std::vector<std::function<void()>> tasks;
-  for (std::size_t lane = 0; lane < lanes; ++lane) tasks.emplace_back([&work, lane] { work(lane); });
+  for (std::size_t lane = 0; lane < lanes; ++lane)
+    tasks.emplace_back([&work, lane] { work(lane); });
   options.run(tasks);
 }
 

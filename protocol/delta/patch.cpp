@@ -27,27 +27,38 @@ struct DeltaPatcher::Unpacker {
   ZSTD_DCtx* context = ZSTD_createDCtx();
   explicit Unpacker(BytesView reference) {
     ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, kDeltaWindowLogMax);
-    if (!reference.empty()) ZSTD_DCtx_refPrefix(context, reference.data(), reference.size());  // for the first frame, and the only one
+    if (!reference.empty())
+      ZSTD_DCtx_refPrefix(context, reference.data(),
+                          reference.size());  // for the first frame, and the only one
   }
   Unpacker(const Unpacker&) = delete;
   Unpacker& operator=(const Unpacker&) = delete;
   ~Unpacker() { ZSTD_freeDCtx(context); }
 
-  // The next bytes of the frames, all of them; 0 where they are no such, or make more than there is room for.
+  // The next bytes of the frames, all of them; 0 where they are no such, or make more than there is
+  // room for.
   std::size_t unpack(BytesView packed, std::span<char> into) {
     ZSTD_inBuffer in{packed.data(), packed.size(), 0};
     ZSTD_outBuffer out{into.data(), into.size(), 0};
     while (in.pos < in.size) {
       const std::size_t read = in.pos, made = out.pos;
-      if (ZSTD_isError(ZSTD_decompressStream(context, &out, &in)) != 0 || (in.pos == read && out.pos == made)) return 0;
+      if (ZSTD_isError(ZSTD_decompressStream(context, &out, &in)) != 0 ||
+          (in.pos == read && out.pos == made))
+        return 0;
     }
     return out.pos;
   }
 };
 
-DeltaPatcher::DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output, const HashKey* key, BytesView reference, PatchRoom room)
-    : expected_(expected), base_(std::move(base)), output_(std::move(output)), room_(std::move(room)), reference_(reference) {
-  if (reference.size() != expected.reference_bytes) failed_ = fail(Error::Code::not_found, "what the delta refers to is not here");
+DeltaPatcher::DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output,
+                           const HashKey* key, BytesView reference, PatchRoom room)
+    : expected_(expected),
+      base_(std::move(base)),
+      output_(std::move(output)),
+      room_(std::move(room)),
+      reference_(reference) {
+  if (reference.size() != expected.reference_bytes)
+    failed_ = fail(Error::Code::not_found, "what the delta refers to is not here");
   if (key != nullptr) hasher_.emplace(*key);
 }
 DeltaPatcher::~DeltaPatcher() = default;
@@ -73,8 +84,8 @@ Status DeltaPatcher::step(BytesView& piece) {
   return malformed("bytes after its end");
 }
 
-// The header's length shows only as it is read; so does an operation's: both grow byte by byte, and are
-// short.
+// The header's length shows only as it is read; so does an operation's: both grow byte by byte, and
+// are short.
 Status DeltaPatcher::read_header(BytesView& piece) {
   held_.push_back(piece.front());
   piece.remove_prefix(1);
@@ -98,7 +109,8 @@ Status DeltaPatcher::read_operation(BytesView& piece) {
   const std::uint64_t code = r.varint();
   const auto kind = static_cast<DeltaCode>(code & 3);
   const std::size_t want = kind == DeltaCode::copy || kind == DeltaCode::literal_zstd ? 2 : 1;
-  if (have < want) return r.ok() && held_.size() < kOperationBytesMax ? Status{} : malformed("operation");
+  if (have < want)
+    return r.ok() && held_.size() < kOperationBytesMax ? Status{} : malformed("operation");
   const std::uint64_t argument = want == 2 ? r.varint() : 0;
   if (!r.done()) return malformed("operation");
   held_.clear();
@@ -109,13 +121,16 @@ Status DeltaPatcher::start_operation(std::uint64_t code, std::uint64_t argument)
   bytes_ = code >> 2;
   const auto kind = static_cast<DeltaCode>(code & 3);
   if (kind == DeltaCode::end) {
-    if (bytes_ != 0 || written_ != expected_.target_bytes) return malformed("its end is not the target's");
+    if (bytes_ != 0 || written_ != expected_.target_bytes)
+      return malformed("its end is not the target's");
     state_ = State::ended;
     return {};
   }
-  if (bytes_ == 0 || bytes_ > expected_.target_bytes - written_) return malformed("longer than the target");
+  if (bytes_ == 0 || bytes_ > expected_.target_bytes - written_)
+    return malformed("longer than the target");
   if (kind == DeltaCode::copy) {
-    const auto moved = static_cast<std::int64_t>(argument >> 1) ^ -static_cast<std::int64_t>(argument & 1);
+    const auto moved =
+        static_cast<std::int64_t>(argument >> 1) ^ -static_cast<std::int64_t>(argument & 1);
     return copy(base_at_ + static_cast<std::uint64_t>(moved),
                 bytes_);  // a wrong sum wraps and is out of the base
   }
@@ -125,7 +140,8 @@ Status DeltaPatcher::start_operation(std::uint64_t code, std::uint64_t argument)
     state_ = State::literal;
     return {};
   }
-  if (argument == 0 || argument > bytes_ + kPackedExcess) return malformed("literal packed to more than its length");
+  if (argument == 0 || argument > bytes_ + kPackedExcess)
+    return malformed("literal packed to more than its length");
   packed_bytes_ = static_cast<std::size_t>(argument);
   state_ = State::packed;
   return {};
@@ -147,7 +163,8 @@ Status DeltaPatcher::read_packed(BytesView& piece) {
   if (held_.size() < packed_bytes_) return {};
   if (!unpacker_) unpacker_ = std::make_unique<Unpacker>(reference_);
   buffer_.resize(limits::range_bytes);
-  const std::size_t got = unpacker_->unpack(held_, {buffer_.data(), static_cast<std::size_t>(bytes_)});
+  const std::size_t got =
+      unpacker_->unpack(held_, {buffer_.data(), static_cast<std::size_t>(bytes_)});
   if (got != bytes_) return malformed("packed literal");
   held_.clear();
   state_ = State::operation;
@@ -178,8 +195,8 @@ Status DeltaPatcher::put(BytesView bytes) {
 Status DeltaPatcher::finish() {
   if (failed_ && state_ != State::ended) failed_ = malformed("cut short");
   if (failed_ && hasher_ && hasher_->digest() != expected_.target_hash) {
-    failed_ =
-        fail(Error::Code::invalid, "the patched content has another hash than announced: the base differs");
+    failed_ = fail(Error::Code::invalid,
+                   "the patched content has another hash than announced: the base differs");
   }
   return failed_;
 }

@@ -9,29 +9,32 @@
 
 namespace syncline {
 
-// Takes the target's bytes in order, in pieces of at most limits::range_bytes; its error ends the patch.
+// Takes the target's bytes in order, in pieces of at most limits::range_bytes; its error ends the
+// patch.
 using PatchOutput = std::function<Status(BytesView piece)>;
-// Where the next piece of the base is to be read to, on its way to the output: one byte at least, valid until that has it.
+// Where the next piece of the base is to be read to, on its way to the output: one byte at least,
+// valid until that has it.
 using PatchRoom = std::function<std::span<char>()>;
 
-// Turns a delta that arrives in pieces into the target, given the base. The delta is not trusted: every
-// length and offset is checked against `expected` before it is acted on, memory stays below 4 MiB, and no
-// more than the announced number of bytes is ever put out. What was put out is the target only once finish()
-// has returned success. One thread.
+// Turns a delta that arrives in pieces into the target, given the base. The delta is not trusted:
+// every length and offset is checked against `expected` before it is acted on, memory stays below 4
+// MiB, and no more than the announced number of bytes is ever put out. What was put out is the
+// target only once finish() has returned success. One thread.
 class DeltaPatcher {
  public:
-  // `expected` is what the caller knows from the record; a delta with another header is Error invalid. `key`
-  // makes finish() check the target's hash; without it the caller must (it may be hashing anyway, in a
-  // SignatureBuilder). `reference` is the content that the header names, if it names one. Key and reference must outlive the patcher.
-  DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output, const HashKey* key, BytesView reference = {},
-               PatchRoom room = nullptr);
+  // `expected` is what the caller knows from the record; a delta with another header is Error
+  // invalid. `key` makes finish() check the target's hash; without it the caller must (it may be
+  // hashing anyway, in a SignatureBuilder). `reference` is the content that the header names, if it
+  // names one. Key and reference must outlive the patcher.
+  DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output, const HashKey* key,
+               BytesView reference = {}, PatchRoom room = nullptr);
   ~DeltaPatcher();
 
-  // Errors: invalid (malformed), those of the base and of the output; busy where the base is shorter than
-  // announced. An error is final: every later call returns it again.
+  // Errors: invalid (malformed), those of the base and of the output; busy where the base is
+  // shorter than announced. An error is final: every later call returns it again.
   Status update(BytesView piece);
-  // Error invalid also where the delta is cut short or the hash differs (the base was not what it was
-  // believed to be).
+  // Error invalid also where the delta is cut short or the hash differs (the base was not what it
+  // was believed to be).
   Status finish();
 
   std::uint64_t written() const { return written_; }

@@ -7,9 +7,9 @@
 namespace syncline {
 namespace {
 
-// Weak sums can be made to collide on purpose, and then each byte would cost the strong hash of a block. One
-// false alarm in 64 bytes keeps the scan above 100 MB/s; chance brings one in 160 at the largest signature
-// allowed.
+// Weak sums can be made to collide on purpose, and then each byte would cost the strong hash of a
+// block. One false alarm in 64 bytes keeps the scan above 100 MB/s; chance brings one in 160 at the
+// largest signature allowed.
 constexpr std::uint64_t kBytesPerFalseAlarm = 64;
 constexpr std::uint64_t kFalseAlarmsFree = 1024;
 
@@ -17,7 +17,8 @@ constexpr std::uint64_t kFalseAlarmsFree = 1024;
 
 void append(std::vector<DeltaOp>& ops, const DeltaOp& op) {
   if (op.bytes == 0) return;
-  if (!ops.empty() && ops.back().kind == op.kind && ops.back().offset + ops.back().bytes == op.offset) {
+  if (!ops.empty() && ops.back().kind == op.kind &&
+      ops.back().offset + ops.back().bytes == op.offset) {
     ops.back().bytes += op.bytes;
   } else {
     ops.push_back(op);
@@ -30,11 +31,14 @@ DeltaScanner::DeltaScanner(const Signature& base, const HashKey& key, const Bloc
       key_(key),
       index_(index),
       target_(target),
-      own_(own != nullptr && own->block_bytes == base.block_bytes && own->file_bytes == target.bytes ? own : nullptr),
+      own_(own != nullptr && own->block_bytes == base.block_bytes && own->file_bytes == target.bytes
+               ? own
+               : nullptr),
       window_(target),
       block_bytes_(base.block_bytes) {}
 
-Result<std::vector<DeltaOp>> DeltaScanner::scan(std::uint64_t begin, std::uint64_t end, std::uint64_t next) {
+Result<std::vector<DeltaOp>> DeltaScanner::scan(std::uint64_t begin, std::uint64_t end,
+                                                std::uint64_t next) {
   at_ = begin, end_ = end, next_ = next;
   ops_.clear();
   while (at_ < end_ && !window_.error()) {
@@ -48,16 +52,19 @@ Result<std::vector<DeltaOp>> DeltaScanner::scan(std::uint64_t begin, std::uint64
   return std::move(ops_);
 }
 
-// The strong hash alone: where this is asked, the answer is nearly always yes, and a weak sum first would
-// only add to it.
+// The strong hash alone: where this is asked, the answer is nearly always yes, and a weak sum first
+// would only add to it.
 bool DeltaScanner::matches(std::uint64_t at, std::uint64_t block) {
   if (block >= base_.blocks() || at >= target_.bytes) return false;
   const std::uint32_t bytes = base_.block_length(static_cast<std::size_t>(block));
   if (bytes > target_.bytes - at) return false;
-  if (own_ != nullptr && at % block_bytes_ == 0 && own_->block_length(static_cast<std::size_t>(at / block_bytes_)) == bytes)
-    return own_->strong[static_cast<std::size_t>(at / block_bytes_)] == base_.strong[static_cast<std::size_t>(block)];
+  if (own_ != nullptr && at % block_bytes_ == 0 &&
+      own_->block_length(static_cast<std::size_t>(at / block_bytes_)) == bytes)
+    return own_->strong[static_cast<std::size_t>(at / block_bytes_)] ==
+           base_.strong[static_cast<std::size_t>(block)];
   const char* window = window_.at(at, bytes);
-  return window != nullptr && key_.hash({window, bytes}) == base_.strong[static_cast<std::size_t>(block)];
+  return window != nullptr &&
+         key_.hash({window, bytes}) == base_.strong[static_cast<std::size_t>(block)];
 }
 
 void DeltaScanner::take(std::uint64_t block) {
@@ -72,7 +79,8 @@ void DeltaScanner::skip(std::uint64_t bytes) {
   at_ += bytes;
 }
 
-// Entered where next_ does not match at at_; left at the end of the segment or after the first block found.
+// Entered where next_ does not match at at_; left at the end of the segment or after the first
+// block found.
 void DeltaScanner::gap() {
   if (index_.empty()) {
     while (at_ < end_ && target_.bytes - at_ >= block_bytes_) skip(block_bytes_);
@@ -95,12 +103,13 @@ bool DeltaScanner::gap_round(WeakSum& sum, bool& rolling) {
   if (!rolling) sum = WeakSum::of({window, static_cast<std::size_t>(block_bytes_)});
   rolling = true;
 
-  // A page rewritten in place is the usual gap: if the base goes on right after it, only a block that was
-  // moved to just here can be better than a literal, and there is nothing to roll over. Inside `window`, so
-  // that it stays valid.
+  // A page rewritten in place is the usual gap: if the base goes on right after it, only a block
+  // that was moved to just here can be better than a literal, and there is nothing to roll over.
+  // Inside `window`, so that it stays valid.
   const std::uint64_t back = next_ + 1;
   const bool goes_on = matches(at_ + block_bytes_, back);
-  // The window at the very end has no byte to roll on to: it is a round of its own, as is a single window.
+  // The window at the very end has no byte to roll on to: it is a round of its own, as is a single
+  // window.
   const std::uint64_t count = goes_on ? 0 : std::min(block_bytes_, left - block_bytes_);
   std::uint64_t rolled = 0;
   const std::optional<std::uint32_t> found =
@@ -124,7 +133,8 @@ bool DeltaScanner::gap_round(WeakSum& sum, bool& rolling) {
 void DeltaScanner::tail() {
   const std::uint64_t left = target_.bytes - at_;
   const std::uint64_t last_bytes = base_.file_bytes % block_bytes_;
-  if (last_bytes != 0 && last_bytes <= left && matches(target_.bytes - last_bytes, base_.blocks() - 1)) {
+  if (last_bytes != 0 && last_bytes <= left &&
+      matches(target_.bytes - last_bytes, base_.blocks() - 1)) {
     skip(left - last_bytes);
     take(base_.blocks() - 1);
   } else {
@@ -132,16 +142,18 @@ void DeltaScanner::tail() {
   }
 }
 
-// Tries the windows that begin at window[0..count), of which count + block_bytes bytes are readable; `rolled`
-// is how many were passed before the one that matched; if none did, that is all, and `sum` is that of the
-// next window.
-std::optional<std::uint32_t> DeltaScanner::roll(const char* window, std::uint64_t count, WeakSum& sum,
-                                                std::uint64_t& rolled) {
+// Tries the windows that begin at window[0..count), of which count + block_bytes bytes are
+// readable; `rolled` is how many were passed before the one that matched; if none did, that is all,
+// and `sum` is that of the next window.
+std::optional<std::uint32_t> DeltaScanner::roll(const char* window, std::uint64_t count,
+                                                WeakSum& sum, std::uint64_t& rolled) {
   const auto block_bits = static_cast<unsigned>(std::countr_zero(block_bytes_));
   std::array<std::uint32_t, kRollBatch> weak;
   for (std::uint64_t begin = 0; begin < count; begin += kRollBatch) {
-    const auto windows = static_cast<std::size_t>(std::min<std::uint64_t>(kRollBatch, count - begin));
-    std::uint64_t maybe = roll_batch_(index_.filter(), window + begin, block_bits, windows, sum, weak.data());
+    const auto windows =
+        static_cast<std::size_t>(std::min<std::uint64_t>(kRollBatch, count - begin));
+    std::uint64_t maybe =
+        roll_batch_(index_.filter(), window + begin, block_bits, windows, sum, weak.data());
     for (; maybe != 0; maybe &= maybe - 1) {
       const auto i = static_cast<std::size_t>(std::countr_zero(maybe));
       const auto found = confirm(window + begin + i, weak[i]);

@@ -4,13 +4,13 @@
 #include <vector>
 
 #include "protocol/delta/index.h"
-#include "protocol/delta/source.h"
 #include "protocol/delta/signature_weak.h"
+#include "protocol/delta/source.h"
 
 namespace syncline {
 
-// One piece of the new content, in its order: bytes of the base (from `offset` of the base), or bytes that
-// only the new content has (at `offset` of the new content).
+// One piece of the new content, in its order: bytes of the base (from `offset` of the base), or
+// bytes that only the new content has (at `offset` of the new content).
 struct DeltaOp {
   enum class Kind : std::uint8_t { copy, literal };
   Kind kind = Kind::literal;
@@ -22,22 +22,22 @@ struct DeltaOp {
 // Appends, merging with the last one where the two are one run.
 void append(std::vector<DeltaOp>& ops, const DeltaOp& op);
 
-// Finds the blocks of a base in one segment of new content. While the content goes on as the base does, it
-// costs one strong hash a block; where it stops doing so (a gap) the weak sum rolls over it, byte by byte,
-// until some block of the base matches or the base's own course is met again. One thread; several scanners
-// may share all that they refer to.
+// Finds the blocks of a base in one segment of new content. While the content goes on as the base
+// does, it costs one strong hash a block; where it stops doing so (a gap) the weak sum rolls over
+// it, byte by byte, until some block of the base matches or the base's own course is met again. One
+// thread; several scanners may share all that they refer to.
 class DeltaScanner {
  public:
   // `own`: the target's signature, or null.
-  DeltaScanner(const Signature& base, const HashKey& key, const BlockIndex& index, const DeltaSource& target,
-               const Signature* own = nullptr);
+  DeltaScanner(const Signature& base, const HashKey& key, const BlockIndex& index,
+               const DeltaSource& target, const Signature* own = nullptr);
 
-  // Covers [begin, end) of the target and, where a block begins before `end`, a little more (less than two
-  // blocks). `next` is the block expected at `begin`, base.blocks() or above for none.
+  // Covers [begin, end) of the target and, where a block begins before `end`, a little more (less
+  // than two blocks). `next` is the block expected at `begin`, base.blocks() or above for none.
   Result<std::vector<DeltaOp>> scan(std::uint64_t begin, std::uint64_t end, std::uint64_t next);
 
-  // Where the last scan came to, and the block that it expected there: what a scan that goes on from it
-  // starts with.
+  // Where the last scan came to, and the block that it expected there: what a scan that goes on
+  // from it starts with.
   std::uint64_t position() const { return at_; }
   std::uint64_t next() const { return next_; }
   // Strong hashes of windows in a gap that were computed in vain.

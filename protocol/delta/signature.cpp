@@ -40,7 +40,8 @@ std::uint32_t Signature::block_length(std::size_t block) const {
 
 std::uint32_t signature_block_bytes(std::uint64_t file_bytes) {
   std::uint32_t bytes = limits::delta_block_bytes;
-  while (bytes < limits::delta_block_bytes_max && blocks_of(file_bytes, bytes) > kBlocksMax) bytes *= 2;
+  while (bytes < limits::delta_block_bytes_max && blocks_of(file_bytes, bytes) > kBlocksMax)
+    bytes *= 2;
   return bytes;
 }
 
@@ -50,12 +51,14 @@ std::uint32_t signature_block_bytes(std::uint64_t file_bytes, BytesView beginnin
   const BytesView sample = beginning.substr(0, sample_bytes);
   if (file_bytes > fine_max || sample.empty()) return signature_block_bytes(file_bytes);
   std::array<char, ZSTD_COMPRESSBOUND(sample_bytes)> packed;
-  const std::size_t bytes = ZSTD_compress(packed.data(), packed.size(), sample.data(), sample.size(), 1);
+  const std::size_t bytes =
+      ZSTD_compress(packed.data(), packed.size(), sample.data(), sample.size(), 1);
   const bool shrinks = ZSTD_isError(bytes) == 0 && bytes < sample.size() / 4 * 3;
   return shrinks ? limits::delta_block_bytes / 2 : limits::delta_block_bytes;
 }
 
-SignatureBuilder::SignatureBuilder(const HashKey& key, std::uint32_t block_bytes) : key_(key), file_(key) {
+SignatureBuilder::SignatureBuilder(const HashKey& key, std::uint32_t block_bytes)
+    : key_(key), file_(key) {
   assert(is_block_size(block_bytes));
   out_.block_bytes = block_bytes;
 }
@@ -100,8 +103,8 @@ Result<Signature> SignatureBuilder::finish() {
   if (!partial_.empty()) add_block(partial_);
   if (over_limit_ || out_.file_bytes > limits::file_bytes) {
     return fail(Error::Code::full,
-                fmt::format("a signature of {} bytes in blocks of {} would exceed {} bytes", out_.file_bytes,
-                            out_.block_bytes, limits::signature_bytes));
+                fmt::format("a signature of {} bytes in blocks of {} would exceed {} bytes",
+                            out_.file_bytes, out_.block_bytes, limits::signature_bytes));
   }
   out_.file_hash = file_.digest();
   return std::move(out_);
@@ -112,7 +115,8 @@ Bytes encode_signature(const Signature& signature) {
   assert(blocks_of(signature.file_bytes, signature.block_bytes) == signature.blocks());
   Writer w;
   w.reserve(kHeaderBytesMax + signature.blocks() * kBytesPerBlock);
-  w.raw(kMagic), w.u32(signature.block_bytes), w.varint(signature.file_bytes), w.id(signature.file_hash);
+  w.raw(kMagic), w.u32(signature.block_bytes), w.varint(signature.file_bytes),
+      w.id(signature.file_hash);
   for (const std::uint32_t weak : signature.weak) w.u32(weak);
   for (const Hash128& strong : signature.strong) w.id(strong);
   return w.take();
@@ -127,7 +131,8 @@ Result<Signature> decode_signature(BytesView encoded) {
   out.block_bytes = r.u32();
   out.file_bytes = r.varint();
   out.file_hash = r.id<Hash128>();
-  if (!r.ok() || !is_block_size(out.block_bytes) || out.file_bytes > limits::file_bytes) return malformed();
+  if (!r.ok() || !is_block_size(out.block_bytes) || out.file_bytes > limits::file_bytes)
+    return malformed();
   const std::uint64_t blocks = blocks_of(out.file_bytes, out.block_bytes);
   if (blocks > kBlocksMax || r.left() != blocks * kBytesPerBlock) return malformed();
   out.weak.resize(blocks), out.strong.resize(blocks);

@@ -12,8 +12,8 @@ namespace syncline {
 namespace {
 
 #ifdef __GNUC__  // also clang; other compilers take the plain loop
-// Eight 16-bit lanes, as every compiler of ours has them on every processor: 13 GB/s a core where the plain
-// loop over bytes does 1 (EPYC 9005, g++ 12 -O2, 2026-11).
+// Eight 16-bit lanes, as every compiler of ours has them on every processor: 13 GB/s a core where
+// the plain loop over bytes does 1 (EPYC 9005, g++ 12 -O2, 2026-11).
 using Lanes = std::uint16_t __attribute__((vector_size(16)));
 constexpr std::size_t kRowBytes = sizeof(Lanes);
 constexpr std::size_t kRows = 8;  // 28 * 255 still fits the 16 bits of a lane of `weighted`
@@ -32,7 +32,8 @@ WeakSum sum_of_tile(const char* tile) {
   WeakSum sum;
   for (std::uint32_t lane = 0; lane < 8; ++lane) {
     const std::uint32_t e = even[lane], o = odd[lane];
-    const std::uint32_t weighted = static_cast<std::uint32_t>(even_weighted[lane]) + odd_weighted[lane];
+    const std::uint32_t weighted =
+        static_cast<std::uint32_t>(even_weighted[lane]) + odd_weighted[lane];
     sum.a += e + o;
     sum.b += 16 * weighted + (16 - 2 * lane) * e + (15 - 2 * lane) * o;
   }
@@ -43,17 +44,21 @@ WeakSum sum_of_tile(const char* tile) {
 #ifdef SYNCLINE_SUM_AVX2
 constexpr std::uint32_t kWideBytes = 32;
 
-// `blocks` times 32 bytes as a window of their own. Lanes hold parts of the sums, modulo 2^32 as those are.
+// `blocks` times 32 bytes as a window of their own. Lanes hold parts of the sums, modulo 2^32 as
+// those are.
 __attribute__((target("avx2"))) WeakSum sum_of_wide(const char* at, std::size_t blocks) {
-  const __m256i weights = _mm256_setr_epi8(32, 31, 30, 29, 28, 27, 26, 25, 24, 23, 22, 21, 20, 19, 18, 17, 16, 15, 14, 13, 12,
-                                           11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1);
+  const __m256i weights =
+      _mm256_setr_epi8(32, 31, 30, 29, 28, 27, 26, 25, 24, 23, 22, 21, 20, 19, 18, 17, 16, 15, 14,
+                       13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1);
   const __m256i ones = _mm256_set1_epi16(1), zero = _mm256_setzero_si256();
   __m256i a = zero, a_before = zero, weighted = zero;
   for (; blocks > 0; --blocks, at += kWideBytes) {
     const __m256i x = _mm256_loadu_si256(reinterpret_cast<const __m256i*>(at));
-    a_before = _mm256_add_epi32(a_before, a);  // each byte counts 32 more for every block after its own
+    a_before =
+        _mm256_add_epi32(a_before, a);  // each byte counts 32 more for every block after its own
     a = _mm256_add_epi32(a, _mm256_sad_epu8(x, zero));
-    weighted = _mm256_add_epi32(weighted, _mm256_madd_epi16(_mm256_maddubs_epi16(x, weights), ones));
+    weighted =
+        _mm256_add_epi32(weighted, _mm256_madd_epi16(_mm256_maddubs_epi16(x, weights), ones));
   }
   std::uint32_t sums[3][8];
   _mm256_storeu_si256(reinterpret_cast<__m256i*>(sums[0]), a);

@@ -5,10 +5,11 @@
 
 namespace syncline {
 
-// The rolling sum of a window x[0..n): a = sum of x[i], b = sum of (n - i) * x[i], both modulo 2^32; value()
-// folds them into 32 bits. The idea is that of rsync (Tridgell, "Efficient Algorithms for Sorting and
-// Synchronization", 1999, section 3.2) without the reduction to 16 bits, which for n = 4096 leaves b only the
-// low four bits of every byte. value() is well mixed in its high bits only: index by those.
+// The rolling sum of a window x[0..n): a = sum of x[i], b = sum of (n - i) * x[i], both modulo
+// 2^32; value() folds them into 32 bits. The idea is that of rsync (Tridgell, "Efficient Algorithms
+// for Sorting and Synchronization", 1999, section 3.2) without the reduction to 16 bits, which for
+// n = 4096 leaves b only the low four bits of every byte. value() is well mixed in its high bits
+// only: index by those.
 struct WeakSum {
   static constexpr std::uint32_t kMixA = 0x85EBCA6B, kMix = 0x9E3779B1;
   std::uint32_t a = 0;

@@ -5,9 +5,10 @@
 
 namespace syncline {
 
-// Tells whether what is at a path is still what was looked at. Any write, rename over, chmod or utimes changes one of these.
-// A fingerprint taken so soon after a write that the kernel's clock tick could hide a second one is "racy": its ctime_ns
-// is 0, so that it never compares equal and the content is read again. After a loss of power it is negative where the file need not have been
+// Tells whether what is at a path is still what was looked at. Any write, rename over, chmod or
+// utimes changes one of these. A fingerprint taken so soon after a write that the kernel's clock
+// tick could hide a second one is "racy": its ctime_ns is 0, so that it never compares equal and
+// the content is read again. After a loss of power it is negative where the file need not have been
 // synced: it was changed last that long after 1970.
 struct Fingerprint {
   std::uint64_t inode = 0;

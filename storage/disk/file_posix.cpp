@@ -45,8 +45,8 @@ struct Meaning {
   const char* advice;
 };
 
-// ENOTDIR and ELOOP mean that a component is no directory (symlinks are never followed), so the path does not
-// exist.
+// ENOTDIR and ELOOP mean that a component is no directory (symlinks are never followed), so the
+// path does not exist.
 constexpr Meaning kMeanings[] = {
     {ENOENT, Error::Code::not_found, ""},
     {ENOTDIR, Error::Code::not_found, ""},
@@ -80,8 +80,8 @@ constexpr Meaning kMeanings[] = {
 tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path) {
   for (const Meaning& meaning : kMeanings) {
     if (meaning.error != error) continue;
-    return fail(meaning.code,
-                fmt::format("cannot {} '{}': {}{}", verb, path, std::strerror(error), meaning.advice));
+    return fail(meaning.code, fmt::format("cannot {} '{}': {}{}", verb, path, std::strerror(error),
+                                          meaning.advice));
   }
   return fail(Error::Code::io, fmt::format("cannot {} '{}': {}", verb, path, std::strerror(error)));
 }
@@ -89,7 +89,8 @@ tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_vie
 namespace {
 
 constexpr std::int64_t kSecondNs = 1'000'000'000;
-constexpr std::int64_t kLatestNs = std::numeric_limits<std::int64_t>::max(), kEarliestNs = std::numeric_limits<std::int64_t>::min();
+constexpr std::int64_t kLatestNs = std::numeric_limits<std::int64_t>::max(),
+                       kEarliestNs = std::numeric_limits<std::int64_t>::min();
 
 // Before 1677 or after 2262: the nearest that can be told.
 std::int64_t to_ns(const timespec& time) {
@@ -151,7 +152,8 @@ namespace {
 
 constexpr const char* kMarkName = "user.syncline";
 constexpr std::size_t kMarkBytesMax = 4096;
-constexpr std::size_t kDirectBytes = 256 << 10, kDirectAlign = 4096;  // of a read that goes past the system's cache
+constexpr std::size_t kDirectBytes = 256 << 10,
+                      kDirectAlign = 4096;       // of a read that goes past the system's cache
 constexpr std::uint64_t kShortBytes = 64 << 20;  // read and copied in any case: that is soon done
 
 tl::unexpected<Error> interruption() { return fail(Error::Code::io, "the node stops"); }
@@ -162,7 +164,8 @@ class PosixFile : public File {
       : fd_(std::move(fd)), path_(std::move(path)), interrupted_(std::move(interrupted)) {}
 
   void read_past_cache() override {
-    if (::fcntl(fd_.get(), F_SETFL, O_DIRECT) == 0) direct_.reset(static_cast<char*>(std::aligned_alloc(kDirectAlign, kDirectBytes)));
+    if (::fcntl(fd_.get(), F_SETFL, O_DIRECT) == 0)
+      direct_.reset(static_cast<char*>(std::aligned_alloc(kDirectAlign, kDirectBytes)));
   }
 
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
@@ -175,8 +178,8 @@ class PosixFile : public File {
       done += *got;
     }
     while (done < into.size()) {
-      const ssize_t got =
-          ::pread(fd_.get(), into.data() + done, into.size() - done, static_cast<off_t>(offset + done));
+      const ssize_t got = ::pread(fd_.get(), into.data() + done, into.size() - done,
+                                  static_cast<off_t>(offset + done));
       if (got < 0 && errno == EINTR) continue;
       if (got < 0) return os_error(errno, "read", path_);
       if (got == 0) break;
@@ -197,7 +200,8 @@ class PosixFile : public File {
   }
 
   Status truncate(std::uint64_t size) override {
-    if (::ftruncate(fd_.get(), static_cast<off_t>(size)) != 0) return os_error(errno, "truncate", path_);
+    if (::ftruncate(fd_.get(), static_cast<off_t>(size)) != 0)
+      return os_error(errno, "truncate", path_);
     return {};
   }
 
@@ -214,24 +218,26 @@ class PosixFile : public File {
   }
 
   // A read lease is refused with EAGAIN while anybody has the file open for writing (mapped writers
-  // included). It wants the owner of the file or CAP_LEASE (EACCES), and a file system of this machine (NFS:
-  // EINVAL).
+  // included). It wants the owner of the file or CAP_LEASE (EACCES), and a file system of this
+  // machine (NFS: EINVAL).
   std::optional<bool> guard() override {
     if (::fcntl(fd_.get(), F_SETLEASE, F_RDLCK) == 0) return false;
     if (errno == EAGAIN) return true;
     return std::nullopt;
   }
 
-  // While a break is pending the kernel reports the type that the lease is to be reduced to (fcntl(2),
-  // F_GETLEASE).
+  // While a break is pending the kernel reports the type that the lease is to be reduced to
+  // (fcntl(2), F_GETLEASE).
   bool guard_broken() override { return ::fcntl(fd_.get(), F_GETLEASE) != F_RDLCK; }
   void unguard() override { ::fcntl(fd_.get(), F_SETLEASE, F_UNLCK); }
 
-  Status set_attributes(std::optional<std::uint32_t> mode, std::optional<std::int64_t> mtime_ns) override {
+  Status set_attributes(std::optional<std::uint32_t> mode,
+                        std::optional<std::int64_t> mtime_ns) override {
     if (mode && ::fchmod(fd_.get(), static_cast<mode_t>(*mode)) != 0) {
       return os_error(errno, "set the mode of", path_);
     }
-    if (mtime_ns && !(is_out_of_range(*mtime_ns) && stat().value_or(FileStat{}).print.mtime_ns == *mtime_ns)) {
+    if (mtime_ns &&
+        !(is_out_of_range(*mtime_ns) && stat().value_or(FileStat{}).print.mtime_ns == *mtime_ns)) {
       const timespec times[2] = {{0, UTIME_OMIT}, to_timespec(*mtime_ns)};
       if (::futimens(fd_.get(), times) != 0) return os_error(errno, "set the time of", path_);
     }
@@ -249,7 +255,8 @@ class PosixFile : public File {
   }
 
   Status set_mark(BytesView mark) override {
-    if (::fsetxattr(fd_.get(), kMarkName, mark.data(), mark.size(), 0) != 0) return os_error(errno, "mark", path_);
+    if (::fsetxattr(fd_.get(), kMarkName, mark.data(), mark.size(), 0) != 0)
+      return os_error(errno, "mark", path_);
     return {};
   }
 
@@ -269,7 +276,9 @@ class PosixFile : public File {
     do got = ::pread(fd_.get(), direct_.get(), kDirectBytes, static_cast<off_t>(offset - before));
     while (got < 0 && errno == EINTR);
     if (got < 0) return os_error(errno, "read", path_);
-    const std::size_t size = std::min(into.size(), static_cast<std::size_t>(got) - std::min(static_cast<std::size_t>(got), before));
+    const std::size_t size =
+        std::min(into.size(),
+                 static_cast<std::size_t>(got) - std::min(static_cast<std::size_t>(got), before));
     std::memcpy(into.data(), direct_.get() + before, size);
     return size;
   }
@@ -283,7 +292,8 @@ class PosixFile : public File {
   Interrupted interrupted_;
 };
 
-Status copy_by_hand(int from, int to, off_t offset, std::string_view path, const std::atomic<bool>& interrupted) {
+Status copy_by_hand(int from, int to, off_t offset, std::string_view path,
+                    const std::atomic<bool>& interrupted) {
   std::vector<char> buffer(1 << 20);
   while (true) {
     if (offset >= static_cast<off_t>(kShortBytes) && interrupted) return interruption();
@@ -315,10 +325,11 @@ Status copy_content(int from, int to, std::string_view path, const std::atomic<b
     if (copied > 0 && interrupted) return interruption();
     const ssize_t put = ::copy_file_range(from, nullptr, to, nullptr, kShortBytes, 0);
     if (put < 0 && errno == EINTR) continue;
-    if (put < 0 && (errno == ENOSPC || errno == EDQUOT || errno == EIO)) return os_error(errno, "copy", path);
+    if (put < 0 && (errno == ENOSPC || errno == EDQUOT || errno == EIO))
+      return os_error(errno, "copy", path);
     if (put < 0) return copy_by_hand(from, to, copied, path, interrupted);
-    // Some kernels answer 0 where they cannot (procfs, FUSE): at the real end reading by hand finds nothing
-    // either.
+    // Some kernels answer 0 where they cannot (procfs, FUSE): at the real end reading by hand finds
+    // nothing either.
     if (put == 0) return copy_by_hand(from, to, copied, path, interrupted);
     copied += put;
   }

@@ -31,8 +31,8 @@ class Fd {
   int fd_;
 };
 
-// errno as an Error: one line with what was tried, where, why not, and what the administrator can do about
-// it.
+// errno as an Error: one line with what was tried, where, why not, and what the administrator can
+// do about it.
 tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path);
 
 FileStat to_file_stat(const struct stat& raw);
@@ -47,8 +47,8 @@ using Interrupted = std::shared_ptr<const std::atomic<bool>>;  // FileSystem::in
 // `path` is for messages only. The file closes `fd`.
 std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted);
 
-// Fills the empty file `to` with the bytes of `from`: shares the blocks, else copies in the kernel, else by
-// hand.
+// Fills the empty file `to` with the bytes of `from`: shares the blocks, else copies in the kernel,
+// else by hand.
 Status copy_content(int from, int to, std::string_view path, const std::atomic<bool>& interrupted);
 
 // open_file_system() without openat2(), as on Linux before 5.6: one component at a time. For tests.

@@ -5,7 +5,8 @@
 
 namespace syncline {
 
-MemoryFileSystem::MemoryFileSystem(ClockNs clock_ns) : state_(std::make_shared<State>(std::move(clock_ns))) {}
+MemoryFileSystem::MemoryFileSystem(ClockNs clock_ns)
+    : state_(std::make_shared<State>(std::move(clock_ns))) {}
 MemoryFileSystem::MemoryFileSystem(std::shared_ptr<State> state) : state_(std::move(state)) {}
 MemoryFileSystem::~MemoryFileSystem() = default;
 
@@ -25,10 +26,12 @@ Result<std::vector<DirectoryItem>> MemoryFileSystem::list(std::string_view direc
   if (!at) return tl::unexpected(at.error());
   const auto* inode = state_->live.find(*at->id);
   if (inode->stat.type != FileType::directory) {
-    return fail(Error::Code::not_found, fmt::format("cannot list '{}': Not a directory", directory));
+    return fail(Error::Code::not_found,
+                fmt::format("cannot list '{}': Not a directory", directory));
   }
   std::vector<DirectoryItem> items;
-  for (const auto& [name, id] : inode->children) items.push_back({name, state_->live.find(id)->stat.type});
+  for (const auto& [name, id] : inode->children)
+    items.push_back({name, state_->live.find(id)->stat.type});
   return items;
 }
 
@@ -40,7 +43,8 @@ Result<std::string> MemoryFileSystem::read_link(std::string_view path) {
   if (!at) return tl::unexpected(at.error());
   const auto* inode = state_->live.find(*at->id);
   if (inode->stat.type == FileType::symlink) return inode->target;
-  return fail(Error::Code::unsupported, fmt::format("cannot read the link '{}': Invalid argument", path));
+  return fail(Error::Code::unsupported,
+              fmt::format("cannot read the link '{}': Invalid argument", path));
 }
 
 Result<std::unique_ptr<File>> MemoryFileSystem::open(std::string_view path) {
@@ -56,7 +60,8 @@ Result<std::unique_ptr<File>> MemoryFileSystem::open(std::string_view path) {
   return std::make_unique<MemoryFile>(state_, *at->id, std::string(path), false);
 }
 
-Result<std::unique_ptr<File>> MemoryFileSystem::open_write(std::string_view path, std::uint32_t mode) {
+Result<std::unique_ptr<File>> MemoryFileSystem::open_write(std::string_view path,
+                                                           std::uint32_t mode) {
   auto entered = state_->enter("open_write", path);
   if (!entered) return tl::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
@@ -71,7 +76,8 @@ Result<std::unique_ptr<File>> MemoryFileSystem::open_write(std::string_view path
   return std::make_unique<MemoryFile>(state_, *at->id, std::string(path), true);
 }
 
-Result<std::unique_ptr<File>> MemoryFileSystem::open_new(std::string_view path, std::uint32_t mode) {
+Result<std::unique_ptr<File>> MemoryFileSystem::open_new(std::string_view path,
+                                                         std::uint32_t mode) {
   auto entered = state_->enter("open_new", path);
   if (!entered) return tl::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
@@ -121,7 +127,8 @@ Status MemoryFileSystem::replace(std::string_view from, std::string_view to) {
   if (!source) return tl::unexpected(source.error());
   auto target = state_->spot(to);
   if (!target) return tl::unexpected(target.error());
-  if (target->id == source->id) return {};  // two names of one file: POSIX says that nothing happens
+  if (target->id == source->id)
+    return {};  // two names of one file: POSIX says that nothing happens
   if (target->id) {
     const bool from_directory = state_->live.find(*source->id)->stat.type == FileType::directory;
     const auto* old = state_->live.find(*target->id);
@@ -161,7 +168,8 @@ Status MemoryFileSystem::link(std::string_view from, std::string_view to) {
   auto target = state_->vacant(to);
   if (!target) return tl::unexpected(target.error());
   if (state_->live.find(*source->id)->stat.type == FileType::directory) {
-    return fail(Error::Code::unsupported, fmt::format("cannot link '{}': a directory has one name", from));
+    return fail(Error::Code::unsupported,
+                fmt::format("cannot link '{}': a directory has one name", from));
   }
   state_->commit(0, [at = *target, id = *source->id, now = state_->stamp()](MemoryTree& tree) {
     tree.name(at.directory, at.name, id, now);
@@ -178,8 +186,9 @@ Status MemoryFileSystem::remove_file(std::string_view path) {
   if (state_->live.find(*at->id)->stat.type == FileType::directory) {
     return fail(Error::Code::exists, fmt::format("cannot remove '{}': Is a directory", path));
   }
-  state_->commit(
-      0, [at = *at, now = state_->stamp()](MemoryTree& tree) { tree.unname(at.directory, at.name, now); });
+  state_->commit(0, [at = *at, now = state_->stamp()](MemoryTree& tree) {
+    tree.unname(at.directory, at.name, now);
+  });
   return {};
 }
 
@@ -198,8 +207,9 @@ Status MemoryFileSystem::remove_directory(std::string_view path) {
     return fail(Error::Code::exists,
                 fmt::format("cannot remove the directory '{}': Directory not empty", path));
   }
-  state_->commit(
-      0, [at = *at, now = state_->stamp()](MemoryTree& tree) { tree.unname(at.directory, at.name, now); });
+  state_->commit(0, [at = *at, now = state_->stamp()](MemoryTree& tree) {
+    tree.unname(at.directory, at.name, now);
+  });
   return {};
 }
 
@@ -247,7 +257,8 @@ Status MemoryFileSystem::clone(std::string_view from, std::string_view to) {
     });
     return grown;
   }
-  state_->commit(id, [id, bytes, now = state_->stamp()](MemoryTree& tree) { tree.write(id, 0, bytes, now); });
+  state_->commit(
+      id, [id, bytes, now = state_->stamp()](MemoryTree& tree) { tree.write(id, 0, bytes, now); });
   return {};
 }
 

@@ -13,10 +13,10 @@
 
 namespace syncline {
 
-// A disk in memory for tests and the simulator: as the real one down to inodes, stamps, leases and unlinked
-// open files; it can be made to fail, to stop between any two operations, and to crash. Deterministic: the
-// clock and the random numbers come from the caller. Thread-safe, but hooks and faults are set before the
-// threads start.
+// A disk in memory for tests and the simulator: as the real one down to inodes, stamps, leases and
+// unlinked open files; it can be made to fail, to stop between any two operations, and to crash.
+// Deterministic: the clock and the random numbers come from the caller. Thread-safe, but hooks and
+// faults are set before the threads start.
 class MemoryFileSystem : public FileSystem {
  public:
   using ClockNs = std::function<std::int64_t()>;
@@ -33,11 +33,13 @@ class MemoryFileSystem : public FileSystem {
   MemoryFileSystem& space_left(std::uint64_t bytes);  // then Error::full
   MemoryFileSystem& io_error_on(std::string path);    // every operation that names it
   MemoryFileSystem& without_exchange();
-  MemoryFileSystem& without_leases();  // open_for_writing() cannot be known
-  MemoryFileSystem& without_marks();   // and so it stays
-  MemoryFileSystem& owned_by(std::uint32_t uid);  // the root, and what applications make; the node is 0, and may give files away
-  MemoryFileSystem& heal();            // no faults, endless space
-  MemoryFileSystem& fail_at(std::uint64_t index);  // this one operation fails with Error::io and changes nothing
+  MemoryFileSystem& without_leases();             // open_for_writing() cannot be known
+  MemoryFileSystem& without_marks();              // and so it stays
+  MemoryFileSystem& owned_by(std::uint32_t uid);  // the root, and what applications make; the node
+                                                  // is 0, and may give files away
+  MemoryFileSystem& heal();                       // no faults, endless space
+  MemoryFileSystem& fail_at(
+      std::uint64_t index);  // this one operation fails with Error::io and changes nothing
   // From operation `index` on every operation fails and changes nothing: the process is dead, until
   // restart().
   MemoryFileSystem& halt_at(std::uint64_t index);
@@ -50,22 +52,25 @@ class MemoryFileSystem : public FileSystem {
 
   // The process died and starts anew (kill -9): open files are closed, nothing else is lost.
   void restart();
-  // Power loss: what was written since the last sync_all() is lost in part. Names and attributes keep a
-  // prefix (as a journal does), content is kept or lost operation by operation, so that a file may be there
-  // without its bytes. Returns the number of the first change (as of changes()) whose names and attributes are lost.
+  // Power loss: what was written since the last sync_all() is lost in part. Names and attributes
+  // keep a prefix (as a journal does), content is kept or lost operation by operation, so that a
+  // file may be there without its bytes. Returns the number of the first change (as of changes())
+  // whose names and attributes are lost.
   std::uint64_t crash(const Random& random);
   std::uint64_t changes() const;  // made so far, by whomever
-  // An image of the disk as it is now, everything in it durable; with its own clock where one is given.
+  // An image of the disk as it is now, everything in it durable; with its own clock where one is
+  // given.
   std::unique_ptr<MemoryFileSystem> copy(ClockNs clock_ns = nullptr);
   // A bit of the file flips, as on a medium that rots: no stamp tells.
   void rot(std::string_view path, std::uint64_t offset);
-  // What is on the disk now, and a disk that holds this and nothing else: for crashes that the caller thinks out.
+  // What is on the disk now, and a disk that holds this and nothing else: for crashes that the
+  // caller thinks out.
   MemoryTree image();
   void become(const MemoryTree& image);
 
-  // What an application on this machine does: never counted, hooked, halted or failed. Files are written in
-  // place, as fopen(…, "w") does. While a guard holds the file, the write happens at its end (the kernel
-  // keeps the application in open()).
+  // What an application on this machine does: never counted, hooked, halted or failed. Files are
+  // written in place, as fopen(…, "w") does. While a guard holds the file, the write happens at its
+  // end (the kernel keeps the application in open()).
   class Writer {
    public:
     virtual ~Writer() = default;  // closes
@@ -75,8 +80,9 @@ class MemoryFileSystem : public FileSystem {
   };
   std::unique_ptr<Writer> app_open(std::string_view path, bool truncate = true);
   void app_write(std::string_view path, std::string bytes);
-  void app_replace(std::string_view path, std::string bytes);  // a temporary file of its own, renamed over
-  void app_remove(std::string_view path);                      // a file, a symlink or an empty directory
+  void app_replace(std::string_view path,
+                   std::string bytes);     // a temporary file of its own, renamed over
+  void app_remove(std::string_view path);  // a file, a symlink or an empty directory
   void app_rename(std::string_view from, std::string_view to);
   void app_make_directory(std::string_view path, std::uint32_t mode = 0755);
   void app_symlink(std::string_view path, std::string target);
@@ -95,7 +101,8 @@ class MemoryFileSystem : public FileSystem {
   Result<std::vector<DirectoryItem>> list(std::string_view directory) override;
   Result<std::string> read_link(std::string_view path) override;
   Result<std::unique_ptr<File>> open(std::string_view path) override;
-  Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode = 0600) override;
+  Result<std::unique_ptr<File>> open_write(std::string_view path,
+                                           std::uint32_t mode = 0600) override;
   Result<std::unique_ptr<File>> open_new(std::string_view path, std::uint32_t mode) override;
   Status make_directory(std::string_view path, std::uint32_t mode) override;
   Status make_symlink(std::string_view path, std::string_view target) override;

@@ -5,8 +5,8 @@
 
 namespace syncline {
 
-MemoryFile::MemoryFile(std::shared_ptr<MemoryFileSystem::State> state, MemoryTree::Id id, std::string path,
-                       bool writing)
+MemoryFile::MemoryFile(std::shared_ptr<MemoryFileSystem::State> state, MemoryTree::Id id,
+                       std::string path, bool writing)
     : state_(std::move(state)), id_(id), path_(std::move(path)) {
   state_->open_file(this, id_, writing);
 }
@@ -43,9 +43,9 @@ Status MemoryFile::write_at(std::uint64_t offset, BytesView data) {
   const std::lock_guard lock(state_->mutex);
   auto grown = state_->grow(id_, offset + data.size(), path_);
   if (!grown) return grown;
-  state_->commit(id_, [id = id_, offset, bytes = std::make_shared<std::string>(data), now = state_->stamp()](MemoryTree& tree) {
-    tree.write(id, offset, bytes, now);
-  });
+  state_->commit(id_,
+                 [id = id_, offset, bytes = std::make_shared<std::string>(data),
+                  now = state_->stamp()](MemoryTree& tree) { tree.write(id, offset, bytes, now); });
   return {};
 }
 
@@ -55,8 +55,9 @@ Status MemoryFile::truncate(std::uint64_t size) {
   const std::lock_guard lock(state_->mutex);
   auto grown = state_->grow(id_, size, path_);
   if (!grown) return grown;
-  state_->commit(0,
-                 [id = id_, size, now = state_->stamp()](MemoryTree& tree) { tree.truncate(id, size, now); });
+  state_->commit(0, [id = id_, size, now = state_->stamp()](MemoryTree& tree) {
+    tree.truncate(id, size, now);
+  });
   return {};
 }
 
@@ -98,7 +99,8 @@ void MemoryFile::unguard() {
   guarding_ = false;
 }
 
-Status MemoryFile::set_attributes(std::optional<std::uint32_t> mode, std::optional<std::int64_t> mtime_ns) {
+Status MemoryFile::set_attributes(std::optional<std::uint32_t> mode,
+                                  std::optional<std::int64_t> mtime_ns) {
   auto entered = enter("set_attributes");
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
@@ -131,7 +133,9 @@ Status MemoryFile::set_mark(BytesView mark) {
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   if (!state_->can_mark) return fail(Error::Code::unsupported, "this file system keeps no marks");
-  state_->commit(0, [id = id_, bytes = Bytes(mark), now = state_->stamp()](MemoryTree& tree) { tree.set_mark(id, bytes, now); });
+  state_->commit(0, [id = id_, bytes = Bytes(mark), now = state_->stamp()](MemoryTree& tree) {
+    tree.set_mark(id, bytes, now);
+  });
   return {};
 }
 

@@ -19,7 +19,8 @@ class MemoryFile : public File {
   std::optional<bool> guard() override;
   bool guard_broken() override;
   void unguard() override;
-  Status set_attributes(std::optional<std::uint32_t> mode, std::optional<std::int64_t> mtime_ns) override;
+  Status set_attributes(std::optional<std::uint32_t> mode,
+                        std::optional<std::int64_t> mtime_ns) override;
   Status set_owner(std::uint32_t uid, std::uint32_t gid) override;
   Status sync() override;
   Status set_mark(BytesView mark) override;

@@ -27,9 +27,12 @@ Status MemoryFileSystem::State::enter(std::string_view operation, std::string_vi
   if (call) call(access);
   const std::lock_guard lock(mutex);
   if (halt_at && access.index >= *halt_at) return fail(Error::Code::io, "halted");
-  if (fail_at == access.index) return fail(Error::Code::io, fmt::format("cannot {} '{}': Input/output error", operation, path));
+  if (fail_at == access.index)
+    return fail(Error::Code::io,
+                fmt::format("cannot {} '{}': Input/output error", operation, path));
   if (!path.empty() && io_errors.contains(path)) {
-    return fail(Error::Code::io, fmt::format("cannot {} '{}': Input/output error", operation, path));
+    return fail(Error::Code::io,
+                fmt::format("cannot {} '{}': Input/output error", operation, path));
   }
   return {};
 }
@@ -64,12 +67,14 @@ Result<MemoryFileSystem::State::Spot> MemoryFileSystem::State::spot(std::string_
     return fail(Error::Code::not_found,
                 fmt::format("cannot open the directory of '{}': No such file or directory", path));
   }
-  Spot out{*directory, std::string(parent.empty() ? path : path.substr(parent.size() + 1)), std::nullopt};
+  Spot out{*directory, std::string(parent.empty() ? path : path.substr(parent.size() + 1)),
+           std::nullopt};
   out.id = live.child(out.directory, out.name);
   return out;
 }
 
-Result<MemoryFileSystem::State::Spot> MemoryFileSystem::State::occupied(std::string_view path) const {
+Result<MemoryFileSystem::State::Spot> MemoryFileSystem::State::occupied(
+    std::string_view path) const {
   auto at = spot(path);
   if (at && !at->id)
     return fail(Error::Code::not_found, fmt::format("'{}': No such file or directory", path));

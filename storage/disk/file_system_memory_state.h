@@ -7,7 +7,8 @@
 
 namespace syncline {
 
-// The disk behind a MemoryFileSystem and its open files. Methods want `mutex` held unless they say otherwise.
+// The disk behind a MemoryFileSystem and its open files. Methods want `mutex` held unless they say
+// otherwise.
 struct MemoryFileSystem::State {
   using Id = MemoryTree::Id;
   struct Spot {
@@ -29,16 +30,19 @@ struct MemoryFileSystem::State {
   Status enter(std::string_view operation, std::string_view from, std::string_view to);
 
   std::optional<Id> find(std::string_view path) const;
-  Result<Spot> spot(std::string_view path) const;      // not_found: the parent is missing or no directory
+  Result<Spot> spot(
+      std::string_view path) const;  // not_found: the parent is missing or no directory
   Result<Spot> occupied(std::string_view path) const;  // not_found as well when nothing is there
   Result<Spot> vacant(std::string_view path) const;    // exists when something is there
-  Id make(const Spot& at, FileType type, std::uint32_t mode, std::string target, std::uint32_t uid = 0);
+  Id make(const Spot& at, FileType type, std::uint32_t mode, std::string target,
+          std::uint32_t uid = 0);
   void move(const Spot& from, const Spot& to);  // over what is there
   void commit(Id data_of, std::function<void(MemoryTree&)> run);
   Status grow(Id id, std::uint64_t new_size, std::string_view path);
   std::int64_t stamp() const;
-  void settle(Id data_of);  // makes durable: all names and attributes, the content of one file (0: of all)
-  MemoryTree& durable();    // what a loss of power leaves at the least
+  void settle(
+      Id data_of);  // makes durable: all names and attributes, the content of one file (0: of all)
+  MemoryTree& durable();  // what a loss of power leaves at the least
 
   void write_begin(Id id);
   void write_end(Id id);
@@ -52,16 +56,19 @@ struct MemoryFileSystem::State {
   ClockNs clock;
   MemoryTree live;
   std::vector<MemoryChange> journal;  // from durable() to live
-  MemoryTree settled;                 // durable() once more, but for the changes in `settling`: most disks never lose their power,
+  MemoryTree settled;  // durable() once more, but for the changes in `settling`: most disks never
+                       // lose their power,
   std::vector<MemoryChange> settling;  // and then nobody needs to make them
-  std::uint64_t changes = 0;          // ever made
+  std::uint64_t changes = 0;           // ever made
   Id next_id = MemoryTree::kRoot + 1;
   std::uint64_t next_number = 100;
-  std::vector<std::uint64_t> free_numbers;  // a freed inode number is used again at once, as ext4 does
+  std::vector<std::uint64_t>
+      free_numbers;  // a freed inode number is used again at once, as ext4 does
   std::map<Id, unsigned> writers;
   std::map<Id, Guard> guards;
-  std::map<const void*, std::pair<Id, bool>> files;  // open files of the process: which, for writing
-  std::uint64_t boots = 0;                           // an application of an earlier one is dead
+  std::map<const void*, std::pair<Id, bool>>
+      files;                // open files of the process: which, for writing
+  std::uint64_t boots = 0;  // an application of an earlier one is dead
 
   std::function<void(const Access&)> hook;
   std::uint64_t operations = 0;
@@ -72,7 +79,7 @@ struct MemoryFileSystem::State {
   bool can_exchange = true;
   bool can_lease = true;
   std::uint32_t owner = 0;  // of what applications make
-  bool can_mark = true;  // not a fault: heal() leaves it
+  bool can_mark = true;     // not a fault: heal() leaves it
   bool logging = false;
   std::vector<std::string> log;
 };

@@ -67,8 +67,8 @@ void MemoryTree::unname(Id directory, const std::string& name, std::int64_t now_
   }
 }
 
-void MemoryTree::exchange(Id directory_a, const std::string& a, Id directory_b, const std::string& b,
-                          std::int64_t now_ns) {
+void MemoryTree::exchange(Id directory_a, const std::string& a, Id directory_b,
+                          const std::string& b, std::int64_t now_ns) {
   const auto first = child(directory_a, a);
   const auto second = child(directory_b, b);
   if (!first || !second) return;
@@ -86,7 +86,8 @@ std::string& MemoryTree::own_bytes(Inode& inode) {
   return *inode.bytes;
 }
 
-void MemoryTree::write(Id id, std::uint64_t offset, const std::shared_ptr<std::string>& data, std::int64_t now_ns) {
+void MemoryTree::write(Id id, std::uint64_t offset, const std::shared_ptr<std::string>& data,
+                       std::int64_t now_ns) {
   Inode* inode = edit(id);
   if (inode == nullptr) return;
   if (inode->bytes->empty() && offset == 0) {  // most files are written at once

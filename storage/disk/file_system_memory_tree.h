@@ -11,9 +11,9 @@
 
 namespace syncline {
 
-// What a disk holds: inodes by a number that is never used twice (`Id`; what stat() shows is another, which
-// is reused as real file systems do). Changes that name an inode which does not exist do nothing: after a
-// crash a journal is replayed in part.
+// What a disk holds: inodes by a number that is never used twice (`Id`; what stat() shows is
+// another, which is reused as real file systems do). Changes that name an inode which does not
+// exist do nothing: after a crash a journal is replayed in part.
 class MemoryTree {
  public:
   using Id = std::uint64_t;
@@ -37,17 +37,20 @@ class MemoryTree {
   void unname(Id directory, const std::string& name, std::int64_t now_ns);
   void exchange(Id directory_a, const std::string& a, Id directory_b, const std::string& b,
                 std::int64_t now_ns);
-  void write(Id id, std::uint64_t offset, const std::shared_ptr<std::string>& data, std::int64_t now_ns);
+  void write(Id id, std::uint64_t offset, const std::shared_ptr<std::string>& data,
+             std::int64_t now_ns);
   void truncate(Id id, std::uint64_t size, std::int64_t now_ns);
   void flip(Id id, std::uint64_t offset);  // a bit of the content, and no stamp
-  void set_attributes(Id id, std::optional<std::uint32_t> mode, std::optional<std::int64_t> mtime_ns,
-                      std::int64_t now_ns);
+  void set_attributes(Id id, std::optional<std::uint32_t> mode,
+                      std::optional<std::int64_t> mtime_ns, std::int64_t now_ns);
   void set_owner(Id id, std::uint32_t uid, std::uint32_t gid, std::int64_t now_ns);
   void set_mark(Id id, Bytes mark, std::int64_t now_ns);
   void pin(Id id) { ++pins_[id]; }  // an open file outlives its last name
   void unpin(Id id);
   void unpin_all();
-  void on_drop(std::function<void(std::uint64_t inode)> callback) { on_drop_ = std::move(callback); }
+  void on_drop(std::function<void(std::uint64_t inode)> callback) {
+    on_drop_ = std::move(callback);
+  }
 
  private:
   Inode* edit(Id id);

@@ -38,7 +38,8 @@ MemoryFileSystem& MemoryFileSystem::without_marks() {
 MemoryFileSystem& MemoryFileSystem::owned_by(std::uint32_t uid) {
   const std::lock_guard lock(state_->mutex);
   state_->owner = uid;
-  for (MemoryTree* tree : {&state_->live, &state_->durable()}) tree->set_owner(MemoryTree::kRoot, uid, uid, state_->stamp());
+  for (MemoryTree* tree : {&state_->live, &state_->durable()})
+    tree->set_owner(MemoryTree::kRoot, uid, uid, state_->stamp());
   return *this;
 }
 
@@ -106,7 +107,9 @@ std::uint64_t MemoryFileSystem::crash(const Random& random) {
   state_->halt_at.reset();
   MemoryTree& durable = state_->durable();
   std::uint64_t names_kept = random() % (state_->journal.size() + 1);
-  const std::uint64_t first_lost = names_kept < state_->journal.size() ? state_->journal[names_kept].number : state_->changes + 1;
+  const std::uint64_t first_lost = names_kept < state_->journal.size()
+                                       ? state_->journal[names_kept].number
+                                       : state_->changes + 1;
   for (const MemoryChange& change : state_->journal) {
     const bool kept = change.data_of != 0 ? random() % 2 == 0 : names_kept > 0;
     if (names_kept > 0) --names_kept;
@@ -125,7 +128,8 @@ std::unique_ptr<MemoryFileSystem> MemoryFileSystem::copy(ClockNs clock_ns) {
   const std::lock_guard lock(state_->mutex);
   auto image = std::make_shared<State>(clock_ns ? std::move(clock_ns) : state_->clock);
   image->live = state_->live;
-  image->live.on_drop([state = image.get()](std::uint64_t number) { state->free_numbers.push_back(number); });
+  image->live.on_drop(
+      [state = image.get()](std::uint64_t number) { state->free_numbers.push_back(number); });
   image->live.unpin_all();
   image->settled = image->live;
   image->settled.on_drop({});  // a number is freed once
@@ -159,7 +163,8 @@ void MemoryFileSystem::become(const MemoryTree& image) {
       [state = state_.get()](std::uint64_t number) { state->free_numbers.push_back(number); });
 }
 
-// Between open and close it counts as a writer. What it writes while a guard holds it back waits in line.
+// Between open and close it counts as a writer. What it writes while a guard holds it back waits in
+// line.
 class MemoryWriter : public MemoryFileSystem::Writer {
  public:
   MemoryWriter(std::shared_ptr<MemoryFileSystem::State> state, MemoryTree::Id id, bool truncate)
@@ -168,7 +173,8 @@ class MemoryWriter : public MemoryFileSystem::Writer {
     state_->when_unguarded(id_, [state = state_, id, truncate] {
       state->write_begin(id);
       if (truncate)
-        state->commit(0, [id, now = state->stamp()](MemoryTree& tree) { tree.truncate(id, 0, now); });
+        state->commit(0,
+                      [id, now = state->stamp()](MemoryTree& tree) { tree.truncate(id, 0, now); });
     });
   }
   ~MemoryWriter() override { close(); }
@@ -176,12 +182,13 @@ class MemoryWriter : public MemoryFileSystem::Writer {
   void append(std::string bytes) override {
     const std::lock_guard lock(state_->mutex);
     if (boot_ != state_->boots) return;  // it died in the crash
-    state_->when_unguarded(id_, [state = state_, id = id_, bytes = std::make_shared<std::string>(std::move(bytes))] {
-      const std::uint64_t end = state->live.find(id)->bytes->size();
-      state->commit(id, [id, bytes, at = end, now = state->stamp()](MemoryTree& tree) {
-        tree.write(id, at, bytes, now);
-      });
-    });
+    state_->when_unguarded(
+        id_, [state = state_, id = id_, bytes = std::make_shared<std::string>(std::move(bytes))] {
+          const std::uint64_t end = state->live.find(id)->bytes->size();
+          state->commit(id, [id, bytes, at = end, now = state->stamp()](MemoryTree& tree) {
+            tree.write(id, at, bytes, now);
+          });
+        });
   }
 
   std::uint32_t mode() const override {
@@ -205,7 +212,8 @@ class MemoryWriter : public MemoryFileSystem::Writer {
   bool closed_ = false;
 };
 
-std::unique_ptr<MemoryFileSystem::Writer> MemoryFileSystem::app_open(std::string_view path, bool truncate) {
+std::unique_ptr<MemoryFileSystem::Writer> MemoryFileSystem::app_open(std::string_view path,
+                                                                     bool truncate) {
   const std::lock_guard lock(state_->mutex);
   auto at = state_->spot(path);
   if (!at) return nullptr;
@@ -228,8 +236,9 @@ void MemoryFileSystem::app_remove(std::string_view path) {
   const std::lock_guard lock(state_->mutex);
   const auto at = state_->occupied(path);
   if (!at || !state_->live.find(*at->id)->children.empty()) return;
-  state_->commit(
-      0, [at = *at, now = state_->stamp()](MemoryTree& tree) { tree.unname(at.directory, at.name, now); });
+  state_->commit(0, [at = *at, now = state_->stamp()](MemoryTree& tree) {
+    tree.unname(at.directory, at.name, now);
+  });
 }
 
 void MemoryFileSystem::app_rename(std::string_view from, std::string_view to) {
@@ -241,12 +250,14 @@ void MemoryFileSystem::app_rename(std::string_view from, std::string_view to) {
 
 void MemoryFileSystem::app_make_directory(std::string_view path, std::uint32_t mode) {
   const std::lock_guard lock(state_->mutex);
-  if (const auto at = state_->vacant(path)) state_->make(*at, FileType::directory, mode, "", state_->owner);
+  if (const auto at = state_->vacant(path))
+    state_->make(*at, FileType::directory, mode, "", state_->owner);
 }
 
 void MemoryFileSystem::app_symlink(std::string_view path, std::string target) {
   const std::lock_guard lock(state_->mutex);
-  if (const auto at = state_->vacant(path)) state_->make(*at, FileType::symlink, 0777, std::move(target), state_->owner);
+  if (const auto at = state_->vacant(path))
+    state_->make(*at, FileType::symlink, 0777, std::move(target), state_->owner);
 }
 
 void MemoryFileSystem::app_link(std::string_view from, std::string_view to) {

@@ -28,9 +28,9 @@ namespace {
 using posix::Fd;
 using posix::os_error;
 
-// A directory, open, and a name in it: what the *at() system calls want. Directories of the tree are opened
-// afresh for every operation (or HeldDirectories), because an application may rename them at any time and a
-// descriptor would follow; those below .syncline/ are ours.
+// A directory, open, and a name in it: what the *at() system calls want. Directories of the tree
+// are opened afresh for every operation (or HeldDirectories), because an application may rename
+// them at any time and a descriptor would follow; those below .syncline/ are ours.
 struct Place {
   std::shared_ptr<Fd> directory;
   std::string name;
@@ -65,8 +65,12 @@ class PosixFileSystem : public FileSystem {
                                           std::span<const DirectoryItem> items) override;
   Result<std::string> read_link(std::string_view path) override;
   Result<std::unique_ptr<File>> open(std::string_view path) override;
-  Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode) override { return open_write(path, mode, 0); }
-  Result<std::unique_ptr<File>> open_new(std::string_view path, std::uint32_t mode) override { return open_write(path, mode, O_EXCL); }
+  Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode) override {
+    return open_write(path, mode, 0);
+  }
+  Result<std::unique_ptr<File>> open_new(std::string_view path, std::uint32_t mode) override {
+    return open_write(path, mode, O_EXCL);
+  }
   Status make_directory(std::string_view path, std::uint32_t mode) override;
   void spread(std::string_view directory) override;
   Status make_symlink(std::string_view path, std::string_view target) override;
@@ -86,14 +90,18 @@ class PosixFileSystem : public FileSystem {
   void interrupt() override { *interrupted_ = true; }
   std::int64_t now_ns() override;
   bool can_set_owner() const override { return privileged_; }
-  std::unique_ptr<Hold> hold_directories() override { return std::make_unique<HeldDirectories>(*this); }
+  std::unique_ptr<Hold> hold_directories() override {
+    return std::make_unique<HeldDirectories>(*this);
+  }
 
  private:
-  Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode, int more_flags);
+  Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode,
+                                           int more_flags);
   Result<Place> place(std::string_view path);
   Result<std::shared_ptr<Fd>> own_directory(std::string_view path);
   void forget_own_directories();
-  // Opens relative to the root without following a symlink in any component, nor into another file system. -1 and errno on failure.
+  // Opens relative to the root without following a symlink in any component, nor into another file
+  // system. -1 and errno on failure.
   int open_beneath(std::string_view path, int flags);
   int unless_elsewhere(int fd, std::string_view path);
   Result<FileStat> to_file_stat(const struct stat& raw, std::string_view path) const;
@@ -104,12 +112,15 @@ class PosixFileSystem : public FileSystem {
   const std::shared_ptr<Fd> root_;
   const std::string root_path_;
   const dev_t device_ = posix::device_of(root_->get());
-  const bool has_parts_ = major(device_) == 0;  // there may be subvolumes, as in Btrfs: RESOLVE_NO_XDEV lets them pass
-  const std::shared_ptr<std::atomic<bool>> interrupted_ = std::make_shared<std::atomic<bool>>(false);
+  const bool has_parts_ =
+      major(device_) == 0;  // there may be subvolumes, as in Btrfs: RESOLVE_NO_XDEV lets them pass
+  const std::shared_ptr<std::atomic<bool>> interrupted_ =
+      std::make_shared<std::atomic<bool>>(false);
   const bool privileged_ = ::geteuid() == 0;
   std::atomic<bool> has_openat2_;
   std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<Fd>, std::less<>> own_directories_;  // .syncline and its few children
+  std::map<std::string, std::shared_ptr<Fd>, std::less<>>
+      own_directories_;  // .syncline and its few children
 };
 
 bool is_own(std::string_view path) {
@@ -117,7 +128,8 @@ bool is_own(std::string_view path) {
          (path.size() == kOwnDirectory.size() || path[kOwnDirectory.size()] == '/');
 }
 
-// One of the few directories that are always there, and not a new one that is being filled in one of them.
+// One of the few directories that are always there, and not a new one that is being filled in one
+// of them.
 bool is_kept_open(std::string_view directory) {
   constexpr std::ptrdiff_t depth = 2;  // .syncline/staging/3f
   return is_own(directory) && std::count(directory.begin(), directory.end(), '/') <= depth;
@@ -137,26 +149,32 @@ int PosixFileSystem::open_beneath(std::string_view path, int flags) {
     do {
       fd = ::syscall(SYS_openat2, root_->get(), name.c_str(), &how, sizeof how);
     } while (fd < 0 && errno == EINTR);
-    // ENOSYS before Linux 5.6; old container runtimes answer EPERM to system calls that they do not know.
-    if (fd >= 0 || (errno != ENOSYS && errno != EPERM)) return has_parts_ ? unless_elsewhere(static_cast<int>(fd), path) : static_cast<int>(fd);
+    // ENOSYS before Linux 5.6; old container runtimes answer EPERM to system calls that they do not
+    // know.
+    if (fd >= 0 || (errno != ENOSYS && errno != EPERM))
+      return has_parts_ ? unless_elsewhere(static_cast<int>(fd), path) : static_cast<int>(fd);
     if (errno == ENOSYS) has_openat2_.store(false, std::memory_order_relaxed);
   }
   return unless_elsewhere(open_step_by_step(path, flags), path);
 }
 
-// What is mounted in the folder may be gone tomorrow, and its files are deleted nowhere for that: they never count as here. The same of a Btrfs
-// subvolume. (Overlays give files, not directories, devices of their own.)
+// What is mounted in the folder may be gone tomorrow, and its files are deleted nowhere for that:
+// they never count as here. The same of a Btrfs subvolume. (Overlays give files, not directories,
+// devices of their own.)
 int PosixFileSystem::unless_elsewhere(int fd, std::string_view path) {
   struct stat raw;
   if (fd < 0 || ::fstat(fd, &raw) != 0 || raw.st_dev == device_) return fd;
   const std::string_view parent = parent_path(path);
-  if (!S_ISDIR(raw.st_mode) && (parent.empty() || Fd(open_beneath(parent, O_PATH | O_DIRECTORY)).valid())) return fd;
+  if (!S_ISDIR(raw.st_mode) &&
+      (parent.empty() || Fd(open_beneath(parent, O_PATH | O_DIRECTORY)).valid()))
+    return fd;
   ::close(fd);
   errno = EXDEV;
   return -1;
 }
 
-Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw, std::string_view path) const {
+Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw,
+                                               std::string_view path) const {
   if (S_ISDIR(raw.st_mode) && raw.st_dev != device_) return os_error(EXDEV, "look into", path);
   return posix::to_file_stat(raw);
 }
@@ -209,7 +227,8 @@ Result<Place> PosixFileSystem::place(std::string_view path) {
   HeldDirectories* held = HeldDirectories::current;
   if (held && &held->of != this) held = nullptr;
   if (held) {
-    const auto found = std::find_if(held->open.begin(), held->open.end(), [&](const auto& d) { return d.first == parent; });
+    const auto found = std::find_if(held->open.begin(), held->open.end(),
+                                    [&](const auto& d) { return d.first == parent; });
     if (found != held->open.end()) return out.directory = found->second, out;
   }
   Fd fd(open_beneath(parent, O_PATH | O_DIRECTORY));
@@ -255,8 +274,10 @@ std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view direct
   out.reserve(items.size());
   for (const DirectoryItem& item : items) {
     struct stat raw;
-    if (::fstatat(fd.get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) == 0) out.push_back(to_file_stat(raw, item.name));
-    else out.emplace_back(os_error(errno, "look at", item.name));
+    if (::fstatat(fd.get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) == 0)
+      out.push_back(to_file_stat(raw, item.name));
+    else
+      out.emplace_back(os_error(errno, "look at", item.name));
   }
   return out;
 }
@@ -281,12 +302,14 @@ Result<std::unique_ptr<File>> PosixFileSystem::open(std::string_view path) {
   }
   // What we read is nobody's use of it; to note that would also write to the disk.
   Fd fd(open_beneath(path, O_RDONLY | (privileged_ ? O_NOATIME : 0)));
-  if (!fd.valid() && errno == EPERM) fd = Fd(open_beneath(path, O_RDONLY));  // root in a container, and the file is not its own
+  if (!fd.valid() && errno == EPERM)
+    fd = Fd(open_beneath(path, O_RDONLY));  // root in a container, and the file is not its own
   if (!fd.valid()) return os_error(errno, "open", path);
   return posix::make_file(std::move(fd), std::string(path), interrupted_);
 }
 
-Result<std::unique_ptr<File>> PosixFileSystem::open_write(std::string_view path, std::uint32_t mode, int more_flags) {
+Result<std::unique_ptr<File>> PosixFileSystem::open_write(std::string_view path, std::uint32_t mode,
+                                                          int more_flags) {
   auto at = place(path);
   if (!at) return tl::unexpected(at.error());
   constexpr int flags = O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
@@ -304,13 +327,15 @@ Status PosixFileSystem::make_directory(std::string_view path, std::uint32_t mode
   return {};
 }
 
-// ext4 looks for a free inode from the beginning of its directory's group, past all that were deleted within the last minutes, one by
-// one: where thousands were, a new file costs half a millisecond. Groups of their own keep that apart. Measured, 5,000 files made after as
-// many were deleted: 47 to 204 us a file instead of 470 to 565.
+// ext4 looks for a free inode from the beginning of its directory's group, past all that were
+// deleted within the last minutes, one by one: where thousands were, a new file costs half a
+// millisecond. Groups of their own keep that apart. Measured, 5,000 files made after as many were
+// deleted: 47 to 204 us a file instead of 470 to 565.
 void PosixFileSystem::spread(std::string_view directory) {
   const Fd fd(open_beneath(directory, O_RDONLY | O_DIRECTORY));
   int flags = 0;
-  if (!fd.valid() || ::ioctl(fd.get(), FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_TOPDIR_FL) != 0) return;
+  if (!fd.valid() || ::ioctl(fd.get(), FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_TOPDIR_FL) != 0)
+    return;
   flags |= FS_TOPDIR_FL;
   (void)::ioctl(fd.get(), FS_IOC_SETFLAGS, &flags);
 }
@@ -329,7 +354,8 @@ Status PosixFileSystem::rename(std::string_view from, std::string_view to, unsig
   if (!source) return tl::unexpected(source.error());
   auto target = place(to);
   if (!target) return tl::unexpected(target.error());
-  if (::syscall(SYS_renameat2, source->fd(), source->c_name(), target->fd(), target->c_name(), flags) == 0)
+  if (::syscall(SYS_renameat2, source->fd(), source->c_name(), target->fd(), target->c_name(),
+                flags) == 0)
     return {};
   const int error = errno;
   if (flags == RENAME_NOREPLACE && (error == EINVAL || error == ENOSYS))
@@ -338,7 +364,8 @@ Status PosixFileSystem::rename(std::string_view from, std::string_view to, unsig
 }
 
 // For file systems without RENAME_NOREPLACE (NFS, some FUSE).
-Status PosixFileSystem::rename_new_by_link(const Place& from, const Place& to, std::string_view path) {
+Status PosixFileSystem::rename_new_by_link(const Place& from, const Place& to,
+                                           std::string_view path) {
   struct stat raw;
   if (::fstatat(from.fd(), from.c_name(), &raw, AT_SYMLINK_NOFOLLOW) != 0)
     return os_error(errno, "create", path);
@@ -351,7 +378,8 @@ Status PosixFileSystem::rename_new_by_link(const Place& from, const Place& to, s
   // A directory replaces at most an empty one.
   if (::fstatat(to.fd(), to.c_name(), &raw, AT_SYMLINK_NOFOLLOW) == 0)
     return os_error(EEXIST, "create", path);
-  if (::renameat(from.fd(), from.c_name(), to.fd(), to.c_name()) != 0) return os_error(errno, "create", path);
+  if (::renameat(from.fd(), from.c_name(), to.fd(), to.c_name()) != 0)
+    return os_error(errno, "create", path);
   return {};
 }
 
@@ -400,9 +428,11 @@ Status PosixFileSystem::set_attributes(std::string_view path, std::optional<std:
     // fchmodat() would follow a symlink put there meanwhile; a descriptor does not.
     const Fd fd(::openat(at->fd(), at->c_name(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     if (!fd.valid()) return os_error(errno, "set the mode of", path);
-    if (::fchmod(fd.get(), static_cast<mode_t>(*mode)) != 0) return os_error(errno, "set the mode of", path);
+    if (::fchmod(fd.get(), static_cast<mode_t>(*mode)) != 0)
+      return os_error(errno, "set the mode of", path);
   }
-  if (mtime_ns && !(posix::is_out_of_range(*mtime_ns) && stat(path).value_or(FileStat{}).print.mtime_ns == *mtime_ns)) {
+  if (mtime_ns && !(posix::is_out_of_range(*mtime_ns) &&
+                    stat(path).value_or(FileStat{}).print.mtime_ns == *mtime_ns)) {
     const timespec times[2] = {{0, UTIME_OMIT}, posix::to_timespec(*mtime_ns)};
     if (::utimensat(at->fd(), at->c_name(), times, AT_SYMLINK_NOFOLLOW) != 0) {
       return os_error(errno, "set the time of", path);
@@ -425,7 +455,8 @@ Status PosixFileSystem::clone(std::string_view from, std::string_view to) {
   if (!source.valid()) return os_error(errno, "copy", from);
   auto at = place(to);
   if (!at) return tl::unexpected(at.error());
-  const Fd target(::openat(at->fd(), at->c_name(), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
+  const Fd target(
+      ::openat(at->fd(), at->c_name(), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!target.valid()) return os_error(errno, "copy to", to);
   auto copied = posix::copy_content(source.get(), target.get(), to, *interrupted_);
   if (!copied) ::unlinkat(at->fd(), at->c_name(), 0);
@@ -439,12 +470,14 @@ Status PosixFileSystem::sync_all() {
 
 Result<std::uint64_t> PosixFileSystem::free_bytes() {
   struct statvfs raw;
-  if (::fstatvfs(root_->get(), &raw) != 0) return os_error(errno, "ask the free space of", root_path_);
+  if (::fstatvfs(root_->get(), &raw) != 0)
+    return os_error(errno, "ask the free space of", root_path_);
   return std::uint64_t{raw.f_bavail} * raw.f_frsize;
 }
 
 Status PosixFileSystem::check_root() {
-  // Whoever removed or moved .syncline: later operations must see it, not the descriptors of what it was.
+  // Whoever removed or moved .syncline: later operations must see it, not the descriptors of what
+  // it was.
   forget_own_directories();
   struct stat held, named;
   if (::fstat(root_->get(), &held) != 0) return os_error(errno, "look at", root_path_);
@@ -453,12 +486,11 @@ Status PosixFileSystem::check_root() {
                 fmt::format("the folder '{}' is gone: mount it or put it back", root_path_));
   }
   if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return {};
-  return fail(
-      Error::Code::refused,
-      fmt::format(
-          "'{}' is another directory than at the start of the node: moved, or a file system was mounted "
-          "or unmounted there; restart the node if that is meant",
-          root_path_));
+  return fail(Error::Code::refused,
+              fmt::format("'{}' is another directory than at the start of the node: moved, or a "
+                          "file system was mounted "
+                          "or unmounted there; restart the node if that is meant",
+                          root_path_));
 }
 
 std::int64_t PosixFileSystem::now_ns() {
@@ -469,14 +501,16 @@ std::int64_t PosixFileSystem::now_ns() {
 
 void survive_lease_breaks() {
   struct sigaction current;
-  if (::sigaction(SIGIO, nullptr, &current) == 0 && current.sa_handler == SIG_DFL) ::signal(SIGIO, SIG_IGN);
+  if (::sigaction(SIGIO, nullptr, &current) == 0 && current.sa_handler == SIG_DFL)
+    ::signal(SIGIO, SIG_IGN);
 }
 
 }  // namespace
 
 static Result<std::unique_ptr<FileSystem>> open_root(const std::string& root, bool use_openat2) {
   survive_lease_breaks();
-  Fd fd(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));  // not O_PATH: syncfs() refuses that
+  Fd fd(::open(root.c_str(),
+               O_RDONLY | O_DIRECTORY | O_CLOEXEC));  // not O_PATH: syncfs() refuses that
   if (!fd.valid()) return os_error(errno, "open the folder", root);
   return std::make_unique<PosixFileSystem>(std::move(fd), root, use_openat2);
 }

@@ -20,7 +20,8 @@ static bool is_type(FileType type, Kind kind) {
 
 bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved) {
   if (!is_type(stat.type, expect.content.kind)) return false;
-  if (expect.content.kind != Kind::symlink && stat.synced_mode() != expect.content.mode) return false;
+  if (expect.content.kind != Kind::symlink && stat.synced_mode() != expect.content.mode)
+    return false;
   // A directory's times change with every entry, and one made anew is as good as the old.
   if (expect.content.kind == Kind::directory) return true;
   Fingerprint print = stat.print;
@@ -43,8 +44,8 @@ void Applier::fail_with(const Error& error) {
 
 ApplyResult Applier::run() {
   if (!Folder::Impl::is_ours_to_touch(r_.path) || r_.content.kind == Kind::value) {
-    set(Outcome::unsupported,
-        fmt::format("a path or a name longer than {} or {} bytes", limits::path_bytes, limits::name_bytes));
+    set(Outcome::unsupported, fmt::format("a path or a name longer than {} or {} bytes",
+                                          limits::path_bytes, limits::name_bytes));
   } else if (within_) {
     stay_within();
   } else if (r_.expect.present()) {
@@ -84,7 +85,8 @@ void Applier::create(Built& built) {
   discard(built);
 }
 
-// Makes the missing directories above the path. False, with the outcome, when something else is in the way.
+// Makes the missing directories above the path. False, with the outcome, when something else is in
+// the way.
 bool Applier::make_parents() {
   hold_.renew();  // one that was there may have been removed
   for (std::size_t slash = r_.path.find('/'); slash != std::string::npos;
@@ -119,15 +121,17 @@ void Applier::settle_new(Built& built) {
   out_.disk.content = r_.content;
   if (r_.content.kind == Kind::directory) {
     // 0700 was needed to move it (its ".." changes); a mode without it must wait until now.
-    if ((r_.content.mode & 0700) != 0700) f_.fs.set_attributes(r_.path, r_.content.mode, std::nullopt);
+    if ((r_.content.mode & 0700) != 0700)
+      f_.fs.set_attributes(r_.path, r_.content.mode, std::nullopt);
   }
-  // Somebody may have been quicker than this look: then the next scan reads what is there. (A write in the very tick of the rename changes
-  // mtime.)
+  // Somebody may have been quicker than this look: then the next scan reads what is there. (A write
+  // in the very tick of the rename changes mtime.)
   const auto stat = f_.fs.stat(r_.path);
   const bool is_directory = r_.content.kind == Kind::directory;
   const bool is_ours = stat && (is_directory || stat->print.inode == built.print.inode);
   // An inode's number may be given anew at once, to what an application has put in its place.
-  const bool touched = !is_ours || stat->print.size != built.print.size || stat->print.mtime_ns != built.print.mtime_ns;
+  const bool touched = !is_ours || stat->print.size != built.print.size ||
+                       stat->print.mtime_ns != built.print.mtime_ns;
   out_.disk.print = touched ? built.print : stat->print;
   if (touched || (!is_directory && hides_a_write(stat->print))) out_.disk.print.ctime_ns = 0;
 }
@@ -142,7 +146,8 @@ void Applier::apply_present() {
   if (only_attributes_differ()) return change_attributes();
   if (r_.content.kind == Kind::deleted && r_.expect.content.kind == Kind::directory)
     return remove_directory();
-  if (!f_.limbo.has_room()) return set(Outcome::busy, "too many replaced files are still open for writing");
+  if (!f_.limbo.has_room())
+    return set(Outcome::busy, "too many replaced files are still open for writing");
   Current current;
   if (!look(current)) return;
   if (r_.content.kind == Kind::deleted) return take_out(current);
@@ -180,9 +185,11 @@ bool Applier::guard(Current& current) {
   const auto stat = current.file->stat();
   if (!stat) return fail_with(stat.error()), false;
   if (!is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed), false;
-  // Its time, another node's or set ahead, comes just now: a late write would leave the same stamps as the file coming out, and rot pass for one.
+  // Its time, another node's or set ahead, comes just now: a late write would leave the same stamps
+  // as the file coming out, and rot pass for one.
   const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->print.mtime_ns;
-  if (mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick) return set(Outcome::busy, "its time is now"), false;
+  if (mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick)
+    return set(Outcome::busy, "its time is now"), false;
   return true;
 }
 
@@ -201,11 +208,13 @@ void Applier::remove_directory() {
   fail_with(removed.error());
 }
 
-// Or an application was quicker than the look: then the next one reads what is there. (Some file systems round times down.)
+// Or an application was quicker than the look: then the next one reads what is there. (Some file
+// systems round times down.)
 static bool is_as_set(const FileStat& after, const Content& content) {
   constexpr std::int64_t coarse_ns = 2'000'000'000;
   const std::int64_t less_ns = content.mtime_ns - after.print.mtime_ns;
-  return less_ns >= 0 && less_ns < coarse_ns && (content.kind == Kind::symlink || after.synced_mode() == content.mode);
+  return less_ns >= 0 && less_ns < coarse_ns &&
+         (content.kind == Kind::symlink || after.synced_mode() == content.mode);
 }
 
 void Applier::change_attributes() {
@@ -221,13 +230,17 @@ void Applier::change_attributes() {
   if (!changed) return fail_with(changed.error());
   const auto after = f_.fs.stat(r_.path);
   out_.disk = {r_.content, after ? after->print : Fingerprint{}};
-  if (after && after->print.inode != stat->print.inode) {  // an application's by now: to be looked at
+  if (after &&
+      after->print.inode != stat->print.inode) {  // an application's by now: to be looked at
     out_.disk.print = stat->print;
     out_.disk.print.ctime_ns = 0;
   }
-  if (out_.disk.print.mtime_ns != r_.content.mtime_ns) out_.disk.print.ctime_ns = 0;  // an entry came or went meanwhile
-  // An inode's number may be given anew at once, to a link that an application has put in the place of this one.
-  if (!is_directory && f_.fs.read_link(r_.path).value_or("") != r_.content.target) out_.disk.print.ctime_ns = 0;
+  if (out_.disk.print.mtime_ns != r_.content.mtime_ns)
+    out_.disk.print.ctime_ns = 0;  // an entry came or went meanwhile
+  // An inode's number may be given anew at once, to a link that an application has put in the place
+  // of this one.
+  if (!is_directory && f_.fs.read_link(r_.path).value_or("") != r_.content.target)
+    out_.disk.print.ctime_ns = 0;
   set(Outcome::applied);
 }
 
@@ -248,9 +261,11 @@ void Applier::change_file_attributes() {
   const auto after = current.file->stat();
   set(Outcome::applied);
   out_.disk = {r_.content, after ? after->print : current.stat.print};
-  // Without the guard a write just before would be hidden by the new mtime; and content that was never
-  // certain is not now.
-  if (!current.guarded || r_.expect.print.racy() || !after || !is_as_set(*after, r_.content) || hides_a_write(after->print)) out_.disk.print.ctime_ns = 0;
+  // Without the guard a write just before would be hidden by the new mtime; and content that was
+  // never certain is not now.
+  if (!current.guarded || r_.expect.print.racy() || !after || !is_as_set(*after, r_.content) ||
+      hides_a_write(after->print))
+    out_.disk.print.ctime_ns = 0;
 }
 
 ApplyResult Folder::apply(const ApplyRequest& request) {

@@ -7,26 +7,29 @@
 
 namespace syncline {
 
-// One Folder::apply(): builds what is wanted inside staging/, makes it change places with what is visible in
-// one system call, then looks at what came out. Every return leaves the path either as it was or as it is
-// wanted, and nothing an application wrote lost: it is live, under versions/ and in the result, or in limbo.
+// One Folder::apply(): builds what is wanted inside staging/, makes it change places with what is
+// visible in one system call, then looks at what came out. Every return leaves the path either as
+// it was or as it is wanted, and nothing an application wrote lost: it is live, under versions/ and
+// in the result, or in limbo.
 //
-// What may happen between the steps for a file that is replaced (`O` old, `N` new, at `S` in staging):
-//   open O, compare, build N, [guard O, compare again, exchange S and P, look at S, ask the guard, release
-//   it], dispose of S
-//  - a write to O before the guard changes its fingerprint: `changed`. Held open for writing: `busy`.
-//  - a writer that comes during [...] waits in open() with O in its hand: exchanged back, `busy`, then it
-//  goes on.
+// What may happen between the steps for a file that is replaced (`O` old, `N` new, at `S` in
+// staging):
+//   open O, compare, build N, [guard O, compare again, exchange S and P, look at S, ask the guard,
+//   release it], dispose of S
+//  - a write to O before the guard changes its fingerprint: `changed`. Held open for writing:
+//  `busy`.
+//  - a writer that comes during [...] waits in open() with O in its hand: exchanged back, `busy`,
+//  then it goes on.
 //  - another file renamed over P before the exchange: it comes out at S with another inode: kept,
 //  `displaced`.
-//  - after the exchange P is N: a write there is a change of the new version, which the caller's watcher will
-//  see.
-//  - without leases: a write before the exchange shows in size or mtime of what came out (or in its hash,
-//  where mtime is too young
+//  - after the exchange P is N: a write there is a change of the new version, which the caller's
+//  watcher will see.
+//  - without leases: a write before the exchange shows in size or mtime of what came out (or in its
+//  hash, where mtime is too young
 //    to tell); a later one through an old descriptor is for limbo (limbo.h).
-// Where the file system cannot exchange, O gets a second name in staging, P is looked at once more and N is
-// renamed over it: a file that an application renames over P between that look and our rename is lost;
-// nothing short of an exchange can help that.
+// Where the file system cannot exchange, O gets a second name in staging, P is looked at once more
+// and N is renamed over it: a file that an application renames over P between that look and our
+// rename is lost; nothing short of an exchange can help that.
 class Applier {
  public:
   // A directory that nobody sees yet: what is new in it is made there, and stays.
@@ -35,19 +38,27 @@ class Applier {
     std::optional<Folder::Impl::Owner> owner;
   };
   // `hold`: of this apply, or of all that are made in one go.
-  Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold, const Within* within = nullptr)
-      : f_(folder), r_(has_set_id(request.content) ? without_set_id(request) : request), hold_(hold), within_(within) {}
+  Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold,
+          const Within* within = nullptr)
+      : f_(folder),
+        r_(has_set_id(request.content) ? without_set_id(request) : request),
+        hold_(hold),
+        within_(within) {}
   ApplyResult run();
-  // A new directory, visible together with what is new in it: all else that `requests` has or `next` gives, which is added there. The results are
-  // for all of them. False: none is there, and no result is to be believed, but that the first one names the parents that were made.
+  // A new directory, visible together with what is new in it: all else that `requests` has or
+  // `next` gives, which is added there. The results are for all of them. False: none is there, and
+  // no result is to be believed, but that the first one names the parents that were made.
   using Requests = std::vector<const ApplyRequest*>;
-  bool run_with(Requests& requests, const Folder::NextRequests& next, const Folder::BeforeShowing& before_showing, std::vector<ApplyResult>& results);
+  bool run_with(Requests& requests, const Folder::NextRequests& next,
+                const Folder::BeforeShowing& before_showing, std::vector<ApplyResult>& results);
 
  private:
   using Outcome = ApplyResult::Outcome;
 
   // Older nodes send such. The owner is chosen here, and may be root.
-  static bool has_set_id(const Content& content) { return content.kind == Kind::file && (content.mode & FileStat::kSetIdBits) != 0; }
+  static bool has_set_id(const Content& content) {
+    return content.kind == Kind::file && (content.mode & FileStat::kSetIdBits) != 0;
+  }
   const ApplyRequest& without_set_id(const ApplyRequest& request) {
     plain_ = request;
     plain_->content.mode &= ~FileStat::kSetIdBits;
@@ -92,7 +103,8 @@ class Applier {
   bool finish_file(Built& built, const std::optional<Folder::Impl::Owner>& owner);
   bool finish_other(Built& built, const std::optional<Folder::Impl::Owner>& owner);
   void mark(File& file, std::string_view path, const Dot& dot, const Content& content);
-  void mark_directory(std::string_view at, std::string_view path, const Dot& dot, const Content& content);
+  void mark_directory(std::string_view at, std::string_view path, const Dot& dot,
+                      const Content& content);
   void discard(Built& built);
   void create(Built& built);
   bool make_parents();
@@ -116,7 +128,8 @@ class Applier {
   bool put_back(const std::string& at, Built* built);
   bool exchange_back(const std::string& at, Built& built);
   void mark_loser(File& file);
-  void to_limbo(std::string at, const Hash128& known, const Fingerprint& print, bool blind, bool keep = false);
+  void to_limbo(std::string at, const Hash128& known, const Fingerprint& print, bool blind,
+                bool keep = false);
   std::string swap_name(std::uint64_t new_inode);
 
   void set(Outcome outcome, std::string problem = {});
@@ -132,7 +145,8 @@ class Applier {
 
 // Whether what is there is what the index believes. After a rename (`moved`) ctime says nothing.
 bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved);
-// A write in the tick of the clock of these stamps would leave the same: the version was made in that tick, on a node that has the same clock.
+// A write in the tick of the clock of these stamps would leave the same: the version was made in
+// that tick, on a node that has the same clock.
 bool hides_a_write(const Fingerprint& print);
 
 }  // namespace syncline

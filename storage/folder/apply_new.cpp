@@ -1,5 +1,6 @@
-// What is new in one directory, made in one go; with the directory, if that is new, too. A file then costs neither a rename nor a look at what
-// came of it: together a third of what it takes to make a small one.
+// What is new in one directory, made in one go; with the directory, if that is new, too. A file
+// then costs neither a rename nor a look at what came of it: together a third of what it takes to
+// make a small one.
 #include <algorithm>
 #include <iterator>
 
@@ -18,7 +19,8 @@ void Applier::stay_within() {
   set(Outcome::applied);
 }
 
-bool Applier::run_with(Requests& requests, const Folder::NextRequests& next, const Folder::BeforeShowing& before_showing,
+bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
+                       const Folder::BeforeShowing& before_showing,
                        std::vector<ApplyResult>& results) {
   const Within here{names::building(f_.staging.next_number()), f_.owner_in(parent_path(r_.path))};
   Built built;
@@ -26,7 +28,8 @@ bool Applier::run_with(Requests& requests, const Folder::NextRequests& next, con
   if (!f_.fs.make_directory(here.at, r_.content.mode | 0700)) return false;
   results.resize(1);
   while (results.size() < requests.size()) {
-    for (std::size_t i = results.size(); i < requests.size(); ++i) results.push_back(Applier(f_, *requests[i], hold_, &here).run());
+    for (std::size_t i = results.size(); i < requests.size(); ++i)
+      results.push_back(Applier(f_, *requests[i], hold_, &here).run());
     std::ranges::copy(next(), std::back_inserter(requests));
   }
   const bool is_complete = finish_other(built, here.owner);
@@ -39,23 +42,27 @@ bool Applier::run_with(Requests& requests, const Folder::NextRequests& next, con
   return false;
 }
 
-// Nobody but this node has ever seen it. (Under another name first: where the folder has been opened anew, a job of before may still be filling it,
-// and must not show what is left.)
+// Nobody but this node has ever seen it. (Under another name first: where the folder has been
+// opened anew, a job of before may still be filling it, and must not show what is left.)
 void Folder::Impl::remove_new(const std::string& made) {
   const std::string directory = names::building(staging.next_number());
   if (!fs.rename_new(made, directory)) return;
-  for (const DirectoryItem& item : fs.list(directory).value_or(std::vector<DirectoryItem>{})) (void)fs.remove_file(directory + '/' + item.name);
+  for (const DirectoryItem& item : fs.list(directory).value_or(std::vector<DirectoryItem>{}))
+    (void)fs.remove_file(directory + '/' + item.name);
   (void)fs.remove_directory(directory);
 }
 
-std::vector<ApplyResult> Folder::apply_new(const NextRequests& next, const BeforeShowing& before_showing) {
+std::vector<ApplyResult> Folder::apply_new(const NextRequests& next,
+                                           const BeforeShowing& before_showing) {
   std::vector<ApplyResult> results;
   const auto hold = impl_->fs.hold_directories();
   std::vector<const ApplyRequest*> requests = next();
   const ApplyRequest& first = *requests.front();
   const bool is_whole = requests.size() > 1 && parent_path(requests[1]->path) == first.path;
-  if (is_whole && Applier(*impl_, first, *hold).run_with(requests, next, before_showing, results)) return results;
-  std::vector<std::string> made_parents = results.empty() ? std::vector<std::string>{} : std::move(results[0].made_parents);
+  if (is_whole && Applier(*impl_, first, *hold).run_with(requests, next, before_showing, results))
+    return results;
+  std::vector<std::string> made_parents =
+      results.empty() ? std::vector<std::string>{} : std::move(results[0].made_parents);
   for (results.clear(); !requests.empty(); requests = next()) {
     for (const ApplyRequest* request : requests) {
       hold->renew();  // an application may have put another directory there

@@ -15,12 +15,14 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
   const std::int64_t now = fs.now_ns();
   {
     const std::lock_guard lock(mutex_);
-    if (owner_ && owner_directory_ == directory && now - owner_at_ns_ >= 0 && now - owner_at_ns_ < fresh_ns)
+    if (owner_ && owner_directory_ == directory && now - owner_at_ns_ >= 0 &&
+        now - owner_at_ns_ < fresh_ns)
       return owner_;
   }
   const auto stat = fs.stat(directory);
   if (!stat)
-    return directory.empty() ? std::nullopt : owner_in(parent_path(directory));  // it is going to be made
+    return directory.empty() ? std::nullopt
+                             : owner_in(parent_path(directory));  // it is going to be made
   const std::lock_guard lock(mutex_);
   owner_directory_ = directory;
   owner_ = Owner{stat->uid, stat->gid};
@@ -29,7 +31,8 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
 }
 
 std::string Applier::next_place() const {
-  return within_ ? within_->at + r_.path.substr(parent_path(r_.path).size()) : names::building(f_.staging.next_number());
+  return within_ ? within_->at + r_.path.substr(parent_path(r_.path).size())
+                 : names::building(f_.staging.next_number());
 }
 
 bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
@@ -54,9 +57,12 @@ bool Applier::build_file(Built& built) {
     if (r_.bytes->size() != r_.content.size || f_.key.hash(*r_.bytes) != r_.content.hash)
       return set(Outcome::no_content), false;
     built.at = next_place();
-    // Its own user may need to write and to mark it; and nothing runs as that user before it is the site's.
+    // Its own user may need to write and to mark it; and nothing runs as that user before it is the
+    // site's.
     auto file = f_.fs.open_new(built.at, (r_.content.mode & 0777) | 0600);
-    if (!file && file.error().code == Error::Code::exists) {  // names that are one to this file system, as Readme and README
+    if (!file &&
+        file.error().code ==
+            Error::Code::exists) {  // names that are one to this file system, as Readme and README
       built.at.clear();
       return set(Outcome::changed), false;
     }
@@ -70,7 +76,8 @@ bool Applier::build_file(Built& built) {
   if (r_.keep_staged) {
     const std::string at = names::building(f_.staging.next_number());
     auto cloned = f_.fs.clone(staged, at);
-    if (!cloned && cloned.error().code == Error::Code::not_found) return set(Outcome::no_content), false;
+    if (!cloned && cloned.error().code == Error::Code::not_found)
+      return set(Outcome::no_content), false;
     if (!cloned) return fail_with(cloned.error()), false;
     built.at = at;
   } else {
@@ -92,27 +99,34 @@ void Applier::mark(File& file, std::string_view path, const Dot& dot, const Cont
   if (f_.marks) (void)file.set_mark(encode_mark(f_.key, path, dot, r_.hlc, content));
 }
 
-void Applier::mark_directory(std::string_view at, std::string_view path, const Dot& dot, const Content& content) {
+void Applier::mark_directory(std::string_view at, std::string_view path, const Dot& dot,
+                             const Content& content) {
   if (!f_.marks) return;
   if (const auto directory = f_.fs.open(at)) mark(**directory, path, dot, content);
 }
 
 // Gives it what it is to have beside its bytes: most of that it has already.
 Result<FileStat> Applier::dress(File& file, const std::optional<Folder::Impl::Owner>& owner) {
-  if (Status timed = file.set_attributes(std::nullopt, r_.content.mtime_ns); !timed) return tl::unexpected(timed.error());
+  if (Status timed = file.set_attributes(std::nullopt, r_.content.mtime_ns); !timed)
+    return tl::unexpected(timed.error());
   const auto now = file.stat();
   if (!now) return now;
-  const bool is_owned = !owner || (now->uid == owner->uid && now->gid == owner->gid) || planted(Fault::owner_forgotten);
-  if (Status owned = is_owned ? Status{} : file.set_owner(owner->uid, owner->gid); !owned) return tl::unexpected(owned.error());
+  const bool is_owned = !owner || (now->uid == owner->uid && now->gid == owner->gid) ||
+                        planted(Fault::owner_forgotten);
+  if (Status owned = is_owned ? Status{} : file.set_owner(owner->uid, owner->gid); !owned)
+    return tl::unexpected(owned.error());
   const bool has_mode = now->mode == r_.content.mode;
-  if (Status moded = has_mode ? Status{} : file.set_attributes(r_.content.mode, std::nullopt); !moded) return tl::unexpected(moded.error());
+  if (Status moded = has_mode ? Status{} : file.set_attributes(r_.content.mode, std::nullopt);
+      !moded)
+    return tl::unexpected(moded.error());
   const bool is_final = is_owned && has_mode;
   return within_ && !is_final ? file.stat() : now;  // elsewhere settle_new() looks again
 }
 
 bool Applier::finish_file(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
   mark(*built.file, r_.path, r_.dot, r_.content);
-  Result<FileStat> stat = built.was_taken ? FileStat{} : dress(*built.file, owner);  // one that moves has all of that
+  Result<FileStat> stat =
+      built.was_taken ? FileStat{} : dress(*built.file, owner);  // one that moves has all of that
   if (stat && f_.strict) {
     if (Status synced = built.file->sync(); !synced) stat = tl::unexpected(synced.error());
     hold_.renew();  // that may take its time, and directories have been renamed
@@ -122,7 +136,8 @@ bool Applier::finish_file(Built& built, const std::optional<Folder::Impl::Owner>
   if (stat->print.size != r_.content.size) return set(Outcome::no_content), false;
   built.print = stat->print;
   if (built.was_taken && built.file->guard_broken()) return set(Outcome::no_content), false;
-  // Closed while nobody can see it: closed at its path it would look like a file that an application has written, and be read again.
+  // Closed while nobody can see it: closed at its path it would look like a file that an
+  // application has written, and be read again.
   built.file.reset();
   return true;
 }

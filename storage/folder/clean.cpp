@@ -14,7 +14,8 @@ namespace {
 
 class Cleaner {
  public:
-  Cleaner(Folder::Impl& folder, const std::function<bool(const Hash128&)>& keep, bool after_power_loss)
+  Cleaner(Folder::Impl& folder, const std::function<bool(const Hash128&)>& keep,
+          bool after_power_loss)
       : f_(folder), keep_(keep), after_power_loss_(after_power_loss) {}
 
   void clean(const std::vector<std::string>& items);  // full names
@@ -44,7 +45,9 @@ class Cleaner {
   const bool after_power_loss_;
   // Which version of which path: an inode's number alone may have been given anew since.
   using NewVersion = std::tuple<std::uint64_t, Hash128, std::string>;
-  static NewVersion new_version(const names::Swap& swap) { return {swap.new_inode, swap.new_hash, swap.path}; }
+  static NewVersion new_version(const names::Swap& swap) {
+    return {swap.new_inode, swap.new_hash, swap.path};
+  }
   std::map<NewVersion, FileType> never_visible_;  // new versions that are still in staging
 };
 
@@ -79,7 +82,8 @@ void Cleaner::clean_one(const Leftover& leftover) {
 void Cleaner::clean_new(const Leftover& leftover) {
   const Hash128& hash = leftover.found.swap.new_hash;
   if (leftover.stat.type == FileType::directory) {
-    leftover.found.what == What::building ? f_.remove_new(leftover.at) : void(f_.fs.remove_directory(leftover.at));
+    leftover.found.what == What::building ? f_.remove_new(leftover.at)
+                                          : void(f_.fs.remove_directory(leftover.at));
   } else if (is_new(leftover) && leftover.stat.type == FileType::file && keep_(hash)) {
     f_.fs.replace(leftover.at, names::part(hash));
   } else {
@@ -93,17 +97,21 @@ void Cleaner::clean_old(const Leftover& leftover) {
   if (put_back(leftover)) return;
   if (leftover.stat.type == FileType::symlink) return clean_old_symlink(leftover);
   if (leftover.stat.type == FileType::directory) return void(f_.fs.remove_directory(leftover.at));
-  // It is live under its other name, or was until an application replaced or removed it: this node never did. (For a directory it is taken away
-  // first, where there is no exchange: if it is a conflict's loser, nobody else may have it.)
+  // It is live under its other name, or was until an application replaced or removed it: this node
+  // never did. (For a directory it is taken away first, where there is no exchange: if it is a
+  // conflict's loser, nobody else may have it.)
   const auto never = never_visible_.find(new_version(swap));
-  const bool was_taken_away = never != never_visible_.end() && never->second == FileType::directory && swap.keep_old;
-  const bool never_replaced = swap.new_inode != 0 && never != never_visible_.end() && !was_taken_away;
+  const bool was_taken_away =
+      never != never_visible_.end() && never->second == FileType::directory && swap.keep_old;
+  const bool never_replaced =
+      swap.new_inode != 0 && never != never_visible_.end() && !was_taken_away;
   if (leftover.stat.links > 1 || never_replaced) return void(f_.fs.remove_file(leftover.at));
   if (after_power_loss_) return clean_suspect(leftover);
   f_.limbo.add({leftover.at, swap.path, swap.old_hash, swap.new_hash, {}, swap.keep_old, 0, false});
 }
 
-// Nobody has it open. If it is not what it was, then it was not durable, or an application had just written to it.
+// Nobody has it open. If it is not what it was, then it was not durable, or an application had just
+// written to it.
 void Cleaner::clean_suspect(const Leftover& leftover) {
   const names::Swap& swap = leftover.found.swap;
   const auto file = f_.fs.open(leftover.at);
@@ -125,8 +133,8 @@ void Cleaner::clean_old_symlink(const Leftover& leftover) {
   f_.limbo.keep_note(leftover.at);  // a further kill may come before anybody has been told
 }
 
-// The node died while nothing was at the path, or with an application's directory in its hands: that belongs
-// into the tree.
+// The node died while nothing was at the path, or with an application's directory in its hands:
+// that belongs into the tree.
 bool Cleaner::put_back(const Leftover& leftover) {
   const names::Swap& swap = leftover.found.swap;
   if (!Folder::Impl::is_ours_to_touch(swap.path)) return false;
@@ -134,12 +142,14 @@ bool Cleaner::put_back(const Leftover& leftover) {
   if (is_directory && f_.fs.remove_directory(leftover.at)) return true;
   // (Only where one of the two is a directory is there nothing at the path for a moment.)
   const auto waiting = never_visible_.find(new_version(swap));
-  const bool died_half_way = swap.new_inode != 0 && waiting != never_visible_.end() && waiting->second == FileType::directory;
+  const bool died_half_way = swap.new_inode != 0 && waiting != never_visible_.end() &&
+                             waiting->second == FileType::directory;
   if ((is_directory || died_half_way) && f_.fs.rename_new(leftover.at, swap.path)) return true;
   if (!is_directory) return false;
   const auto visible = f_.fs.stat(swap.path);
   if (!visible || visible->print.inode != swap.new_inode) return false;
-  const auto since = visible->type == FileType::directory ? f_.fs.list(swap.path) : std::vector<DirectoryItem>{};
+  const auto since =
+      visible->type == FileType::directory ? f_.fs.list(swap.path) : std::vector<DirectoryItem>{};
   if (since && !since->empty()) return merge_into(leftover.at, swap.path), true;
   if (!f_.fs.exchange(leftover.at, swap.path)) return false;
   if (!f_.fs.remove_file(leftover.at))
@@ -147,7 +157,8 @@ bool Cleaner::put_back(const Leftover& leftover) {
   return true;
 }
 
-// A directory that an application had filled could not be put back, and the one in its place has been filled since.
+// A directory that an application had filled could not be put back, and the one in its place has
+// been filled since.
 void Cleaner::merge_into(const std::string& from, const std::string& to) {
   for (const DirectoryItem& item : f_.fs.list(from).value_or(std::vector<DirectoryItem>{})) {
     const std::string at = from + '/' + item.name, path = to + '/' + item.name;
@@ -160,17 +171,26 @@ void Cleaner::merge_into(const std::string& from, const std::string& to) {
 // Written without having seen what is at the path now.
 void Cleaner::keep_foreign(const std::string& at, const std::string& path) {
   const auto stat = f_.fs.stat(at);
-  const auto file = stat && stat->type == FileType::file ? f_.fs.open(at) : fail(Error::Code::unsupported, "no file");
-  const auto hashed = file ? hash_file(**file, stat->print.size, f_.key) : tl::unexpected(file.error());
+  const auto file = stat && stat->type == FileType::file
+                        ? f_.fs.open(at)
+                        : fail(Error::Code::unsupported, "no file");
+  const auto hashed =
+      file ? hash_file(**file, stat->print.size, f_.key) : tl::unexpected(file.error());
   if (!hashed) return;
-  const LateWrite late{path, {}, {}, {{Kind::file, hashed->hash, stat->print.size, stat->synced_mode(), stat->print.mtime_ns, {}}, {}}};
+  const LateWrite late{
+      path,
+      {},
+      {},
+      {{Kind::file, hashed->hash, stat->print.size, stat->synced_mode(), stat->print.mtime_ns, {}},
+       {}}};
   if (f_.limbo.keep_late(at, late, stat->links)) f_.limbo.report(late);
 }
 
 }  // namespace
 
 void Folder::clean_staging(const std::function<bool(const Hash128&)>& keep, bool after_power_loss) {
-  if (const auto items = impl_->staging.list()) Cleaner(*impl_, keep, after_power_loss).clean(*items);
+  if (const auto items = impl_->staging.list())
+    Cleaner(*impl_, keep, after_power_loss).clean(*items);
 }
 
 }  // namespace syncline

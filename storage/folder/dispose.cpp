@@ -8,15 +8,16 @@ namespace syncline {
 
 namespace names = folder_names;
 
-void Applier::to_limbo(std::string at, const Hash128& known, const Fingerprint& print, bool blind, bool keep) {
+void Applier::to_limbo(std::string at, const Hash128& known, const Fingerprint& print, bool blind,
+                       bool keep) {
   if (planted(Fault::limbo_skipped)) return void(f_.fs.remove_file(at));
-  const Hash128& by =
-      known == r_.content.hash ? r_.expect.content.hash : r_.content.hash;  // either may be the visible one
+  const Hash128& by = known == r_.content.hash ? r_.expect.content.hash
+                                               : r_.content.hash;  // either may be the visible one
   f_.limbo.add({std::move(at), r_.path, known, by, print, keep, 0, blind});
 }
 
-void Applier::dispose(const std::string& at, const FileStat& came, bool expected, const Current& current,
-                      Built* built) {
+void Applier::dispose(const std::string& at, const FileStat& came, bool expected,
+                      const Current& current, Built* built) {
   const bool was_directory = r_.expect.content.kind == Kind::directory;
   if (!expected && r_.yields && came.type != FileType::directory && put_back(at, built)) {
     out_.disk = {};
@@ -25,17 +26,23 @@ void Applier::dispose(const std::string& at, const FileStat& came, bool expected
   if (came.type == FileType::symlink) return dispose_of_symlink(at, came, expected, built);
   if (came.type == FileType::file)
     return expected ? dispose_of_file(at, came, current) : dispose_of_foreign_file(at, current);
-  // A directory that was filled meanwhile, or one or a device where there had been a file: nothing that could
-  // be kept for later.
-  const auto removed = came.type == FileType::directory ? f_.fs.remove_directory(at) : fail(Error::Code::exists, "");
+  // A directory that was filled meanwhile, or one or a device where there had been a file: nothing
+  // that could be kept for later.
+  const auto removed =
+      came.type == FileType::directory ? f_.fs.remove_directory(at) : fail(Error::Code::exists, "");
   if (removed) return;
   const DiskState placed = std::exchange(out_.disk, {});
   if (put_back(at, built)) return set(was_directory ? Outcome::not_empty : Outcome::changed);
-  if (removed.error().code != Error::Code::exists) return void(out_.disk = placed);  // a fault of the disk: nothing is in it, and the next start removes it
-  set(Outcome::failed, fmt::format("what was at '{}' is at '{}' now and could not be put back", r_.path, at));
+  if (removed.error().code != Error::Code::exists)
+    return void(
+        out_.disk =
+            placed);  // a fault of the disk: nothing is in it, and the next start removes it
+  set(Outcome::failed,
+      fmt::format("what was at '{}' is at '{}' now and could not be put back", r_.path, at));
 }
 
-void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bool expected, Built* built) {
+void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bool expected,
+                                 Built* built) {
   if (!expected) {
     auto target = f_.fs.read_link(at);
     if (!target) {  // a fault of the disk: the next look tells what it is
@@ -43,7 +50,8 @@ void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bo
       out_.disk = {};
       return set(Outcome::changed);
     }
-    const bool failed_look = r_.expect.content.kind == Kind::symlink && *target == r_.expect.content.target;
+    const bool failed_look =
+        r_.expect.content.kind == Kind::symlink && *target == r_.expect.content.target;
     if (failed_look) return void(f_.fs.remove_file(at));
     Content content{Kind::symlink, {}, 0, 0, came.print.mtime_ns, std::move(*target)};
     out_.displaced = DiskState{std::move(content), {}};
@@ -59,11 +67,13 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
   bool unfiled = false;  // a fault of the disk: it is filed when nobody can write into it any more
   if (r_.keep_displaced && came.links == 1 && !blind && !current.file->guard_broken()) {
     mark_loser(*current.file);
-    if (f_.fs.replace(at, version)) return to_limbo(version, hash, print_after_move(version, came), false);
+    if (f_.fs.replace(at, version))
+      return to_limbo(version, hash, print_after_move(version, came), false);
     unfiled = true;
   } else if (r_.keep_displaced && !f_.fs.stat(version)) {
     // Somebody may yet write into this very file: the version needs bytes of its own.
-    if (auto kept = f_.limbo.copy_version(at, hash); !kept) out_.problem = kept.error().message, unfiled = true;
+    if (auto kept = f_.limbo.copy_version(at, hash); !kept)
+      out_.problem = kept.error().message, unfiled = true;
     if (const auto copy = f_.fs.open(version)) mark_loser(**copy);
   }
   if (came.links > 1) {  // under its other name it is live: nobody can lose what is written to it
@@ -91,15 +101,20 @@ void Applier::dispose_of_foreign_file(const std::string& at, const Current& curr
   auto file = f_.fs.open(at);
   const bool writer = file && (*file)->open_for_writing().value_or(false);
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
-  if (!stat || writer) return to_limbo(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
+  if (!stat || writer)
+    return to_limbo(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
   const auto hashed = hash_file(**file, stat->print.size, f_.key);
   const auto after = (*file)->stat();
   const bool stable = hashed && after && after->print == stat->print;
   const Hash128 hash = stable ? hashed->hash : Hash128{};
   // It was the look that failed before, not the expectation.
-  if (stable && is_as_expected(*stat, r_.expect, true) && hash == r_.expect.content.hash) return dispose_of_file(at, *stat, current);
-  Content content{Kind::file, hash, stat->print.size, stat->synced_mode(), stat->print.mtime_ns, {}};
-  if (!stable || !f_.limbo.keep_late(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}}, stat->links)) {
+  if (stable && is_as_expected(*stat, r_.expect, true) && hash == r_.expect.content.hash)
+    return dispose_of_file(at, *stat, current);
+  Content content{Kind::file,           hash, stat->print.size, stat->synced_mode(),
+                  stat->print.mtime_ns, {}};
+  if (!stable ||
+      !f_.limbo.keep_late(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}},
+                          stat->links)) {
     return to_limbo(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
   }
   const std::string version = names::version(hash);

@@ -11,15 +11,19 @@ namespace syncline {
 namespace names = folder_names;
 
 Result<Fingerprint> Folder::restore_directory_time(std::string_view path, std::int64_t mtime_ns) {
-  if (!Impl::is_ours_to_touch(path)) return fail(Error::Code::unsupported, "not a path of the folder");
+  if (!Impl::is_ours_to_touch(path))
+    return fail(Error::Code::unsupported, "not a path of the folder");
   const auto stat = impl_->fs.stat(path);
   if (!stat) return tl::unexpected(stat.error());
   if (stat->type != FileType::directory) return fail(Error::Code::busy, "no directory any more");
   auto set = impl_->fs.set_attributes(path, std::nullopt, mtime_ns);
-  if (!set) return fail(Error::Code::refused, set.error().message);  // it can be read, and is another user's, perhaps
+  if (!set)
+    return fail(Error::Code::refused,
+                set.error().message);  // it can be read, and is another user's, perhaps
   return impl_->fs.stat(path).map([&](const FileStat& after) {
     Fingerprint print = after.print;
-    if (print.mtime_ns != mtime_ns) print.ctime_ns = 0;  // changed again meanwhile: the next scan is not to pass over it
+    if (print.mtime_ns != mtime_ns)
+      print.ctime_ns = 0;  // changed again meanwhile: the next scan is not to pass over it
     return print;
   });
 }
@@ -30,21 +34,24 @@ bool Folder::syncs_before_showing() const { return impl_->strict; }
 std::vector<LateWrite> Folder::settle_limbo(bool at_once) { return impl_->limbo.settle(at_once); }
 std::size_t Folder::limbo_size() const { return impl_->limbo.size(); }
 
-static Result<SharedBytes> read_own(FileSystem& fs, const std::string& name, std::uint64_t offset, std::size_t size) {
+static Result<SharedBytes> read_own(FileSystem& fs, const std::string& name, std::uint64_t offset,
+                                    std::size_t size) {
   if (size > limits::message_bytes) return fail(Error::Code::invalid, "more than a message holds");
   auto file = fs.open(name);
   if (!file) return tl::unexpected(file.error());
   return read_part(**file, offset, size);
 }
 
-Result<SharedBytes> Folder::read_version(const Hash128& hash, std::uint64_t offset, std::size_t size) {
+Result<SharedBytes> Folder::read_version(const Hash128& hash, std::uint64_t offset,
+                                         std::size_t size) {
   auto bytes = read_own(impl_->fs, names::version(hash), offset, size);
   if (bytes || bytes.error().code != Error::Code::not_found) return bytes;
   const std::string unfiled = impl_->limbo.unfiled(hash);
   return unfiled.empty() ? bytes : read_own(impl_->fs, unfiled, offset, size);
 }
 
-Result<SharedBytes> Folder::read_staged(const Hash128& hash, std::uint64_t offset, std::size_t size) {
+Result<SharedBytes> Folder::read_staged(const Hash128& hash, std::uint64_t offset,
+                                        std::size_t size) {
   auto part = read_own(impl_->fs, names::part(hash), offset, size);
   return part ? part : read_own(impl_->fs, names::staged(hash), offset, size);
 }
@@ -54,14 +61,16 @@ bool Folder::has_version(const Hash128& hash, bool verify) {
   const auto stat = impl_->fs.stat(name);
   if (!stat || !verify) return stat.has_value();
   const auto file = impl_->fs.open(name);
-  const auto hashed = file ? hash_file(**file, stat->print.size, impl_->key) : Result<HashedFile>(tl::unexpected(file.error()));
+  const auto hashed = file ? hash_file(**file, stat->print.size, impl_->key)
+                           : Result<HashedFile>(tl::unexpected(file.error()));
   if (hashed && hashed->hash == hash) return true;
   if (hashed) impl_->fs.remove_file(name);
   return false;
 }
 
 std::optional<Record> Folder::loser(const Hash128& hash) {
-  const auto file = impl_->marks ? impl_->fs.open(names::version(hash)) : fail(Error::Code::unsupported, "");
+  const auto file =
+      impl_->marks ? impl_->fs.open(names::version(hash)) : fail(Error::Code::unsupported, "");
   const auto mark = file ? (*file)->mark() : std::nullopt;
   auto loser = mark ? decode_loser(impl_->key, *mark) : std::nullopt;
   return loser && loser->content.hash == hash ? std::move(loser) : std::nullopt;
@@ -85,7 +94,8 @@ Result<std::vector<Hash128>> Folder::versions() {
 
 StageProgress Folder::stage_progress(const Hash128& hash) { return impl_->staging.progress(hash); }
 
-Status Folder::stage_write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size) {
+Status Folder::stage_write(const Hash128& hash, std::uint64_t offset, BytesView piece,
+                           std::uint64_t size) {
   return impl_->staging.write(hash, offset, piece, size);
 }
 
@@ -94,19 +104,22 @@ Status Folder::stage_finish(const Hash128& hash, std::uint64_t size) {
 }
 
 Status Folder::stage_copy(const Hash128& hash, std::uint64_t size, std::string_view from) {
-  if (!Impl::is_ours_to_touch(from)) return fail(Error::Code::unsupported, "not a path of the folder");
+  if (!Impl::is_ours_to_touch(from))
+    return fail(Error::Code::unsupported, "not a path of the folder");
   return impl_->staging.copy(hash, size, from);
 }
 
 Status Folder::stage_copy_version(const Hash128& hash) {
   const Status copied = impl_->staging.copy(hash, std::nullopt, names::version(hash));
-  if (!copied && copied.error().code == Error::Code::invalid) (void)has_version(hash, true);  // rotten: it would keep the whole one out
+  if (!copied && copied.error().code == Error::Code::invalid)
+    (void)has_version(hash, true);  // rotten: it would keep the whole one out
   return copied;
 }
 
 Status Folder::stage_delta(const Hash128& hash, std::uint64_t size, std::string_view base_path,
                            BytesView delta, std::string_view reference_path) {
-  if (!Impl::is_ours_to_touch(base_path)) return fail(Error::Code::unsupported, "not a path of the folder");
+  if (!Impl::is_ours_to_touch(base_path))
+    return fail(Error::Code::unsupported, "not a path of the folder");
   return impl_->staging.patch(hash, size, base_path, delta, reference_path);
 }
 

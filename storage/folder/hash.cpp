@@ -8,9 +8,11 @@
 
 namespace syncline {
 
-Status read_pieces(File& file, std::uint64_t from, std::uint64_t to, const std::function<Status(BytesView)>& take) {
+Status read_pieces(File& file, std::uint64_t from, std::uint64_t to,
+                   const std::function<Status(BytesView)>& take) {
   while (from < to) {
-    const auto piece = read_part(file, from, std::min<std::uint64_t>(to - from, limits::range_bytes));
+    const auto piece =
+        read_part(file, from, std::min<std::uint64_t>(to - from, limits::range_bytes));
     if (!piece) return tl::unexpected(piece.error());
     if (piece->empty()) return fail(Error::Code::busy, "the file became shorter while it was read");
     if (auto taken = take(*piece); !taken) return taken;
@@ -21,7 +23,9 @@ Status read_pieces(File& file, std::uint64_t from, std::uint64_t to, const std::
 
 Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size) {
   const auto room = piece_room(size);
-  return file.read_at(offset, {room.get(), size}).map([&](std::size_t got) { return SharedBytes(room, got); });
+  return file.read_at(offset, {room.get(), size}).map([&](std::size_t got) {
+    return SharedBytes(room, got);
+  });
 }
 
 namespace {
@@ -34,7 +38,8 @@ Result<SharedBytes> read_small(File& file, std::uint64_t size) {
   return SharedBytes(content, size);
 }
 
-Status read_large(File& file, std::uint64_t size, PiecePipeline& pieces, const std::function<Status()>& between) {
+Status read_large(File& file, std::uint64_t size, PiecePipeline& pieces,
+                  const std::function<Status()>& between) {
   constexpr std::uint64_t between_bytes = 1 << 20;
   for (std::uint64_t at = 0; at < size;) {
     const std::span<char> into = pieces.space();
@@ -68,7 +73,8 @@ Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
     builder.update(*out.content);
   } else {
     PiecePipeline hashing(size, [&](BytesView piece) { return builder.update(piece), Status{}; });
-    const auto read = read_large(file, size, hashing, between).and_then([&] { return hashing.end(); });
+    const auto read =
+        read_large(file, size, hashing, between).and_then([&] { return hashing.end(); });
     if (!read) return tl::unexpected(read.error());
     out.hash = builder.file_hash();
   }

@@ -18,7 +18,7 @@ struct Folder::Impl {
   FileSystem& fs;
   const HashKey key;
   const Identity identity;
-  bool marks = false;  // this file system keeps them
+  bool marks = false;   // this file system keeps them
   bool strict = false;  // sync_before_showing()
   Limbo limbo;
   Staging staging;
@@ -26,8 +26,8 @@ struct Folder::Impl {
   struct Owner {
     std::uint32_t uid = 0, gid = 0;
   };
-  // Whose a new entry of this directory is to be (only as root). Remembered for a second: directories rarely
-  // change hands.
+  // Whose a new entry of this directory is to be (only as root). Remembered for a second:
+  // directories rarely change hands.
   std::optional<Owner> owner_in(std::string_view directory);
   // A directory in staging/ with what has been made in it.
   void remove_new(const std::string& made);

@@ -13,7 +13,9 @@ namespace syncline {
 void Limbo::add(Entry entry) {
   entry.since_ns = fs_.now_ns();
   // So young a file may be written once more without a trace in its stamps.
-  if (entry.print.mtime_ns >= entry.print.ctime_ns && std::abs(entry.since_ns - entry.print.mtime_ns) < fs_.stamp_tick_ns()) entry.print = {.inode = entry.print.inode};
+  if (entry.print.mtime_ns >= entry.print.ctime_ns &&
+      std::abs(entry.since_ns - entry.print.mtime_ns) < fs_.stamp_tick_ns())
+    entry.print = {.inode = entry.print.inode};
   const std::lock_guard lock(mutex_);
   entries_.push_back(std::move(entry));
 }
@@ -30,7 +32,8 @@ std::size_t Limbo::size() const {
 
 std::string Limbo::unfiled(const Hash128& hash) const {
   const std::lock_guard lock(mutex_);
-  const auto entry = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& e) { return e.keep && e.known == hash; });
+  const auto entry = std::find_if(entries_.begin(), entries_.end(),
+                                  [&](const Entry& e) { return e.keep && e.known == hash; });
   return entry == entries_.end() ? std::string() : entry->at;
 }
 
@@ -41,7 +44,8 @@ bool Limbo::has_room() {
   }
   auto late = settle(true);
   const std::lock_guard lock(mutex_);
-  late_.insert(late_.end(), std::make_move_iterator(late.begin()), std::make_move_iterator(late.end()));
+  late_.insert(late_.end(), std::make_move_iterator(late.begin()),
+               std::make_move_iterator(late.end()));
   return entries_.size() < limits::limbo_files && late_.size() < limits::limbo_files;
 }
 
@@ -55,7 +59,8 @@ std::vector<LateWrite> Limbo::settle(bool at_once) {
     late.swap(late_);
     std::deque<Entry> later;
     for (Entry& entry : entries_) {
-      entry.since_ns = std::min(entry.since_ns, now);  // the clock was set back: all of it once more
+      entry.since_ns =
+          std::min(entry.since_ns, now);  // the clock was set back: all of it once more
       const bool waits = !at_once && now - entry.since_ns < (entry.blind ? kBlindAgeNs : kAgeNs);
       (waits ? later : due).push_back(std::move(entry));
     }
@@ -80,7 +85,8 @@ Limbo::Verdict Limbo::settle_one(const Entry& entry, std::vector<LateWrite>& lat
   // Another file of the same content has been filed there since: it has an entry of its own.
   if (entry.print.inode != 0 && entry.print.inode != stat->print.inode) return Verdict::done;
   if (stat->print != entry.print) return settle_changed(entry, **file, *stat, late);
-  if (entry.keep) return keep_version(entry.at, entry.known, stat->links) ? Verdict::done : Verdict::waits;
+  if (entry.keep)
+    return keep_version(entry.at, entry.known, stat->links) ? Verdict::done : Verdict::waits;
   if (!entry.at.starts_with(folder_names::kVersions)) fs_.remove_file(entry.at);
   return Verdict::done;
 }
@@ -95,7 +101,8 @@ Limbo::Verdict Limbo::settle_changed(const Entry& entry, File& file, const FileS
     same.print = stat.print;
     return settle_one(same, late);
   }
-  Content content{Kind::file, hashed->hash, stat.print.size, stat.synced_mode(), stat.print.mtime_ns, {}};
+  Content content{Kind::file,         hashed->hash,        stat.print.size,
+                  stat.synced_mode(), stat.print.mtime_ns, {}};
   LateWrite found{entry.path, entry.known, entry.by, {std::move(content), {}}};
   if (!keep_late(entry.at, found, stat.links)) return Verdict::waits;
   late.push_back(std::move(found));
@@ -144,7 +151,8 @@ bool Limbo::is_whole(File& file, const FileStat& stat, const Hash128& hash) cons
 void Limbo::recall(const std::string& note) {
   Bytes bytes(3 * Hash128::size + 2 + limits::path_bytes, '\0');
   auto file = fs_.open(note);
-  const auto size = file ? (*file)->read_at(0, bytes) : Result<std::size_t>(tl::unexpected(file.error()));
+  const auto size =
+      file ? (*file)->read_at(0, bytes) : Result<std::size_t>(tl::unexpected(file.error()));
   Reader r(BytesView(bytes).substr(0, size.value_or(0)));
   LateWrite late;
   Content& content = late.disk.content;
@@ -155,7 +163,9 @@ void Limbo::recall(const std::string& note) {
   const auto kept = fs_.open(folder_names::version(content.hash));
   const auto stat = kept ? (*kept)->stat() : Result<FileStat>(tl::unexpected(kept.error()));
   const bool whole = r.done() && stat && is_whole(**kept, *stat, content.hash);
-  if (!whole) return void(fs_.remove_file(note));  // the bytes are where they were, and say so themselves, or the power took them
+  if (!whole)
+    return void(fs_.remove_file(
+        note));  // the bytes are where they were, and say so themselves, or the power took them
   content.kind = Kind::file;
   content.size = stat->print.size;
   content.mode = stat->synced_mode();

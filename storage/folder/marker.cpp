@@ -21,12 +21,14 @@ std::string marker_text(const Folder::Identity& identity) {
 
 Result<Folder::Identity> parse_marker(std::string_view text) {
   const auto broken = [] {
-    return fail(Error::Code::refused,
-                fmt::format("the marker '{}' cannot be understood: restore or remove it", names::kMarker));
+    return fail(
+        Error::Code::refused,
+        fmt::format("the marker '{}' cannot be understood: restore or remove it", names::kMarker));
   };
   constexpr std::string_view cluster = "cluster ", folder = "\nfolder ";
   constexpr std::size_t hex_bytes = 2 * ClusterId::size;
-  if (text.size() < cluster.size() + hex_bytes + folder.size() || !text.starts_with(cluster)) return broken();
+  if (text.size() < cluster.size() + hex_bytes + folder.size() || !text.starts_with(cluster))
+    return broken();
   const auto id = from_hex(text.substr(cluster.size(), hex_bytes));
   text.remove_prefix(cluster.size() + hex_bytes);
   if (!id || !text.starts_with(folder) || !text.ends_with('\n')) return broken();
@@ -49,12 +51,10 @@ Result<Folder::Identity> read_marker(FileSystem& fs) {
 }
 
 Status no_marker() {
-  return fail(
-      Error::Code::refused,
-      fmt::format(
-          "the marker '{}' is missing: the folder's file system is not mounted, or the folder was emptied "
-          "or replaced; nothing is synced until it is back",
-          names::kMarker));
+  return fail(Error::Code::refused, fmt::format("the marker '{}' is missing: the folder's file "
+                                                "system is not mounted, or the folder was emptied "
+                                                "or replaced; nothing is synced until it is back",
+                                                names::kMarker));
 }
 
 Status check_identity(FileSystem& fs, const Folder::Identity& wanted) {
@@ -78,10 +78,11 @@ Status Folder::create_marker(FileSystem& fs, const Identity& identity) {
   const auto found = read_marker(fs);
   if (found && *found == identity) return {};
   if (found) {
-    return fail(Error::Code::exists,
-                fmt::format("the folder belongs to cluster {} (folder {}) already; remove '{}' in it "
-                            "if that cluster is gone",
-                            to_hex(found->cluster), found->folder, kOwnDirectory));
+    return fail(
+        Error::Code::exists,
+        fmt::format("the folder belongs to cluster {} (folder {}) already; remove '{}' in it "
+                    "if that cluster is gone",
+                    to_hex(found->cluster), found->folder, kOwnDirectory));
   }
   if (found.error().code != Error::Code::not_found) return tl::unexpected(found.error());
   for (const std::string_view directory : {kOwnDirectory, names::kStaging, names::kVersions}) {
@@ -99,7 +100,8 @@ Status Folder::create_marker(FileSystem& fs, const Identity& identity) {
       .and_then([&] { return fs.sync_all(); });
 }
 
-Result<std::unique_ptr<Folder>> Folder::open(FileSystem& fs, const HashKey& key, const Identity& identity) {
+Result<std::unique_ptr<Folder>> Folder::open(FileSystem& fs, const HashKey& key,
+                                             const Identity& identity) {
   if (auto root = fs.check_root(); !root) return tl::unexpected(root.error());
   if (auto ours = check_identity(fs, identity); !ours) return tl::unexpected(ours.error());
   auto impl = std::make_unique<Impl>(fs, key, identity);
@@ -121,10 +123,14 @@ Result<Fingerprint> Folder::marker_print() {
 }
 
 Result<Fingerprint> Folder::renew_marker(const Fingerprint& last) {
-  constexpr std::int64_t coarsest_ns = 2'000'000'000;  // file systems that keep whole seconds, or two
+  constexpr std::int64_t coarsest_ns =
+      2'000'000'000;  // file systems that keep whole seconds, or two
   const std::int64_t younger = std::max(impl_->fs.now_ns(), last.mtime_ns + coarsest_ns);
-  return impl_->fs.open(names::kMarker)  // not open_write(), which would make one where it is gone
-      .and_then([&](const std::unique_ptr<File>& file) { return file->set_attributes(std::nullopt, younger); })
+  return impl_->fs
+      .open(names::kMarker)  // not open_write(), which would make one where it is gone
+      .and_then([&](const std::unique_ptr<File>& file) {
+        return file->set_attributes(std::nullopt, younger);
+      })
       .and_then([&] { return marker_print(); });
 }
 

@@ -10,7 +10,9 @@ namespace syncline::folder_names {
 
 std::string staged(const Hash128& hash) { return fmt::format("{}/{}", kStaging, to_hex(hash)); }
 std::string part(const Hash128& hash) { return fmt::format("{}/{}.part", kStaging, to_hex(hash)); }
-std::string progress(const Hash128& hash) { return fmt::format("{}/{}.have", kStaging, to_hex(hash)); }
+std::string progress(const Hash128& hash) {
+  return fmt::format("{}/{}.have", kStaging, to_hex(hash));
+}
 std::string version(const Hash128& hash) { return fmt::format("{}/{}", kVersions, to_hex(hash)); }
 std::string late(const Hash128& tag) { return fmt::format("{}/{}.late", kStaging, to_hex(tag)); }
 std::string building_directory(unsigned i) {
@@ -52,10 +54,12 @@ static std::string unescape(std::string_view text) {
 }
 
 std::string swap(const Swap& swap) {
-  const std::string name = fmt::format("swap-{:x}-{}-{:x}-{}-{}-", swap.n, swap.keep_old ? 'k' : 'd',
-                                       swap.new_inode, to_hex(swap.new_hash), to_hex(swap.old_hash));
+  const std::string name =
+      fmt::format("swap-{:x}-{}-{:x}-{}-{}-", swap.n, swap.keep_old ? 'k' : 'd', swap.new_inode,
+                  to_hex(swap.new_hash), to_hex(swap.old_hash));
   const std::string path = escape(swap.path);
-  return fmt::format("{}/{}{}", kStaging, name, name.size() + path.size() <= limits::name_bytes ? path : "");
+  return fmt::format("{}/{}{}", kStaging, name,
+                     name.size() + path.size() <= limits::name_bytes ? path : "");
 }
 
 std::optional<Hash128> parse_hash(std::string_view hex) {
@@ -77,7 +81,8 @@ std::optional<std::uint64_t> parse_number(std::string_view text) {
 
 std::optional<unsigned> parse_building_directory(std::string_view name) {
   const auto i = parse_number(name);
-  const bool is_one = i && *i < kBuildingDirectories && (name.size() == 1 || (name.size() == 2 && name[0] != '0'));
+  const bool is_one =
+      i && *i < kBuildingDirectories && (name.size() == 1 || (name.size() == 2 && name[0] != '0'));
   return is_one ? std::optional(static_cast<unsigned>(*i)) : std::nullopt;
 }
 
@@ -98,7 +103,8 @@ std::optional<Found> parse_swap(std::string_view rest) {
   const auto new_hash = parse_hash(next_field(rest));
   const auto old_hash = parse_hash(next_field(rest));
   if (!n || (keep != "k" && keep != "d") || !inode || !new_hash || !old_hash) return std::nullopt;
-  return Found{Found::What::swap, {}, {*n, keep == "k", *inode, *new_hash, *old_hash, unescape(rest)}};
+  return Found{
+      Found::What::swap, {}, {*n, keep == "k", *inode, *new_hash, *old_hash, unescape(rest)}};
 }
 
 }  // namespace

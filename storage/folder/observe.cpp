@@ -19,7 +19,8 @@ using State = Observation::State;
 
 class Observer {
  public:
-  Observer(FileSystem& fs, const HashKey& key, std::string_view path, bool marks) : fs_(fs), key_(key) {
+  Observer(FileSystem& fs, const HashKey& key, std::string_view path, bool marks)
+      : fs_(fs), key_(key) {
     out_.path = path;
     out_.marks = marks;
   }
@@ -59,8 +60,11 @@ Observation& Observer::busy(std::string why) {
   return out_;
 }
 
-// A second write within the same tick of the kernel's clock leaves the same stamps. (The mtime is anybody's to set, and says nothing of that.)
-bool Observer::is_racy(const FileStat& stat, std::int64_t now_ns) const { return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns(); }
+// A second write within the same tick of the kernel's clock leaves the same stamps. (The mtime is
+// anybody's to set, and says nothing of that.)
+bool Observer::is_racy(const FileStat& stat, std::int64_t now_ns) const {
+  return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns();
+}
 
 void Observer::take(Kind kind, const FileStat& stat) {
   out_.state = State::present;
@@ -78,11 +82,13 @@ bool shows(const FileStat& stat, const DiskState& known) {
 }
 
 bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
-  return stat ? shows(*stat, known) : !known.present() && stat.error().code == Error::Code::not_found;
+  return stat ? shows(*stat, known)
+              : !known.present() && stat.error().code == Error::Code::not_found;
 }
 
 void Observer::read_mark(File& file) {
-  if (const auto mark = out_.marks ? file.mark() : std::nullopt) out_.mark = decode_mark(key_, out_.path, *mark, out_.disk.content);
+  if (const auto mark = out_.marks ? file.mark() : std::nullopt)
+    out_.mark = decode_mark(key_, out_.path, *mark, out_.disk.content);
 }
 
 Observation Observer::look(const DiskState& known, bool force, bool is_file) {
@@ -108,12 +114,15 @@ Observation Observer::look(const DiskState& known, bool force, bool is_file) {
       look_at_symlink(*stat);
       break;
     case FileType::file:
-      if (const auto file = fs_.open(out_.path)) look_at_file(**file);
-      else refuse(file.error());
+      if (const auto file = fs_.open(out_.path))
+        look_at_file(**file);
+      else
+        refuse(file.error());
       break;
     case FileType::other:
       out_.state = State::unsupported;
-      out_.problem = fmt::format("'{}' is a device, a socket or a FIFO: it is not synced", out_.path);
+      out_.problem =
+          fmt::format("'{}' is a device, a socket or a FIFO: it is not synced", out_.path);
   }
   return out_;
 }
@@ -152,8 +161,9 @@ void Observer::look_at_symlink(const FileStat& stat) {
   }
 }
 
-// A small file is read under the guard: nobody can write meanwhile, so nothing needs to be asked afterwards.
-// A large one is guarded only until its stamps are old enough to show every later write.
+// A small file is read under the guard: nobody can write meanwhile, so nothing needs to be asked
+// afterwards. A large one is guarded only until its stamps are old enough to show every later
+// write.
 void Observer::look_at_file(File& file) {
   const std::optional<bool> writer = planted(Fault::half_written_published) ? false : file.guard();
   if (writer == true) return void(busy("open for writing"));
@@ -197,48 +207,59 @@ bool Folder::is_unchanged(std::string_view path, const DiskState& known) {
 
 std::vector<bool> Folder::are_unchanged(std::span<const KnownFile> known) {
   std::map<std::string_view, std::vector<std::size_t>> directories;
-  for (std::size_t i = 0; i < known.size(); ++i) directories[parent_path(known[i].path)].push_back(i);
+  for (std::size_t i = 0; i < known.size(); ++i)
+    directories[parent_path(known[i].path)].push_back(i);
   std::vector<bool> out(known.size());
   for (const auto& [directory, places] : directories) {
     std::vector<DirectoryItem> items;
-    for (const std::size_t i : places) items.push_back({known[i].path.substr(directory.empty() ? 0 : directory.size() + 1), FileType::other});
+    for (const std::size_t i : places)
+      items.push_back(
+          {known[i].path.substr(directory.empty() ? 0 : directory.size() + 1), FileType::other});
     const auto stats = impl_->fs.stat_many(directory, items);
-    for (std::size_t i = 0; i < places.size(); ++i) out[places[i]] = is_as_known(stats[i], known[places[i]].disk);
+    for (std::size_t i = 0; i < places.size(); ++i)
+      out[places[i]] = is_as_known(stats[i], known[places[i]].disk);
   }
   return out;
 }
 
 std::optional<Observation> Folder::observe_new(std::string_view path) {
-  return Impl::is_ours_to_touch(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_new() : std::nullopt;
+  return Impl::is_ours_to_touch(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_new()
+                                      : std::nullopt;
 }
 
 std::optional<Observation> Folder::observe_directory(std::string_view path) {
-  return Impl::is_ours_to_touch(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_directory() : std::nullopt;
+  return Impl::is_ours_to_touch(path)
+             ? Observer(impl_->fs, impl_->key, path, false).look_at_directory()
+             : std::nullopt;
 }
 
-Observation Folder::observe(std::string_view path, const DiskState& known, bool force, bool marks, bool is_file) {
+Observation Folder::observe(std::string_view path, const DiskState& known, bool force, bool marks,
+                            bool is_file) {
   if (!Impl::is_ours_to_touch(path)) {
     Observation out;
     out.path = path;
     out.state = State::unsupported;
-    out.problem =
-        fmt::format("a path or a name longer than {} or {} bytes", limits::path_bytes, limits::name_bytes);
+    out.problem = fmt::format("a path or a name longer than {} or {} bytes", limits::path_bytes,
+                              limits::name_bytes);
     return out;
   }
   return Observer(impl_->fs, impl_->key, path, marks && impl_->marks).look(known, force, is_file);
 }
 
-Observation Folder::observe_moved(std::string_view path, const std::string& from, const DiskState& known) {
+Observation Folder::observe_moved(std::string_view path, const std::string& from,
+                                  const DiskState& known) {
   Observation out = observe(path, known);
   if (out.state == State::unchanged) out.state = State::present;
-  if (out.state != State::present || out.disk.content.kind == Kind::symlink || !Impl::is_ours_to_touch(from)) return out;
+  if (out.state != State::present || out.disk.content.kind == Kind::symlink ||
+      !Impl::is_ours_to_touch(from))
+    return out;
   const auto left = impl_->fs.stat(from);
   if (!left && left.error().code == Error::Code::not_found) out.vacated = from;
   return out;
 }
 
-// A fingerprint whose ctime is 0 was taken too soon after a write to be sure; the receiver's hash decides in
-// the end.
+// A fingerprint whose ctime is 0 was taken too soon after a write to be sure; the receiver's hash
+// decides in the end.
 static bool is_still(const Fingerprint& now, Fingerprint expect) {
   if (expect.racy()) expect.ctime_ns = now.ctime_ns;
   return now == expect;
@@ -252,13 +273,15 @@ Result<Hash128> Folder::hash_on_disk(std::string_view path, const DiskState& kno
   if (!hashed) return tl::unexpected(hashed.error());
   const auto stat = (*file)->stat();
   if (!stat) return tl::unexpected(stat.error());
-  if (!is_still(stat->print, known.print)) return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
+  if (!is_still(stat->print, known.print))
+    return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   return hashed->hash;
 }
 
-Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expect, std::uint64_t offset,
-                                 std::size_t size) {
-  if (!Impl::is_ours_to_touch(path)) return fail(Error::Code::unsupported, "not a path of the folder");
+Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expect,
+                                 std::uint64_t offset, std::size_t size) {
+  if (!Impl::is_ours_to_touch(path))
+    return fail(Error::Code::unsupported, "not a path of the folder");
   if (size > limits::message_bytes) return fail(Error::Code::invalid, "more than a message holds");
   auto file = impl_->fs.open(path);
   if (!file) return tl::unexpected(file.error());
@@ -266,13 +289,15 @@ Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expec
   if (!bytes) return bytes;
   const auto stat = (*file)->stat();  // after the read: an earlier change shows as well
   if (!stat) return tl::unexpected(stat.error());
-  if (!is_still(stat->print, expect)) return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
+  if (!is_still(stat->print, expect))
+    return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   return bytes;
 }
 
 namespace {
 
-constexpr std::uint64_t kThreadedDeltaBytes = 256 << 20;  // below it a thread costs more than it saves
+constexpr std::uint64_t kThreadedDeltaBytes = 256
+                                              << 20;  // below it a thread costs more than it saves
 constexpr std::size_t kDeltaThreadsMax = 4;
 
 void run_in_threads(std::span<const std::function<void()>> tasks) {
@@ -290,21 +315,24 @@ void run_in_threads(std::span<const std::function<void()>> tasks) {
 
 }  // namespace
 
-Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expect, const Signature& base,
-                                 const Signature* own, const Hash128& base_hash, const Hash128& hash, std::size_t max_bytes,
-                                 const std::optional<KnownFile>& reference) {
-  if (!Impl::is_ours_to_touch(path)) return fail(Error::Code::unsupported, "not a path of the folder");
+Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expect,
+                                 const Signature& base, const Signature* own,
+                                 const Hash128& base_hash, const Hash128& hash,
+                                 std::size_t max_bytes, const std::optional<KnownFile>& reference) {
+  if (!Impl::is_ours_to_touch(path))
+    return fail(Error::Code::unsupported, "not a path of the folder");
   if (base.file_hash != base_hash)
     return fail(Error::Code::invalid, "the signature is that of another content");
   auto file = impl_->fs.open(path);
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();
   if (!stat) return tl::unexpected(stat.error());
-  if (!is_still(stat->print, expect)) return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
+  if (!is_still(stat->print, expect))
+    return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   Bytes delta;
-  const auto source = DeltaSource::from(stat->print.size, [&](std::uint64_t offset, std::span<char> into) {
-    return (*file)->read_at(offset, into);
-  });
+  const auto source = DeltaSource::from(
+      stat->print.size,
+      [&](std::uint64_t offset, std::span<char> into) { return (*file)->read_at(offset, into); });
   const auto sink = [&](BytesView piece) {
     delta += piece;
     return Status{};
@@ -314,13 +342,16 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   options.target_signature = own;
   if (reference) {
     const auto read_reference = [this, &reference](std::uint64_t offset, std::span<char> into) {
-      const auto bytes = read(reference->path, reference->disk.print, offset, std::min(into.size(), limits::message_bytes));
+      const auto bytes = read(reference->path, reference->disk.print, offset,
+                              std::min(into.size(), limits::message_bytes));
       return bytes.map([&](BytesView got) { return got.copy(into.data(), got.size()); });
     };
-    options.reference = {reference->disk.content.hash, reference->disk.content.size, read_reference};
+    options.reference = {reference->disk.content.hash, reference->disk.content.size,
+                         read_reference};
   }
   if (stat->print.size >= kThreadedDeltaBytes) {
-    options.lanes = std::clamp<std::size_t>(std::thread::hardware_concurrency(), 1, kDeltaThreadsMax);
+    options.lanes =
+        std::clamp<std::size_t>(std::thread::hardware_concurrency(), 1, kDeltaThreadsMax);
     options.run = run_in_threads;
   }
   const auto made = syncline::make_delta(base, impl_->key, source, hash, sink, options);

@@ -10,10 +10,13 @@
 
 namespace syncline {
 
-static constexpr std::uint64_t kThreadedBytes = 16 << 20;  // below it a thread costs more than it saves
+static constexpr std::uint64_t kThreadedBytes =
+    16 << 20;  // below it a thread costs more than it saves
 
 PiecePipeline::PiecePipeline(std::uint64_t content_bytes, Take take)
-    : piece_bytes_(static_cast<std::size_t>(std::clamp<std::uint64_t>(content_bytes, 1, limits::range_bytes))), take_(std::move(take)) {
+    : piece_bytes_(static_cast<std::size_t>(
+          std::clamp<std::uint64_t>(content_bytes, 1, limits::range_bytes))),
+      take_(std::move(take)) {
   if (content_bytes < kThreadedBytes) return;
   try {
     thread_ = std::thread([this] { work(); });

@@ -11,8 +11,9 @@
 
 namespace syncline {
 
-// Hands a content in order, and in equal pieces, to `take`: for a large one on a thread of its own, while its owner makes the next piece. To
-// read, to hash and to write take about as long each. The owner's calls come from one thread.
+// Hands a content in order, and in equal pieces, to `take`: for a large one on a thread of its own,
+// while its owner makes the next piece. To read, to hash and to write take about as long each. The
+// owner's calls come from one thread.
 class PiecePipeline {
  public:
   // Every piece but the last has limits::range_bytes.
@@ -24,7 +25,8 @@ class PiecePipeline {
 
   // Where the next bytes go, one at least; waits until there is room.
   std::span<char> space();
-  // The next bytes, in that room or elsewhere. An error of `take`, which gets nothing more after it, comes from here or from end().
+  // The next bytes, in that room or elsewhere. An error of `take`, which gets nothing more after
+  // it, comes from here or from end().
   Status add(BytesView bytes);
   // When all was taken. Only the destructor may follow.
   Status end();
@@ -44,7 +46,7 @@ class PiecePipeline {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::array<Slot, kSlots> slots_;
-  std::size_t filled_ = 0;  // of the current slot; the owner's alone
+  std::size_t filled_ = 0;              // of the current slot; the owner's alone
   std::uint64_t added_ = 0, done_ = 0;  // pieces
   bool ended_ = false;
   Status status_;

@@ -45,10 +45,14 @@ class Rooms {
 }  // namespace
 
 std::shared_ptr<char[]> piece_room(std::size_t bytes) {
-  if (bytes > limits::message_bytes || bytes < limits::range_bytes / 2) return std::make_shared_for_overwrite<char[]>(bytes);
-  static const auto small = std::make_shared<Rooms>(limits::range_bytes), large = std::make_shared<Rooms>(limits::message_bytes);
-  const auto& rooms = bytes <= limits::range_bytes ? small : large;  // lives as long as its last piece
-  return {rooms->take().release(), [rooms = rooms](char* room) { rooms->give_back(std::unique_ptr<char[]>(room)); }};
+  if (bytes > limits::message_bytes || bytes < limits::range_bytes / 2)
+    return std::make_shared_for_overwrite<char[]>(bytes);
+  static const auto small = std::make_shared<Rooms>(limits::range_bytes),
+                    large = std::make_shared<Rooms>(limits::message_bytes);
+  const auto& rooms =
+      bytes <= limits::range_bytes ? small : large;  // lives as long as its last piece
+  return {rooms->take().release(),
+          [rooms = rooms](char* room) { rooms->give_back(std::unique_ptr<char[]>(room)); }};
 }
 
 }  // namespace syncline

@@ -15,7 +15,8 @@ namespace syncline {
 namespace names = folder_names;
 
 constexpr std::uint64_t kNotedEvery = 16 << 20;  // what comes again at most, after a restart
-constexpr std::ptrdiff_t kHashersMax = 32;  // contents hashed as they come; others are read in the end
+constexpr std::ptrdiff_t kHashersMax =
+    32;  // contents hashed as they come; others are read in the end
 
 Status Staging::open() {
   const auto make = [this](std::string_view directory) {
@@ -44,8 +45,8 @@ Status Staging::open() {
     if (found->what == names::Found::What::staged)
       fs_.replace(names::staged(found->hash), names::part(found->hash));
   }
-  // Jobs of a Folder that was open before on the same directory may still be at work with the numbers that it had: those were counted from
-  // an earlier time, one by one.
+  // Jobs of a Folder that was open before on the same directory may still be at work with the
+  // numbers that it had: those were counted from an earlier time, one by one.
   first_ = std::max(first_, static_cast<std::uint64_t>(std::max<std::int64_t>(fs_.now_ns(), 0)));
   next_ = first_;
   return {};
@@ -58,7 +59,8 @@ Result<std::vector<std::string>> Staging::list() {
     const auto items = fs_.list(directory);
     if (!items) return tl::unexpected(items.error());
     for (const DirectoryItem& item : *items) {
-      const bool is_one_of_them = directory == names::kStaging && names::parse_building_directory(item.name);
+      const bool is_one_of_them =
+          directory == names::kStaging && names::parse_building_directory(item.name);
       if (!is_one_of_them) out.push_back(directory + '/' + item.name);
     }
   }
@@ -79,7 +81,8 @@ Staging::Part Staging::load(const Hash128& hash) {
   }
   // Whole ranges only: the end of the file may be half a write.
   part.have -= part.have % limits::range_bytes;
-  if (auto file = fs_.open_write(names::part(hash)); !file || !(*file)->truncate(part.have)) part.have = 0;
+  if (auto file = fs_.open_write(names::part(hash)); !file || !(*file)->truncate(part.have))
+    part.have = 0;
   fs_.remove_file(names::progress(hash));
   return part;
 }
@@ -115,15 +118,20 @@ StageProgress Staging::progress(const Hash128& hash) {
   return {loaded ? (*loaded)->have : 0};
 }
 
-// Written before the first piece out of turn, since the size of the file tells nothing from then on, and again from time to time.
+// Written before the first piece out of turn, since the size of the file tells nothing from then
+// on, and again from time to time.
 Status Staging::note(const Hash128& hash, Part& part) {
   std::array<char, 8> raw{};
-  for (std::size_t i = 0; i < raw.size(); ++i) raw[i] = static_cast<char>(part.have >> (56 - 8 * i));
+  for (std::size_t i = 0; i < raw.size(); ++i)
+    raw[i] = static_cast<char>(part.have >> (56 - 8 * i));
   auto file = fs_.open_write(names::progress(hash));
   if (!file) return tl::unexpected(file.error());
   const Status written = (*file)->write_at(0, {raw.data(), raw.size()});
-  if (written) part.noted = part.have;
-  else if (!part.noted) fs_.remove_file(names::progress(hash));  // there is no gap yet, and it would say that there is nothing
+  if (written)
+    part.noted = part.have;
+  else if (!part.noted)
+    fs_.remove_file(
+        names::progress(hash));  // there is no gap yet, and it would say that there is nothing
   return written;
 }
 
@@ -131,7 +139,8 @@ Status Staging::note(const Hash128& hash, Part& part) {
 void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
   const auto stat = file.stat();
   const std::lock_guard lock(mutex_);
-  const auto hashers = std::count_if(parts_.begin(), parts_.end(), [](const auto& item) { return item.second.hashing; });
+  const auto hashers = std::count_if(parts_.begin(), parts_.end(),
+                                     [](const auto& item) { return item.second.hashing; });
   if (!stat || hashers >= kHashersMax) return;
   part.hashing = true;
   part.inode = stat->print.inode;
@@ -139,7 +148,8 @@ void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
   if (size > 0) part.hasher->expect(size);
 }
 
-// Hashes what is contiguous by now: the piece itself, and what came before its turn, which is read from the page cache.
+// Hashes what is contiguous by now: the piece itself, and what came before its turn, which is read
+// from the page cache.
 void Staging::Part::hash(File& file, std::uint64_t offset, BytesView piece) {
   if (offset < hashed) hasher.reset();  // written over
   if (!hasher) return;
@@ -151,7 +161,8 @@ void Staging::Part::hash(File& file, std::uint64_t offset, BytesView piece) {
   if (hashed < have && !read_pieces(file, hashed, have, take)) hasher.reset();
 }
 
-Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size) {
+Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece,
+                      std::uint64_t size) {
   if (offset > limits::file_bytes || piece.size() > limits::file_bytes - offset) {
     return fail(Error::Code::invalid, "a piece beyond the largest file");
   }
@@ -186,11 +197,13 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
     }
   }
   part.hash(file, offset, piece);
-  if (part.noted && part.have >= *part.noted + kNotedEvery) (void)note(hash, part);  // else the older one stands
+  if (part.noted && part.have >= *part.noted + kNotedEvery)
+    (void)note(hash, part);  // else the older one stands
   return {};
 }
 
-static std::shared_ptr<const Signature> wanted_signature(SignatureBuilder& builder, std::uint64_t size) {
+static std::shared_ptr<const Signature> wanted_signature(SignatureBuilder& builder,
+                                                         std::uint64_t size) {
   if (size < limits::signature_min_file_bytes) return nullptr;
   auto signature = builder.finish();
   return signature ? std::make_shared<const Signature>(*std::move(signature)) : nullptr;
@@ -223,7 +236,8 @@ Status Staging::finish(const Hash128& hash, std::uint64_t size) {
   return verify(names::part(hash), hash, size);
 }
 
-Status Staging::verify(const std::string& at, const Hash128& hash, std::optional<std::uint64_t> size) {
+Status Staging::verify(const std::string& at, const Hash128& hash,
+                       std::optional<std::uint64_t> size) {
   auto file = fs_.open(at);
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();
@@ -233,12 +247,14 @@ Status Staging::verify(const std::string& at, const Hash128& hash, std::optional
   const bool fits = hashed->hash == hash && (!size || stat->print.size == *size);
   if (!fits && !planted(Fault::base_not_compared)) {
     fs_.remove_file(at);
-    return fail(Error::Code::invalid, fmt::format("the content does not have the hash {}", to_hex(hash)));
+    return fail(Error::Code::invalid,
+                fmt::format("the content does not have the hash {}", to_hex(hash)));
   }
   return accept(at, hash, hashed->signature);
 }
 
-Status Staging::accept(const std::string& at, const Hash128& hash, std::shared_ptr<const Signature> signature) {
+Status Staging::accept(const std::string& at, const Hash128& hash,
+                       std::shared_ptr<const Signature> signature) {
   if (auto moved = fs_.replace(at, names::staged(hash)); !moved) return moved;
   remember(hash, std::move(signature));
   if (forget(hash)) {  // it was on its way as well
@@ -248,8 +264,10 @@ Status Staging::accept(const std::string& at, const Hash128& hash, std::shared_p
   return {};
 }
 
-Status Staging::copy(const Hash128& hash, std::optional<std::uint64_t> size, std::string_view from) {
-  if (const auto whole = fs_.stat(names::staged(hash)); whole && (!size || whole->print.size == *size))
+Status Staging::copy(const Hash128& hash, std::optional<std::uint64_t> size,
+                     std::string_view from) {
+  if (const auto whole = fs_.stat(names::staged(hash));
+      whole && (!size || whole->print.size == *size))
     return {};
   const auto source = fs_.stat(from);
   if (!source) return tl::unexpected(source.error());
@@ -264,8 +282,8 @@ Status Staging::copy(const Hash128& hash, std::optional<std::uint64_t> size, std
   return verified;
 }
 
-Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view base_path, BytesView delta,
-                      std::string_view reference_path) {
+Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view base_path,
+                      BytesView delta, std::string_view reference_path) {
   const auto header = peek_delta_header(delta.substr(0, kDeltaHeaderBytesMax));
   if (!header) return tl::unexpected(header.error());
   if (header->target_hash != hash || header->target_bytes != size) {
@@ -273,12 +291,16 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
   }
   auto base = fs_.open(base_path);
   if (!base) return tl::unexpected(base.error());
-  Bytes reference(static_cast<std::size_t>(header->reference_bytes), '\0');  // where it is another by now, the target's hash will tell
+  Bytes reference(static_cast<std::size_t>(header->reference_bytes),
+                  '\0');  // where it is another by now, the target's hash will tell
   if (!reference.empty()) {
-    if (reference_path.empty()) return fail(Error::Code::not_found, "what the delta refers to is not here");
+    if (reference_path.empty())
+      return fail(Error::Code::not_found, "what the delta refers to is not here");
     const auto file = fs_.open(reference_path);
     if (!file) return tl::unexpected(file.error());
-    const auto read = [&](std::uint64_t offset, std::span<char> into) { return (*file)->read_at(offset, into); };
+    const auto read = [&](std::uint64_t offset, std::span<char> into) {
+      return (*file)->read_at(offset, into);
+    };
     if (const Status got = read_exactly(read, 0, reference); !got) return got;
   }
   const std::string at = names::building(next_number());
@@ -299,10 +321,14 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
     builder.update(piece);
     return writing.add(piece);
   };
-  DeltaPatcher patcher(*header, read_base, put, nullptr, reference, [&] { return writing.space(); });  // hashed here, with the signature
-  auto patched = patcher.update(delta).and_then([&] { return patcher.finish(); }).and_then([&] { return writing.end(); });
+  DeltaPatcher patcher(*header, read_base, put, nullptr, reference,
+                       [&] { return writing.space(); });  // hashed here, with the signature
+  auto patched = patcher.update(delta).and_then([&] { return patcher.finish(); }).and_then([&] {
+    return writing.end();
+  });
   if (patched && builder.file_hash() != hash && !planted(Fault::base_not_compared))
-    patched = fail(Error::Code::invalid, fmt::format("what the delta makes does not have the hash {}", to_hex(hash)));
+    patched = fail(Error::Code::invalid,
+                   fmt::format("what the delta makes does not have the hash {}", to_hex(hash)));
   if (patched) patched = accept(at, hash, wanted_signature(builder, size));
   if (!patched) fs_.remove_file(at);
   return patched;
@@ -320,7 +346,9 @@ void Staging::drop(const Hash128& hash) {
 
 void Staging::remember(const Hash128& hash, std::shared_ptr<const Signature> signature) {
   if (!signature) return;
-  const auto cost = [](const Signature& s) { return s.blocks() * (Hash128::size + sizeof(std::uint32_t)); };
+  const auto cost = [](const Signature& s) {
+    return s.blocks() * (Hash128::size + sizeof(std::uint32_t));
+  };
   const std::lock_guard lock(mutex_);
   std::erase_if(signatures_, [&](const auto& known) {
     if (known.first == hash) signature_bytes_ -= cost(*known.second);

@@ -16,10 +16,12 @@ static Hash128 hash_for_name(const Content& content, const HashKey& key) {
 
 std::string Applier::swap_name(std::uint64_t new_inode) {
   return names::swap({f_.staging.next_number(), r_.keep_displaced, new_inode,
-                      hash_for_name(r_.content, f_.key), hash_for_name(r_.expect.content, f_.key), r_.path});
+                      hash_for_name(r_.content, f_.key), hash_for_name(r_.expect.content, f_.key),
+                      r_.path});
 }
 
-// Looks at what came out. False when it is not the expected old version, or when that cannot be told (FileType::other: not even what it is).
+// Looks at what came out. False when it is not the expected old version, or when that cannot be
+// told (FileType::other: not even what it is).
 bool Applier::came_as_expected(const std::string& at, const Current& current, FileStat& came) {
   const auto stat = f_.fs.stat(at);
   came = stat ? *stat : FileStat{};
@@ -31,8 +33,8 @@ bool Applier::came_as_expected(const std::string& at, const Current& current, Fi
     return target && *target == r_.expect.content.target;
   }
   if (came.type != FileType::file) return true;
-  // Size and mtime tell nothing where a second write within one tick of the clock could have left them as
-  // they were.
+  // Size and mtime tell nothing where a second write within one tick of the clock could have left
+  // them as they were.
   const bool young = std::abs(f_.fs.now_ns() - came.print.mtime_ns) < f_.fs.stamp_tick_ns();
   if (!r_.expect.print.racy() && (current.guarded || !young)) return true;
   const auto file = f_.fs.open(at);
@@ -41,9 +43,11 @@ bool Applier::came_as_expected(const std::string& at, const Current& current, Fi
   return hashed && hashed->hash == r_.expect.content.hash;
 }
 
-// An application that wants to write is held in open(), and it is the old version that it has in its hand.
+// An application that wants to write is held in open(), and it is the old version that it has in
+// its hand.
 bool Applier::waits_for(const Current& current, const FileStat& came) {
-  return current.guarded && current.file->guard_broken() && came.print.inode == current.stat.print.inode;
+  return current.guarded && current.file->guard_broken() &&
+         came.print.inode == current.stat.print.inode;
 }
 
 void Applier::swap_in(Built& built, Current& current) {
@@ -56,7 +60,8 @@ void Applier::swap_in(Built& built, Current& current) {
   built.at = at;
   const auto exchanged = f_.fs.exchange(at, r_.path);
   if (!exchanged && exchanged.error().code == Error::Code::unsupported) {
-    const bool directory = current.stat.type == FileType::directory || r_.content.kind == Kind::directory;
+    const bool directory =
+        current.stat.type == FileType::directory || r_.content.kind == Kind::directory;
     return directory ? swap_by_steps(built, current) : swap_by_link(built, current);
   }
   if (!exchanged) {
@@ -85,17 +90,20 @@ void Applier::swap_by_link(Built& built, Current& current) {
     return discard(built);
   }
   const auto second = f_.fs.stat(aside);
-  if (!second || !is_as_expected(*second, r_.expect, true)) return give_up(aside, built, Outcome::changed);
+  if (!second || !is_as_expected(*second, r_.expect, true))
+    return give_up(aside, built, Outcome::changed);
   if (waits_for(current, *second)) return give_up(aside, built, Outcome::busy);
   const auto visible = f_.fs.stat(r_.path);
-  if (!visible || visible->print.inode != second->print.inode) return give_up(aside, built, Outcome::changed);
+  if (!visible || visible->print.inode != second->print.inode)
+    return give_up(aside, built, Outcome::changed);
   if (auto replaced = f_.fs.replace(built.at, r_.path); !replaced) {
     give_up(aside, built, Outcome::failed);
     return fail_with(replaced.error());
   }
   FileStat came;
   const bool expected = came_as_expected(aside, current, came);
-  if (came.type == FileType::other) came = *second;  // it cannot be put back; what it is was seen before
+  if (came.type == FileType::other)
+    came = *second;  // it cannot be put back; what it is was seen before
   settle_new(built);
   dispose(aside, came, expected, current, &built);
 }
@@ -106,8 +114,8 @@ void Applier::give_up(const std::string& aside, Built& built, Outcome outcome) {
   discard(built);
 }
 
-// For file systems without exchange, where one of the two is a directory: for a moment there is nothing at
-// the path.
+// For file systems without exchange, where one of the two is a directory: for a moment there is
+// nothing at the path.
 void Applier::swap_by_steps(Built& built, Current& current) {
   const std::string aside = swap_name(built.print.inode);
   if (auto moved = f_.fs.rename_new(r_.path, aside); !moved) {
@@ -161,8 +169,8 @@ void Applier::take_out(Current& current) {
   dispose(at, came, expected, current, nullptr);
 }
 
-// Undoes the exchange. What comes out now is ours again, if nobody found it in the short time that it was
-// visible.
+// Undoes the exchange. What comes out now is ours again, if nobody found it in the short time that
+// it was visible.
 bool Applier::exchange_back(const std::string& at, Built& built) {
   if (!f_.fs.exchange(at, r_.path)) return false;
   const auto stat = f_.fs.stat(at);
@@ -170,17 +178,23 @@ bool Applier::exchange_back(const std::string& at, Built& built) {
   if (stat->type == FileType::directory) {
     f_.fs.remove_directory(at);
   } else if (stat->type == FileType::symlink) {
-    const bool is_ours = r_.content.kind == Kind::symlink && f_.fs.read_link(at).value_or("") == r_.content.target;
-    if (!is_ours && f_.fs.exchange(at, r_.path)) return false;  // an application has put it there since: it stays
+    const bool is_ours =
+        r_.content.kind == Kind::symlink && f_.fs.read_link(at).value_or("") == r_.content.target;
+    if (!is_ours && f_.fs.exchange(at, r_.path))
+      return false;  // an application has put it there since: it stays
     f_.fs.remove_file(at);
   } else {
-    const bool untouched = stat->print.inode == built.print.inode && stat->print.size == built.print.size &&
+    const bool untouched = stat->print.inode == built.print.inode &&
+                           stat->print.size == built.print.size &&
                            stat->print.mtime_ns == built.print.mtime_ns;
     if (untouched && built.was_staged) {
       f_.fs.replace(at, names::part(r_.content.hash));  // to be verified again before it is used
     } else {
-      // It was visible: by its old name a start after a kill would take it for a file that nobody has written to.
-      const std::string seen = names::swap({f_.staging.next_number(), false, 0, hash_for_name(r_.expect.content, f_.key), r_.content.hash, r_.path});
+      // It was visible: by its old name a start after a kill would take it for a file that nobody
+      // has written to.
+      const std::string seen =
+          names::swap({f_.staging.next_number(), false, 0, hash_for_name(r_.expect.content, f_.key),
+                       r_.content.hash, r_.path});
       to_limbo(f_.fs.replace(at, seen) ? seen : at, r_.content.hash, {}, false);
     }
   }

@@ -1,4 +1,5 @@
-// A renamed file or directory: it is to go from one path and to come at another, and moves, whatever its size.
+// A renamed file or directory: it is to go from one path and to come at another, and moves,
+// whatever its size.
 #include <map>
 #include <utility>
 
@@ -7,15 +8,17 @@
 
 namespace syncline {
 
-// Made ready like a new file: out of sight, under a name by which it is found after a crash. What an application does with it meanwhile it
-// does as to a file that is renamed under its hands; one that opens it for writing before it is visible again gets it where it was.
+// Made ready like a new file: out of sight, under a name by which it is found after a crash. What
+// an application does with it meanwhile it does as to a file that is renamed under its hands; one
+// that opens it for writing before it is visible again gets it where it was.
 bool Applier::take_file(Built& built) {
   if (f_.fs.stat(r_.path)) return set(Outcome::changed), false;  // it would only go to and fro
   set(Outcome::no_content);
   auto opened = f_.fs.open(r_.from);
   if (!opened || (*opened)->guard() != false) return false;
   const auto stat = (*opened)->stat();
-  const bool known = stat && !r_.from_known.print.racy() && is_as_expected(*stat, r_.from_known, false);
+  const bool known =
+      stat && !r_.from_known.print.racy() && is_as_expected(*stat, r_.from_known, false);
   if (!known || stat->links != 1 || r_.from_known.content != r_.content) return false;
   const std::string at = swap_name(stat->print.inode);
   if (!f_.fs.rename_new(r_.from, at)) return false;
@@ -30,7 +33,9 @@ bool Applier::take_file(Built& built) {
 void Applier::give_back(Built& built) {
   const std::string at = std::exchange(built.at, {});
   if (f_.fs.rename_new(at, r_.from)) return note_given_back(built);
-  f_.limbo.add({at, r_.from, r_.from_known.content.hash, {}, {}, false, 0, false});  // something else is there by now
+  f_.limbo.add(
+      {at, r_.from, r_.from_known.content.hash, {}, {}, false, 0, false});  // something else is
+                                                                            // there by now
 }
 
 // Renamed to and fro it has another ctime, and would have to be read to be known again.
@@ -43,7 +48,8 @@ void Applier::note_given_back(const Built& built) {
   if (now->print == as_built) out_.given_back = now->print;
 }
 
-// Whatever an application changes in it between the look and the rename goes along, as it would by the application's own rename.
+// Whatever an application changes in it between the look and the rename goes along, as it would by
+// the application's own rename.
 void Applier::move_directory() {
   if (f_.fs.stat(r_.path)) return set(Outcome::changed);
   if (!is_all_known() || !f_.fs.rename_new(r_.from, r_.path)) return set(Outcome::no_content);
@@ -58,10 +64,12 @@ void Applier::move_directory() {
 
 constexpr std::uint64_t kHashedMax = 1 << 30;  // of such as follow, in one directory
 
-// The stamps of a file that was written a moment before it was looked at do not tell whether it was written once more.
+// The stamps of a file that was written a moment before it was looked at do not tell whether it was
+// written once more.
 bool Applier::has_hash(const KnownFile& known) {
   const auto file = f_.fs.open(known.path);
-  const auto hashed = file ? hash_file(**file, known.disk.content.size, f_.key) : Result<HashedFile>(tl::unexpected(file.error()));
+  const auto hashed = file ? hash_file(**file, known.disk.content.size, f_.key)
+                           : Result<HashedFile>(tl::unexpected(file.error()));
   return hashed && hashed->hash == known.disk.content.hash;
 }
 
@@ -79,7 +87,8 @@ bool Applier::is_all_known() {
     const auto there = f_.fs.list(directory);
     if (!there || there->size() != all.size()) return false;
     std::vector<DirectoryItem> items;
-    for (const KnownFile* known : all) items.push_back({known->path.substr(directory.size() + 1), FileType::other});
+    for (const KnownFile* known : all)
+      items.push_back({known->path.substr(directory.size() + 1), FileType::other});
     const auto stats = f_.fs.stat_many(directory, items);
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (!stats[i] || !is_as_expected(*stats[i], all[i]->disk, false)) return false;

@@ -8,9 +8,13 @@ namespace {
 constexpr std::uint8_t kFormat = 2, kLoserFormat = 3;
 constexpr std::size_t kTagBytes = 8, kContentTagBytes = 4;
 
-Bytes tag(const HashKey& key, const Writer& of, std::size_t size = kTagBytes) { return Bytes(key.hash(of.data()).view().substr(0, size)); }
+Bytes tag(const HashKey& key, const Writer& of, std::size_t size = kTagBytes) {
+  return Bytes(key.hash(of.data()).view().substr(0, size));
+}
 
-std::uint32_t low_size(const Content& content) { return static_cast<std::uint32_t>(content.size & 0xffff'ffff); }
+std::uint32_t low_size(const Content& content) {
+  return static_cast<std::uint32_t>(content.size & 0xffff'ffff);
+}
 
 Bytes owner_tag(const HashKey& key, std::string_view path, const Dot& dot, Hlc hlc) {
   Writer w;
@@ -32,23 +36,28 @@ Bytes content_tag(const HashKey& key, const Content& content) {
 
 }  // namespace
 
-Bytes encode_mark(const HashKey& key, std::string_view path, const Dot& dot, Hlc hlc, const Content& content) {
+Bytes encode_mark(const HashKey& key, std::string_view path, const Dot& dot, Hlc hlc,
+                  const Content& content) {
   Writer w;
   w.u8(kFormat), w.id(dot.actor), w.u64(dot.seq), w.u64(hlc.value);
-  w.raw(owner_tag(key, path, dot, hlc)), w.raw(attribute_tag(key, content)), w.raw(content_tag(key, content)), w.u32(low_size(content));
+  w.raw(owner_tag(key, path, dot, hlc)), w.raw(attribute_tag(key, content)),
+      w.raw(content_tag(key, content)), w.u32(low_size(content));
   return w.take();
 }
 
-std::optional<VersionMark> decode_mark(const HashKey& key, std::string_view path, BytesView mark, const Content& found) {
+std::optional<VersionMark> decode_mark(const HashKey& key, std::string_view path, BytesView mark,
+                                       const Content& found) {
   Reader r(mark);
   const std::uint8_t format = r.u8();
   VersionMark out;
   out.dot.actor = r.id<ActorId>();
   out.dot.seq = r.u64();
   out.hlc.value = r.u64();
-  const BytesView owner = r.raw(kTagBytes), attributes = r.raw(kTagBytes), content = r.raw(kContentTagBytes);
+  const BytesView owner = r.raw(kTagBytes), attributes = r.raw(kTagBytes),
+                  content = r.raw(kContentTagBytes);
   out.as_long = r.u32() <= low_size(found);
-  if (!r.done() || format != kFormat || owner != owner_tag(key, path, out.dot, out.hlc)) return std::nullopt;
+  if (!r.done() || format != kFormat || owner != owner_tag(key, path, out.dot, out.hlc))
+    return std::nullopt;
   out.untouched = attributes == attribute_tag(key, found);
   out.whole = content == content_tag(key, found);
   return out;

@@ -35,8 +35,8 @@ void append_path(Bytes& key, std::string_view path) {
   std::replace(key.begin() + at, key.end(), '/', '\0');
   if (is_short) return;
   unsigned char hash[kPathHashBytes];
-  crypto_generichash(hash, sizeof hash, reinterpret_cast<const unsigned char*>(path.data()), path.size(),
-                     nullptr, 0);
+  crypto_generichash(hash, sizeof hash, reinterpret_cast<const unsigned char*>(path.data()),
+                     path.size(), nullptr, 0);
   key.append(reinterpret_cast<const char*>(hash), sizeof hash);
 }
 
@@ -60,7 +60,8 @@ std::uint8_t flags_of(const PathEntry& e) {
   if (e.live && d.dot == e.live->dot && d.context == e.live->context && d.hlc == e.live->hlc)
     flags |= kSameVersion;
   if (e.live && d.state.content == e.live->content) flags |= kSameContent;
-  if (d.state.print.size == d.state.content.size && d.state.print.mtime_ns == d.state.content.mtime_ns)
+  if (d.state.print.size == d.state.content.size &&
+      d.state.print.mtime_ns == d.state.content.mtime_ns)
     flags |= kPlainPrint;
   if (d.state.print.ctime_ns == 0) flags |= kRacy;
   return flags;
@@ -154,7 +155,8 @@ Bytes content_key(const Hash128& hash, FolderId folder, std::string_view path) {
 }
 
 Bytes conflict_key(Table table, FolderId folder, std::string_view path) {
-  return entry_key(table, folder, path).append(2, '\0');  // no path goes on like this: names are not empty
+  return entry_key(table, folder, path)
+      .append(2, '\0');  // no path goes on like this: names are not empty
 }
 
 Bytes conflict_key(Table table, FolderId folder, std::string_view path, const Dot& loser) {
@@ -171,7 +173,9 @@ Bytes loser_key(const Hash128& hash, const Dot& loser) {
   return key;
 }
 
-Bytes name_key(Table table, std::string_view name) { return Bytes(1, static_cast<char>(table)).append(name); }
+Bytes name_key(Table table, std::string_view name) {
+  return Bytes(1, static_cast<char>(table)).append(name);
+}
 
 Bytes prefix_end(Bytes prefix) {
   while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
@@ -188,7 +192,8 @@ std::uint64_t seq_of(BytesView key) {
 std::optional<EntryKey> parse_entry_key(BytesView key) {
   Reader r(key);
   const char table = static_cast<char>(r.u8());
-  if (table != static_cast<char>(Table::live) && table != static_cast<char>(Table::dead)) return std::nullopt;
+  if (table != static_cast<char>(Table::live) && table != static_cast<char>(Table::dead))
+    return std::nullopt;
   EntryKey out;
   out.folder = static_cast<FolderId>(r.count(UINT32_MAX));
   out.path_key = r.raw(r.left());
@@ -200,11 +205,13 @@ Bytes encode_entry(std::string_view path, const PathEntry& e) {
   constexpr std::size_t roughly = 128;  // without what may be long
   const std::uint8_t flags = flags_of(e);
   Writer w;
-  w.reserve(roughly + (path.size() >= kPathKeyBytes ? path.size() : 0) + (e.live ? e.live->content.target.size() : 0));
+  w.reserve(roughly + (path.size() >= kPathKeyBytes ? path.size() : 0) +
+            (e.live ? e.live->content.target.size() : 0));
   w.u8(flags);
   if (path.size() >= kPathKeyBytes) w.bytes(path);
   if (e.live) {
-    write(w, e.live->content), write(w, e.live->dot), write(w, e.live->context), w.u64(e.live->hlc.value);
+    write(w, e.live->content), write(w, e.live->dot), write(w, e.live->context),
+        w.u64(e.live->hlc.value);
     if (flags & kBase) w.id(e.live->base);
   }
   if (e.disk) write_disk(w, flags, *e.disk);
@@ -258,9 +265,8 @@ std::optional<LogTarget> decode_target(BytesView value) {
 
 Bytes encode_counts(const IndexCounts& c) {
   Writer w;
-  for (const std::uint64_t v :
-       {c.files, c.bytes, c.directories, c.symlinks, c.tombstones, c.pending, c.open_conflicts, c.unapplied,
-        c.unpublished})
+  for (const std::uint64_t v : {c.files, c.bytes, c.directories, c.symlinks, c.tombstones,
+                                c.pending, c.open_conflicts, c.unapplied, c.unpublished})
     w.varint(v);
   return w.take();
 }
@@ -268,11 +274,12 @@ Bytes encode_counts(const IndexCounts& c) {
 std::optional<IndexCounts> decode_counts(BytesView value) {
   Reader r(value);
   IndexCounts c;
-  for (std::uint64_t* v :
-       {&c.files, &c.bytes, &c.directories, &c.symlinks, &c.tombstones, &c.pending, &c.open_conflicts}) {
+  for (std::uint64_t* v : {&c.files, &c.bytes, &c.directories, &c.symlinks, &c.tombstones,
+                           &c.pending, &c.open_conflicts}) {
     *v = r.varint();
   }
-  if (r.left() > 0) c.unapplied = r.varint(), c.unpublished = r.varint();  // schema 1 ends before them
+  if (r.left() > 0)
+    c.unapplied = r.varint(), c.unpublished = r.varint();  // schema 1 ends before them
   return r.done() ? std::optional(c) : std::nullopt;
 }
 

@@ -7,10 +7,12 @@
 
 namespace syncline {
 
-// Keys and values of the index (FORMAT.md, "Tables"). Every key begins with the letter of its table.
+// Keys and values of the index (FORMAT.md, "Tables"). Every key begins with the letter of its
+// table.
 enum class Table : char {
   live = 'r',  // folder, path -> PathEntry whose live version is no tombstone
-  dead = 't',  // folder, path -> every other PathEntry. Apart, so that "is anything alive below?" is one look
+  dead = 't',  // folder, path -> every other PathEntry. Apart, so that "is anything alive below?"
+               // is one look
   pending = 'p',        // folder, path
   held = 'q',           // folder, path
   distrusted = 's',     // folder, path
@@ -27,8 +29,8 @@ enum class Table : char {
 };
 
 // A path as part of a key: '/' becomes 0, so that keys sort as a walk meets the names. A path of
-// kPathKeyBytes or more is cut, and a hash of the whole path (BLAKE2b: nobody can make two collide) fills the
-// key up to exactly that length; the value then holds the path.
+// kPathKeyBytes or more is cut, and a hash of the whole path (BLAKE2b: nobody can make two collide)
+// fills the key up to exactly that length; the value then holds the path.
 inline constexpr std::size_t kPathKeyBytes = 460;
 inline constexpr std::size_t kPathHashBytes = 16;
 inline constexpr std::size_t kPathHeadBytes = kPathKeyBytes - kPathHashBytes;
@@ -45,7 +47,8 @@ Bytes entry_key(Table table, FolderId folder, std::string_view path);
 Bytes log_key(const ActorId& actor, std::uint64_t seq);
 Bytes content_key(const Hash128& hash, FolderId folder);
 Bytes content_key(const Hash128& hash, FolderId folder, std::string_view path);
-Bytes conflict_key(Table table, FolderId folder, std::string_view path);  // of all conflicts of a path
+Bytes conflict_key(Table table, FolderId folder,
+                   std::string_view path);  // of all conflicts of a path
 Bytes conflict_key(Table table, FolderId folder, std::string_view path, const Dot& loser);
 Bytes loser_key(const Hash128& hash);
 Bytes loser_key(const Hash128& hash, const Dot& loser);

@@ -8,8 +8,9 @@
 
 namespace syncline {
 
-// The entries that an Index has read or written last, decoded: a path is asked for some dozen times while it is brought up to date. One
-// thread. What it returns is valid until the next call of put() or clear().
+// The entries that an Index has read or written last, decoded: a path is asked for some dozen times
+// while it is brought up to date. One thread. What it returns is valid until the next call of put()
+// or clear().
 class EntryCache {
  public:
   using Known = std::optional<PathEntry>;  // nullopt: there is none
@@ -22,20 +23,24 @@ class EntryCache {
   }
   const Known& put(FolderId folder, std::string_view path, Known entry) {
     if (entries_.size() >= kEntriesMax) forget();
-    if (!find_own(folder, path)) last_ = &*entries_.emplace(OwnedPlace{folder, std::string(path)}, Known{}).first;
+    if (!find_own(folder, path))
+      last_ = &*entries_.emplace(OwnedPlace{folder, std::string(path)}, Known{}).first;
     if (entry && !last_->second) fill(folder, parent_path(path));
     return last_->second = std::move(entry);
   }
   void clear() { forget(), new_.clear(); }
 
-  // There is no entry below `directory` yet: all that will be there is put here, so that nobody has to look for the rest.
+  // There is no entry below `directory` yet: all that will be there is put here, so that nobody has
+  // to look for the rest.
   void put_new(FolderId folder, std::string_view directory) {
     if (new_.size() >= kEntriesMax) clear();
     new_.try_emplace(OwnedPlace{folder, std::string(directory)});
     filled_ = {};
   }
   // Certainly no entry is below `path`.
-  bool is_leaf(FolderId folder, std::string_view path) { return is_new(folder, parent_path(path)) && !last_new_->second.deep; }
+  bool is_leaf(FolderId folder, std::string_view path) {
+    return is_new(folder, parent_path(path)) && !last_new_->second.deep;
+  }
 
  private:
   static constexpr std::size_t kEntriesMax = 4096;
@@ -51,11 +56,15 @@ class EntryCache {
   };
   struct Hash {
     using is_transparent = void;
-    std::size_t operator()(const Place& place) const { return std::hash<std::string_view>()(place.path) + place.folder; }
+    std::size_t operator()(const Place& place) const {
+      return std::hash<std::string_view>()(place.path) + place.folder;
+    }
   };
   struct Equal {
     using is_transparent = void;
-    bool operator()(const Place& a, const Place& b) const { return a.folder == b.folder && a.path == b.path; }
+    bool operator()(const Place& a, const Place& b) const {
+      return a.folder == b.folder && a.path == b.path;
+    }
   };
 
   // Of the new directories those stay that are empty.
@@ -70,7 +79,8 @@ class EntryCache {
     return it != entries_.end();
   }
   bool is_new(FolderId folder, std::string_view directory) {
-    if (last_new_ && last_new_->first.folder == folder && last_new_->first.path == directory) return true;
+    if (last_new_ && last_new_->first.folder == folder && last_new_->first.path == directory)
+      return true;
     const auto it = new_.empty() ? new_.end() : new_.find(Place{folder, directory});
     if (it != new_.end()) last_new_ = &*it;
     return it != new_.end();
@@ -88,13 +98,15 @@ class EntryCache {
   using Entries = std::unordered_map<OwnedPlace, Known, Hash, Equal>;
   Entries entries_;
   struct Below {
-    bool filled = false, deep = false;  // there is something below it; and not only in the directory itself
+    bool filled = false,
+         deep = false;  // there is something below it; and not only in the directory itself
   };
   using New = std::unordered_map<OwnedPlace, Below, Hash, Equal>;
   New new_;
   New::value_type* last_new_ = nullptr;
   OwnedPlace filled_;  // the last one
-  Entries::value_type* last_ = nullptr;  // that was found or put: most questions are about the same path as the one before
+  Entries::value_type* last_ =
+      nullptr;  // that was found or put: most questions are about the same path as the one before
 };
 
 }  // namespace syncline

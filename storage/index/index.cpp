@@ -35,8 +35,10 @@ struct Index::Impl {
 
   void load();
   void move_log(const Dot& was, const Dot& is, const LogTarget& target);
-  void move_content(FolderId folder, std::string_view path, const PathEntry& was, const PathEntry& is);
-  void settle_distrust(FolderId folder, std::string_view path, const PathEntry& was, const PathEntry& is);
+  void move_content(FolderId folder, std::string_view path, const PathEntry& was,
+                    const PathEntry& is);
+  void settle_distrust(FolderId folder, std::string_view path, const PathEntry& was,
+                       const PathEntry& is);
   void replace(FolderId folder, std::string_view path, const PathEntry& is);
   void distrust_replayed();
   struct Counted {
@@ -47,12 +49,13 @@ struct Index::Impl {
   IndexCounts& counts_of(FolderId folder);  // to be changed
 
   Kv& kv;
-  KvOverlay batch;  // everything since the last commit
+  KvOverlay batch;              // everything since the last commit
   std::size_t batch_bytes = 0;  // of its values; one that was written over counts as well
   mutable EntryCache entries;
   VersionVector vector;
-  mutable std::map<FolderId, Counted> counts;  // of folders that somebody has asked for: that is done at every step
-  bool any_distrusted = false;                 // spares put() a look-up in the normal case
+  mutable std::map<FolderId, Counted>
+      counts;  // of folders that somebody has asked for: that is done at every step
+  bool any_distrusted = false;  // spares put() a look-up in the normal case
   bool after_power_loss = false;
 };
 
@@ -86,26 +89,34 @@ IndexCounts count(const PathEntry& e) {
 
 void shift(IndexCounts& c, const IndexCounts& minus, const IndexCounts& plus) {
   c.files += plus.files - minus.files, c.bytes += plus.bytes - minus.bytes;
-  c.directories += plus.directories - minus.directories, c.symlinks += plus.symlinks - minus.symlinks;
+  c.directories += plus.directories - minus.directories,
+      c.symlinks += plus.symlinks - minus.symlinks;
   c.tombstones += plus.tombstones - minus.tombstones, c.pending += plus.pending - minus.pending;
-  c.unapplied += plus.unapplied - minus.unapplied, c.unpublished += plus.unpublished - minus.unpublished;
+  c.unapplied += plus.unapplied - minus.unapplied,
+      c.unpublished += plus.unpublished - minus.unpublished;
 }
 
 bool is_directory(const PathEntry& e) {
-  return (e.live && e.live->content.kind == Kind::directory) || (e.disk && e.disk->state.content.kind == Kind::directory);
+  return (e.live && e.live->content.kind == Kind::directory) ||
+         (e.disk && e.disk->state.content.kind == Kind::directory);
 }
 bool is_live(const PathEntry& e) { return e.live && e.live->content.kind != Kind::deleted; }
-bool is_listed(const PathEntry& e) { return e.held == Held::unapplied || e.held == Held::unpublished; }
+bool is_listed(const PathEntry& e) {
+  return e.held == Held::unapplied || e.held == Held::unpublished;
+}
 Dot dot_of(const PathEntry& e) { return e.live ? e.live->dot : Dot{}; }
 
 // The content by which others may find this path, zero for none.
 Hash128 content_of(const PathEntry& e) {
-  const bool has = e.disk && e.disk->state.content.kind == Kind::file && e.disk->state.content.size > 0;
+  const bool has =
+      e.disk && e.disk->state.content.kind == Kind::file && e.disk->state.content.size > 0;
   return has ? e.disk->state.content.hash : Hash128{};
 }
 
 bool keeps_bytes(const Conflict& c) { return !c.resolved && c.loser.content.kind == Kind::file; }
-Table table_of(const Conflict& c) { return c.resolved ? Table::resolved_conflict : Table::open_conflict; }
+Table table_of(const Conflict& c) {
+  return c.resolved ? Table::resolved_conflict : Table::open_conflict;
+}
 
 }  // namespace
 
@@ -134,7 +145,8 @@ void Index::Impl::load() {
 
 Index::Impl::Counted& Index::Impl::counted(FolderId folder) const {
   const auto it = counts.find(folder);
-  return it != counts.end() ? it->second : counts.emplace(folder, Counted{view().counts(folder)}).first->second;
+  return it != counts.end() ? it->second
+                            : counts.emplace(folder, Counted{view().counts(folder)}).first->second;
 }
 
 IndexCounts& Index::Impl::counts_of(FolderId folder) {
@@ -147,7 +159,8 @@ void Index::Impl::move_log(const Dot& was, const Dot& is, const LogTarget& targe
   if (was == is) return;
   Bytes value = encode_target(target);
   // A dot that two paths claim (a member that misbehaves) has its entry with the later one.
-  if (was.seq != 0 && view().get(log_key(was.actor, was.seq)) == value) drop(log_key(was.actor, was.seq));
+  if (was.seq != 0 && view().get(log_key(was.actor, was.seq)) == value)
+    drop(log_key(was.actor, was.seq));
   if (is.seq != 0) set(log_key(is.actor, is.seq), std::move(value));
 }
 
@@ -173,7 +186,8 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
   const bool empty = !is.live && !is.disk, is_new = !was.live && !was.disk;
   if (!is_new && (empty || is_live(was) != is_live(is)))
     drop(entry_key(is_live(was) ? Table::live : Table::dead, folder, path));
-  if (!empty) set(entry_key(is_live(is) ? Table::live : Table::dead, folder, path), encode_entry(path, is));
+  if (!empty)
+    set(entry_key(is_live(is) ? Table::live : Table::dead, folder, path), encode_entry(path, is));
   move_log(dot_of(was), dot_of(is), {.folder = folder, .path = std::string(path), .loser = {}});
   move_content(folder, path, was, is);
   settle_distrust(folder, path, was, is);
@@ -181,15 +195,19 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
   flag(Table::held, folder, path, is_listed(was), is_listed(is));
   shift(counts_of(folder), count(was), count(is));
   entries.put(folder, path, empty ? std::nullopt : std::optional(is));
-  if (is_new && is_directory(is) && !view().may_have_below(folder, path)) entries.put_new(folder, path);
+  if (is_new && is_directory(is) && !view().may_have_below(folder, path))
+    entries.put_new(folder, path);
 }
 
-// After power loss nothing is sure of a path that changed since the last durable group: its file may be
-// older, shorter, gone or back. The fingerprint must never match, and whoever looks must know.
+// After power loss nothing is sure of a path that changed since the last durable group: its file
+// may be older, shorter, gone or back. The fingerprint must never match, and whoever looks must
+// know.
 void Index::Impl::distrust_replayed() {
   for (const Bytes& key : kv.recovery().replayed_keys) {
     const auto parsed = parse_entry_key(key);
-    const auto value = parsed && parsed->folder != kClusterFolder ? view().get(key) : std::nullopt;  // which has nothing on the disk
+    const auto value = parsed && parsed->folder != kClusterFolder
+                           ? view().get(key)
+                           : std::nullopt;  // which has nothing on the disk
     if (!value) continue;
     auto named = decode_entry(parsed->folder, parsed->path_key, *value);
     if (!named) return view().damaged("an entry of a path");
@@ -198,7 +216,8 @@ void Index::Impl::distrust_replayed() {
       ctime_ns = -std::abs(ctime_ns);
       set(key, encode_entry(named->path, named->entry));
     }
-    set(entry_key(Table::distrusted, parsed->folder, named->path), Bytes(path_in_value(named->path)));
+    set(entry_key(Table::distrusted, parsed->folder, named->path),
+        Bytes(path_in_value(named->path)));
     any_distrusted = true;
   }
 }
@@ -213,11 +232,12 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
   if (const auto value = kv.get(key)) {
     Reader r(*value);
     schema = r.u32();
-    if (!r.done() || schema == 0) return fail(Error::Code::invalid, "the index names no schema version");
+    if (!r.done() || schema == 0)
+      return fail(Error::Code::invalid, "the index names no schema version");
     if (schema > schema_version) {
       return fail(Error::Code::unsupported,
-                  fmt::format("the index has schema {}, from a newer program; this one knows {}", schema,
-                              schema_version));
+                  fmt::format("the index has schema {}, from a newer program; this one knows {}",
+                              schema, schema_version));
     }
   } else if (!kv.range("", "", 1).empty()) {
     return fail(Error::Code::invalid, "the database holds something else than an index");
@@ -229,8 +249,8 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
     index->put_meta(recovery_meta, power_lost);
   }
   index->impl_->after_power_loss = index->meta(recovery_meta) == power_lost;
-  // One batch: none of it may become durable alone. Also when there is nothing to write this asks the Kv whether any of the reads above met
-  // damage.
+  // One batch: none of it may become durable alone. Also when there is nothing to write this asks
+  // the Kv whether any of the reads above met damage.
   if (auto done = index->commit(); !done) return tl::unexpected(done.error());
   return index;
 }
@@ -256,9 +276,12 @@ void Index::put(FolderId folder, std::string_view path, const PathEntry& entry) 
   impl_->replace(folder, path, entry);
 }
 
-void Index::erase(FolderId folder, std::string_view path) { impl_->replace(folder, path, PathEntry{}); }
+void Index::erase(FolderId folder, std::string_view path) {
+  impl_->replace(folder, path, PathEntry{});
+}
 
-std::optional<Conflict> Index::conflict(FolderId folder, std::string_view path, const Dot& loser) const {
+std::optional<Conflict> Index::conflict(FolderId folder, std::string_view path,
+                                        const Dot& loser) const {
   return impl_->view().conflict(folder, path, loser);
 }
 
@@ -279,10 +302,12 @@ void Index::put_conflict(const Conflict& entry) {
   if (!entry.resolved) ++open;
 }
 
-std::vector<Conflict> Index::conflicts(FolderId folder, bool include_resolved, std::size_t limit) const {
+std::vector<Conflict> Index::conflicts(FolderId folder, bool include_resolved,
+                                       std::size_t limit) const {
   auto out = impl_->view().conflicts(folder_key(Table::open_conflict, folder), limit);
   if (!include_resolved) return out;
-  auto more = impl_->view().conflicts(folder_key(Table::resolved_conflict, folder), limit - out.size());
+  auto more =
+      impl_->view().conflicts(folder_key(Table::resolved_conflict, folder), limit - out.size());
   out.insert(out.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
   return out;
 }
@@ -308,7 +333,8 @@ void Index::advance(const ActorId& actor, std::uint64_t seq) {
   impl_->vector.raise(actor, seq);
   Writer w;
   w.varint(seq);
-  if (planted(Fault::vector_before_records)) (void)impl_->kv.apply({{id_key(Table::vector, actor), Bytes(w.data())}});
+  if (planted(Fault::vector_before_records))
+    (void)impl_->kv.apply({{id_key(Table::vector, actor), Bytes(w.data())}});
   impl_->set(id_key(Table::vector, actor), w.take());
 }
 
@@ -318,23 +344,29 @@ std::vector<LogEntry> Index::log(const ActorId& actor, std::uint64_t after, std:
 }
 
 bool Index::has_live_child(FolderId folder, std::string_view directory) const {
-  return !impl_->entries.is_leaf(folder, directory) && impl_->view().has_live_child(folder, directory);
+  return !impl_->entries.is_leaf(folder, directory) &&
+         impl_->view().has_live_child(folder, directory);
 }
 
-std::vector<std::pair<std::string, PathEntry>> Index::below(FolderId folder, std::string_view directory,
-                                                            std::string_view after, std::size_t limit) const {
+std::vector<std::pair<std::string, PathEntry>> Index::below(FolderId folder,
+                                                            std::string_view directory,
+                                                            std::string_view after,
+                                                            std::size_t limit) const {
   return impl_->view().below(folder, directory, after, limit);
 }
 
-std::vector<std::string> Index::pending(FolderId folder, std::string_view after, std::size_t limit) const {
+std::vector<std::string> Index::pending(FolderId folder, std::string_view after,
+                                        std::size_t limit) const {
   return impl_->view().paths(Table::pending, folder, after, limit);
 }
 
-std::vector<std::string> Index::held(FolderId folder, std::string_view after, std::size_t limit) const {
+std::vector<std::string> Index::held(FolderId folder, std::string_view after,
+                                     std::size_t limit) const {
   return impl_->view().paths(Table::held, folder, after, limit);
 }
 
-std::vector<std::pair<FolderId, std::string>> Index::files_of(const std::vector<Bytes>& keys) const {
+std::vector<std::pair<FolderId, std::string>> Index::files_of(
+    const std::vector<Bytes>& keys) const {
   std::vector<std::pair<FolderId, std::string>> out;
   for (const Bytes& key : keys) {
     const auto parsed = parse_entry_key(key);
@@ -342,16 +374,19 @@ std::vector<std::pair<FolderId, std::string>> Index::files_of(const std::vector<
     if (!value) continue;
     auto named = decode_entry(parsed->folder, parsed->path_key, *value);
     if (!named) return impl_->view().damaged("an entry of a path"), out;
-    if (named->entry.disk && named->entry.disk->state.content.kind == Kind::file) out.emplace_back(parsed->folder, std::move(named->path));
+    if (named->entry.disk && named->entry.disk->state.content.kind == Kind::file)
+      out.emplace_back(parsed->folder, std::move(named->path));
   }
   return out;
 }
 
-std::vector<std::string> Index::paths_with(FolderId folder, const Hash128& content, std::size_t limit) const {
+std::vector<std::string> Index::paths_with(FolderId folder, const Hash128& content,
+                                           std::size_t limit) const {
   return impl_->view().paths_with(folder, content, limit);
 }
 
-std::vector<std::string> Index::distrusted(FolderId folder, std::string_view after, std::size_t limit) const {
+std::vector<std::string> Index::distrusted(FolderId folder, std::string_view after,
+                                           std::size_t limit) const {
   if (!impl_->any_distrusted) return {};
   return impl_->view().paths(Table::distrusted, folder, after, limit);
 }
@@ -387,7 +422,9 @@ void Index::put_signature(const Hash128& content, const Signature& signature) {
   impl_->set(id_key(Table::signature, content), std::move(encoded));
 }
 
-void Index::drop_signature(const Hash128& content) { impl_->drop(id_key(Table::signature, content)); }
+void Index::drop_signature(const Hash128& content) {
+  impl_->drop(id_key(Table::signature, content));
+}
 
 std::optional<Bytes> Index::meta(std::string_view name) const {
   return impl_->view().get(name_key(Table::meta, name));
@@ -410,7 +447,8 @@ Result<std::uint64_t> Index::commit() {
   for (const auto& [folder, known] : impl_->counts) {
     if (known.changed) impl_->set(folder_key(Table::counts, folder), encode_counts(known.counts));
   }
-  if (Status s = impl_->kv.apply_overlay(impl_->batch); !s) return tl::unexpected(s.error());  // the batch stays
+  if (Status s = impl_->kv.apply_overlay(impl_->batch); !s)
+    return tl::unexpected(s.error());  // the batch stays
   impl_->batch_bytes = 0;
   for (auto& [folder, known] : impl_->counts) known.changed = false;
   return impl_->kv.applied();

@@ -13,10 +13,13 @@ constexpr std::size_t kChunk = 512;  // items read from the Kv at a time
 // The items of a Kv from `first` on as a base of merge_over().
 class KvBase {
  public:
-  KvBase(Kv& kv, BytesView first, BytesView last, std::size_t chunk) : kv_(kv), last_(last), chunk_(chunk) {
+  KvBase(Kv& kv, BytesView first, BytesView last, std::size_t chunk)
+      : kv_(kv), last_(last), chunk_(chunk) {
     read(Bytes(first));
   }
-  const std::pair<Bytes, Bytes>* peek() const { return at_ < items_.size() ? &items_[at_] : nullptr; }
+  const std::pair<Bytes, Bytes>* peek() const {
+    return at_ < items_.size() ? &items_[at_] : nullptr;
+  }
   void next() {
     if (++at_ == items_.size() && at_ == chunk_) read(items_.back().first + '\0');
   }
@@ -34,11 +37,12 @@ class KvBase {
 
 bool is_below(std::string_view path, std::string_view directory) {
   if (directory.empty()) return true;
-  return path.size() > directory.size() && path.starts_with(directory) && path[directory.size()] == '/';
+  return path.size() > directory.size() && path.starts_with(directory) &&
+         path[directory.size()] == '/';
 }
 
-// The keys of a table that may belong to paths below `directory`: exactly these unless the directory's own
-// path is too long.
+// The keys of a table that may belong to paths below `directory`: exactly these unless the
+// directory's own path is too long.
 struct Bounds {
   Bytes first, last;
 };
@@ -85,8 +89,8 @@ std::optional<PathEntry> IndexView::entry(FolderId folder, std::string_view path
   };
   auto value = look(Table::live);
   if (!value) value = look(Table::dead);
-  // Without the writer's batch this may be another thread, and the path may just have gone from one table to
-  // the other.
+  // Without the writer's batch this may be another thread, and the path may just have gone from one
+  // table to the other.
   for (std::uint64_t now = 0, seen = 1; !value && batch_ == nullptr && now != seen;) {
     seen = kv_.applied();
     value = look(Table::live);
@@ -99,7 +103,8 @@ std::optional<PathEntry> IndexView::entry(FolderId folder, std::string_view path
   return std::move(named->entry);
 }
 
-std::vector<std::pair<std::string, PathEntry>> IndexView::below(FolderId folder, std::string_view directory,
+std::vector<std::pair<std::string, PathEntry>> IndexView::below(FolderId folder,
+                                                                std::string_view directory,
                                                                 std::string_view after,
                                                                 std::size_t limit) const {
   std::vector<std::pair<std::string, PathEntry>> out;
@@ -113,11 +118,13 @@ std::vector<std::pair<std::string, PathEntry>> IndexView::below(FolderId folder,
       Bounds bounds = bounds_below(table, directory);
       if (!after_key.empty()) bounds.first = std::max(bounds.first, just_above(table + after_key));
       KvItems part = range(bounds.first, bounds.last, chunk);
-      items.insert(items.end(), std::make_move_iterator(part.begin()), std::make_move_iterator(part.end()));
+      items.insert(items.end(), std::make_move_iterator(part.begin()),
+                   std::make_move_iterator(part.end()));
     }
     const bool more = items.size() >= chunk;
     const auto tail = [&](const auto& item) { return BytesView(item.first).substr(table_bytes); };
-    std::sort(items.begin(), items.end(), [&](const auto& a, const auto& b) { return tail(a) < tail(b); });
+    std::sort(items.begin(), items.end(),
+              [&](const auto& a, const auto& b) { return tail(a) < tail(b); });
     if (items.size() > chunk)
       items.resize(chunk);  // beyond these, one of the tables may have others in between
     for (const auto& item : items) {
@@ -182,7 +189,8 @@ std::vector<std::string> IndexView::paths_with(FolderId folder, const Hash128& c
   return out;
 }
 
-std::optional<Conflict> IndexView::conflict(FolderId folder, std::string_view path, const Dot& loser) const {
+std::optional<Conflict> IndexView::conflict(FolderId folder, std::string_view path,
+                                            const Dot& loser) const {
   for (const Table table : {Table::open_conflict, Table::resolved_conflict}) {
     const auto found = conflicts(conflict_key(table, folder, path, loser), 1);
     if (!found.empty()) return found.front();
@@ -201,7 +209,8 @@ std::vector<Conflict> IndexView::conflicts(Bytes prefix, std::size_t limit) cons
   return out;
 }
 
-std::optional<LogItem> IndexView::item(const LogTarget& target, const Dot& dot, std::size_t& bytes) const {
+std::optional<LogItem> IndexView::item(const LogTarget& target, const Dot& dot,
+                                       std::size_t& bytes) const {
   if (target.loser.seq != 0) {
     auto found = conflict(target.folder, target.path, target.loser);
     if (!found || found->dot != dot) return std::nullopt;
@@ -214,8 +223,8 @@ std::optional<LogItem> IndexView::item(const LogTarget& target, const Dot& dot, 
   return *std::move(found->live);
 }
 
-std::vector<LogEntry> IndexView::log(const ActorId& actor, std::uint64_t after, std::size_t max_entries,
-                                     std::size_t max_bytes) const {
+std::vector<LogEntry> IndexView::log(const ActorId& actor, std::uint64_t after,
+                                     std::size_t max_entries, std::size_t max_bytes) const {
   std::vector<LogEntry> out;
   if (after == UINT64_MAX) return out;
   Bytes first = log_key(actor, after + 1);

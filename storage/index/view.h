@@ -9,8 +9,9 @@
 
 namespace syncline {
 
-// The Kv as one reader of the index sees it: with the writer's open batch over it, or plain. What cannot be
-// decoded is reported to the Kv as damage and skipped. As thread-safe as what it refers to.
+// The Kv as one reader of the index sees it: with the writer's open batch over it, or plain. What
+// cannot be decoded is reported to the Kv as damage and skipped. As thread-safe as what it refers
+// to.
 class IndexView {
  public:
   explicit IndexView(Kv& kv, const KvOverlay* batch = nullptr) : kv_(kv), batch_(batch) {}
@@ -21,14 +22,16 @@ class IndexView {
 
   std::optional<PathEntry> entry(FolderId folder, std::string_view path) const;
   std::vector<std::pair<std::string, PathEntry>> below(FolderId folder, std::string_view directory,
-                                                       std::string_view after, std::size_t limit) const;
+                                                       std::string_view after,
+                                                       std::size_t limit) const;
   bool has_live_child(FolderId folder, std::string_view directory) const;
   bool may_have_below(FolderId folder, std::string_view directory) const;  // an entry of any kind
-  // Paths of a table keyed by (folder, path) whose value is no more than path_in_value(): in preorder, after
-  // `after`.
+  // Paths of a table keyed by (folder, path) whose value is no more than path_in_value(): in
+  // preorder, after `after`.
   std::vector<std::string> paths(Table table, FolderId folder, std::string_view after,
                                  std::size_t limit) const;
-  std::vector<std::string> paths_with(FolderId folder, const Hash128& content, std::size_t limit) const;
+  std::vector<std::string> paths_with(FolderId folder, const Hash128& content,
+                                      std::size_t limit) const;
 
   std::optional<Conflict> conflict(FolderId folder, std::string_view path, const Dot& loser) const;
   std::vector<Conflict> conflicts(Bytes prefix, std::size_t limit) const;  // whose keys begin so

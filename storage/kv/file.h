@@ -30,8 +30,8 @@ class LogFile {
   LogFile(LogFile&& other) noexcept;
   LogFile& operator=(LogFile&& other) noexcept;
   ~LogFile();
-  // All of it or an error (Error::full: no space, quota or size limit). After an error the bytes from
-  // `offset` on are undefined.
+  // All of it or an error (Error::full: no space, quota or size limit). After an error the bytes
+  // from `offset` on are undefined.
   Status write_at(std::uint64_t offset, BytesView data);
 
  private:
@@ -55,12 +55,14 @@ class ReadFile {
   int fd_;
 };
 
-Status make_private_directory(const std::string& path);  // 0700; nothing if there is a directory already
-Status sync_directory(const std::string& path);          // the names in it survive power loss
+Status make_private_directory(
+    const std::string& path);                    // 0700; nothing if there is a directory already
+Status sync_directory(const std::string& path);  // the names in it survive power loss
 Bytes system_boot_id();              // differs after every boot of the machine; empty where unknown
 bool is_no_space(int error_number);  // no space, quota or size limit
-// What has been read of a file by way of a map stays in the process, and passes for its memory. This gives back all of the one around
-// `inside`; whoever reads on gets it again from the system's cache. Only where nobody writes by way of the map.
+// What has been read of a file by way of a map stays in the process, and passes for its memory.
+// This gives back all of the one around `inside`; whoever reads on gets it again from the system's
+// cache. Only where nobody writes by way of the map.
 void release_mapped_file(const void* inside);
 
 }  // namespace syncline

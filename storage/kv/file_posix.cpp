@@ -139,7 +139,8 @@ void release_mapped_file(const void* inside) {
     std::string permissions;
     fields >> std::hex >> start >> dash >> end >> permissions;
     if (wanted < start || wanted >= end) continue;
-    if (permissions == "r--s") ::madvise(reinterpret_cast<void*>(start), end - start, MADV_DONTNEED);
+    if (permissions == "r--s")
+      ::madvise(reinterpret_cast<void*>(start), end - start, MADV_DONTNEED);
     return;
   }
 }

@@ -22,13 +22,14 @@ using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kRetryMin{100}, kRetryMax{5000};
 constexpr std::chrono::seconds kMemoryKept{10};  // what was read of the database
-constexpr std::size_t kNodeBytes = 96;  // what a map node costs beside key and value
+constexpr std::size_t kNodeBytes = 96;           // what a map node costs beside key and value
 constexpr const char* kDamageFile = "/damaged";
 
 template <class Batch>
 std::size_t cost(const Batch& batch) {
   std::size_t sum = 0;
-  for (const auto& [key, value] : batch) sum += key.size() + (value ? value->size() : 0) + kNodeBytes;
+  for (const auto& [key, value] : batch)
+    sum += key.size() + (value ? value->size() : 0) + kNodeBytes;
   return sum;
 }
 
@@ -41,18 +42,20 @@ void lay_over(KvOverlay& overlay, KvOverlay& changes) {
   for (auto place = overlay.begin(); !changes.empty();) {
     auto change = changes.extract(changes.begin());
     place = overlay.insert(place, std::move(change));
-    if (change) place = change_at(overlay, place, std::move(change.mapped()));  // there was one
-    else ++place;
+    if (change)
+      place = change_at(overlay, place, std::move(change.mapped()));  // there was one
+    else
+      ++place;
   }
 }
 
-// Three layers, newest first: `active_` (applied, in the log), `committing_` (on its way into the database),
-// the database. Locks: mutex_ orders the writers and guards the book-keeping; layers_ guards the two maps
-// against readers and is taken last.
+// Three layers, newest first: `active_` (applied, in the log), `committing_` (on its way into the
+// database), the database. Locks: mutex_ orders the writers and guards the book-keeping; layers_
+// guards the two maps against readers and is taken last.
 class LmdbKv final : public Kv {
  public:
-  LmdbKv(KvOptions options, DirectoryLock lock, std::unique_ptr<LmdbStore> store, Wal wal, KvOverlay replayed,
-         std::uint64_t applied, Bytes boot, KvRecovery recovery)
+  LmdbKv(KvOptions options, DirectoryLock lock, std::unique_ptr<LmdbStore> store, Wal wal,
+         KvOverlay replayed, std::uint64_t applied, Bytes boot, KvRecovery recovery)
       : options_(std::move(options)),
         lock_(std::move(lock)),
         store_(std::move(store)),
@@ -106,13 +109,15 @@ class LmdbKv final : public Kv {
   std::condition_variable work_, progress_;
   Wal wal_;
   KvOverlay active_, committing_;
-  std::size_t active_bytes_ = 0;  // beside what was replayed, which must not start a group by itself
+  std::size_t active_bytes_ =
+      0;  // beside what was replayed, which must not start a group by itself
   std::uint64_t applied_ = 0;
   std::uint64_t durable_ = 0;
   std::uint64_t group_last_ = durable_;  // last batch of the group on its way, or of the last group
   const Bytes boot_;
-  std::optional<SteadyClock::time_point> due_;  // of the open group, or of the next attempt after a failure
-  SteadyClock::time_point latest_{};            // of the open group
+  std::optional<SteadyClock::time_point>
+      due_;                           // of the open group, or of the next attempt after a failure
+  SteadyClock::time_point latest_{};  // of the open group
   std::chrono::milliseconds retry_ = kRetryMin;
   std::optional<Error> commit_error_;  // of the last attempt
   std::uint64_t failures_ = 0;
@@ -143,8 +148,8 @@ std::optional<Bytes> LmdbKv::get(BytesView key) {
 
 KvItems LmdbKv::range(BytesView first, BytesView last, std::size_t max_items) {
   if (!last.empty() && first >= last) return {};
-  // With the layers' first `max_items` values in hand no more of them can be needed, so that the database is
-  // read unlocked.
+  // With the layers' first `max_items` values in hand no more of them can be needed, so that the
+  // database is read unlocked.
   KvBatch over;
   std::shared_lock lock(layers_);
   LmdbStore::Snapshot snapshot(*store_);
@@ -181,7 +186,8 @@ void LmdbKv::report_damage(const std::string& what) {
   if (std::exchange(damage_reported_, true)) return;
   damage_ = Error{Error::Code::invalid, what};
   // Where even this cannot be written, the next open finds the damage by itself or meets it again.
-  if (auto file = LogFile::create(options_.directory + kDamageFile)) (void)file->write_at(0, what + '\n');
+  if (auto file = LogFile::create(options_.directory + kDamageFile))
+    (void)file->write_at(0, what + '\n');
 }
 
 Status LmdbKv::make_room() {
@@ -214,11 +220,13 @@ Status LmdbKv::take(Batch& batch) {
   return {};
 }
 
-// A sync takes the processors and the disk from those who write: a burst is one group where that takes no longer than the latest time.
+// A sync takes the processors and the disk from those who write: a burst is one group where that
+// takes no longer than the latest time.
 void LmdbKv::plan_group(bool first) {
   const auto now = SteadyClock::now();
   if (first) latest_ = now + std::chrono::milliseconds(options_.group_ms_max);
-  if (first || !commit_error_) due_ = std::min(latest_, now + std::chrono::milliseconds(options_.group_ms_quiet));
+  if (first || !commit_error_)
+    due_ = std::min(latest_, now + std::chrono::milliseconds(options_.group_ms_quiet));
 }
 
 void LmdbKv::flush() {
@@ -246,8 +254,10 @@ bool LmdbKv::wait_for_work(std::unique_lock<std::mutex>& lock) {
   while (!stop_) {
     const bool something = applied_ != durable_;
     if (something && (flush_ || (due_ && SteadyClock::now() >= *due_))) return true;
-    if (SteadyClock::now() >= release_at_) release_memory(lock);
-    else work_.wait_until(lock, something && due_ ? std::min(*due_, release_at_) : release_at_);
+    if (SteadyClock::now() >= release_at_)
+      release_memory(lock);
+    else
+      work_.wait_until(lock, something && due_ ? std::min(*due_, release_at_) : release_at_);
   }
   return false;
 }
@@ -345,7 +355,8 @@ LmdbKv::~LmdbKv() {
   }
   committer_.join();
   if (!settled_ || applied_ != durable_ || damage_) return;
-  // A failure here only makes the next open call this run unclean. (Files may have changed since the last group.)
+  // A failure here only makes the next open call this run unclean. (Files may have changed since
+  // the last group.)
   if (!sync_files()) return;
   (void)store_->commit({}, {.batch = durable_, .clean = true, .boot = boot_});
 }
@@ -357,7 +368,8 @@ Status check_directory(const std::string& directory) {
                 fmt::format("the index in {} was found damaged by an earlier run", directory));
   }
   if (!LmdbStore::exists(directory) && Wal::any(directory)) {
-    return fail(Error::Code::invalid, fmt::format("the index in {} has a log but no database", directory));
+    return fail(Error::Code::invalid,
+                fmt::format("the index in {} has a log but no database", directory));
   }
   return {};
 }
@@ -372,7 +384,8 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
   if (Status s = check_directory(directory); !s) return tl::unexpected(s.error());
   auto store = LmdbStore::open(directory, options.map_bytes);
   if (!store) return tl::unexpected(store.error());
-  // Syncing a file does not make its name durable: a database made just now, or by a run that was killed before it came this far.
+  // Syncing a file does not make its name durable: a database made just now, or by a run that was
+  // killed before it came this far.
   for (const std::string& of : {directory, fs::absolute(directory).parent_path().string()}) {
     if (Status s = sync_directory(of); !s) return tl::unexpected(s.error());
   }
@@ -387,17 +400,20 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
 
   KvRecovery recovery;
   recovery.clean = state.clean && replay.last == state.batch;
-  // The log's files keep the boot they were written in, so that a crash before they are durable does not hide
-  // the power loss.
-  recovery.power_loss = !recovery.clean && !replay.this_boot && (state.boot != boot || replay.other_boot);
+  // The log's files keep the boot they were written in, so that a crash before they are durable
+  // does not hide the power loss.
+  recovery.power_loss =
+      !recovery.clean && !replay.this_boot && (state.boot != boot || replay.other_boot);
   for (const auto& change : replayed) recovery.replayed_keys.emplace_back(change.first);
   // The first group tells of this boot: it has what was made of the loss of power.
-  const LmdbStore::State open_state{.batch = state.batch, .clean = false, .boot = recovery.power_loss ? state.boot : boot};
+  const LmdbStore::State open_state{
+      .batch = state.batch, .clean = false, .boot = recovery.power_loss ? state.boot : boot};
   if (open_state != state) {
     if (Status s = (*store)->commit({}, open_state); !s) return tl::unexpected(s.error());
   }
-  return std::make_unique<LmdbKv>(std::move(options), std::move(*lock), std::move(*store), std::move(*wal),
-                                  std::move(replayed), replay.last, boot, std::move(recovery));
+  return std::make_unique<LmdbKv>(std::move(options), std::move(*lock), std::move(*store),
+                                  std::move(*wal), std::move(replayed), replay.last, boot,
+                                  std::move(recovery));
 }
 
 Result<std::string> set_aside(const std::string& directory) {
@@ -410,7 +426,8 @@ Result<std::string> set_aside(const std::string& directory) {
   for (int i = 2; fs::exists(to, ec); ++i) to = fmt::format("{}-{}", base, i);
   fs::rename(from, to, ec);
   if (ec)
-    return fail(Error::Code::io, fmt::format("cannot rename {} to {}: {}", from.string(), to, ec.message()));
+    return fail(Error::Code::io,
+                fmt::format("cannot rename {} to {}: {}", from.string(), to, ec.message()));
   return to;
 }
 

@@ -73,7 +73,9 @@ class Checker {
   }
 
  private:
-  static tl::unexpected<Error> bad(std::string what) { return fail(Error::Code::invalid, std::move(what)); }
+  static tl::unexpected<Error> bad(std::string what) {
+    return fail(Error::Code::invalid, std::move(what));
+  }
   static tl::unexpected<Error> bad_page(const char* what, std::uint64_t page) {
     return bad(fmt::format("{} (page {})", what, page));
   }
@@ -89,10 +91,12 @@ class Checker {
   Status value(const char* node, BytesView key, Role role);
   Status free_list(BytesView list);
   static bool less(BytesView a, BytesView b, Role role) {
-    return role == Role::free ? load<std::uint64_t>(a.data()) < load<std::uint64_t>(b.data()) : a < b;
+    return role == Role::free ? load<std::uint64_t>(a.data()) < load<std::uint64_t>(b.data())
+                              : a < b;
   }
   static bool within(BytesView key, Bounds b, Role role) {
-    return (b.from == nullptr || !less(key, *b.from, role)) && (b.to == nullptr || less(key, *b.to, role));
+    return (b.from == nullptr || !less(key, *b.from, role)) &&
+           (b.to == nullptr || less(key, *b.to, role));
   }
 
   const ReadFile& file_;
@@ -110,7 +114,8 @@ Result<Meta> Checker::read_meta(std::uint64_t offset) {
   const char* body = raw + kPageHead;
   if (*got < sizeof raw || !(load16(raw + 10) & kMeta) || load<std::uint32_t>(body) != kMagic)
     return bad("this is no LMDB database");
-  if (load<std::uint32_t>(body + 4) != kVersion) return bad("this is a database of another version of LMDB");
+  if (load<std::uint32_t>(body + 4) != kVersion)
+    return bad("this is a database of another version of LMDB");
   const char* trees = body + 24;
   Meta meta;
   meta.page_bytes = load<std::uint32_t>(trees);
@@ -123,14 +128,15 @@ Result<Meta> Checker::read_meta(std::uint64_t offset) {
 Status Checker::read_metas() {
   const auto first = read_meta(0);
   if (!first) return tl::unexpected(first.error());
-  if (first->page_bytes < 512 || first->page_bytes > 65536 || !std::has_single_bit(first->page_bytes))
+  if (first->page_bytes < 512 || first->page_bytes > 65536 ||
+      !std::has_single_bit(first->page_bytes))
     return bad("its page size is wrong");
   const auto second = read_meta(first->page_bytes);
   if (!second) return tl::unexpected(second.error());
   if (second->page_bytes != first->page_bytes) return bad("its two page sizes differ");
   meta_ = second->txn > first->txn ? *second : *first;
-  // A last page that was taken and given back in one transaction is never written. The bound keeps `used_`
-  // small.
+  // A last page that was taken and given back in one transaction is never written. The bound keeps
+  // `used_` small.
   const auto size = file_.size();
   if (!size) return tl::unexpected(size.error());
   const std::uint64_t pages = *size / meta_.page_bytes;
@@ -188,10 +194,13 @@ Status Checker::page(std::uint64_t number, unsigned level, Role role, Bounds bou
 
 BytesView key_of(const char* node) { return {node + kNodeHead, load16(node + 6)}; }
 
-Status Checker::branch(const Bytes& page, std::uint64_t number, unsigned level, Role role, Bounds bounds) {
+Status Checker::branch(const Bytes& page, std::uint64_t number, unsigned level, Role role,
+                       Bounds bounds) {
   const std::size_t count = (load16(page.data() + 12) - kPageHead) / 2;
   if (count < 2 && role != Role::free) return bad_page("a page has too few nodes", number);
-  const auto node = [&](std::size_t i) { return page.data() + load16(page.data() + kPageHead + 2 * i); };
+  const auto node = [&](std::size_t i) {
+    return page.data() + load16(page.data() + kPageHead + 2 * i);
+  };
   BytesView from, to;
   for (std::size_t i = 0; i < count; ++i) {
     Bounds part = bounds;  // the first node's key is never looked at
@@ -199,7 +208,8 @@ Status Checker::branch(const Bytes& page, std::uint64_t number, unsigned level, 
     if (i + 1 < count) {
       to = key_of(node(i + 1)), part.to = &to;
       if (role == Role::free && to.size() != 8) return bad_page("a key is wrong", number);
-      if (!within(to, {part.from, bounds.to}, role)) return bad_page("keys are out of order", number);
+      if (!within(to, {part.from, bounds.to}, role))
+        return bad_page("keys are out of order", number);
     }
     const char* n = node(i);
     const std::uint64_t child =
@@ -216,11 +226,13 @@ Status Checker::leaf(const Bytes& page, std::uint64_t number, Role role, Bounds 
   for (std::size_t i = 0; i < count; ++i) {
     const char* node = page.data() + load16(page.data() + kPageHead + 2 * i);
     const BytesView key = key_of(node);
-    if (key.empty() || (role == Role::free && key.size() != 8)) return bad_page("a key is wrong", number);
+    if (key.empty() || (role == Role::free && key.size() != 8))
+      return bad_page("a key is wrong", number);
     if (!within(key, bounds, role) || (i > 0 && !less(last, key, role)))
       return bad_page("keys are out of order", number);
     last = key;
-    const std::size_t bytes = load16(node + 4) & kBigData ? sizeof(std::uint64_t) : load<std::uint32_t>(node);
+    const std::size_t bytes =
+        load16(node + 4) & kBigData ? sizeof(std::uint64_t) : load<std::uint32_t>(node);
     if (bytes > static_cast<std::size_t>(page.data() + page.size() - key.data()) - key.size()) {
       return bad_page("a value is out of its page", number);
     }
@@ -272,7 +284,8 @@ Status check_lmdb_file(const std::string& path,
                        const std::function<bool(BytesView key, BytesView value)>& value_ok) {
   const auto file = ReadFile::open(path);
   if (!file)
-    return file.error().code == Error::Code::not_found ? Status{} : Status(tl::unexpected(file.error()));
+    return file.error().code == Error::Code::not_found ? Status{}
+                                                       : Status(tl::unexpected(file.error()));
   char first = 0;
   const auto got = file->read_at(0, &first, 1);
   if (!got) return tl::unexpected(got.error());

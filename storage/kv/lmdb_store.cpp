@@ -62,7 +62,9 @@ tl::unexpected<Error> LmdbStore::error(int rc, const char* doing) const {
       code = Error::Code::full;
       break;
     case MDB_PANIC:
-      return fail(Error::Code::refused, fmt::format("the disk failed as the index in {} was written; a new start goes on from what it has", directory_));
+      return fail(Error::Code::refused, fmt::format("the disk failed as the index in {} was "
+                                                    "written; a new start goes on from what it has",
+                                                    directory_));
     case EIO: {
       // LMDB calls a short write, which is how a disk fills up, EIO (mdb_page_flush, 0.9.24).
       std::error_code ec;
@@ -77,7 +79,8 @@ tl::unexpected<Error> LmdbStore::error(int rc, const char* doing) const {
 }
 
 tl::unexpected<Error> LmdbStore::damaged(const char* what) const {
-  return fail(Error::Code::invalid, fmt::format("the index in {} is damaged: {}", directory_, what));
+  return fail(Error::Code::invalid,
+              fmt::format("the index in {} is damaged: {}", directory_, what));
 }
 
 bool LmdbStore::exists(const std::string& directory) {
@@ -86,7 +89,8 @@ bool LmdbStore::exists(const std::string& directory) {
   return !ec && size > 0;
 }
 
-Result<std::unique_ptr<LmdbStore>> LmdbStore::open(const std::string& directory, std::uint64_t map_bytes) {
+Result<std::unique_ptr<LmdbStore>> LmdbStore::open(const std::string& directory,
+                                                   std::uint64_t map_bytes) {
   std::unique_ptr<LmdbStore> store(new LmdbStore(directory));
   if (Status s = store->check_file(); !s) return tl::unexpected(s.error());
   if (Status s = store->open_environment(map_bytes); !s) return tl::unexpected(s.error());
@@ -96,8 +100,8 @@ Result<std::unique_ptr<LmdbStore>> LmdbStore::open(const std::string& directory,
 
 Status LmdbStore::open_environment(std::uint64_t map_bytes) {
   int rc = 0;
-  // The map is address space only, so it starts at its full size; where that is rationed (ulimit -v) a
-  // smaller one will do.
+  // The map is address space only, so it starts at its full size; where that is rationed (ulimit
+  // -v) a smaller one will do.
   do {
     if (env_ != nullptr) mdb_env_close(env_);
     env_ = nullptr;
@@ -114,13 +118,16 @@ Status LmdbStore::open_environment(std::uint64_t map_bytes) {
   return {};
 }
 
-// LMDB trusts its pages: garbage in one of them is a signal (SIGSEGV, SIGBUS or an assertion) in three cases
-// of ten, measured with 0.9.24, and a wrong answer in others. So the file is read with other eyes before it
-// is mapped.
+// LMDB trusts its pages: garbage in one of them is a signal (SIGSEGV, SIGBUS or an assertion) in
+// three cases of ten, measured with 0.9.24, and a wrong answer in others. So the file is read with
+// other eyes before it is mapped.
 Status LmdbStore::check_file() const {
-  const auto value_ok = [](BytesView key, BytesView stored) { return checked(key, stored).has_value(); };
+  const auto value_ok = [](BytesView key, BytesView stored) {
+    return checked(key, stored).has_value();
+  };
   Status status = check_lmdb_file(directory_ + "/data.mdb", value_ok);
-  if (!status && status.error().code == Error::Code::invalid) return damaged(status.error().message.c_str());
+  if (!status && status.error().code == Error::Code::invalid)
+    return damaged(status.error().message.c_str());
   return status;
 }
 
@@ -159,9 +166,10 @@ Status LmdbStore::load_or_create(MDB_txn* txn) {
   Reader r(*stored);
   if (r.bytes(kMagic.size()) != kMagic) return damaged("this database was not made by syncline");
   if (const std::uint32_t format = r.u32(); r.ok() && format > kFormat) {
-    return fail(Error::Code::unsupported,
-                fmt::format("the index in {} has format {}, from a newer program; this one knows {}",
-                            directory_, format, kFormat));
+    return fail(
+        Error::Code::unsupported,
+        fmt::format("the index in {} has format {}, from a newer program; this one knows {}",
+                    directory_, format, kFormat));
   }
   state_.batch = r.u64();
   state_.clean = r.u8() != 0;
@@ -171,7 +179,8 @@ Status LmdbStore::load_or_create(MDB_txn* txn) {
 
 int LmdbStore::put_state(MDB_txn* txn, const State& state) {
   Writer w;
-  w.bytes(kMagic), w.u32(kFormat), w.u64(state.batch), w.u8(state.clean ? 1 : 0), w.bytes(state.boot);
+  w.bytes(kMagic), w.u32(kFormat), w.u64(state.batch), w.u8(state.clean ? 1 : 0),
+      w.bytes(state.boot);
   Bytes stored(kSumBytes, '\0');
   stored += w.data();
   store_sum(kStateKey, w.data(), stored.data());
@@ -218,12 +227,14 @@ Status LmdbStore::commit(const KvOverlay& changes, const State& state) {
 void LmdbStore::release_memory() {
   const Snapshot now(*this);
   MDB_val key = val(kStateKey), value;
-  if (now.error_ == 0 && mdb_get(now.txn_, meta_, &key, &value) == 0) release_mapped_file(value.mv_data);
+  if (now.error_ == 0 && mdb_get(now.txn_, meta_, &key, &value) == 0)
+    release_mapped_file(value.mv_data);
 }
 
 LmdbStore::Snapshot::Snapshot(LmdbStore& store) : store_(store) {
   std::unique_lock lock(store.readers_mutex_);
-  store.reader_back_.wait(lock, [&] { return !store.idle_.empty() || store.readers_ < limits::kv_readers; });
+  store.reader_back_.wait(
+      lock, [&] { return !store.idle_.empty() || store.readers_ < limits::kv_readers; });
   if (!store.idle_.empty()) {
     txn_ = store.idle_.back();
     store.idle_.pop_back();

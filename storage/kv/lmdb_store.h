@@ -12,8 +12,9 @@
 
 namespace syncline {
 
-// The database proper (FORMAT.md, "Database"): an ordered map of bytes in LMDB, every value with a checksum,
-// changed by one durable transaction at a time. get(), Snapshot: any thread. commit(): one thread.
+// The database proper (FORMAT.md, "Database"): an ordered map of bytes in LMDB, every value with a
+// checksum, changed by one durable transaction at a time. get(), Snapshot: any thread. commit():
+// one thread.
 class LmdbStore {
  public:
   struct State {
@@ -23,21 +24,24 @@ class LmdbStore {
     bool operator==(const State&) const = default;
   };
 
-  // Makes an empty database where there is none. Reads all of an existing one (FORMAT.md, "Checks"): some 0.5
-  // s a gigabyte. Error::invalid: corrupt or foreign. Error::unsupported: of a newer program.
-  static Result<std::unique_ptr<LmdbStore>> open(const std::string& directory, std::uint64_t map_bytes);
+  // Makes an empty database where there is none. Reads all of an existing one (FORMAT.md,
+  // "Checks"): some 0.5 s a gigabyte. Error::invalid: corrupt or foreign. Error::unsupported: of a
+  // newer program.
+  static Result<std::unique_ptr<LmdbStore>> open(const std::string& directory,
+                                                 std::uint64_t map_bytes);
   static bool exists(const std::string& directory);
   ~LmdbStore();
 
   const State& state() const { return state_; }  // as last committed
   // Error::invalid: the value or the tree is damaged.
   Result<std::optional<Bytes>> get(BytesView key);
-  // Error::refused, and so for everything from then on: an earlier one failed so that only a new open can tell what the disk has.
+  // Error::refused, and so for everything from then on: an earlier one failed so that only a new
+  // open can tell what the disk has.
   Status commit(const KvOverlay& changes, const State& state);
   void release_memory();  // of what was read. Any thread
 
-  // A consistent state of the database, held until destroyed: keep it short, pages freed meanwhile cannot be
-  // used again.
+  // A consistent state of the database, held until destroyed: keep it short, pages freed meanwhile
+  // cannot be used again.
   class Snapshot {
    public:
     explicit Snapshot(LmdbStore& store);

@@ -36,7 +36,8 @@ class MapKv final : public MemoryKv {
       }
       size += key.size() + (value ? value->size() : 0);
     }
-    if (size > limits::kv_batch_bytes) return fail(Error::Code::refused, "a batch of the index is too large");
+    if (size > limits::kv_batch_bytes)
+      return fail(Error::Code::refused, "a batch of the index is too large");
     undo_.push_back(swap_in(std::move(batch)));
     return {};
   }
@@ -71,7 +72,8 @@ class MapKv final : public MemoryKv {
     for (const KvBatch& batch : undo_) {
       for (const auto& change : batch) keys.insert(change.first);
     }
-    recovery_ = {.clean = false, .power_loss = power_loss, .replayed_keys = {keys.begin(), keys.end()}};
+    recovery_ = {
+        .clean = false, .power_loss = power_loss, .replayed_keys = {keys.begin(), keys.end()}};
   }
 
   void make_durable() override {
@@ -91,14 +93,15 @@ class MapKv final : public MemoryKv {
   }
 
  private:
-  // Makes the changes and returns what undoes them: in reverse order, so that a key named twice gets its
-  // first value back.
+  // Makes the changes and returns what undoes them: in reverse order, so that a key named twice
+  // gets its first value back.
   KvBatch swap_in(KvBatch batch) {
     KvBatch undo;
     undo.reserve(batch.size());
     for (auto& [key, value] : batch) {
       const auto it = map_.find(key);
-      undo.emplace_back(key, it == map_.end() ? std::nullopt : std::optional(std::move(it->second)));
+      undo.emplace_back(key,
+                        it == map_.end() ? std::nullopt : std::optional(std::move(it->second)));
       if (value) {
         map_.insert_or_assign(std::move(key), *std::move(value));
       } else if (it != map_.end()) {

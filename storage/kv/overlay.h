@@ -4,7 +4,8 @@
 namespace syncline {
 
 // A change of a key that `overlay` has at `place`. Returns the place behind it.
-inline KvOverlay::iterator change_at(KvOverlay& overlay, KvOverlay::iterator place, KvChange change) {
+inline KvOverlay::iterator change_at(KvOverlay& overlay, KvOverlay::iterator place,
+                                     KvChange change) {
   const bool alone = place->second.alone;
   if (alone && !change) return overlay.erase(place);
   place->second = std::move(change);
@@ -17,8 +18,9 @@ inline void lay_over(KvOverlay& overlay, KvKey key, KvChange change) {
   if (!is_new) change_at(overlay, place, std::move(change));  // try_emplace() has not touched it
 }
 
-// Reads [it, end), ascending changes, over the ascending items of `base`: up to `max_items` of what is then
-// visible. Base: peek() gives a pointer to a pair of (key, value), null at its end; next() goes on.
+// Reads [it, end), ascending changes, over the ascending items of `base`: up to `max_items` of what
+// is then visible. Base: peek() gives a pointer to a pair of (key, value), null at its end; next()
+// goes on.
 template <class It, class Base>
 KvItems merge_over(It it, It end, Base& base, std::size_t max_items) {
   KvItems out;

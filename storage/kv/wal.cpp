@@ -22,7 +22,8 @@ constexpr BytesView kMagic = "SYNCWAL1";  // the last character is the version
 constexpr BytesView kPrefix = "wal-";
 constexpr std::size_t kFrameHead = 4 + 8;  // length, checksum
 constexpr std::size_t kBatchHeadMax = 20;  // number and count
-constexpr std::size_t kLongValue = 64 << 10;  // a longer one is written from where it is: signatures have megabytes
+constexpr std::size_t kLongValue =
+    64 << 10;  // a longer one is written from where it is: signatures have megabytes
 
 std::uint64_t checksum(BytesView payload) { return XXH3_64bits(payload.data(), payload.size()); }
 
@@ -48,7 +49,8 @@ std::optional<Decoded> decode_payload(BytesView payload) {
     Bytes key(r.bytes(limits::kv_key_bytes));
     const std::uint8_t present = r.u8();
     if (present > 1 || key.empty()) return std::nullopt;
-    auto value = present == 1 ? std::optional<Bytes>(r.bytes(limits::kv_batch_bytes)) : std::nullopt;
+    auto value =
+        present == 1 ? std::optional<Bytes>(r.bytes(limits::kv_batch_bytes)) : std::nullopt;
     frame.batch.emplace_back(std::move(key), std::move(value));
   }
   return r.done() ? std::optional(std::move(frame)) : std::nullopt;
@@ -69,7 +71,8 @@ class SegmentReader {
       return fail(Error::Code::unsupported, "the index's log was written by a newer program");
     }
     const Bytes size = take(1);
-    if (magic != kMagic || size.empty() || static_cast<std::uint8_t>(size[0]) > limits::boot_id_bytes)
+    if (magic != kMagic || size.empty() ||
+        static_cast<std::uint8_t>(size[0]) > limits::boot_id_bytes)
       return false;
     boot = take(static_cast<std::uint8_t>(size[0]));
     return boot.size() == static_cast<std::uint8_t>(size[0]);
@@ -112,14 +115,16 @@ std::vector<std::string> segment_paths(const std::string& directory) {
 // One batch: length, checksum, payload. Valid as long as the batch is.
 struct Frame {
   Bytes bytes;  // all but the long values
-  std::vector<std::pair<std::size_t, BytesView>> long_values;  // and before which of these bytes each belongs
+  std::vector<std::pair<std::size_t, BytesView>>
+      long_values;  // and before which of these bytes each belongs
 
   // Calls take(BytesView) for all parts from bytes[from] on, in order, until one fails.
   template <class Take>
   Status each_part(std::size_t from, const Take& take) const {
     const BytesView all = bytes;
     for (const auto& [at, value] : long_values) {
-      if (Status s = take(all.substr(from, at - from)).and_then([&] { return take(value); }); !s) return s;
+      if (Status s = take(all.substr(from, at - from)).and_then([&] { return take(value); }); !s)
+        return s;
       from = at;
     }
     return take(all.substr(from));
@@ -158,7 +163,8 @@ Result<Frame> frame_of(std::uint64_t number, const Batch& batch) {
     size += key.size() + value_bytes + 8;
     copied += key.size() + (value_bytes < kLongValue ? value_bytes : 0) + 8;
   }
-  if (size > limits::kv_batch_bytes) return fail(Error::Code::refused, "a batch of the index is too large");
+  if (size > limits::kv_batch_bytes)
+    return fail(Error::Code::refused, "a batch of the index is too large");
   Frame frame;
   Writer w;
   w.reserve(copied);
@@ -166,8 +172,10 @@ Result<Frame> frame_of(std::uint64_t number, const Batch& batch) {
   w.varint(number), w.varint(batch.size());
   for (const auto& [key, value] : batch) {
     w.bytes(key), w.u8(value ? 1 : 0);
-    if (value && value->size() < kLongValue) w.bytes(*value);
-    else if (value) w.varint(value->size()), frame.long_values.emplace_back(w.data().size(), *value);
+    if (value && value->size() < kLongValue)
+      w.bytes(*value);
+    else if (value)
+      w.varint(value->size()), frame.long_values.emplace_back(w.data().size(), *value);
   }
   frame.bytes = w.take();
   frame.seal();
@@ -196,7 +204,8 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t last,
       if (!payload) break;
       auto frame = decode_payload(*payload);
       if (!frame)
-        return fail(Error::Code::invalid, "the index's log holds a batch that makes no sense: " + path);
+        return fail(Error::Code::invalid,
+                    "the index's log holds a batch that makes no sense: " + path);
       if (frame->number <= replay.last) continue;
       gap = frame->number != replay.last + 1;
       if (gap) break;
@@ -214,7 +223,8 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t last,
       removed = true;
     }
   }
-  // Numbers of batches that were lost are given again: a file that holds the lost ones must not come back.
+  // Numbers of batches that were lost are given again: a file that holds the lost ones must not
+  // come back.
   if (removed) {
     if (Status s = sync_directory(wal.directory_); !s) return tl::unexpected(s.error());
   }
@@ -230,7 +240,8 @@ Status Wal::append_frame(std::uint64_t number, const Batch& batch) {
     auto file = LogFile::create(path);
     if (!file) return tl::unexpected(file.error());
     const Bytes head = header(boot_);
-    const auto end = file->write_at(0, head).and_then([&] { return frame->write(*file, head.size()); });
+    const auto end =
+        file->write_at(0, head).and_then([&] { return frame->write(*file, head.size()); });
     if (!end) return tl::unexpected(end.error());
     file_ = std::move(*file);
     size_ = *end;
@@ -245,12 +256,17 @@ Status Wal::append_frame(std::uint64_t number, const Batch& batch) {
   return {};
 }
 
-Status Wal::append(std::uint64_t number, const KvBatch& batch) { return append_frame(number, batch); }
-Status Wal::append(std::uint64_t number, const KvOverlay& batch) { return append_frame(number, batch); }
+Status Wal::append(std::uint64_t number, const KvBatch& batch) {
+  return append_frame(number, batch);
+}
+Status Wal::append(std::uint64_t number, const KvOverlay& batch) {
+  return append_frame(number, batch);
+}
 
 std::vector<std::string> Wal::covered(std::uint64_t durable) {
   std::vector<std::string> out;
-  while (!segments_.empty() && segments_.front().last <= durable && !(segments_.size() == 1 && file_)) {
+  while (!segments_.empty() && segments_.front().last <= durable &&
+         !(segments_.size() == 1 && file_)) {
     out.push_back(std::move(segments_.front().path));
     segments_.erase(segments_.begin());
   }

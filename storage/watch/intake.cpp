@@ -11,7 +11,8 @@ namespace {
 
 bool within(std::string_view path, std::string_view directory) {
   if (directory.empty()) return true;
-  return path.starts_with(directory) && (path.size() == directory.size() || path[directory.size()] == '/');
+  return path.starts_with(directory) &&
+         (path.size() == directory.size() || path[directory.size()] == '/');
 }
 
 std::string_view common_directory(std::string_view a, std::string_view b) {
@@ -19,7 +20,8 @@ std::string_view common_directory(std::string_view a, std::string_view b) {
   return a;
 }
 
-// Hidden, with a second dot: so rsync and others name what they write before they rename it over the file (".a.jpg.x7Uq2c").
+// Hidden, with a second dot: so rsync and others name what they write before they rename it over
+// the file (".a.jpg.x7Uq2c").
 bool is_temporary(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
   return name.starts_with('.') && name.find('.', 1) != std::string_view::npos;
@@ -27,7 +29,8 @@ bool is_temporary(std::string_view path) {
 
 }  // namespace
 
-Intake::Intake(IntakeDelays delays, std::size_t paths_max) : delays_(delays), paths_max_(paths_max) {
+Intake::Intake(IntakeDelays delays, std::size_t paths_max)
+    : delays_(delays), paths_max_(paths_max) {
   assert(paths_max > 1);
 }
 
@@ -37,7 +40,9 @@ void Intake::clear() {
   collapsed_.reset();
 }
 
-bool Intake::covered(std::string_view path) const { return collapsed_ && within(path, *collapsed_); }
+bool Intake::covered(std::string_view path) const {
+  return collapsed_ && within(path, *collapsed_);
+}
 
 void Intake::reschedule(Entries::value_type& item, TimePoint due) {
   Entry& entry = item.second;
@@ -47,7 +52,8 @@ void Intake::reschedule(Entries::value_type& item, TimePoint due) {
   schedule_.insert({due, entry.order, &item.first});
 }
 
-// The look that waits for `path`, due at the latest at `due`; null if a wider look will see the path anyway.
+// The look that waits for `path`, due at the latest at `due`; null if a wider look will see the
+// path anyway.
 Look* Intake::schedule(const std::string& path, TimePoint due) {
   if (covered(path)) return nullptr;
   auto& item = *entries_.try_emplace(path).first;
@@ -85,13 +91,15 @@ Look* Intake::schedule_quiet(const std::string& path, TimePoint now) {
     return look;
   }
   Entry& entry = found->second;  // if not lazy, it is due sooner for a better reason
-  if (entry.lazy_since) reschedule(*found, std::min(now + delays_.quiet, *entry.lazy_since + delays_.quiet_max));
+  if (entry.lazy_since)
+    reschedule(*found, std::min(now + delays_.quiet, *entry.lazy_since + delays_.quiet_max));
   return &entry.look;
 }
 
 // Its times change with every entry.
 void Intake::touch_directory(const std::string& directory, TimePoint now) {
-  if (Look* look = schedule_quiet(directory.empty() ? std::string(kRootPath) : directory, now)) look->directory = true;
+  if (Look* look = schedule_quiet(directory.empty() ? std::string(kRootPath) : directory, now))
+    look->directory = true;
 }
 
 void Intake::touch_parent(const std::string& path, TimePoint now) {
@@ -100,8 +108,8 @@ void Intake::touch_parent(const std::string& path, TimePoint now) {
 
 void Intake::on_moved(const WatchEvent& event, TimePoint now) {
   std::string origin = event.from;
-  // a -> b -> c before anybody looked: the content is known to others as a, so c comes before a as well as
-  // before b.
+  // a -> b -> c before anybody looked: the content is known to others as a, so c comes before a as
+  // well as before b.
   auto passed = entries_.find(event.from);
   if (passed != entries_.end() && !passed->second.look.moved_from.empty()) {
     origin = std::exchange(passed->second.look.moved_from, {});
@@ -141,13 +149,15 @@ void Intake::on_entry(const WatchEvent& event, TimePoint now) {
     look->directory = event.directory;
     look->file = event.file;
     look->written = look->written || event.kind == Kind::closed_write;
-    look->whole = look->whole || (event.kind == Kind::arrived && !event.file);  // a listing may find one that is being written
+    look->whole = look->whole || (event.kind == Kind::arrived &&
+                                  !event.file);  // a listing may find one that is being written
     look->force = look->force || look->written;
     look->subtree = look->subtree || event.subtree;
     if (event.kind != Kind::attributes) look->attempts = 0;
     if (event.subtree) look->reason = "directory moved out";
   }
-  if (event.kind != Kind::closed_write && event.kind != Kind::attributes) touch_parent(event.path, now);
+  if (event.kind != Kind::closed_write && event.kind != Kind::attributes)
+    touch_parent(event.path, now);
 }
 
 void Intake::on_event(const WatchEvent& event, TimePoint now) {

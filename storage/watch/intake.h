@@ -18,31 +18,33 @@ namespace syncline {
 // How long each kind of event waits before its path is looked at.
 struct IntakeDelays {
   using Duration = std::chrono::steady_clock::duration;
-  Duration created =
-      std::chrono::milliseconds(50);  // no close came: a hard link, or a writer (then the look says busy)
+  Duration created = std::chrono::milliseconds(
+      50);  // no close came: a hard link, or a writer (then the look says busy)
   Duration created_without_lease =
       std::chrono::seconds(2);  // the same where the look cannot tell that a writer is at work
-  Duration attributes =
-      std::chrono::milliseconds(20);  // `cp -p` sets mode and times in several calls after its close
-  Duration quiet = std::chrono::milliseconds(500);  // one version of a directory for 10,000 uploads into it, none of a temporary file
-  Duration quiet_max = std::chrono::seconds(5);     // but not later than this after the first event
+  Duration attributes = std::chrono::milliseconds(
+      20);  // `cp -p` sets mode and times in several calls after its close
+  Duration quiet = std::chrono::milliseconds(
+      500);  // one version of a directory for 10,000 uploads into it, none of a temporary file
+  Duration quiet_max = std::chrono::seconds(5);  // but not later than this after the first event
   Duration busy_first = std::chrono::milliseconds(200);  // doubling with each attempt
   Duration busy_max = std::chrono::seconds(5);
 };
 
-// Turns what a Watcher saw into looks: coalesced by path, ordered, bounded. A closed, moved or vanished path
-// is due at once, so that an upload is observed as soon as it is closed; of a rename the new path comes
-// before the old one, so that receivers still have the content under the old name. Deterministic: time comes
-// in as arguments. One thread.
+// Turns what a Watcher saw into looks: coalesced by path, ordered, bounded. A closed, moved or
+// vanished path is due at once, so that an upload is observed as soon as it is closed; of a rename
+// the new path comes before the old one, so that receivers still have the content under the old
+// name. Deterministic: time comes in as arguments. One thread.
 class Intake {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
-  // Above `paths_max` (at least 2) waiting paths all of them become one subtree look at the directory they
-  // have in common.
+  // Above `paths_max` (at least 2) waiting paths all of them become one subtree look at the
+  // directory they have in common.
   explicit Intake(IntakeDelays delays = {}, std::size_t paths_max = limits::intake_paths);
 
   void on_event(const WatchEvent& event, TimePoint now);
-  // `look` found the file busy: it comes back after a back-off, or on its next event if that is earlier.
+  // `look` found the file busy: it comes back after a back-off, or on its next event if that is
+  // earlier.
   void again(const Look& look, TimePoint now);
   // What is due at `now`, oldest first, at most `max`.
   std::vector<Look> take(TimePoint now, std::size_t max);

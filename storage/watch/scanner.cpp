@@ -14,12 +14,13 @@ namespace {
 
 constexpr std::size_t kPage = 512;  // entries of the index read at once
 
-// Longer paths have a hash in their key, so the index does not hold them in the order of the tree: they are
-// looked up one by one.
+// Longer paths have a hash in their key, so the index does not hold them in the order of the tree:
+// they are looked up one by one.
 bool is_ordered(std::string_view path) { return path.size() < kPathKeyBytes; }
 
 bool is_below(std::string_view path, std::string_view directory) {
-  return path.size() > directory.size() && path.starts_with(directory) && path[directory.size()] == '/';
+  return path.size() > directory.size() && path.starts_with(directory) &&
+         path[directory.size()] == '/';
 }
 
 bool is_present(const PathEntry& entry) { return entry.disk && entry.disk->state.present(); }
@@ -36,8 +37,8 @@ bool differs(const PathEntry* known, const FileStat& found) {
     case FileType::file:
       return state.content.kind != Kind::file || state.content.mode != found.synced_mode() ||
              !same_print(state.print, found.print);
-    case FileType::directory:  // its size, ctime and so on change with its entries, which is nobody's
-                               // business
+    case FileType::directory:  // its size, ctime and so on change with its entries, which is
+                               // nobody's business
       return state.content.kind != Kind::directory || state.content.mode != found.mode ||
              state.content.mtime_ns != found.print.mtime_ns;
     case FileType::symlink:
@@ -82,17 +83,22 @@ ScanSlice Scanner::step(std::size_t budget) {
   return slice;
 }
 
-// At the end, before anything is said to be missing. False: that is too much, and the scan has ended.
+// At the end, before anything is said to be missing. False: that is too much, and the scan has
+// ended.
 bool Scanner::believes(ScanSlice& slice) {
   const auto& [entries, indexed, changed, present, absent, problems] = totals_;
-  const bool too_much = absent >= kMassDelete && absent * 100 > present * options_.missing_percent && options_.missing_percent < 100;
+  const bool too_much = absent >= kMassDelete &&
+                        absent * 100 > present * options_.missing_percent &&
+                        options_.missing_percent < 100;
   believed_ = !too_much;
   if (believed_) return true;
   if (const Status marker = options_.check_marker(); !marker)
     end(slice, ScanSlice::State::refused, marker.error().message);
   else
     end(slice, ScanSlice::State::missing,
-        fmt::format("{} of {} files and directories are missing since they were last looked at: nothing is deleted", absent, present));
+        fmt::format("{} of {} files and directories are missing since they were last looked at: "
+                    "nothing is deleted",
+                    absent, present));
   return false;
 }
 
@@ -204,7 +210,8 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
   if (entry.state != WalkEntry::State::found) blocked_ = entry.path;
   if (entry.state == WalkEntry::State::unknown) return;
   if (entry.stat.type == FileType::other) {
-    report(entry.path, "a device, socket or FIFO: only files, directories and symlinks are synced", slice);
+    report(entry.path, "a device, socket or FIFO: only files, directories and symlinks are synced",
+           slice);
     if (known == nullptr || !is_present(*known)) return;
   }
   if (!differs(known, entry.stat)) return;
@@ -226,7 +233,9 @@ void Scanner::missing(const Indexed& item) {
   if (!blocked_.empty() && is_below(item.first, blocked_)) return;
   const bool directory = item.second.disk->state.content.kind == Kind::directory;
   if (options_.ignore && options_.ignore->ignores(item.first, directory)) return;
-  const bool was_to_go = item.second.live && item.second.live->content.kind == Kind::deleted;  // killed in the midst of it, a node finds it done
+  const bool was_to_go =
+      item.second.live && item.second.live->content.kind ==
+                              Kind::deleted;  // killed in the midst of it, a node finds it done
   const bool was_ignored = item.second.held == Held::ignored;  // until now: it is no deletion
   if (!was_to_go && !was_ignored) ++totals_.absent, ++totals_.present;
   if (counting_) return;
@@ -243,10 +252,12 @@ void Scanner::report(const std::string& path, std::string reason, ScanSlice& sli
   slice.problems.push_back({path, std::move(reason)});
 }
 
-// They are given in reverse: children before their directory. (The index has long paths in another order.)
+// They are given in reverse: children before their directory. (The index has long paths in another
+// order.)
 void Scanner::give_absences(std::size_t budget, ScanSlice& slice) {
   if (!absences_.empty()) {
-    if (std::exchange(absences_mixed_, false)) std::ranges::sort(absences_, preorder_less, &Look::path);
+    if (std::exchange(absences_mixed_, false))
+      std::ranges::sort(absences_, preorder_less, &Look::path);
     if (Status marker = options_.check_marker(); !marker) {
       return end(slice, ScanSlice::State::refused, marker.error().message);
     }

@@ -17,15 +17,17 @@ namespace syncline {
 
 struct ScanOptions {
   FolderId folder = 1;
-  std::string subtree;     // "" = the whole folder; else this path and all below it
-  std::string moved_from;  // where `subtree` was before a rename: every look says where its path was
+  std::string subtree;  // "" = the whole folder; else this path and all below it
+  std::string
+      moved_from;  // where `subtree` was before a rename: every look says where its path was
   // What they ignore is not entered, compared or missed. Null: nothing is ignored.
   std::shared_ptr<const IgnoreRules> ignore;
-  // Folder::check_marker. Asked after what an absence was concluded from, and before the absence is given
-  // out.
+  // Folder::check_marker. Asked after what an absence was concluded from, and before the absence is
+  // given out.
   std::function<Status()> check_marker;
-  // Whatever is missing was removed on purpose. Without it a scan of the whole folder does not believe that everything has gone, nor more
-  // than `missing_percent` of at least kMassDelete paths.
+  // Whatever is missing was removed on purpose. Without it a scan of the whole folder does not
+  // believe that everything has gone, nor more than `missing_percent` of at least kMassDelete
+  // paths.
   bool accept_deletions = false;
   std::uint32_t missing_percent = 50;  // 100: that is believed
 };
@@ -49,7 +51,7 @@ struct ScanSlice {
   std::vector<Look> looks;
   std::vector<ScanProblem> problems;
   std::vector<std::string> elsewhere;  // directories of other file systems, which were not entered
-  std::string reason;  // emptied, missing, refused
+  std::string reason;                  // emptied, missing, refused
 };
 
 struct ScanTotals {
@@ -61,19 +63,21 @@ struct ScanTotals {
   std::uint64_t problems = 0;
 };
 
-// One scan: a merge join of a sorted walk with the index in the same order. What is equal costs one stat and
-// nothing else; a look is given for every path that is new, differs or is missing. Looks for missing paths
-// come last and children first, so that whoever holds the old content of something renamed meanwhile still
-// has it when the new path arrives; above limits::scan_held_absences of them they come in several such
-// batches, once a walk to the end has counted them and another one begun. Nothing is concluded of what cannot be read.
+// One scan: a merge join of a sorted walk with the index in the same order. What is equal costs one
+// stat and nothing else; a look is given for every path that is new, differs or is missing. Looks
+// for missing paths come last and children first, so that whoever holds the old content of
+// something renamed meanwhile still has it when the new path arrives; above
+// limits::scan_held_absences of them they come in several such batches, once a walk to the end has
+// counted them and another one begun. Nothing is concluded of what cannot be read.
 //
-// The index may change meanwhile: that may cost a look too many, never one too few for what was there when
-// the scan began. One thread, any; pause it by not calling step(). Memory: the names of one directory per
-// level, and the absences held back.
+// The index may change meanwhile: that may cost a look too many, never one too few for what was
+// there when the scan began. One thread, any; pause it by not calling step(). Memory: the names of
+// one directory per level, and the absences held back.
 class Scanner {
  public:
   Scanner(FileSystem& fs, const IndexReader& index, ScanOptions options);
-  // Goes on for about `budget` entries; at most that many looks come out. Not to be called after an end.
+  // Goes on for about `budget` entries; at most that many looks come out. Not to be called after an
+  // end.
   ScanSlice step(std::size_t budget);
   const ScanTotals& totals() const { return totals_; }
 
@@ -102,8 +106,8 @@ class Scanner {
   std::size_t page_at_ = 0;
   bool index_begun_ = false, index_ended_ = false;
   std::string index_after_;
-  std::string blocked_;         // nothing is known of what is below this path; "" = no such
-  std::vector<Look> absences_;  // held back
+  std::string blocked_;          // nothing is known of what is below this path; "" = no such
+  std::vector<Look> absences_;   // held back
   bool absences_mixed_ = false;  // not in preorder
   bool giving_absences_ = false;
   bool believed_ = false;  // it is known that not too much is missing

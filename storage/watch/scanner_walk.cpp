@@ -8,7 +8,8 @@
 namespace syncline {
 namespace {
 
-// Enough that opening the directory for each batch costs nothing, few enough that the stats are fresh.
+// Enough that opening the directory for each batch costs nothing, few enough that the stats are
+// fresh.
 constexpr std::size_t kStatBatch = 256;
 
 }  // namespace
@@ -26,7 +27,8 @@ Status TreeWalk::open() {
   current_.path = start_;
   Result<FileStat> stat = fs_.stat(start_);
   const bool directory = stat && stat->type == FileType::directory;
-  if ((!stat && stat.error().code == Error::Code::not_found) || (ignore_ && ignore_->ignores(start_, directory))) {
+  if ((!stat && stat.error().code == Error::Code::not_found) ||
+      (ignore_ && ignore_->ignores(start_, directory))) {
     at_end_ = true;
   } else {
     arrive(std::move(stat));
@@ -69,7 +71,9 @@ bool TreeWalk::next_item() {
     if (!current_.path.empty()) current_.path += '/';
     current_.path += name;
     // What is above has been entered, and so is not ignored.
-    if (ignore_ && ignore_->excludes(current_.path, (stat ? stat->type : type) == FileType::directory)) continue;
+    if (ignore_ &&
+        ignore_->excludes(current_.path, (stat ? stat->type : type) == FileType::directory))
+      continue;
     arrive(std::move(stat));  // may push a level: `level` and `name` are not to be used any more
     return true;
   }

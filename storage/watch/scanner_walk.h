@@ -13,7 +13,8 @@ namespace syncline {
 struct WalkEntry {
   enum class State : std::uint8_t {
     found,       // `stat` is good; of a directory, its entries follow
-    unlistable,  // the same, but its entries cannot be read: nothing is known of what is below. `problem`
+    unlistable,  // the same, but its entries cannot be read: nothing is known of what is below.
+                 // `problem`
     unknown,     // nothing is known of the path and what is below. `problem`
     elsewhere,   // a directory of another file system: the same, and so it stays
     unfit,       // there, but beyond the limits of a path or name; it is not entered. `problem`
@@ -24,10 +25,10 @@ struct WalkEntry {
   std::string problem;
 };
 
-// Every path below `start` ("" = the root; otherwise `start` itself comes first) in preorder, names sorted
-// bytewise: the order of the index. Skips `.syncline` at the root, and what the rules ignore. Follows no symlink. What vanishes
-// meanwhile is left out. Holds the names of the directories on the way to the present path, and nothing else.
-// One thread.
+// Every path below `start` ("" = the root; otherwise `start` itself comes first) in preorder, names
+// sorted bytewise: the order of the index. Skips `.syncline` at the root, and what the rules
+// ignore. Follows no symlink. What vanishes meanwhile is left out. Holds the names of the
+// directories on the way to the present path, and nothing else. One thread.
 class TreeWalk {
  public:
   // `ignore` may be null, and outlives this.

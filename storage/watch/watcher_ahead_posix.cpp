@@ -5,7 +5,8 @@
 namespace syncline {
 
 void AheadWatches::watch(const std::string& directory, const std::string& path) {
-  const posix::Fd fd(::openat(root_.get(), directory.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+  const posix::Fd fd(
+      ::openat(root_.get(), directory.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   if (!fd.valid()) return;
   const std::lock_guard lock(mutex_);
   if (expected_.size() >= kMost) return;

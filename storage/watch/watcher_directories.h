@@ -17,12 +17,12 @@ namespace syncline {
 
 // Keeps a watch on every directory of a folder. Linux only.
 //
-// Events tell of the past, the file system of the present: by the time that "mkdir a" is read, a may have
-// been renamed and another a made. So an event about a directory is a hint to look at its name now (recheck),
-// and the kernel's watch descriptor, which belongs to the inode, is what identifies a directory. The parent
-// is identified in the same way before a name in it is looked up; if it is not where the tree believes it to
-// be, the events to come will say so, and it is listed again after them. Watching before listing closes the
-// gap between the two.
+// Events tell of the past, the file system of the present: by the time that "mkdir a" is read, a
+// may have been renamed and another a made. So an event about a directory is a hint to look at its
+// name now (recheck), and the kernel's watch descriptor, which belongs to the inode, is what
+// identifies a directory. The parent is identified in the same way before a name in it is looked
+// up; if it is not where the tree believes it to be, the events to come will say so, and it is
+// listed again after them. Watching before listing closes the gap between the two.
 class DirectoryWatches {
  public:
   using Id = WatchTree::Id;
@@ -34,10 +34,11 @@ class DirectoryWatches {
   Status start();
 
   const WatchTree& tree() const { return tree_; }
-  // Takes note of what `name` in `parent` is now: a directory that is new is watched and will be listed (as
-  // `arrived` events of its entries), one that is gone is forgotten.
+  // Takes note of what `name` in `parent` is now: a directory that is new is watched and will be
+  // listed (as `arrived` events of its entries), one that is gone is forgotten.
   void recheck(Id parent, std::string_view name, const Sink& sink);
-  // The directory with this descriptor was renamed. False if what is at its new place now is something else.
+  // The directory with this descriptor was renamed. False if what is at its new place now is
+  // something else.
   bool moved(int watch, Id parent, std::string_view name, const Sink& sink);
   // The kernel dropped the watch.
   void forgotten(int watch);
@@ -77,7 +78,8 @@ class DirectoryWatches {
   InotifyCalls& calls_;
   AheadWatches& ahead_;
   const dev_t device_;
-  const std::optional<dev_t> counted_;  // on this device a directory's links tell of its subdirectories
+  const std::optional<dev_t>
+      counted_;  // on this device a directory's links tell of its subdirectories
   WatchTree tree_;
   std::deque<Id> queue_;  // to be listed; an id may be stale: its node's `walk` decides
   std::unique_ptr<Listing> active_;

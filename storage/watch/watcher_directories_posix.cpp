@@ -24,13 +24,15 @@ using EventKind = WatchEvent::Kind;
 
 constexpr int kOpenDirectory = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK;
 constexpr std::size_t kDirectoryCost =
-    8;                             // of opening or watching one, in entries of a listing (measured: 10 us)
+    8;  // of opening or watching one, in entries of a listing (measured: 10 us)
 constexpr int kMountedTwice = -1;  // in the place of an errno
 
 bool is_gone(int error) { return error == ENOENT || error == ENOTDIR || error == ELOOP; }
 bool will_pass(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM; }
 
-Fd open_name(int parent, const std::string& name) { return Fd(openat(parent, name.c_str(), kOpenDirectory)); }
+Fd open_name(int parent, const std::string& name) {
+  return Fd(openat(parent, name.c_str(), kOpenDirectory));
+}
 
 // Where openat2 is missing (Linux < 5.6) or filtered: the same, component by component.
 Fd open_stepwise(int root, const std::string& path) {
@@ -53,8 +55,8 @@ Fd open_path(int root, const std::string& path) {
   return fd;
 }
 
-// The device of `root` if a directory there has a link for each of its subdirectories, besides its own two. ext2 to 4, XFS and tmpfs do
-// that; on others the number says nothing.
+// The device of `root` if a directory there has a link for each of its subdirectories, besides its
+// own two. ext2 to 4, XFS and tmpfs do that; on others the number says nothing.
 std::optional<dev_t> device_that_counts(int root) {
   struct statfs system {};
   struct stat found {};
@@ -77,7 +79,8 @@ WatchEvent vanished_subtree(std::string path) {
 }
 
 std::string explain(int error, const std::string& path) {
-  if (error == kMountedTwice) return "'" + path + "' is a second mount of another watched directory";
+  if (error == kMountedTwice)
+    return "'" + path + "' is a second mount of another watched directory";
   if (error == ENOSPC) {
     return "the kernel's limit of watched directories is reached at '" + path +
            "': raise fs.inotify.max_user_watches (sysctl)";
@@ -99,7 +102,11 @@ struct DirectoryWatches::Listing {
 };
 
 DirectoryWatches::DirectoryWatches(Fd root, InotifyCalls& calls, AheadWatches& ahead)
-    : root_(std::move(root)), calls_(calls), ahead_(ahead), device_(posix::device_of(root_.get())), counted_(device_that_counts(root_.get())) {}
+    : root_(std::move(root)),
+      calls_(calls),
+      ahead_(ahead),
+      device_(posix::device_of(root_.get())),
+      counted_(device_that_counts(root_.get())) {}
 DirectoryWatches::~DirectoryWatches() = default;
 
 Status DirectoryWatches::start() {
@@ -152,18 +159,21 @@ void DirectoryWatches::recheck_in(const Name& at, Walk walk, const Sink& sink) {
   if (const Id here = tree_.find(at.parent, at.name); here != WatchTree::none) drop(here, sink);
 }
 
-// False: there may be some. At the start only directories are looked for, and this saves reading the names of nearly all files.
+// False: there may be some. At the start only directories are looked for, and this saves reading
+// the names of nearly all files.
 bool DirectoryWatches::has_no_directory(const Fd& directory) const {
   struct stat found {};
-  return counted_ && fstat(directory.get(), &found) == 0 && found.st_dev == *counted_ && found.st_nlink == 2;
+  return counted_ && fstat(directory.get(), &found) == 0 && found.st_dev == *counted_ &&
+         found.st_nlink == 2;
 }
 
 // `directory` is what is at `at` now: watches it, and has it listed if it is new here.
 void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, const Sink& sink) {
   const std::string path = join(tree_.path(at.parent), at.name);
-  if (path.size() >= limits::path_bytes) return;  // the scanner reports it
+  if (path.size() >= limits::path_bytes) return;       // the scanner reports it
   if (posix::device_of(directory.get()) != device_) {  // it is not synced
-    if (const Id hidden = tree_.find(at.parent, at.name); hidden != WatchTree::none) drop(hidden, sink);
+    if (const Id hidden = tree_.find(at.parent, at.name); hidden != WatchTree::none)
+      drop(hidden, sink);
     return;
   }
   int watch = calls_.add(directory.get(), false);
@@ -181,20 +191,23 @@ void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, co
   } else if (here != WatchTree::none) {
     drop(here, sink);
   }
-  if (known != WatchTree::none) watch = calls_.add(directory.get(), false);  // what was dropped had it
+  if (known != WatchTree::none)
+    watch = calls_.add(directory.get(), false);  // what was dropped had it
   if (watch < 0) return cannot_watch(at, -watch, walk, sink);
   const Id added = tree_.add(at.parent, at.name);
   tree_.set_watch(added, watch);
   if (ahead_.take(watch, path)) return;
-  if (walk != Walk::initial || !has_no_directory(directory)) queue_walk(added, walk == Walk::again ? Walk::fresh : walk);
+  if (walk != Walk::initial || !has_no_directory(directory))
+    queue_walk(added, walk == Walk::again ? Walk::fresh : walk);
 }
 
 // `known` was renamed to `at`, and the events that say so are still to come or were lost.
 bool DirectoryWatches::take_over(Id known, const Name& at, const Sink& sink) {
   if (tree_.is_below(at.parent, known)) {
-    // It would be below itself: the tree is too old to be repaired piecemeal. Listing again forgets `known`
-    // and finds it anew.
-    sink(event(EventKind::rescan, "", true, "directories were renamed faster than they could be followed"));
+    // It would be below itself: the tree is too old to be repaired piecemeal. Listing again forgets
+    // `known` and finds it anew.
+    sink(event(EventKind::rescan, "", true,
+               "directories were renamed faster than they could be followed"));
     queue_walk(WatchTree::root, Walk::again);
     return false;
   }
@@ -219,8 +232,9 @@ void DirectoryWatches::cannot_watch(const Name& at, int error, Walk walk, const 
   if (!known && walk != Walk::initial) sink(event(EventKind::rescan, path, true, problem_));
 }
 
-// Forgets a directory that is not there any more. Unless the kernel has ended its watch (so that all its
-// events were read, and it was empty in the end), nobody will hear of what happened below it since.
+// Forgets a directory that is not there any more. Unless the kernel has ended its watch (so that
+// all its events were read, and it was empty in the end), nobody will hear of what happened below
+// it since.
 void DirectoryWatches::drop(Id id, const Sink& sink) {
   const WatchTree::Node& node = tree_.node(id);
   const bool all_heard = node.watch < 0 && !node.unwatchable && node.first_child == WatchTree::none;
@@ -256,7 +270,8 @@ bool DirectoryWatches::moved(int watch, Id parent, std::string_view name, const 
   return true;
 }
 
-// The directory is not where the tree has it, and no event is left to explain that: finds out from the top.
+// The directory is not where the tree has it, and no event is left to explain that: finds out from
+// the top.
 void DirectoryWatches::heal(Id id, const Sink& sink) {
   Id at = id;
   const int watch = tree_.node(id).watch;
@@ -291,8 +306,10 @@ void DirectoryWatches::open_next(const Sink& sink) {
   if (tree_.node(id).unwatchable) walk = Walk::fresh;
   tree_.set_unwatchable(id, false);
   active_ = std::make_unique<Listing>(id, walk, ++listings_, dir);
-  // Now, and not when it was found: so that it is told of together with what is in it, and others can make all of it in one go.
-  if (walk == Walk::fresh && id != WatchTree::root) sink(event(EventKind::arrived, tree_.path(id), true));
+  // Now, and not when it was found: so that it is told of together with what is in it, and others
+  // can make all of it in one go.
+  if (walk == Walk::fresh && id != WatchTree::root)
+    sink(event(EventKind::arrived, tree_.path(id), true));
 }
 
 void DirectoryWatches::list_entry(const std::string& directory, const char* name, FileType type,
@@ -316,11 +333,13 @@ void DirectoryWatches::list_entry(const std::string& directory, const char* name
 void DirectoryWatches::finish_listing(const Sink& sink) {
   std::vector<std::string> unseen;
   const Id id = active_->id;
-  for (Id child = tree_.node(id).first_child; child != WatchTree::none; child = tree_.node(child).next) {
+  for (Id child = tree_.node(id).first_child; child != WatchTree::none;
+       child = tree_.node(child).next) {
     if (tree_.node(child).seen != active_->number) unseen.push_back(tree_.node(child).name);
   }
   const std::unique_ptr<Listing> done = std::move(active_);
-  for (const std::string& name : unseen) recheck_in({id, name, dirfd(done->dir)}, Walk::fresh, sink);
+  for (const std::string& name : unseen)
+    recheck_in({id, name, dirfd(done->dir)}, Walk::fresh, sink);
 }
 
 std::size_t DirectoryWatches::list_some(std::size_t budget, const Sink& sink) {
@@ -343,10 +362,13 @@ std::size_t DirectoryWatches::list_some(std::size_t budget, const Sink& sink) {
     }
     const std::string_view name = entry->d_name;
     if (name == "." || name == "..") continue;
-    FileType type = entry->d_type == DT_DIR ? FileType::directory : entry->d_type == DT_REG ? FileType::file : FileType::other;
+    FileType type = entry->d_type == DT_DIR   ? FileType::directory
+                    : entry->d_type == DT_REG ? FileType::file
+                                              : FileType::other;
     if (entry->d_type == DT_UNKNOWN) {
       struct stat found {};
-      const bool is_there = fstatat(dirfd(active_->dir), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) == 0;
+      const bool is_there =
+          fstatat(dirfd(active_->dir), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) == 0;
       if (is_there && S_ISDIR(found.st_mode)) type = FileType::directory;
     }
     if (type == FileType::directory) spent += kDirectoryCost;
@@ -368,7 +390,8 @@ bool DirectoryWatches::walk(std::size_t budget, const Sink& sink) {
   const bool initial = tree_.initial_walks() > 0 || (active_ && active_->walk == Walk::initial);
   if (!started_ && !initial && !starved_) {
     started_ = true;
-    sink(event(EventKind::rescan, "", true, tree_.unwatchable() > 0 ? problem_ : "watching has begun"));
+    sink(event(EventKind::rescan, "", true,
+               tree_.unwatchable() > 0 ? problem_ : "watching has begun"));
   }
   return !starved_ && (active_ || !queue_.empty());
 }

@@ -15,8 +15,8 @@ class InotifyCalls {
  public:
   virtual ~InotifyCalls() = default;
   virtual int fd() const = 0;
-  // Watches the directory open as `directory_fd` and returns its descriptor (the same for the same inode), or
-  // -errno.
+  // Watches the directory open as `directory_fd` and returns its descriptor (the same for the same
+  // inode), or -errno.
   virtual int add(int directory_fd, bool is_root) = 0;
   virtual void remove(int watch) = 0;
   // Whole inotify_events; how many bytes, or -errno (-EAGAIN: none).

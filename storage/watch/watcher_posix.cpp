@@ -34,12 +34,13 @@ class Inotify final : public InotifyCalls {
   explicit Inotify(Fd fd) : fd_(std::move(fd)) {}
   int fd() const override { return fd_.get(); }
 
-  // Through /proc, so that it is the opened directory that is watched, whatever its path names by now. With IN_MASK_ADD, for the kernel
-  // sets the mask of a watch that is there already to 0 first, and events of that moment are lost (Linux 6.18,
-  // inotify_update_existing_watch() in fs/notify/inotify/inotify_user.c).
+  // Through /proc, so that it is the opened directory that is watched, whatever its path names by
+  // now. With IN_MASK_ADD, for the kernel sets the mask of a watch that is there already to 0
+  // first, and events of that moment are lost (Linux 6.18, inotify_update_existing_watch() in
+  // fs/notify/inotify/inotify_user.c).
   int add(int directory_fd, bool is_root) override {
-    std::uint32_t mask = IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_ATTRIB |
-                         IN_ONLYDIR | IN_EXCL_UNLINK | IN_MASK_ADD;
+    std::uint32_t mask = IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO |
+                         IN_ATTRIB | IN_ONLYDIR | IN_EXCL_UNLINK | IN_MASK_ADD;
     if (is_root) mask |= IN_DELETE_SELF | IN_MOVE_SELF;
     const std::string path = "/proc/self/fd/" + std::to_string(directory_fd);
     const int watch = inotify_add_watch(fd_.get(), path.c_str(), mask);
@@ -57,16 +58,17 @@ class Inotify final : public InotifyCalls {
   Fd fd_;
 };
 
-// File systems whose other writers (another machine, a server process) inotify(7) does not see. Magic
-// numbers: statfs(2).
+// File systems whose other writers (another machine, a server process) inotify(7) does not see.
+// Magic numbers: statfs(2).
 const char* foreign_writers(int root) {
   struct Name {
     std::uint32_t magic;
     const char* name;
   };
-  static constexpr Name known[] = {{0x6969, "NFS"},        {0xFF534D42, "CIFS"}, {0xFE534D42, "SMB"},
-                                   {0x65735546, "FUSE"},   {0x01021997, "9p"},   {0x00C36400, "Ceph"},
-                                   {0x0BD00BD0, "Lustre"}, {0x01161970, "GFS2"}, {0x7461636F, "OCFS2"}};
+  static constexpr Name known[] = {
+      {0x6969, "NFS"},        {0xFF534D42, "CIFS"}, {0xFE534D42, "SMB"},
+      {0x65735546, "FUSE"},   {0x01021997, "9p"},   {0x00C36400, "Ceph"},
+      {0x0BD00BD0, "Lustre"}, {0x01161970, "GFS2"}, {0x7461636F, "OCFS2"}};
   struct statfs found {};
   if (fstatfs(root, &found) != 0) return nullptr;
   for (const Name& name : known) {
@@ -86,7 +88,9 @@ class InotifyWatcher final : public Watcher {
 
   int fd() const override { return calls_->fd(); }
   bool drain(const Sink& sink, std::size_t budget) override;
-  bool settled() const override { return directories_.settled() && open_renames_.empty() && at_ == end_; }
+  bool settled() const override {
+    return directories_.settled() && open_renames_.empty() && at_ == end_;
+  }
   WatchHealth health() const override;
   void refresh() override { directories_.list_again(WatchTree::root); }
   std::shared_ptr<WatchAhead> ahead() const override { return ahead_; }
@@ -134,12 +138,12 @@ WatchHealth InotifyWatcher::health() const {
   const WatchTree& tree = directories_.tree();
   WatchHealth out{tree.watched(), directories_.unwatched(), {}};
   if (out.unwatched > 0) {
-    out.problem =
-        std::to_string(out.unwatched) +
-        " directories are not watched, changes there wait for the next scan: " + directories_.problem();
+    out.problem = std::to_string(out.unwatched) +
+                  " directories are not watched, changes there wait for the next scan: " +
+                  directories_.problem();
   } else if (foreign_ != nullptr) {
-    out.problem =
-        std::string(foreign_) + " does not report what other machines write: that waits for the next scan";
+    out.problem = std::string(foreign_) +
+                  " does not report what other machines write: that waits for the next scan";
   }
   return out;
 }
@@ -168,7 +172,8 @@ bool InotifyWatcher::drain(const Sink& sink, std::size_t budget) {
       empty = true;
     }
   }
-  if (empty || open_renames_.size() + later_.size() > limits::watch_open_renames) end_of_events(sink);
+  if (empty || open_renames_.size() + later_.size() > limits::watch_open_renames)
+    end_of_events(sink);
   const bool more = directories_.walk(std::max(budget, kWalkMin), sink);
   return more || !empty;
 }
@@ -202,10 +207,11 @@ void InotifyWatcher::handle(const Raw& raw, const Sink& sink) {
   handle_name(id, raw, sink);
 }
 
-// rmdir of a root that somebody holds open (as this node does) gives no IN_DELETE_SELF, but .syncline goes
-// before it.
+// rmdir of a root that somebody holds open (as this node does) gives no IN_DELETE_SELF, but
+// .syncline goes before it.
 void InotifyWatcher::handle_root(const Raw& raw, const Sink& sink) {
-  if (raw.name.empty() && (raw.mask & IN_ATTRIB)) sink({EventKind::attributes, "", {}, true, false, {}});
+  if (raw.name.empty() && (raw.mask & IN_ATTRIB))
+    sink({EventKind::attributes, "", {}, true, false, {}});
   const char* reason = nullptr;
   if (raw.mask & IN_DELETE_SELF) reason = "the folder was deleted";
   if (raw.mask & IN_MOVE_SELF) reason = "the folder was renamed";
@@ -215,7 +221,8 @@ void InotifyWatcher::handle_root(const Raw& raw, const Sink& sink) {
 }
 
 void InotifyWatcher::recheck_if_directory(Id parent, const Raw& raw, const Sink& sink) {
-  if (!(raw.mask & IN_ISDIR) && directories_.tree().find(parent, raw.name) == WatchTree::none) return;
+  if (!(raw.mask & IN_ISDIR) && directories_.tree().find(parent, raw.name) == WatchTree::none)
+    return;
   directories_.recheck(parent, raw.name, sink);
 }
 
@@ -231,7 +238,8 @@ void InotifyWatcher::handle_name(Id parent, const Raw& raw, const Sink& sink) {
   if (raw.mask & IN_MOVED_FROM) {
     const Id child = tree.find(parent, raw.name);
     const int watch = directory && child != WatchTree::none ? tree.node(child).watch : -1;
-    open_renames_[raw.cookie] = {parent, raw.watch, watch, std::string(raw.name), std::move(path), directory};
+    open_renames_[raw.cookie] = {parent,          raw.watch, watch, std::string(raw.name),
+                                 std::move(path), directory};
     return;
   }
   if (raw.mask & IN_ATTRIB) {
@@ -248,20 +256,27 @@ void InotifyWatcher::handle_name(Id parent, const Raw& raw, const Sink& sink) {
   recheck_if_directory(parent, raw, sink);
 }
 
-void InotifyWatcher::handle_moved_to(Id parent, const Raw& raw, std::string path, const Sink& sink) {
+void InotifyWatcher::handle_moved_to(Id parent, const Raw& raw, std::string path,
+                                     const Sink& sink) {
   const auto found = open_renames_.find(raw.cookie);
   const bool directory = raw.mask & IN_ISDIR;
   if (found == open_renames_.end()) {
-    sink({directory ? EventKind::created : EventKind::arrived, std::move(path), {}, directory, false, {}});  // it arrives when it is watched
+    sink({directory ? EventKind::created : EventKind::arrived,
+          std::move(path),
+          {},
+          directory,
+          false,
+          {}});  // it arrives when it is watched
     return recheck_if_directory(parent, raw, sink);
   }
   Origin origin = std::move(found->second);
   open_renames_.erase(found);
   sink({EventKind::moved, std::move(path), std::move(origin.path), directory, directory, {}});
   if (!directory) return recheck_if_directory(parent, raw, sink);
-  if (!directories_.moved(origin.watch, parent, raw.name, sink)) directories_.recheck(parent, raw.name, sink);
-  // A rename that exchanged two directories, or others that have followed: both names are looked at again in
-  // the end.
+  if (!directories_.moved(origin.watch, parent, raw.name, sink))
+    directories_.recheck(parent, raw.name, sink);
+  // A rename that exchanged two directories, or others that have followed: both names are looked at
+  // again in the end.
   later_.push_back({parent, raw.watch, std::string(raw.name)});
   later_.push_back({origin.parent, origin.parent_watch, std::move(origin.name)});
 }
@@ -270,12 +285,14 @@ void InotifyWatcher::handle_moved_to(Id parent, const Raw& raw, std::string path
 void InotifyWatcher::end_of_events(const Sink& sink) {
   for (auto& [cookie, origin] : open_renames_) {
     sink({EventKind::vanished, std::move(origin.path), {}, origin.directory, origin.directory, {}});
-    if (origin.directory) later_.push_back({origin.parent, origin.parent_watch, std::move(origin.name)});
+    if (origin.directory)
+      later_.push_back({origin.parent, origin.parent_watch, std::move(origin.name)});
   }
   open_renames_.clear();
   const WatchTree& tree = directories_.tree();
   for (const Later& name : later_) {
-    if (tree.find_watch(name.parent_watch) == name.parent) directories_.recheck(name.parent, name.name, sink);
+    if (tree.find_watch(name.parent_watch) == name.parent)
+      directories_.recheck(name.parent, name.name, sink);
   }
   later_.clear();
 }

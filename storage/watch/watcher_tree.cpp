@@ -8,7 +8,8 @@ namespace syncline {
 WatchTree::WatchTree() : nodes_(1), places_(16, Hash{&nodes_}, Equal{&nodes_}) {}
 
 std::size_t WatchTree::Hash::operator()(const Place& place) const {
-  return std::hash<std::string_view>{}(place.name) ^ (std::size_t{place.parent} * 0x9e3779b97f4a7c15u);
+  return std::hash<std::string_view>{}(place.name) ^
+         (std::size_t{place.parent} * 0x9e3779b97f4a7c15u);
 }
 
 WatchTree::Id WatchTree::find(Id parent, std::string_view name) const {
@@ -54,7 +55,8 @@ void WatchTree::link(Id id, Id parent, std::string_view name) {
 void WatchTree::unlink(Id id) {
   places_.erase(id);
   Node& node = nodes_[id];
-  (node.previous == none ? nodes_[node.parent].first_child : nodes_[node.previous].next) = node.next;
+  (node.previous == none ? nodes_[node.parent].first_child : nodes_[node.previous].next) =
+      node.next;
   if (node.next != none) nodes_[node.next].previous = node.previous;
 }
 

@@ -9,24 +9,24 @@
 
 namespace syncline {
 
-// The directories of a watched folder: parent and name each, no paths, so that the rename of a directory is
-// one step however much is below it, and 50,000 directories are some 8 MiB. Knows nothing of the operating
-// system. One thread.
+// The directories of a watched folder: parent and name each, no paths, so that the rename of a
+// directory is one step however much is below it, and 50,000 directories are some 8 MiB. Knows
+// nothing of the operating system. One thread.
 class WatchTree {
  public:
   using Id = std::uint32_t;
   static constexpr Id root = 0;
   static constexpr Id none = UINT32_MAX;
 
-  // What is still to be listed: nothing; the directory at start-up; it and all below it after events were
-  // lost; a directory that is new to the watcher. A greater one replaces a lesser.
+  // What is still to be listed: nothing; the directory at start-up; it and all below it after
+  // events were lost; a directory that is new to the watcher. A greater one replaces a lesser.
   enum class Walk : std::uint8_t { none, initial, again, fresh };
 
   struct Node {
     Id parent = none;
     Id first_child = none, previous = none, next = none;  // siblings are a list
-    int watch = -1;                                       // the kernel's descriptor, -1 = not watched
-    std::uint32_t seen = 0;                               // the number of the listing that met it last
+    int watch = -1;          // the kernel's descriptor, -1 = not watched
+    std::uint32_t seen = 0;  // the number of the listing that met it last
     Walk walk = Walk::none;
     bool unwatchable = false;
     std::string name;
@@ -62,7 +62,9 @@ class WatchTree {
     using is_transparent = void;
     const std::vector<Node>* nodes;
     std::size_t operator()(const Place& place) const;
-    std::size_t operator()(Id id) const { return (*this)(Place{(*nodes)[id].parent, (*nodes)[id].name}); }
+    std::size_t operator()(Id id) const {
+      return (*this)(Place{(*nodes)[id].parent, (*nodes)[id].name});
+    }
   };
   struct Equal {
     using is_transparent = void;

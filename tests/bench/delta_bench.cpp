@@ -1,5 +1,5 @@
-// Figures of the delta on content in memory: `delta_bench`, or `delta_bench --benchmark_filter=random`. Bytes
-// per second are those of the target.
+// Figures of the delta on content in memory: `delta_bench`, or `delta_bench
+// --benchmark_filter=random`. Bytes per second are those of the target.
 #include <benchmark/benchmark.h>
 
 #include <cstring>
@@ -22,7 +22,8 @@ const HashKey& key() {
 
 void fill_random(Bytes& content, std::size_t at, std::size_t bytes, std::uint64_t seed) {
   std::mt19937_64 random(seed);
-  for (; bytes >= sizeof(std::uint64_t); at += sizeof(std::uint64_t), bytes -= sizeof(std::uint64_t)) {
+  for (; bytes >= sizeof(std::uint64_t);
+       at += sizeof(std::uint64_t), bytes -= sizeof(std::uint64_t)) {
     const std::uint64_t v = random();
     std::memcpy(content.data() + at, &v, sizeof v);
   }
@@ -66,7 +67,9 @@ void measure(benchmark::State& state, const Bytes& target) {
   const Hash128 hash = key().hash(target);
   DeltaOptions options;
   options.lanes = static_cast<std::size_t>(state.range(0)), options.run = run_on_threads;
-  const DeltaSink swallow = [](BytesView piece) { return benchmark::DoNotOptimize(piece), Status{}; };
+  const DeltaSink swallow = [](BytesView piece) {
+    return benchmark::DoNotOptimize(piece), Status{};
+  };
   DeltaStats stats;
   for (auto _ : state) {
     stats = make_delta(base, key(), DeltaSource::of(target), hash, swallow, options).value();
@@ -103,7 +106,9 @@ void patch_1_percent(benchmark::State& state) {
     return into.size();
   };
   for (auto _ : state) {
-    const PatchOutput swallow = [](BytesView piece) { return benchmark::DoNotOptimize(piece), Status{}; };
+    const PatchOutput swallow = [](BytesView piece) {
+      return benchmark::DoNotOptimize(piece), Status{};
+    };
     if (!apply_delta(delta, header, read, swallow, key())) state.SkipWithError("patch failed");
   }
   state.SetBytesProcessed(state.iterations() * static_cast<std::int64_t>(kBytes));

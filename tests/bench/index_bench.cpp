@@ -1,6 +1,6 @@
-// What the index costs, on the disk below TMPDIR: puts in batches, look-ups, the log and the scanner's walk,
-// with as many files as the argument says. `index_bench --benchmark_filter=1000000` is the large one: some
-// 600 MB and half a minute.
+// What the index costs, on the disk below TMPDIR: puts in batches, look-ups, the log and the
+// scanner's walk, with as many files as the argument says. `index_bench --benchmark_filter=1000000`
+// is the large one: some 600 MB and half a minute.
 #include <benchmark/benchmark.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -45,13 +45,15 @@ PathEntry entry_of(std::uint64_t i) {
   std::mt19937_64 noise(i);
   for (auto& byte : r.content.hash.bytes) byte = static_cast<std::uint8_t>(noise());
   r.dot = {actor, i + 1}, r.hlc = Hlc::at_ms(1'718'000'000'000 + i);
-  e.disk = OnDisk{{r.content, {100'000 + i, r.content.size, time, time + 400'000}}, r.dot, {}, r.hlc};
+  e.disk =
+      OnDisk{{r.content, {100'000 + i, r.content.size, time, time + 400'000}}, r.dot, {}, r.hlc};
   return e;
 }
 
 // An index in a directory of its own, gone with it.
 struct World {
-  World() : directory(fs::temp_directory_path() / fmt::format("syncline-index-bench-{}", ::getpid())) {
+  World()
+      : directory(fs::temp_directory_path() / fmt::format("syncline-index-bench-{}", ::getpid())) {
     open();
   }
   ~World() {
@@ -76,7 +78,8 @@ struct World {
   }
   void commit() {
     auto done = index->commit();
-    for (; !done && done.error().code == Error::Code::busy; done = index->commit()) must(kv->flush_wait());
+    for (; !done && done.error().code == Error::Code::busy; done = index->commit())
+      must(kv->flush_wait());
     must(std::move(done));
   }
   fs::path directory;
@@ -94,7 +97,8 @@ void put_batches(benchmark::State& state) {
   for (auto _ : state) world.put(batch, batch);
   const auto applied = std::chrono::steady_clock::now();
   must(world.kv->flush_wait());
-  const std::chrono::duration<double, std::milli> durable = std::chrono::steady_clock::now() - applied;
+  const std::chrono::duration<double, std::milli> durable =
+      std::chrono::steady_clock::now() - applied;
   state.counters["durable_ms"] = durable.count();
   state.SetItemsProcessed(state.iterations() * state.range(0));
 }
@@ -109,8 +113,8 @@ void get(benchmark::State& state, bool there) {
   fill(world, state);
   std::mt19937_64 random(1);
   for (auto _ : state) {
-    if (world.index->get(kFolder, path_of(random() % world.files + (there ? 0 : world.files))).has_value() !=
-        there)
+    if (world.index->get(kFolder, path_of(random() % world.files + (there ? 0 : world.files)))
+            .has_value() != there)
       state.SkipWithError("not what was put");
   }
 }
@@ -147,7 +151,8 @@ void open_again(benchmark::State& state) {
   fill(world, state);
   for (auto _ : state) world.open();
   state.counters["bytes_a_file"] =
-      static_cast<double>(fs::file_size(world.directory / "data.mdb")) / static_cast<double>(state.range(0));
+      static_cast<double>(fs::file_size(world.directory / "data.mdb")) /
+      static_cast<double>(state.range(0));
 }
 
 constexpr std::int64_t kSome = 20'000, kMany = 1'000'000;

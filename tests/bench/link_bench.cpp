@@ -1,6 +1,6 @@
-// What the links do, in figures, on this machine: throughput and cost of bulk messages between two threads
-// over loopback, the latency of a control message, and bulk through a network that is slow, long or lossy.
-// Prints; asserts nothing.
+// What the links do, in figures, on this machine: throughput and cost of bulk messages between two
+// threads over loopback, the latency of a control message, and bulk through a network that is slow,
+// long or lossy. Prints; asserts nothing.
 //   link_bench [throughput|latency|long|paths]...   (all of them without an argument)
 #include <arpa/inet.h>
 #include <fmt/format.h>
@@ -70,7 +70,9 @@ class Node final : public TransportHandler {
     if (on_message) on_message(lane, message);
   }
   void writable(const NodeId&, Lane) override {}
-  std::optional<Key32> token_secret(const std::array<std::uint8_t, 8>&) override { return std::nullopt; }
+  std::optional<Key32> token_secret(const std::array<std::uint8_t, 8>&) override {
+    return std::nullopt;
+  }
   void join_opened(JoinLinkId, const Key32&, const std::array<std::uint8_t, 8>&,
                    const std::string&) override {}
   void join_received(JoinLinkId, BytesView) override {}
@@ -107,7 +109,8 @@ struct Flow {
 };
 
 // Bulk messages of 256 KiB from one thread to another, for `total` bytes or `limit`.
-Flow bulk(Node& a, Node& b, const std::string& address, std::uint64_t total, std::chrono::seconds limit) {
+Flow bulk(Node& a, Node& b, const std::string& address, std::uint64_t total,
+          std::chrono::seconds limit) {
   const SharedBytes message(Bytes(256 * 1024, 'x'));
   std::atomic<bool> stop = false;
   Flow flow;
@@ -141,8 +144,9 @@ void throughput(const char* name, const LinkTransport::Tuning& tuning, std::uint
   const double mib = static_cast<double>(flow.bytes) / (1 << 20);
   const auto sent = static_cast<double>(a.transport->stats(node_id(2)).sent_bytes);
   fmt::print(
-      "{:<28} {:7.0f} MiB/s   CPU s/GiB: sender {:.2f}, receiver {:.2f}   {:.3f} bytes sent for each\n", name,
-      mib / flow.seconds, flow.sender_cpu * 1024 / mib, flow.receiver_cpu * 1024 / mib,
+      "{:<28} {:7.0f} MiB/s   CPU s/GiB: sender {:.2f}, receiver {:.2f}   {:.3f} bytes sent for "
+      "each\n",
+      name, mib / flow.seconds, flow.sender_cpu * 1024 / mib, flow.receiver_cpu * 1024 / mib,
       sent / static_cast<double>(flow.bytes));
 }
 
@@ -151,7 +155,9 @@ void latency() {
   introduce(a, b, b.transport->local_address());
   std::atomic<bool> stop = false;
   std::thread echo([&] {
-    b.on_message = [&](Lane lane, BytesView message) { b.transport->send(node_id(1), lane, Bytes(message)); };
+    b.on_message = [&](Lane lane, BytesView message) {
+      b.transport->send(node_id(1), lane, Bytes(message));
+    };
     b.run([&] { return stop.load(); });
   });
   constexpr std::size_t kCount = 5000;
@@ -172,8 +178,8 @@ void latency() {
   stop = true;
   echo.join();
   std::sort(one_way_us.begin(), one_way_us.end());
-  fmt::print("64-byte control message       one way p50 {:.0f} us, p99 {:.0f} us\n", one_way_us[kCount / 2],
-             one_way_us[kCount * 99 / 100]);
+  fmt::print("64-byte control message       one way p50 {:.0f} us, p99 {:.0f} us\n",
+             one_way_us[kCount / 2], one_way_us[kCount * 99 / 100]);
 }
 
 // A bottleneck between two nodes: a rate with a queue in front of it, a delay, random loss.
@@ -185,7 +191,8 @@ class Path {
     std::size_t queue_bytes = 0;
     milliseconds one_way{0};
     double loss = 0;
-    std::uint64_t credit = 0;  // what the receiver asks for ahead of what it has; 0: the sender pushes
+    std::uint64_t credit =
+        0;  // what the receiver asks for ahead of what it has; 0: the sender pushes
   };
   Path(const Shape& shape, std::uint16_t target) : shape_(shape), target_(loopback(target)) {
     for (int& fd : fds_) fd = open_socket();
@@ -234,8 +241,8 @@ class Path {
     sockaddr_in from{};
     socklen_t size = sizeof from;
     for (;;) {
-      const auto got =
-          recvfrom(fds_[side], buffer.data(), buffer.size(), 0, reinterpret_cast<sockaddr*>(&from), &size);
+      const auto got = recvfrom(fds_[side], buffer.data(), buffer.size(), 0,
+                                reinterpret_cast<sockaddr*>(&from), &size);
       if (got < 0) return;
       if (side == 0) caller_ = from;
       if (std::uniform_real_distribution<>(0, 1)(random_) < shape_.loss) continue;
@@ -243,10 +250,11 @@ class Path {
       auto due = now;
       if (shape_.mbit > 0) {
         const auto busy = std::max(now, free_at_[side]);
-        const double queued = std::chrono::duration<double>(busy - now).count() * shape_.mbit * 1e6 / 8;
+        const double queued =
+            std::chrono::duration<double>(busy - now).count() * shape_.mbit * 1e6 / 8;
         if (queued > static_cast<double>(shape_.queue_bytes)) continue;
-        due = free_at_[side] = busy + std::chrono::nanoseconds(
-                                          static_cast<long>(static_cast<double>(bytes) * 8e3 / shape_.mbit));
+        due = free_at_[side] = busy + std::chrono::nanoseconds(static_cast<long>(
+                                          static_cast<double>(bytes) * 8e3 / shape_.mbit));
       }
       parcels_[side].push_back({due + shape_.one_way, Bytes(buffer.data(), bytes)});
     }
@@ -282,7 +290,8 @@ void path(const Path::Shape& shape) {
   const SharedBytes message(Bytes(256 * 1024, 'x'));
   auto now = Clock::now() + std::chrono::hours(1);
   std::uint64_t pushed = 0;
-  std::deque<std::pair<Clock::time_point, std::uint64_t>> wants;  // how much may be pushed, and from when on
+  std::deque<std::pair<Clock::time_point, std::uint64_t>>
+      wants;  // how much may be pushed, and from when on
   const auto wanted = [&] {
     if (shape.credit == 0) return true;
     if (wants.empty() || wants.back().second < b.bytes + shape.credit)
@@ -293,7 +302,9 @@ void path(const Path::Shape& shape) {
   const auto advance = [&](milliseconds time) {
     const auto end = now + time;
     while (now < end) {
-      while (a.linked && wanted() && a.transport->send(node_id(2), Lane::bulk, SharedParts{message})) pushed += message.size();
+      while (a.linked && wanted() &&
+             a.transport->send(node_id(2), Lane::bulk, SharedParts{message}))
+        pushed += message.size();
       auto next = path.step(now);
       for (Node* node : {&a, &b}) next = std::min(next, node->transport->service(now));
       next = std::min(next, path.step(now));
@@ -343,4 +354,6 @@ int run(const std::set<std::string>& what) {
 }  // namespace
 }  // namespace syncline
 
-int main(int argc, char** argv) { return syncline::run(std::set<std::string>(argv + 1, argv + argc)); }
+int main(int argc, char** argv) {
+  return syncline::run(std::set<std::string>(argv + 1, argv + argc));
+}

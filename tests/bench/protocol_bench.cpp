@@ -1,14 +1,15 @@
-// The protocol's parts on data in memory: `protocol_bench`, or `protocol_bench --benchmark_filter=seal`.
+// The protocol's parts on data in memory: `protocol_bench`, or `protocol_bench
+// --benchmark_filter=seal`.
 #include <benchmark/benchmark.h>
 #include <sodium.h>
 
 #include <random>
 
 #include "protocol/content_hash.h"
+#include "protocol/crypto/secure_channel.h"
 #include "protocol/delta/roll.h"
 #include "protocol/merge.h"
 #include "protocol/messages.h"
-#include "protocol/crypto/secure_channel.h"
 
 namespace syncline {
 namespace {
@@ -31,7 +32,8 @@ void strong_hash(benchmark::State& state) {
   processed(state, content.size());
 }
 
-// Windows of 4 KiB over content that the base does not have: what a scan pays for each byte of a gap.
+// Windows of 4 KiB over content that the base does not have: what a scan pays for each byte of a
+// gap.
 void rolling_scan(benchmark::State& state, RollBatch roll) {
   constexpr unsigned kBlockBits = 12;
   constexpr std::size_t kBlock = 1 << kBlockBits, kBytes = 1 << 20;
@@ -43,7 +45,8 @@ void rolling_scan(benchmark::State& state, RollBatch roll) {
   for (auto _ : state) {
     WeakSum sum = WeakSum::of(BytesView(content).substr(0, kBlock));
     for (std::size_t at = 0; at < kBytes; at += kRollBatch)
-      benchmark::DoNotOptimize(roll(filter, content.data() + at, kBlockBits, kRollBatch, sum, weak.data()));
+      benchmark::DoNotOptimize(
+          roll(filter, content.data() + at, kBlockBits, kRollBatch, sum, weak.data()));
   }
   processed(state, kBytes);
 }
@@ -77,8 +80,8 @@ void encode_entries(benchmark::State& state) {
 }
 
 void decode_entries(benchmark::State& state) {
-  const Bytes wire =
-      encode(entries(static_cast<std::size_t>(state.range(0)), static_cast<std::size_t>(state.range(1))));
+  const Bytes wire = encode(
+      entries(static_cast<std::size_t>(state.range(0)), static_cast<std::size_t>(state.range(1))));
   for (auto _ : state)
     if (!decode(wire)) state.SkipWithError("it does not decode");
   state.SetItemsProcessed(state.iterations() * state.range(0));
@@ -92,7 +95,8 @@ void merge_concurrent(benchmark::State& state) {
 }
 
 struct Pair {
-  explicit Pair(Cipher cipher) : sender(secrets(cipher, 1, 2), 0), receiver(secrets(cipher, 2, 1), 0) {}
+  explicit Pair(Cipher cipher)
+      : sender(secrets(cipher, 1, 2), 0), receiver(secrets(cipher, 2, 1), 0) {}
   static ChannelSecrets secrets(Cipher cipher, std::uint8_t send, std::uint8_t receive) {
     ChannelSecrets out;
     out.send.bytes.fill(send), out.receive.bytes.fill(receive), out.cipher = cipher;

@@ -1,7 +1,8 @@
-// A long line between two network namespaces: each gets a TUN device eth0 (MTU 1500), and this process
-// carries the packets from one to the other at a rate, after a delay, losing some. netem without the kernel's
-// netem. As a network card does, it takes many segments of one sender in one packet and delivers them in one
-// (Linux 6.2 for UDP), or two cores would be busy with the line alone.
+// A long line between two network namespaces: each gets a TUN device eth0 (MTU 1500), and this
+// process carries the packets from one to the other at a rate, after a delay, losing some. netem
+// without the kernel's netem. As a network card does, it takes many segments of one sender in one
+// packet and delivers them in one (Linux 6.2 for UDP), or two cores would be busy with the line
+// alone.
 //   wan_line MBIT RTT_MS LOSS_PERCENT QUEUE_MS NETNS NETNS
 // Prints "ready" when both devices exist; ends with its standard input.
 #include <arpa/inet.h>
@@ -35,14 +36,16 @@ using std::chrono::nanoseconds;
 
 struct Line {
   double ns_per_byte = 0;
-  nanoseconds one_way{0}, queue{0};  // `queue`: how much waiting the buffer before the bottleneck holds
+  nanoseconds one_way{0},
+      queue{0};  // `queue`: how much waiting the buffer before the bottleneck holds
   double loss = 0;
 };
 
 // struct virtio_net_hdr of <linux/virtio_net.h>, which is no C++.
 struct Offload {
   std::uint8_t flags, kind;
-  std::uint16_t header_bytes, segment_bytes, transport, checksum;  // the last two: where in the packet
+  std::uint16_t header_bytes, segment_bytes, transport,
+      checksum;  // the last two: where in the packet
 };
 constexpr std::uint8_t kWhole = 0, kUdpSegments = 5;
 
@@ -50,8 +53,8 @@ constexpr std::size_t kPacketBytes = sizeof(Offload) + 65536;
 constexpr int kBurst = 32;  // packets taken from one side before the other gets its turn
 constexpr std::size_t kMostUnderWay = 65536;
 
-// What a TUN device gives and takes: an Offload, IPv4, and one segment or several of UDP or TCP that
-// have those headers in common. Other packets are one segment each.
+// What a TUN device gives and takes: an Offload, IPv4, and one segment or several of UDP or TCP
+// that have those headers in common. Other packets are one segment each.
 class Packet {
  public:
   explicit Packet(std::vector<char> bytes) : bytes_(std::move(bytes)) {
@@ -64,14 +67,17 @@ class Packet {
     segment_ = head.segment_bytes;
   }
   const std::vector<char>& bytes() const { return bytes_; }
-  std::size_t segments() const { return segment_ == 0 ? 1 : (bytes_.size() - payload_ + segment_ - 1) / segment_; }
+  std::size_t segments() const {
+    return segment_ == 0 ? 1 : (bytes_.size() - payload_ + segment_ - 1) / segment_;
+  }
   std::size_t wire_bytes() const {
     return bytes_.size() - sizeof(Offload) + (segments() - 1) * (payload_ - sizeof(Offload));
   }
 
   // Segments [first, end) alone.
   Packet part(std::size_t first, std::size_t end) const {
-    const std::size_t from = payload_ + first * segment_, to = std::min(bytes_.size(), payload_ + end * segment_);
+    const std::size_t from = payload_ + first * segment_,
+                      to = std::min(bytes_.size(), payload_ + end * segment_);
     Packet out = *this;
     out.bytes_.resize(payload_);
     out.bytes_.insert(out.bytes_.end(), bytes_.data() + from, bytes_.data() + to);
@@ -103,9 +109,11 @@ class Packet {
     put(sizeof(Offload), ip);
     ip.check = static_cast<std::uint16_t>(~sum(sizeof(Offload), transport_, 0));
     put(sizeof(Offload), ip);
-    // The device at the other end completes it: so far it is the sum of the addresses, the protocol and the length.
-    const std::uint16_t check = sum(sizeof(Offload) + offsetof(iphdr, saddr), sizeof(Offload) + sizeof(iphdr),
-                                    static_cast<std::uint32_t>(htons(ip.protocol)) + htons(length));
+    // The device at the other end completes it: so far it is the sum of the addresses, the protocol
+    // and the length.
+    const std::uint16_t check =
+        sum(sizeof(Offload) + offsetof(iphdr, saddr), sizeof(Offload) + sizeof(iphdr),
+            static_cast<std::uint32_t>(htons(ip.protocol)) + htons(length));
     if (is_tcp_) {
       auto tcp = get<tcphdr>(transport_);
       tcp.seq = htonl(ntohl(tcp.seq) + skipped), tcp.check = check;
@@ -124,14 +132,16 @@ class Packet {
   }
 
   std::vector<char> bytes_;
-  std::size_t transport_ = 0, payload_ = 0, segment_ = 0;  // offsets; payload bytes of each segment but the last
+  std::size_t transport_ = 0, payload_ = 0,
+              segment_ = 0;  // offsets; payload bytes of each segment but the last
   bool is_tcp_ = false;
 };
 
 // One direction.
 class Direction {
  public:
-  Direction(const Line& line, int from, int to, unsigned seed) : line_(line), from_(from), to_(to), random_(seed) {}
+  Direction(const Line& line, int from, int to, unsigned seed)
+      : line_(line), from_(from), to_(to), random_(seed) {}
 
   void take(Clock::time_point now) {
     for (int i = 0; i < kBurst; ++i) {
@@ -143,7 +153,8 @@ class Direction {
   void give(Clock::time_point now) {
     for (; !idle() && next() <= now; under_way_.pop_front()) {
       const std::vector<char>& bytes = under_way_.front().packet.bytes();
-      if (write(to_, bytes.data(), bytes.size()) < 0 && errno == EINVAL) std::perror("wan_line: write");
+      if (write(to_, bytes.data(), bytes.size()) < 0 && errno == EINVAL)
+        std::perror("wan_line: write");
     }
   }
   bool idle() const { return under_way_.empty(); }
@@ -158,8 +169,10 @@ class Direction {
 
   void enter_line(Packet packet, Clock::time_point now) {
     const auto begin = std::max(now, free_at_);
-    if (begin - now > line_.queue || under_way_.size() > kMostUnderWay) return;  // the buffer is full
-    free_at_ = begin + nanoseconds(static_cast<long>(static_cast<double>(packet.wire_bytes()) * line_.ns_per_byte));
+    if (begin - now > line_.queue || under_way_.size() > kMostUnderWay)
+      return;  // the buffer is full
+    free_at_ = begin + nanoseconds(static_cast<long>(static_cast<double>(packet.wire_bytes()) *
+                                                     line_.ns_per_byte));
     const std::size_t all = packet.segments();
     std::size_t first = 0;
     for (std::size_t at = 0; at < all; ++at) {  // lost ones have used the line, too
@@ -167,8 +180,10 @@ class Direction {
       if (at > first) under_way_.push_back({free_at_ + line_.one_way, packet.part(first, at)});
       first = at + 1;
     }
-    if (first == 0) under_way_.push_back({free_at_ + line_.one_way, std::move(packet)});
-    else if (first < all) under_way_.push_back({free_at_ + line_.one_way, packet.part(first, all)});
+    if (first == 0)
+      under_way_.push_back({free_at_ + line_.one_way, std::move(packet)});
+    else if (first < all)
+      under_way_.push_back({free_at_ + line_.one_way, packet.part(first, all)});
   }
 
   const Line line_;
@@ -188,15 +203,18 @@ class Direction {
 int open_tun(const char* namespace_path) {
   const int own = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
   const int other = open(namespace_path, O_RDONLY | O_CLOEXEC);
-  if (own < 0 || other < 0 || setns(other, CLONE_NEWNET) != 0) die("wan_line: the network namespace");
+  if (own < 0 || other < 0 || setns(other, CLONE_NEWNET) != 0)
+    die("wan_line: the network namespace");
   const int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
   if (fd < 0) die("wan_line: /dev/net/tun");
   ifreq request{};
   request.ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR;
   std::strcpy(request.ifr_name, "eth0");
   if (ioctl(fd, TUNSETIFF, &request) != 0) die("wan_line: TUNSETIFF");
-  constexpr unsigned long kTcp = TUN_F_CSUM | TUN_F_TSO4, kUdp = 0x20 | 0x40;  // TUN_F_USO4 and 6, which go together
-  if (ioctl(fd, TUNSETOFFLOAD, kTcp | kUdp) != 0 && ioctl(fd, TUNSETOFFLOAD, kTcp) != 0) die("wan_line: TUNSETOFFLOAD");
+  constexpr unsigned long kTcp = TUN_F_CSUM | TUN_F_TSO4,
+                          kUdp = 0x20 | 0x40;  // TUN_F_USO4 and 6, which go together
+  if (ioctl(fd, TUNSETOFFLOAD, kTcp | kUdp) != 0 && ioctl(fd, TUNSETOFFLOAD, kTcp) != 0)
+    die("wan_line: TUNSETOFFLOAD");
   if (setns(own, CLONE_NEWNET) != 0) die("wan_line: setns");
   close(own), close(other);
   return fd;

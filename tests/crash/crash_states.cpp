@@ -15,7 +15,8 @@ using Kind = Operation::Kind;
 // One instant: which operations are not durable, and how they hang together.
 class Instant {
  public:
-  Instant(const std::vector<Operation>& recording, std::size_t at) : recording_(recording), at_(at), pending_(at, true) {
+  Instant(const std::vector<Operation>& recording, std::size_t at)
+      : recording_(recording), at_(at), pending_(at, true) {
     for (std::size_t i = 0; i < at; ++i) {
       if (recording[i].kind == Kind::sync) settle(i);
       if (recording[i].kind == Kind::sync || recording[i].kind == Kind::note) pending_[i] = false;
@@ -88,16 +89,22 @@ class Instant {
 
 Fate torn(const Operation& write, std::mt19937_64& random) {
   const std::uint64_t first_end = kSectorBytes - write.offset % kSectorBytes;
-  if (write.size <= first_end) return {random() % 2 == 0 ? Fate::Kind::lost : Fate::Kind::holes, 0, 0};
+  if (write.size <= first_end)
+    return {random() % 2 == 0 ? Fate::Kind::lost : Fate::Kind::holes, 0, 0};
   const std::uint64_t sectors = 1 + (write.size - first_end + kSectorBytes - 1) / kSectorBytes;
-  if (random() % 2 == 0) return {Fate::Kind::head, first_end + random() % (sectors - 1) * kSectorBytes, 0};
+  if (random() % 2 == 0)
+    return {Fate::Kind::head, first_end + random() % (sectors - 1) * kSectorBytes, 0};
   return {Fate::Kind::holes, 0, 1 + random() % 1'000'000};
 }
 
 class Enumerator {
  public:
-  Enumerator(const std::vector<Operation>& recording, const Bounds& bounds, const std::function<void(const CrashState&)>& visit)
-      : recording_(recording), random_states_(bounds.random_states), random_(bounds.seed), visit_(visit) {}
+  Enumerator(const std::vector<Operation>& recording, const Bounds& bounds,
+             const std::function<void(const CrashState&)>& visit)
+      : recording_(recording),
+        random_states_(bounds.random_states),
+        random_(bounds.seed),
+        visit_(visit) {}
 
   std::size_t run() {
     for (std::size_t at = 0; at <= recording_.size(); ++at) visit_instant(at);
@@ -115,7 +122,8 @@ class Enumerator {
     for (const std::size_t i : instant.open()) nothing[i].kind = Fate::Kind::lost;
     emit(at, nothing);
     for (const std::size_t i : instant.open()) one_by_one(at, instant, i);
-    for (unsigned n = 0; n < random_states_ && instant.open().size() > 1; ++n) emit(at, at_random(instant));
+    for (unsigned n = 0; n < random_states_ && instant.open().size() > 1; ++n)
+      emit(at, at_random(instant));
   }
 
   std::vector<Fate> without_data(const Instant& instant, const Fate& fate) const {
@@ -167,7 +175,8 @@ class Enumerator {
   const unsigned random_states_;
   std::mt19937_64 random_;
   const std::function<void(const CrashState&)>& visit_;
-  std::set<std::vector<std::tuple<Fate::Kind, std::uint64_t, std::uint64_t>>> seen_;  // of this instant
+  std::set<std::vector<std::tuple<Fate::Kind, std::uint64_t, std::uint64_t>>>
+      seen_;  // of this instant
   std::size_t visited_ = 0;
 };
 
@@ -196,14 +205,16 @@ std::size_t for_each_crash(const std::vector<Operation>& recording, const Bounds
   return Enumerator(recording, bounds, visit).run();
 }
 
-std::vector<std::pair<std::uint64_t, std::uint64_t>> kept_parts(const Operation& write, const Fate& fate) {
+std::vector<std::pair<std::uint64_t, std::uint64_t>> kept_parts(const Operation& write,
+                                                                const Fate& fate) {
   if (fate.kind == Fate::Kind::lost) return {};
   if (fate.kind == Fate::Kind::kept) return {{0, write.size}};
   if (fate.kind == Fate::Kind::head) return {{0, std::min(fate.bytes, write.size)}};
   std::vector<std::pair<std::uint64_t, std::uint64_t>> parts;
   for (std::uint64_t at = 0; at < write.size;) {
     const std::uint64_t sector = (write.offset + at) / kSectorBytes;
-    const std::uint64_t size = std::min((sector + 1) * kSectorBytes - write.offset - at, write.size - at);
+    const std::uint64_t size =
+        std::min((sector + 1) * kSectorBytes - write.offset - at, write.size - at);
     if (fate.keeps_sector(sector)) parts.emplace_back(at, size);
     at += size;
   }

@@ -9,21 +9,26 @@ namespace syncline::crash {
 // An open file: what is written to it goes on record.
 class RecordedFile : public File {
  public:
-  RecordedFile(DiskRecorder& recorder, std::unique_ptr<File> file, MemoryTree::Id id, std::string path)
+  RecordedFile(DiskRecorder& recorder, std::unique_ptr<File> file, MemoryTree::Id id,
+               std::string path)
       : recorder_(recorder), file_(std::move(file)), id_(id), path_(std::move(path)) {}
 
-  Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override { return file_->read_at(offset, into); }
+  Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    return file_->read_at(offset, into);
+  }
   Status write_at(std::uint64_t offset, BytesView data) override {
     auto done = file_->write_at(offset, data);
     if (done)
-      recorder_.data(fmt::format("write {} at {} of {}", data.size(), offset, path_), id_, offset, std::string(data));
+      recorder_.data(fmt::format("write {} at {} of {}", data.size(), offset, path_), id_, offset,
+                     std::string(data));
     return done;
   }
   Status truncate(std::uint64_t size) override {
     auto done = file_->truncate(size);
     if (done) {
-      recorder_.names(fmt::format("truncate {} to {}", path_, size), {inode_chain(id_)},
-                      [id = id_, size, now = recorder_.now_ns()](MemoryTree& t) { t.truncate(id, size, now); });
+      recorder_.names(
+          fmt::format("truncate {} to {}", path_, size), {inode_chain(id_)},
+          [id = id_, size, now = recorder_.now_ns()](MemoryTree& t) { t.truncate(id, size, now); });
     }
     return done;
   }
@@ -32,11 +37,14 @@ class RecordedFile : public File {
   std::optional<bool> guard() override { return file_->guard(); }
   bool guard_broken() override { return file_->guard_broken(); }
   void unguard() override { file_->unguard(); }
-  Status set_attributes(std::optional<std::uint32_t> mode, std::optional<std::int64_t> mtime_ns) override {
+  Status set_attributes(std::optional<std::uint32_t> mode,
+                        std::optional<std::int64_t> mtime_ns) override {
     auto done = file_->set_attributes(mode, mtime_ns);
     if (done) {
-      recorder_.names("attributes of " + path_, {inode_chain(id_)}, [id = id_, mode, mtime_ns, now = recorder_.now_ns()](
-                                                                        MemoryTree& t) { t.set_attributes(id, mode, mtime_ns, now); });
+      recorder_.names("attributes of " + path_, {inode_chain(id_)},
+                      [id = id_, mode, mtime_ns, now = recorder_.now_ns()](MemoryTree& t) {
+                        t.set_attributes(id, mode, mtime_ns, now);
+                      });
     }
     return done;
   }
@@ -44,7 +52,9 @@ class RecordedFile : public File {
     auto done = file_->set_owner(uid, gid);
     if (done) {
       recorder_.names("owner of " + path_, {inode_chain(id_)},
-                      [id = id_, uid, gid, now = recorder_.now_ns()](MemoryTree& t) { t.set_owner(id, uid, gid, now); });
+                      [id = id_, uid, gid, now = recorder_.now_ns()](MemoryTree& t) {
+                        t.set_owner(id, uid, gid, now);
+                      });
     }
     return done;
   }
@@ -67,7 +77,8 @@ class RecordedFile : public File {
   std::string path_;
 };
 
-DiskRecorder::DiskRecorder(MemoryFileSystem& disk) : disk_(disk), before_(disk.image()), live_(before_) {}
+DiskRecorder::DiskRecorder(MemoryFileSystem& disk)
+    : disk_(disk), before_(disk.image()), live_(before_) {}
 
 DiskRecorder::Spot DiskRecorder::find(std::string_view path) const {
   Spot spot;
@@ -106,9 +117,11 @@ void DiskRecorder::data(std::string what, Id file, std::uint64_t offset, std::st
   operation.file = file;
   operation.offset = offset;
   operation.size = bytes.size();
-  changes_.back() = [file, offset, size = bytes.size(), now = now_ns()](MemoryTree& tree) {  // of its size and times alone
+  changes_.back() = [file, offset, size = bytes.size(),
+                     now = now_ns()](MemoryTree& tree) {  // of its size and times alone
     const auto* inode = tree.find(file);
-    if (inode != nullptr) tree.truncate(file, std::max<std::uint64_t>(inode->bytes->size(), offset + size), now);
+    if (inode != nullptr)
+      tree.truncate(file, std::max<std::uint64_t>(inode->bytes->size(), offset + size), now);
   };
   written_[n] = std::move(bytes);
 }
@@ -126,12 +139,14 @@ MemoryTree DiskRecorder::after(const CrashState& state) const {
     const Operation& operation = operations_[i];
     const Fate& fate = state.fates[i];
     if (!changes_[i] || fate.kind == Fate::Kind::lost) continue;
-    if (operation.kind == Operation::Kind::names || fate.kind != Fate::Kind::head) changes_[i](tree);
+    if (operation.kind == Operation::Kind::names || fate.kind != Fate::Kind::head)
+      changes_[i](tree);
     if (operation.kind == Operation::Kind::names) continue;
     const auto* inode = tree.find(operation.file);
     const std::int64_t now = inode == nullptr ? 0 : inode->stat.print.mtime_ns;
     for (const auto& [at, size] : kept_parts(operation, fate))
-      tree.write(operation.file, operation.offset + at, std::make_shared<std::string>(written_.at(i).substr(at, size)), now);
+      tree.write(operation.file, operation.offset + at,
+                 std::make_shared<std::string>(written_.at(i).substr(at, size)), now);
   }
   return tree;
 }
@@ -151,7 +166,9 @@ void DiskRecorder::created(std::string what, std::string_view path, std::string 
 void DiskRecorder::moved(std::string what, std::string_view from, std::string_view to) {
   const Spot source = find(from), target = find(to);
   // A directory that is moved has another "..": what comes after in it comes after the move.
-  names(std::move(what), {directory_chain(source.directory), directory_chain(target.directory), directory_chain(source.id)},
+  names(std::move(what),
+        {directory_chain(source.directory), directory_chain(target.directory),
+         directory_chain(source.id)},
         [source, target, now = now_ns()](MemoryTree& tree) {
           if (tree.child(source.directory, source.name) != source.id) return;
           tree.pin(source.id);  // between its two names
@@ -203,7 +220,8 @@ Status DiskRecorder::exchange(std::string_view a, std::string_view b) {
   if (!done) return done;
   const Spot first = find(a), second = find(b);
   names(fmt::format("exchange {} and {}", a, b),
-        {directory_chain(first.directory), directory_chain(second.directory), directory_chain(first.id), directory_chain(second.id)},
+        {directory_chain(first.directory), directory_chain(second.directory),
+         directory_chain(first.id), directory_chain(second.id)},
         [first, second, now = now_ns()](MemoryTree& tree) {
           tree.exchange(first.directory, first.name, second.directory, second.name, now);
         });
@@ -212,7 +230,8 @@ Status DiskRecorder::exchange(std::string_view a, std::string_view b) {
 
 Status DiskRecorder::replace(std::string_view from, std::string_view to) {
   auto done = disk_.replace(from, to);
-  if (done && find(from).id != find(to).id) moved(fmt::format("rename {} over {}", from, to), from, to);
+  if (done && find(from).id != find(to).id)
+    moved(fmt::format("rename {} over {}", from, to), from, to);
   return done;
 }
 
@@ -220,8 +239,11 @@ Status DiskRecorder::link(std::string_view from, std::string_view to) {
   auto done = disk_.link(from, to);
   if (!done) return done;
   const Spot source = find(from), target = find(to);
-  names(fmt::format("link {} as {}", from, to), {directory_chain(source.directory), directory_chain(target.directory)},
-        [source, target, now = now_ns()](MemoryTree& tree) { tree.name(target.directory, target.name, source.id, now); });
+  names(fmt::format("link {} as {}", from, to),
+        {directory_chain(source.directory), directory_chain(target.directory)},
+        [source, target, now = now_ns()](MemoryTree& tree) {
+          tree.name(target.directory, target.name, source.id, now);
+        });
   return done;
 }
 
@@ -243,7 +265,9 @@ Status DiskRecorder::set_attributes(std::string_view path, std::optional<std::ui
   if (!done) return done;
   const Id id = find(path).id;
   names(fmt::format("attributes of {}", path), {inode_chain(id)},
-        [id, mode, mtime_ns, now = now_ns()](MemoryTree& tree) { tree.set_attributes(id, mode, mtime_ns, now); });
+        [id, mode, mtime_ns, now = now_ns()](MemoryTree& tree) {
+          tree.set_attributes(id, mode, mtime_ns, now);
+        });
   return done;
 }
 

@@ -9,8 +9,9 @@
 
 namespace syncline::crash {
 
-// A disk in memory that writes down every change and every barrier that went through it. What a crash leaves is worked out from
-// that record alone, not from what the disk below knows of syncs. One thread.
+// A disk in memory that writes down every change and every barrier that went through it. What a
+// crash leaves is worked out from that record alone, not from what the disk below knows of syncs.
+// One thread.
 class DiskRecorder : public FileSystem {
  public:
   explicit DiskRecorder(MemoryFileSystem& disk);
@@ -22,10 +23,13 @@ class DiskRecorder : public FileSystem {
   MemoryTree after(const CrashState& state) const;
 
   Result<FileStat> stat(std::string_view path) override { return disk_.stat(path); }
-  Result<std::vector<DirectoryItem>> list(std::string_view directory) override { return disk_.list(directory); }
+  Result<std::vector<DirectoryItem>> list(std::string_view directory) override {
+    return disk_.list(directory);
+  }
   Result<std::string> read_link(std::string_view path) override { return disk_.read_link(path); }
   Result<std::unique_ptr<File>> open(std::string_view path) override;
-  Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode = 0600) override;
+  Result<std::unique_ptr<File>> open_write(std::string_view path,
+                                           std::uint32_t mode = 0600) override;
   Status make_directory(std::string_view path, std::uint32_t mode) override;
   Status make_symlink(std::string_view path, std::string_view target) override;
   Status rename_new(std::string_view from, std::string_view to) override;
@@ -62,7 +66,7 @@ class DiskRecorder : public FileSystem {
 
   MemoryFileSystem& disk_;
   const MemoryTree before_;
-  MemoryTree live_;  // to find out which file a path is
+  MemoryTree live_;           // to find out which file a path is
   Id next_id_ = Id{1} << 40;  // above those of the disk below
   std::vector<Operation> operations_;
   std::vector<Change> changes_;                 // of names

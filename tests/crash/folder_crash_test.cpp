@@ -1,4 +1,5 @@
-// The apply and commit path of storage under every crash that a file system may make of it (crash_states.h).
+// The apply and commit path of storage under every crash that a file system may make of it
+// (crash_states.h).
 #include <gtest/gtest.h>
 
 #include <fmt/format.h>
@@ -26,7 +27,8 @@ void old_file(Machine& m, const std::string& path = "p") {
 
 void stage(Machine& m, const std::string& bytes) {
   const std::size_t half = bytes.size() / 2;
-  EXPECT_TRUE(m.folder().stage_write(m.hash(bytes), half, BytesView(bytes).substr(half)));  // out of its turn
+  EXPECT_TRUE(m.folder().stage_write(m.hash(bytes), half,
+                                     BytesView(bytes).substr(half)));  // out of its turn
   EXPECT_TRUE(m.folder().stage_write(m.hash(bytes), 0, BytesView(bytes).substr(0, half)));
   EXPECT_TRUE(m.folder().stage_finish(m.hash(bytes), bytes.size()));
 }
@@ -119,17 +121,41 @@ void staged_over_old(Machine& m) {
 const Scenario kScenarios[] = {
     {"new file", [](Machine& m) { m.apply_file("p", bytes_of('n')), m.group(); }},
     {"empty file", [](Machine& m) { m.apply_file("p", ""), m.group(); }},
-    {"replace", [](Machine& m) { old_file(m), m.apply_file("p", bytes_of('n')), m.settle(), m.group(); }},
-    {"replace by link", [](Machine& m) { m.disk().without_exchange(), old_file(m), m.apply_file("p", bytes_of('n')), m.group(); }},
-    {"replace what was never durable", [](Machine& m) { m.apply_file("p", bytes_of('a')), m.apply_file("p", bytes_of('n')), m.group(); }},
+    {"replace",
+     [](Machine& m) { old_file(m), m.apply_file("p", bytes_of('n')), m.settle(), m.group(); }},
+    {"replace by link",
+     [](Machine& m) {
+       m.disk().without_exchange(), old_file(m), m.apply_file("p", bytes_of('n')), m.group();
+     }},
+    {"replace what was never durable",
+     [](Machine& m) {
+       m.apply_file("p", bytes_of('a')), m.apply_file("p", bytes_of('n')), m.group();
+     }},
     {"delete", [](Machine& m) { old_file(m), m.apply("p", {}), m.settle(), m.group(); }},
-    {"delete and write", [](Machine& m) { old_file(m), m.apply("p", {}), m.apply_file("p", bytes_of('n')), m.group(); }},
-    {"rename", [](Machine& m) { old_file(m), m.apply_file("q", bytes_of('o')), m.apply("p", {}), m.group(); }},
-    {"file to directory", [](Machine& m) { old_file(m), m.apply("p", a_directory()), m.apply_file("p/q", bytes_of('q')), m.group(); }},
-    {"directory to file", [](Machine& m) { m.apply("p", a_directory()), m.group(), m.apply_file("p", bytes_of('n')), m.group(); }},
-    {"file to link", [](Machine& m) { old_file(m), m.apply("p", a_link()), m.apply_file("p", bytes_of('n')), m.group(); }},
+    {"delete and write",
+     [](Machine& m) {
+       old_file(m), m.apply("p", {}), m.apply_file("p", bytes_of('n')), m.group();
+     }},
+    {"rename",
+     [](Machine& m) {
+       old_file(m), m.apply_file("q", bytes_of('o')), m.apply("p", {}), m.group();
+     }},
+    {"file to directory",
+     [](Machine& m) {
+       old_file(m), m.apply("p", a_directory()), m.apply_file("p/q", bytes_of('q')), m.group();
+     }},
+    {"directory to file",
+     [](Machine& m) {
+       m.apply("p", a_directory()), m.group(), m.apply_file("p", bytes_of('n')), m.group();
+     }},
+    {"file to link",
+     [](Machine& m) {
+       old_file(m), m.apply("p", a_link()), m.apply_file("p", bytes_of('n')), m.group();
+     }},
     {"file to directory by steps",
-     [](Machine& m) { m.disk().without_exchange(), old_file(m), m.apply("p", a_directory()), m.group(); }},
+     [](Machine& m) {
+       m.disk().without_exchange(), old_file(m), m.apply("p", a_directory()), m.group();
+     }},
     {"chain of versions", chain_of_versions},
     {"conflict", a_conflict},
     {"young conflict", a_young_conflict},
@@ -145,8 +171,9 @@ struct Count {
   std::string first;
 };
 
-// Every crash of the recording, with the fewest, the most and some other number of batches of the index, and now and then a kill in
-// the midst of the recovery; then every kill -9 without loss of power.
+// Every crash of the recording, with the fewest, the most and some other number of batches of the
+// index, and now and then a kill in the midst of the recovery; then every kill -9 without loss of
+// power.
 Count crash_everywhere(Machine& m, std::uint64_t seed) {
   m.long_after();
   Count count;
@@ -156,21 +183,25 @@ Count crash_everywhere(Machine& m, std::uint64_t seed) {
     count.torn_unknown += verdict.torn_unknown;
     if (verdict.faults.empty()) return;
     if (++count.faulty <= kFaultsShown) {
-      count.first += fmt::format("{} batches of the index, power {}, killed again at {}: {}\n{}", crash.batches, crash.power,
-                                 crash.killed_again_at ? static_cast<int>(*crash.killed_again_at) : -1, verdict.faults.front(),
-                                 crash.state.describe(m.recorder().operations()));
+      count.first += fmt::format(
+          "{} batches of the index, power {}, killed again at {}: {}\n{}", crash.batches,
+          crash.power, crash.killed_again_at ? static_cast<int>(*crash.killed_again_at) : -1,
+          verdict.faults.front(), crash.state.describe(m.recorder().operations()));
     }
   };
-  for_each_crash(m.recorder().operations(), {.seed = seed, .random_states = 40}, [&](const CrashState& state) {
-    const std::uint64_t least = m.durable_at(state.instant), most = m.applied_at(state.instant);
-    for (const std::uint64_t batches : std::set<std::uint64_t>{least, most, least + (most - least) * (count.states % 7) / 6})
-      judge({state, true, batches, {}});
-    if (count.states % 10 == 0) judge({state, true, most, count.states / 10 % 40});
-  });
+  for_each_crash(
+      m.recorder().operations(), {.seed = seed, .random_states = 40}, [&](const CrashState& state) {
+        const std::uint64_t least = m.durable_at(state.instant), most = m.applied_at(state.instant);
+        for (const std::uint64_t batches :
+             std::set<std::uint64_t>{least, most, least + (most - least) * (count.states % 7) / 6})
+          judge({state, true, batches, {}});
+        if (count.states % 10 == 0) judge({state, true, most, count.states / 10 % 40});
+      });
   for (std::size_t at = 0; at <= m.recorder().operations().size(); ++at) {
     const CrashState state{at, std::vector<Fate>(at)};
     judge({state, false, m.applied_at(at), {}});
-    for (std::uint64_t again = 0; again < 40; again += 3) judge({state, false, m.applied_at(at), again});
+    for (std::uint64_t again = 0; again < 40; again += 3)
+      judge({state, false, m.applied_at(at), again});
   }
   return count;
 }
@@ -181,11 +212,14 @@ TEST(FolderCrash, EveryCrashLeavesOldOrNewAndAnIndexThatClaimsNoMore) {
     Machine m;
     scenario.run(m);
     const Count count = crash_everywhere(m, 1);
-    EXPECT_EQ(count.faulty, 0u) << scenario.name << ": " << count.faulty << " of " << count.states << "\n" << count.first;
+    EXPECT_EQ(count.faulty, 0u) << scenario.name << ": " << count.faulty << " of " << count.states
+                                << "\n"
+                                << count.first;
     states += count.states;
     torn += count.torn_unknown;
   }
-  fmt::print("{} crash states, {} of them with a torn file that the index has not heard of\n", states, torn);
+  fmt::print("{} crash states, {} of them with a torn file that the index has not heard of\n",
+             states, torn);
   EXPECT_GE(states, kStatesAtLeast);
 }
 
@@ -222,7 +256,8 @@ TEST(FolderCrash, WhatIsKeptOfEverythingIsTheDiskItself) {
     for (const std::string& path : copy->app_paths()) {
       EXPECT_EQ(copy->app_read(path), m.disk().app_read(path)) << scenario.name << ": " << path;
       const auto is = copy->stat(path), was = m.disk().stat(path);
-      EXPECT_TRUE(is->type == FileType::directory || is->print == was->print) << scenario.name << ": " << path;
+      EXPECT_TRUE(is->type == FileType::directory || is->print == was->print)
+          << scenario.name << ": " << path;
       EXPECT_EQ(is->mode, was->mode) << scenario.name << ": " << path;
     }
   }

@@ -1,4 +1,5 @@
-// The write-ahead log and LMDB under every crash that a file system may make of what they really write (crash_states.h).
+// The write-ahead log and LMDB under every crash that a file system may make of what they really
+// write (crash_states.h).
 #include <chrono>
 #include <functional>
 #include <set>
@@ -23,7 +24,8 @@ using Image = std::map<std::string, Bytes>;
 // A Kv at work, with what it has promised at each moment of the recording.
 class Store {
  public:
-  explicit Store(const std::string& directory, Model before = {}, std::uint64_t batches = 0, std::string boot = "boot-1")
+  explicit Store(const std::string& directory, Model before = {}, std::uint64_t batches = 0,
+                 std::string boot = "boot-1")
       : directory_(directory), boot_(std::move(boot)), recorder_(directory) {
     states_[batches] = std::move(before);
     promised_[0] = {batches, batches, batches};
@@ -37,14 +39,17 @@ class Store {
     KvOptions options = options_for(directory_);
     options.boot_id = boot_;
     options.map_bytes = kMapBytes;
-    options.group_ms_quiet = options.group_ms_max = 3'600'000;  // groups begin when the test says so
+    options.group_ms_quiet = options.group_ms_max =
+        3'600'000;  // groups begin when the test says so
     options.sync_files = [this] {
       if (during_group_) std::exchange(during_group_, nullptr)();
       return Status{};
     };
     kv_ = must_open(options);
   }
-  void close() { kv_.reset(), promise([&](Promise& p) { p.durable = p.applied; }, "closed"); }
+  void close() {
+    kv_.reset(), promise([&](Promise& p) { p.durable = p.applied; }, "closed");
+  }
 
   void apply(const KvBatch& batch) {
     const std::uint64_t number = kv_->applied() + 1;
@@ -61,7 +66,8 @@ class Store {
     promise([&](Promise& p) { p.durable = std::max(p.durable, number); }, "group durable");
   }
 
-  // Empty: what is found after the crash is what was promised. `killed`: nothing was lost but the process.
+  // Empty: what is found after the crash is what was promised. `killed`: nothing was lost but the
+  // process.
   std::string judge(const CrashState& state, const std::string& scratch, bool killed = false) {
     const Promise promise = promised(state.instant);
     Image image = recorder_.after(state);
@@ -75,15 +81,21 @@ class Store {
     after.map_bytes = kMapBytes;
     after.group_ms_quiet = after.group_ms_max = 3'600'000;
     auto opened = open_lmdb_kv(after);
-    if (!opened && promise.durable == 0 && !killed && opened.error().code == Error::Code::invalid) return "";  // begins anew
+    if (!opened && promise.durable == 0 && !killed && opened.error().code == Error::Code::invalid)
+      return "";  // begins anew
     if (!opened) return "does not open: " + opened.error().message;
     Kv& kv = **opened;
     const std::uint64_t found = kv.applied();
-    if (found < (killed ? promise.applied : promise.durable)) return fmt::format("{} batches of {} durable", found, promise.durable);
-    if (found > promise.begun) return fmt::format("{} batches where {} were begun", found, promise.begun);
-    if (all_of(kv) != states_.at(found)) return fmt::format("is not the state after batch {}", found);
-    if (!killed && !kv.recovery().clean && !kv.recovery().power_loss && found > 0) return "does not know of the loss of power";
-    if (const auto keys = keys_since(kv.durable(), found); !std::includes(replayed(kv).begin(), replayed(kv).end(), keys.begin(), keys.end()))
+    if (found < (killed ? promise.applied : promise.durable))
+      return fmt::format("{} batches of {} durable", found, promise.durable);
+    if (found > promise.begun)
+      return fmt::format("{} batches where {} were begun", found, promise.begun);
+    if (all_of(kv) != states_.at(found))
+      return fmt::format("is not the state after batch {}", found);
+    if (!killed && !kv.recovery().clean && !kv.recovery().power_loss && found > 0)
+      return "does not know of the loss of power";
+    if (const auto keys = keys_since(kv.durable(), found);
+        !std::includes(replayed(kv).begin(), replayed(kv).end(), keys.begin(), keys.end()))
       return "does not tell all keys that were replayed";
     return judged_.size() % 4 == 0 ? goes_on(std::move(*opened), after, states_.at(found)) : "";
   }
@@ -96,7 +108,8 @@ class Store {
 
   static Fingerprint fingerprint(const Image& image, const Promise& p, bool killed) {
     Bytes whole;
-    for (const auto& [name, bytes] : image) whole += fmt::format("{} {} ", name, bytes.size()) + bytes;
+    for (const auto& [name, bytes] : image)
+      whole += fmt::format("{} {} ", name, bytes.size()) + bytes;
     return {std::hash<Bytes>{}(whole), p.begun, p.applied, p.durable, killed};
   }
 
@@ -107,7 +120,9 @@ class Store {
     change(next);
     promised_[recorder_.size()] = next;
   }
-  Promise promised(std::size_t instant) const { return std::prev(promised_.upper_bound(instant))->second; }
+  Promise promised(std::size_t instant) const {
+    return std::prev(promised_.upper_bound(instant))->second;
+  }
 
   static const std::vector<Bytes>& replayed(const Kv& kv) { return kv.recovery().replayed_keys; }
 
@@ -125,7 +140,8 @@ class Store {
     return keys;
   }
 
-  // A batch more, durable: it is there after the next start, and nothing of what was lost comes back.
+  // A batch more, durable: it is there after the next start, and nothing of what was lost comes
+  // back.
   static std::string goes_on(std::unique_ptr<Kv> kv, const KvOptions& options, Model model) {
     if (!kv->apply({{"new", "life"}}) || !kv->flush_wait()) return "takes no batch any more";
     model["new"] = "life";
@@ -140,12 +156,13 @@ class Store {
   std::unique_ptr<Kv> kv_;
   std::function<void()> during_group_;
   std::set<Fingerprint> judged_;
-  std::map<std::uint64_t, Model> states_;     // by number of batches
+  std::map<std::uint64_t, Model> states_;    // by number of batches
   std::map<std::size_t, Promise> promised_;  // from this moment of the recording on
 };
 
 KvBatch batch(int n, std::size_t bytes = 700) {
-  KvBatch out{{fmt::format("key{}", n), Bytes(bytes, static_cast<char>('a' + n % 26))}, {"last", fmt::format("{}", n)}};
+  KvBatch out{{fmt::format("key{}", n), Bytes(bytes, static_cast<char>('a' + n % 26))},
+              {"last", fmt::format("{}", n)}};
   if (n > 2) out.emplace_back(fmt::format("key{}", n - 2), std::nullopt);
   return out;
 }
@@ -188,7 +205,8 @@ Count crash_everywhere(Store& run, const std::vector<Operation>& recording, cons
   const auto judge = [&](const CrashState& state, bool killed) {
     const std::string fault = run.judge(state, temp / "after", killed);
     if (fault.empty() || ++count.faulty > kFaultsShown) return;
-    count.first += fmt::format("{}{}\n{}", killed ? "killed: " : "", fault, state.describe(recording));
+    count.first +=
+        fmt::format("{}{}\n{}", killed ? "killed: " : "", fault, state.describe(recording));
   };
   for_each_crash(recording, bounds, [&](const CrashState& state) { judge(state, false); });
   for (std::size_t at = 0; at <= recording.size(); ++at) judge({at, std::vector<Fate>(at)}, true);
@@ -222,19 +240,22 @@ std::vector<Image> some_crashes() {
   groups(run);
   std::vector<Image> images;
   std::size_t n = 0;
-  for_each_crash(run.recorder().operations(), {.seed = 2, .random_states = 12}, [&](const CrashState& state) {
-    if (++n % 251 == 0) images.push_back(run.recorder().after(state));
-  });
+  for_each_crash(run.recorder().operations(), {.seed = 2, .random_states = 12},
+                 [&](const CrashState& state) {
+                   if (++n % 251 == 0) images.push_back(run.recorder().after(state));
+                 });
   return images;
 }
 
-// What the first crash left is the ground that the second one falls on: numbers are given again, and names of log files with them.
+// What the first crash left is the ground that the second one falls on: numbers are given again,
+// and names of log files with them.
 TEST(KvCrash, ASecondCrashIsNoWorse) {
   std::size_t states = 0;
   for (const Image& image : some_crashes()) {
     TempDirectory temp;
     for (const char* directory : {"index", "look"}) {
-      for (const auto& [name, bytes] : image) write_whole(made(temp / directory) + "/" + name, bytes);
+      for (const auto& [name, bytes] : image)
+        write_whole(made(temp / directory) + "/" + name, bytes);
     }
     KvOptions look = options_for(temp / "look");
     const auto found = open_lmdb_kv(look);
@@ -269,10 +290,12 @@ TEST(KvCrash, WhatIsKeptOfEverythingIsTheDirectoryItself) {
     }
     return names;
   };
-  // The group's thread may still be at work, and remove files of the log that no one needs any more.
+  // The group's thread may still be at work, and remove files of the log that no one needs any
+  // more.
   const auto deadline = std::chrono::steady_clock::now() + 10s;
   std::string names = differing();
-  for (; !names.empty() && std::chrono::steady_clock::now() < deadline; names = differing()) std::this_thread::yield();
+  for (; !names.empty() && std::chrono::steady_clock::now() < deadline; names = differing())
+    std::this_thread::yield();
   EXPECT_EQ(names, "");
 }
 

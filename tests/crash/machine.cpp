@@ -41,7 +41,8 @@ const Machine::Moment& Machine::moment(std::size_t instant) const {
   return *found;
 }
 
-void Machine::shows(const std::string& path, std::optional<std::string> bytes, bool by_application) {
+void Machine::shows(const std::string& path, std::optional<std::string> bytes,
+                    bool by_application) {
   now_ns_ += kStepNs;
   shown_[path].push_back({recorder_->operations().size(), std::move(bytes), by_application});
 }
@@ -159,7 +160,8 @@ void Machine::applied(const ApplyRequest& request, const ApplyResult& result) {
   put(path, entry);
 }
 
-void Machine::apply_new(const std::string& directory, const Content& content, const std::map<std::string, std::string>& files) {
+void Machine::apply_new(const std::string& directory, const Content& content,
+                        const std::map<std::string, std::string>& files) {
   shows(directory, std::nullopt);
   std::vector<ApplyRequest> requests(1);
   requests[0].path = directory, requests[0].content = content;

@@ -15,13 +15,14 @@ namespace syncline::crash {
 // What was found after a crash.
 struct Verdict {
   std::vector<std::string> faults;
-  // A torn file of which the index, whose last batches were lost as well, knows nothing: it makes no claim, but neither can it tell
-  // that this is damage.
+  // A torn file of which the index, whose last batches were lost as well, knows nothing: it makes
+  // no claim, but neither can it tell that this is damage.
   unsigned torn_unknown = 0;
 };
 
-// One node's folder and index, driven as the node drives them: an intent is in the index before an apply, its outcome after it; a
-// group syncs the files before it makes the index durable. Everything is recorded; what the paths may show is written down.
+// One node's folder and index, driven as the node drives them: an intent is in the index before an
+// apply, its outcome after it; a group syncs the files before it makes the index durable.
+// Everything is recorded; what the paths may show is written down.
 class Machine {
  public:
   Machine();
@@ -36,10 +37,14 @@ class Machine {
     bool keep_displaced = false, keep_staged = false;
   };
   void apply_file(const std::string& path, const std::string& bytes, How how);
-  void apply_file(const std::string& path, const std::string& bytes) { apply_file(path, bytes, How{}); }
+  void apply_file(const std::string& path, const std::string& bytes) {
+    apply_file(path, bytes, How{});
+  }
   void apply(const std::string& path, const Content& content);  // a directory, a link, or nothing
-  void apply_new(const std::string& directory, const Content& content, const std::map<std::string, std::string>& files);  // in one go
-  void conflict_over(const std::string& path, const std::string& loser);  // its bytes are claimed to be in versions/
+  void apply_new(const std::string& directory, const Content& content,
+                 const std::map<std::string, std::string>& files);  // in one go
+  void conflict_over(const std::string& path,
+                     const std::string& loser);  // its bytes are claimed to be in versions/
   void group();
   void group_in_the_wrong_order();  // a test of the tester
   void long_after() { now_ns_ += std::int64_t{3600} * 1'000'000'000; }
@@ -51,7 +56,8 @@ class Machine {
   MemoryFileSystem& disk() { return disk_; }
   DiskRecorder& recorder() { return *recorder_; }
 
-  // Restarts on what the crash left, and judges it. `batches` of the index survive (never fewer than were durable).
+  // Restarts on what the crash left, and judges it. `batches` of the index survive (never fewer
+  // than were durable).
   struct Crash {
     const CrashState& state;
     bool power = true;
@@ -75,7 +81,8 @@ class Machine {
   };
 
   const Moment& moment(std::size_t instant) const;
-  void shows(const std::string& path, std::optional<std::string> bytes, bool by_application = false);
+  void shows(const std::string& path, std::optional<std::string> bytes,
+             bool by_application = false);
   void put(const std::string& path, PathEntry entry);
   void commit(std::string what);
   void run(ApplyRequest request);

@@ -19,7 +19,10 @@ constexpr FolderId kFolder = 1;
 class Recovery {
  public:
   Recovery(Machine& machine, const Machine::Crash& crash)
-      : m_(machine), crash_(crash), disk_(m_.disk_.copy()), kv_(m_.moment(crash.state.instant).kv->copy()) {
+      : m_(machine),
+        crash_(crash),
+        disk_(m_.disk_.copy()),
+        kv_(m_.moment(crash.state.instant).kv->copy()) {
     disk_->become(m_.recorder_->after(crash.state));
     kv_->crash(crash.batches, crash.power);
   }
@@ -60,7 +63,8 @@ class Recovery {
     folder_ = std::move(*folder);
     for (const std::string& path : index_->pending(kFolder, "", SIZE_MAX))
       wanted_.insert(index_->get(kFolder, path)->live->content.hash);
-    folder_->clean_staging([this](const Hash128& hash) { return wanted_.contains(hash); }, index_->after_power_loss());
+    folder_->clean_staging([this](const Hash128& hash) { return wanted_.contains(hash); },
+                           index_->after_power_loss());
     late_ = folder_->settle_limbo(true);
     return {};
   }
@@ -98,7 +102,8 @@ class Recovery {
         out.since.push_back(version);
       }
     }
-    out.may_be_no_file = !out.durable || std::any_of(out.since.begin(), out.since.end(), [](const Shown& v) { return !v.bytes; });
+    out.may_be_no_file = !out.durable || std::any_of(out.since.begin(), out.since.end(),
+                                                     [](const Shown& v) { return !v.bytes; });
     return out;
   }
 
@@ -121,7 +126,8 @@ class Recovery {
       return;
     }
     if (bytes == legal.durable) return;
-    const auto whole = std::find_if(legal.since.begin(), legal.since.end(), [&](const Shown& v) { return v.bytes == bytes; });
+    const auto whole = std::find_if(legal.since.begin(), legal.since.end(),
+                                    [&](const Shown& v) { return v.bytes == bytes; });
     if (whole != legal.since.end()) return;
     const auto torn = std::find_if(legal.since.begin(), legal.since.end(), [&](const Shown& v) {
       return v.bytes && bytes->size() <= v.bytes->size();
@@ -131,7 +137,8 @@ class Recovery {
     if (torn->by_application) return;  // it did not sync: its own affair
     if (is_marked(path)) return;
     const auto entry = index_->get(kFolder, path);
-    const bool known = entry && entry->live && std::any_of(legal.since.begin(), legal.since.end(), [&](const Shown& v) {
+    const bool known = entry && entry->live &&
+                       std::any_of(legal.since.begin(), legal.since.end(), [&](const Shown& v) {
                          return v.bytes && m_.hash(*v.bytes) == entry->live->content.hash;
                        });
     if (known) fault(path + " is torn, and the index that knows the new version does not mark it");
@@ -146,7 +153,8 @@ class Recovery {
       const auto look = looks_.find(path);
       if (look == looks_.end()) {
         fault("the index claims of " + path + " what is not there, and the scan passes over it");
-      } else if (folder_->observe(path, entry.disk->state, look->second.force).state == Observation::State::unchanged) {
+      } else if (folder_->observe(path, entry.disk->state, look->second.force).state ==
+                 Observation::State::unchanged) {
         fault("the index claims of " + path + " what is not there, and a look finds it unchanged");
       }
     }
@@ -156,7 +164,8 @@ class Recovery {
     const auto stat = disk_->stat(path);
     const Content& content = claim.content;
     if (!stat) return false;
-    if (content.kind == Kind::directory) return stat->type == FileType::directory && stat->mode == content.mode;
+    if (content.kind == Kind::directory)
+      return stat->type == FileType::directory && stat->mode == content.mode;
     if (content.kind == Kind::symlink) return disk_->read_link(path) == content.target;
     const auto bytes = disk_->app_read(path);
     return bytes && m_.key_.hash(*bytes) == content.hash && stat->mode == content.mode;
@@ -174,7 +183,8 @@ class Recovery {
       const Hash128& hash = conflict.loser.content.hash;
       if (folder_->has_version(hash, index_->after_power_loss())) {
         const auto bytes = folder_->read_version(hash, 0, 1 << 20);
-        if (!bytes || m_.key_.hash(*bytes) != hash) fault("a kept version is torn and passes for whole");
+        if (!bytes || m_.key_.hash(*bytes) != hash)
+          fault("a kept version is torn and passes for whole");
         continue;
       }
       const auto durable = durable_conflicts();
@@ -189,20 +199,23 @@ class Recovery {
     kv->crash(0);
     std::vector<Hash128> out;
     const auto index = Index::open(*kv);
-    for (const Conflict& conflict : (*index)->conflicts(kFolder, false, SIZE_MAX)) out.push_back(conflict.loser.content.hash);
+    for (const Conflict& conflict : (*index)->conflicts(kFolder, false, SIZE_MAX))
+      out.push_back(conflict.loser.content.hash);
     return out;
   }
 
   void judge_strays() {
-    std::set<std::string> own{std::string(kOwnDirectory), std::string(names::kMarker), std::string(names::kStaging),
-                              std::string(names::kVersions)};
-    for (unsigned i = 0; i < names::kBuildingDirectories; ++i) own.insert(names::building_directory(i));
+    std::set<std::string> own{std::string(kOwnDirectory), std::string(names::kMarker),
+                              std::string(names::kStaging), std::string(names::kVersions)};
+    for (unsigned i = 0; i < names::kBuildingDirectories; ++i)
+      own.insert(names::building_directory(i));
     for (const std::string& path : disk_->app_paths()) {
       if (own.contains(path)) continue;
       const std::string_view name = std::string_view(path).substr(path.rfind('/') + 1);
       if (path.starts_with(names::kStaging)) {
         const auto found = names::parse(name);
-        const bool content = found && (found->what == names::Found::What::staged || found->what == names::Found::What::part ||
+        const bool content = found && (found->what == names::Found::What::staged ||
+                                       found->what == names::Found::What::part ||
                                        found->what == names::Found::What::progress);
         if (!content || !wanted_.contains(found->hash)) fault("left behind: " + path);
       } else if (path.starts_with(names::kVersions)) {
@@ -217,7 +230,8 @@ class Recovery {
   void go_on(const std::string& path, const std::vector<Shown>& versions) {
     const auto& newest = versions.back();
     const Observation seen = folder_->observe(path, {});
-    if (!newest.bytes || path.ends_with(".upload") || (seen.state == Observation::State::present && seen.disk.content.kind == Kind::directory))
+    if (!newest.bytes || path.ends_with(".upload") ||
+        (seen.state == Observation::State::present && seen.disk.content.kind == Kind::directory))
       return;
     ApplyRequest request;
     request.path = path;
@@ -225,7 +239,8 @@ class Recovery {
     request.bytes = SharedBytes(*newest.bytes);
     if (seen.state == Observation::State::present) request.expect = seen.disk;
     const ApplyResult result = folder_->apply(request);
-    if (result.outcome == ApplyResult::Outcome::blocked) return;  // a file is where its directory was
+    if (result.outcome == ApplyResult::Outcome::blocked)
+      return;  // a file is where its directory was
     if (result.outcome != ApplyResult::Outcome::applied || disk_->app_read(path) != newest.bytes)
       fault(fmt::format("{} cannot be applied again: {}", path, result.problem));
   }

@@ -8,9 +8,10 @@
 
 namespace syncline::crash {
 
-// Records what this whole process, liblmdb included, does to the files of one directory: the test program has its own open(),
-// pwrite(), fdatasync() and so on, which come before those of the C library (system_recorder_posix.cpp). No sync is carried out, so
-// that thousands of crashes cost little. Thread-safe; one recording at a time.
+// Records what this whole process, liblmdb included, does to the files of one directory: the test
+// program has its own open(), pwrite(), fdatasync() and so on, which come before those of the C
+// library (system_recorder_posix.cpp). No sync is carried out, so that thousands of crashes cost
+// little. Thread-safe; one recording at a time.
 class SystemRecorder {
  public:
   explicit SystemRecorder(std::string directory);

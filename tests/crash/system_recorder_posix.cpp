@@ -1,5 +1,5 @@
-// The calls of the C library that change files, for this program and the libraries in it. Those outside the recorded directory go
-// straight to the kernel.
+// The calls of the C library that change files, for this program and the libraries in it. Those
+// outside the recorded directory go straight to the kernel.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -25,7 +25,8 @@ namespace {
 
 constexpr ChainId kDirectory = 1;
 
-// What a recording knows. Names and files are numbered; a file's metadata (its size) is a chain of its own.
+// What a recording knows. Names and files are numbered; a file's metadata (its size) is a chain of
+// its own.
 struct State {
   struct Open {
     FileId file = 0;  // 0: the directory itself
@@ -58,7 +59,9 @@ struct State {
 
   std::optional<std::string> name_in(const char* path) const {
     const std::string_view view(path);
-    if (view.size() <= directory.size() || !view.starts_with(directory) || view[directory.size()] != '/') return std::nullopt;
+    if (view.size() <= directory.size() || !view.starts_with(directory) ||
+        view[directory.size()] != '/')
+      return std::nullopt;
     return std::string(view.substr(directory.size() + 1));
   }
 
@@ -99,7 +102,8 @@ struct State {
     write.file = found->second.file;
     write.offset = offset;
     write.size = bytes.size();
-    add(std::move(write), {Change::What::write, found->second.name, found->second.file, 0, Bytes(bytes)});
+    add(std::move(write),
+        {Change::What::write, found->second.name, found->second.file, 0, Bytes(bytes)});
     if (found->second.synchronous) synced(fd, false);
   }
 
@@ -203,7 +207,9 @@ std::map<std::string, Bytes> SystemRecorder::after(const CrashState& state) cons
     if (change.what == What::truncate) files[change.file].resize(change.size);
     if (change.what != What::write) continue;
     Bytes& file = files[change.file];
-    const auto grow = [&](std::uint64_t size) { file.resize(std::max<std::size_t>(file.size(), size)); };
+    const auto grow = [&](std::uint64_t size) {
+      file.resize(std::max<std::size_t>(file.size(), size));
+    };
     if (fate.kind != Fate::Kind::head) grow(operation.offset + operation.size);
     for (const auto& [at, size] : kept_parts(operation, fate)) {
       grow(operation.offset + at + size);
@@ -218,7 +224,8 @@ std::map<std::string, Bytes> SystemRecorder::after(const CrashState& state) cons
 namespace {
 
 int open_and_record(const char* path, int flags, mode_t mode) {
-  const int fd = static_cast<int>(::syscall(SYS_openat, AT_FDCWD, path, flags & ~(O_DSYNC | O_SYNC), mode));
+  const int fd =
+      static_cast<int>(::syscall(SYS_openat, AT_FDCWD, path, flags & ~(O_DSYNC | O_SYNC), mode));
   if (fd >= 0) with_recording([&](State& s) { s.opened(fd, path, flags); });
   return fd;
 }
@@ -254,7 +261,8 @@ ssize_t pwrite(int fd, const void* data, size_t size, off_t offset) {
   const ssize_t done = ::syscall(SYS_pwrite64, fd, data, size, offset);
   if (done > 0) {
     syncline::crash::with_recording([&](State& s) {
-      s.wrote(fd, static_cast<std::uint64_t>(offset), {static_cast<const char*>(data), static_cast<std::size_t>(done)});
+      s.wrote(fd, static_cast<std::uint64_t>(offset),
+              {static_cast<const char*>(data), static_cast<std::size_t>(done)});
     });
   }
   return done;
@@ -267,8 +275,9 @@ ssize_t writev(int fd, const iovec* parts, int count) {
   auto at = static_cast<std::uint64_t>(before);
   for (int i = 0; i < count && left > 0; ++i) {
     const std::size_t size = std::min(parts[i].iov_len, left);
-    syncline::crash::with_recording(
-        [&](State& s) { s.wrote(fd, at, {static_cast<const char*>(parts[i].iov_base), size}); });
+    syncline::crash::with_recording([&](State& s) {
+      s.wrote(fd, at, {static_cast<const char*>(parts[i].iov_base), size});
+    });
     left -= size, at += size;
   }
   return done;
@@ -280,7 +289,8 @@ ssize_t write(int fd, const void* data, size_t size) {
   const ssize_t done = ::syscall(SYS_write, fd, data, size);
   if (recorded && done > 0) {
     syncline::crash::with_recording([&](State& s) {
-      s.wrote(fd, static_cast<std::uint64_t>(before), {static_cast<const char*>(data), static_cast<std::size_t>(done)});
+      s.wrote(fd, static_cast<std::uint64_t>(before),
+              {static_cast<const char*>(data), static_cast<std::size_t>(done)});
     });
   }
   return done;
@@ -305,7 +315,9 @@ int unlink(const char* path) noexcept { return syncline::crash::unlink_and_recor
 
 int remove(const char* path) noexcept {  // what std::filesystem::remove() calls
   const int rc = syncline::crash::unlink_and_record(path);
-  return rc != 0 && errno == EISDIR ? static_cast<int>(::syscall(SYS_unlinkat, AT_FDCWD, path, AT_REMOVEDIR)) : rc;
+  return rc != 0 && errno == EISDIR
+             ? static_cast<int>(::syscall(SYS_unlinkat, AT_FDCWD, path, AT_REMOVEDIR))
+             : rc;
 }
 
 int close(int fd) {

@@ -151,7 +151,8 @@ void Cluster::plan_tick(std::size_t n) {
 
 // ---- applications, and how it stands
 
-void Cluster::write(std::size_t node, const std::string& path, std::uint64_t version, std::uint64_t size) {
+void Cluster::write(std::size_t node, const std::string& path, std::uint64_t version,
+                    std::uint64_t size) {
   Observation seen;
   seen.state = Observation::State::present;
   seen.path = path;
@@ -172,7 +173,8 @@ bool Cluster::is_level(std::size_t silent) const {
   for (std::size_t n = 0; n < size(); ++n) {
     const Machine& m = machines_[n];
     if (n == silent) continue;
-    if (m.index->vector() != first.index->vector() || m.index->counts(kFirstFolder).pending > 0) return false;
+    if (m.index->vector() != first.index->vector() || m.index->counts(kFirstFolder).pending > 0)
+      return false;
   }
   return true;
 }

@@ -16,11 +16,12 @@ inline constexpr std::uint64_t kOneWayUs = 10'000;  // a message's way, at least
 inline constexpr std::uint64_t kJitterUs = 500;     // and at most that much more
 inline constexpr std::uint64_t kMinuteMs = 60'000;
 
-// Nodes that are replicas and indexes and nothing else, under one seed: disks do what they are told at once,
-// links have a delay and no width. Each node takes a fresh actor when the cluster is made.
+// Nodes that are replicas and indexes and nothing else, under one seed: disks do what they are told
+// at once, links have a delay and no width. Each node takes a fresh actor when the cluster is made.
 class Cluster {
  public:
-  Cluster(std::shared_ptr<const Image> image, std::size_t nodes, std::size_t starts, std::uint64_t seed = 1);
+  Cluster(std::shared_ptr<const Image> image, std::size_t nodes, std::size_t starts,
+          std::uint64_t seed = 1);
 
   std::size_t size() const { return machines_.size(); }
   void link(std::size_t a, std::size_t b);

@@ -33,7 +33,8 @@ std::unique_ptr<Cluster> make_cluster(std::size_t nodes, std::size_t records, st
   auto cluster = std::make_unique<Cluster>(make_image(records, nodes, starts), nodes, starts);
   cluster->link_all();
   cluster->run_ms(1'000);
-  if (!cluster->run_until_ready(kReadyMs)) throw std::runtime_error("the cluster does not become ready");
+  if (!cluster->run_until_ready(kReadyMs))
+    throw std::runtime_error("the cluster does not become ready");
   cluster->run_ms(kAfterMs / 2);
   return cluster;
 }
@@ -60,7 +61,8 @@ Spread measure_spread(Cluster& cluster) {
   const std::uint64_t begin = cluster.now_us(), sent = cluster.sent_by(0);
   cluster.write(0, "uploads0000/photo.jpg", 1, kFileBytes);
   Spread out{.nodes = cluster.size()};
-  if (!cluster.run_until_level(kLevelMs, kNobody)) throw std::runtime_error("a change does not reach all");
+  if (!cluster.run_until_level(kLevelMs, kNobody))
+    throw std::runtime_error("a change does not reach all");
   out.ms = since_ms(begin, cluster.last_apply_us());
   out.rounds = (cluster.last_apply_us() - begin) / kOneWayUs;
   out.until_all = cluster.traffic;
@@ -112,7 +114,8 @@ Start measure_start(Cluster& cluster) {
   cluster.restart(last);
   cluster.link_node(last);
   Start out{.nodes = cluster.size(), .vector_entries = cluster.vector_entries(0)};
-  if (!cluster.run_until_ready(kReadyMs)) throw std::runtime_error("a node does not become ready again");
+  if (!cluster.run_until_ready(kReadyMs))
+    throw std::runtime_error("a node does not become ready again");
   out.ms = since_ms(begin, cluster.now_us());
   cluster.write(last, "uploads0000/again.jpg", cluster.now_us(), kFileBytes);
   cluster.run_ms(kAfterMs);

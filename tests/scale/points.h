@@ -52,6 +52,7 @@ struct Start {
 Start measure_start(Cluster& cluster);
 
 // A cluster of which every node has the tree and takes readers.
-std::unique_ptr<Cluster> make_cluster(std::size_t nodes, std::size_t records, std::size_t starts = 1);
+std::unique_ptr<Cluster> make_cluster(std::size_t nodes, std::size_t records,
+                                      std::size_t starts = 1);
 
 }  // namespace syncline::scale

@@ -1,5 +1,5 @@
-// Clusters of 3 to 300 nodes and trees of up to a million records, simulated (scripts/sim-scale): one JSON
-// object a line and a point.
+// Clusters of 3 to 300 nodes and trees of up to a million records, simulated (scripts/sim-scale):
+// one JSON object a line and a point.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -16,8 +16,9 @@ constexpr std::size_t kSmallTree = 1'000;
 
 std::string kinds(const Traffic& traffic) {
   static constexpr const char* names[] = {
-      "hello",       "announce", "digest",       "ask",     "need",   "entries",       "want",   "piece",
-      "unavailable", "probe",    "probe_answer", "refusal", "lookup", "lookup_answer", "settle", "settled"};
+      "hello",  "announce",      "digest",      "ask",    "need",         "entries",
+      "want",   "piece",         "unavailable", "probe",  "probe_answer", "refusal",
+      "lookup", "lookup_answer", "settle",      "settled"};
   std::string out;
   for (std::size_t kind = 0; kind < traffic.kinds.size(); ++kind) {
     if (traffic.kinds[kind].messages == 0) continue;
@@ -30,8 +31,8 @@ std::string kinds(const Traffic& traffic) {
 // Of what would not have been said otherwise.
 std::string text(const Traffic& traffic) {
   const auto all = traffic.but_digests();
-  return fmt::format("{{\"messages\": {}, \"bytes\": {}, \"contents\": {}, \"kinds\": {}}}", all.messages,
-                     all.bytes, traffic.contents_bytes, kinds(traffic));
+  return fmt::format("{{\"messages\": {}, \"bytes\": {}, \"contents\": {}, \"kinds\": {}}}",
+                     all.messages, all.bytes, traffic.contents_bytes, kinds(traffic));
 }
 
 template <class... Args>
@@ -43,7 +44,8 @@ void line(fmt::format_string<Args...> format, Args&&... args) {
 void print(const Idle& p) {
   line(
       R"({{"what": "idle", "nodes": {}, "records": {}, "vector": {}, "bytes_peer": {:.1f}, "messages_peer": {:.2f}, "bytes_node": {:.0f}}})",
-      p.nodes, p.records, p.vector_entries, p.bytes_peer_minute, p.messages_peer_minute, p.bytes_node_minute);
+      p.nodes, p.records, p.vector_entries, p.bytes_peer_minute, p.messages_peer_minute,
+      p.bytes_node_minute);
 }
 
 void print(const Spread& p) {
@@ -53,8 +55,8 @@ void print(const Spread& p) {
 }
 
 void print(const Death& p) {
-  line(R"({{"what": "death", "nodes": {}, "level": {}, "ms": {:.1f}, "in_all": {}}})", p.nodes, p.level, p.ms,
-       text(p.in_all));
+  line(R"({{"what": "death", "nodes": {}, "level": {}, "ms": {:.1f}, "in_all": {}}})", p.nodes,
+       p.level, p.ms, text(p.in_all));
 }
 
 void print(const CatchUp& p) {
@@ -95,11 +97,13 @@ int main(int argc, char** argv) {
   CLI::App app("Cost in simulated clusters, as lines of JSON");
   std::vector<std::size_t> nodes, records, starts;
   std::size_t among = 3;
-  app.add_option("--nodes", nodes, "idle traffic, one change and a writer's death among that many nodes")
+  app.add_option("--nodes", nodes,
+                 "idle traffic, one change and a writer's death among that many nodes")
       ->delimiter(',');
   app.add_option("--records", records, "idle traffic and catch-up in trees of that many records")
       ->delimiter(',');
-  app.add_option("--starts", starts, "idle traffic and a restart after that many starts of each of ten nodes")
+  app.add_option("--starts", starts,
+                 "idle traffic and a restart after that many starts of each of ten nodes")
       ->delimiter(',');
   app.add_option("--among", among, "nodes that have the trees of --records");
   CLI11_PARSE(app, argc, argv);

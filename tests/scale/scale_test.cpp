@@ -1,5 +1,5 @@
-// What scripts/sim-scale shows, in small and with bounds: none of these figures may grow with the size of the
-// tree, and none with the square of the number of nodes.
+// What scripts/sim-scale shows, in small and with bounds: none of these figures may grow with the
+// size of the tree, and none with the square of the number of nodes.
 #include <gtest/gtest.h>
 
 #include <cmath>
@@ -31,10 +31,13 @@ TEST_P(ScaleTest, IdleBytesOfAPeerDependOnNothing) {
 }
 
 TEST_P(ScaleTest, CatchingUpCostsWhatWasMissed) {
-  const CatchUp nothing = catch_up_of(GetParam(), kTree, 0), some = catch_up_of(GetParam(), kTree, 100),
-                more = catch_up_of(GetParam(), kTree, 400), large = catch_up_of(GetParam(), kLargeTree, 100);
+  const CatchUp nothing = catch_up_of(GetParam(), kTree, 0),
+                some = catch_up_of(GetParam(), kTree, 100),
+                more = catch_up_of(GetParam(), kTree, 400),
+                large = catch_up_of(GetParam(), kLargeTree, 100);
   const auto cost = [&](const CatchUp& c) {
-    return static_cast<double>(c.in_all.but_contents()) - static_cast<double>(nothing.in_all.but_contents());
+    return static_cast<double>(c.in_all.but_contents()) -
+           static_cast<double>(nothing.in_all.but_contents());
   };
   EXPECT_EQ(some.in_all.contents_bytes, 90 * 4096u);  // ten are deletions
   EXPECT_EQ(more.in_all.contents_bytes, 4 * some.in_all.contents_bytes);
@@ -52,7 +55,8 @@ TEST_P(ScaleTest, AChangeIsToldToEveryNodeOnceAndToAFewAgain) {
   EXPECT_EQ(spread.rounds, 1);
   EXPECT_EQ(spread.in_all.of(kind_of<Entries>()).messages, GetParam() - 1);
   EXPECT_EQ(spread.in_all.contents_bytes, (GetParam() - 1) * 4096);
-  EXPECT_LT(static_cast<double>(spread.in_all.but_digests().messages), nodes * (3 + std::log2(nodes)));
+  EXPECT_LT(static_cast<double>(spread.in_all.but_digests().messages),
+            nodes * (3 + std::log2(nodes)));
 }
 
 TEST_P(ScaleTest, WhatADeadWriterToldAFewReachesAll) {

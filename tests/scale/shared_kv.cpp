@@ -27,13 +27,16 @@ std::optional<Bytes> SharedKv::get(BytesView key) {
 
 KvItems SharedKv::range(BytesView first, BytesView last, std::size_t max_items) {
   if (!last.empty() && last <= first) return {};
-  Stretch below{lower_bound(*base_, first), last.empty() ? base_->end() : lower_bound(*base_, last)};
-  return merge_over(std::as_const(changed_).lower_bound(first), range_end(changed_, last), below, max_items);
+  Stretch below{lower_bound(*base_, first),
+                last.empty() ? base_->end() : lower_bound(*base_, last)};
+  return merge_over(std::as_const(changed_).lower_bound(first), range_end(changed_, last), below,
+                    max_items);
 }
 
 Status SharedKv::apply(KvBatch batch) {
   if (damaged_) return fail(Error::Code::invalid, "the index was misread");
-  for (auto& [key, value] : batch) changed_.insert_or_assign(std::move(key), KvChange(std::move(value)));
+  for (auto& [key, value] : batch)
+    changed_.insert_or_assign(std::move(key), KvChange(std::move(value)));
   ++applied_;
   return {};
 }

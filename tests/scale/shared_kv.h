@@ -9,8 +9,8 @@ namespace syncline::scale {
 // What an index holds, ascending by key: made once, and what every node of a cluster starts from.
 using Image = std::vector<std::pair<Bytes, Bytes>>;
 
-// A map in memory that begins with an image which it shares with others, so that many nodes may know the same
-// large tree. Everything is durable at once.
+// A map in memory that begins with an image which it shares with others, so that many nodes may
+// know the same large tree. Everything is durable at once.
 class SharedKv final : public Kv {
  public:
   explicit SharedKv(std::shared_ptr<const Image> base) : base_(std::move(base)) {}

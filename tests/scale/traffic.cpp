@@ -11,7 +11,8 @@ std::uint64_t contents_in(const Message& message) {
   if (const auto* piece = std::get_if<Piece>(&message)) return piece->bytes.size();
   std::uint64_t out = 0;
   if (const auto* entries = std::get_if<Entries>(&message)) {
-    for (const auto& item : entries->items) out += item.attachment ? item.attachment->bytes.size() : 0;
+    for (const auto& item : entries->items)
+      out += item.attachment ? item.attachment->bytes.size() : 0;
   }
   return out;
 }
@@ -19,8 +20,8 @@ std::uint64_t contents_in(const Message& message) {
 }  // namespace
 
 void Traffic::add(BytesView bytes) {
-  auto type =
-      bytes.empty() ? std::uint8_t{0} : static_cast<std::uint8_t>(bytes.front());  // PROTOCOL.md, "Messages"
+  auto type = bytes.empty() ? std::uint8_t{0}
+                            : static_cast<std::uint8_t>(bytes.front());  // PROTOCOL.md, "Messages"
   if (type == kPacked || type == kind_of<Entries>() + 1 || type == kind_of<Piece>() + 1) {
     const auto message = decode(bytes);
     if (!message) return;

@@ -6,8 +6,8 @@
 
 namespace syncline::scale {
 
-// Messages as they go to the transport, counted by kind. What ENet, the sealing and UDP put around them is
-// not in it (protocol/LINKS.md).
+// Messages as they go to the transport, counted by kind. What ENet, the sealing and UDP put around
+// them is not in it (protocol/LINKS.md).
 struct Traffic {
   struct Count {
     std::uint64_t messages = 0, bytes = 0;

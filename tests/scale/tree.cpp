@@ -87,7 +87,9 @@ class Builder {
 
 NodeId node_id(std::size_t node) { return draw_id<NodeId>(Random(1, node)); }
 
-ActorId actor_id(std::size_t node, std::size_t start) { return draw_id<ActorId>(Random(2 + node, start)); }
+ActorId actor_id(std::size_t node, std::size_t start) {
+  return draw_id<ActorId>(Random(2 + node, start));
+}
 
 std::string file_path(std::size_t number) {
   return fmt::format("uploads{:04}/image{:07}.jpg", number / kFilesPerDirectory, number);
@@ -95,8 +97,10 @@ std::string file_path(std::size_t number) {
 
 DiskState file_on_disk(const std::string& path, std::uint64_t version, std::uint64_t size) {
   DiskState state;
-  state.content = {
-      .kind = Kind::file, .hash = hash_of(fmt::format("{} {}", path, version)), .size = size, .mode = 0644};
+  state.content = {.kind = Kind::file,
+                   .hash = hash_of(fmt::format("{} {}", path, version)),
+                   .size = size,
+                   .mode = 0644};
   state.content.mtime_ns = kMtimeNs + static_cast<std::int64_t>(version) * 1'000'000'000;
   std::memcpy(&state.print.inode, state.content.hash.bytes.data(), sizeof state.print.inode);
   state.print.size = size;
@@ -120,7 +124,8 @@ Bytes content_of(const Hash128& hash, std::uint64_t offset, std::size_t size) {
   return out;
 }
 
-std::shared_ptr<const Image> make_image(std::size_t records, std::size_t nodes, std::size_t starts) {
+std::shared_ptr<const Image> make_image(std::size_t records, std::size_t nodes,
+                                        std::size_t starts) {
   Builder builder(nodes, starts);
   for (std::size_t added = 0, files = 0; added < records; ++added) {
     const std::string path = file_path(files);

@@ -13,7 +13,9 @@ namespace {
 
 constexpr std::uint32_t kFileMode = 0644, kDirectoryMode = 0755, kSymlinkMode = 0;
 
-State file_state(std::size_t content, std::uint32_t mode) { return {FileType::file, content, mode, {}}; }
+State file_state(std::size_t content, std::uint32_t mode) {
+  return {FileType::file, content, mode, {}};
+}
 
 }  // namespace
 
@@ -29,7 +31,8 @@ std::string Application::fresh_bytes(std::size_t size) {
   Random filler(node_ * 1'000'003 + at_us_ * 31 + made_);
   if (size == kTextBytes) {
     const std::string indent = fmt::format("\n{:04x} ", filler.next() & 0xffff);
-    for (Random common(1); out.size() < size;) out += indent + fmt::format("{:016x}{:016x}", common.next(), common.next());
+    for (Random common(1); out.size() < size;)
+      out += indent + fmt::format("{:016x}{:016x}", common.next(), common.next());
   }
   while (out.size() < size) {
     std::uint64_t word = filler.next();
@@ -45,8 +48,8 @@ bool Application::holds(const std::string& path) const {
                      [&](const auto& h) { return !h->unlinked && h->path == path; });
 }
 
-// Where the disk has no leases an apply may have taken the file out of its place meanwhile: then what happens
-// to the name does not concern it.
+// Where the disk has no leases an apply may have taken the file out of its place meanwhile: then
+// what happens to the name does not concern it.
 bool Application::is_in_place(const Hold& hold) {
   const auto stat = disk_.app_stat(hold.path);
   return !hold.unlinked && stat && stat->print.inode == hold.inode;
@@ -97,7 +100,8 @@ void Application::write(const std::string& path, const std::string& bytes, bool 
 void Application::save(const std::string& path, const std::string& bytes) {
   if (!ready_for_file(path)) return;
   const auto old = at(path);
-  // What a loss of power left of such a file may have become everybody's, and a directory or a link somewhere.
+  // What a loss of power left of such a file may have become everybody's, and a directory or a link
+  // somewhere.
   const auto aside = at(path + ".app-tmp");
   if (aside && aside->type != FileType::file) return;
   unlink_holds(path);
@@ -110,8 +114,8 @@ void Application::save(const std::string& path, const std::string& bytes) {
   note(path);
 }
 
-// The same size, so that only the content tells; from 64 KiB on most of the old content stays, so that a
-// delta pays.
+// The same size, so that only the content tells; from 64 KiB on most of the old content stays, so
+// that a delta pays.
 void Application::edit(const std::string& path, bool sneak) {
   const auto old = at(path);
   if (!old || old->type != FileType::file) return;
@@ -120,7 +124,8 @@ void Application::edit(const std::string& path, bool sneak) {
   std::string bytes = history_.bytes(old->content);
   const std::string patch = fresh_bytes(std::min<std::size_t>(bytes.size(), 100));
   if (bytes.empty() || patch.size() > bytes.size()) return;
-  const std::size_t place = bytes.size() == patch.size() ? 0 : random_.below(bytes.size() - patch.size());
+  const std::size_t place =
+      bytes.size() == patch.size() ? 0 : random_.below(bytes.size() - patch.size());
   bytes.replace(place, patch.size(), patch);
   write(path, bytes, sneak);
 }
@@ -171,7 +176,9 @@ void Application::copy(Application& other, std::uint64_t at_us) {
   at_us_ = at_us;
   for (const auto& [path, theirs] : read_tree(other.disk_, history_)) {
     if (at(path) || other.holds(path)) continue;
-    if (const std::size_t slash = path.rfind('/'); slash != std::string::npos && at(path.substr(0, slash)) != other.at(path.substr(0, slash))) continue;
+    if (const std::size_t slash = path.rfind('/');
+        slash != std::string::npos && at(path.substr(0, slash)) != other.at(path.substr(0, slash)))
+      continue;
     if (theirs.state.type == FileType::directory) disk_.app_make_directory(path, theirs.state.mode);
     if (theirs.state.type == FileType::symlink) disk_.app_symlink(path, theirs.state.target);
     if (theirs.state.type == FileType::file) {
@@ -187,12 +194,14 @@ void Application::copy(Application& other, std::uint64_t at_us) {
 std::vector<Notice> Application::finish_hold(const std::string& path, std::uint64_t at_us) {
   at_us_ = at_us;
   notices_.clear();
-  const auto it = std::find_if(holds_.begin(), holds_.end(), [&](const auto& h) { return h->path == path; });
+  const auto it =
+      std::find_if(holds_.begin(), holds_.end(), [&](const auto& h) { return h->path == path; });
   if (it == holds_.end()) return {};
   const auto h = std::move(*it);
   holds_.erase(it);
   h->writer->append(h->bytes.substr(h->written));
-  const std::uint32_t mode = h->writer->mode();  // without leases an apply may have set another since it was opened
+  const std::uint32_t mode =
+      h->writer->mode();  // without leases an apply may have set another since it was opened
   h->writer->close();
   if (h->unlinked) return {};
   wrote(h->path, h->before, file_state(history_.content(h->bytes), mode));
@@ -208,7 +217,8 @@ std::vector<std::string> Application::held() const {
   return out;
 }
 
-void Application::carried(const std::string& from, const std::string& to, std::size_t since, std::size_t until) {
+void Application::carried(const std::string& from, const std::string& to, std::size_t since,
+                          std::size_t until) {
   for (const auto& h : holds_) {
     if (!h->unlinked && is_below(h->path, from)) h->path = to + h->path.substr(from.size());
   }
@@ -218,10 +228,12 @@ void Application::carried(const std::string& from, const std::string& to, std::s
   std::map<std::string, Change> changes;
   for (std::size_t i = since; i < until; ++i) {
     const Write& w = history_.writes()[i];
-    if (w.node == node_ && is_below(w.path, from)) changes.try_emplace(w.path, Change{w.before, {}}).first->second.after = w.after;
+    if (w.node == node_ && is_below(w.path, from))
+      changes.try_emplace(w.path, Change{w.before, {}}).first->second.after = w.after;
   }
   history_.set_racing(true);
-  for (const auto& [path, change] : changes) wrote(to + path.substr(from.size()), change.before, change.after);
+  for (const auto& [path, change] : changes)
+    wrote(to + path.substr(from.size()), change.before, change.after);
   for (const auto& [path, change] : changes) {
     if (change.after) wrote(path, change.after, std::nullopt);
   }
@@ -231,7 +243,8 @@ void Application::carried(const std::string& from, const std::string& to, std::s
 std::vector<Notice> Application::finish_all(std::uint64_t at_us) {
   std::vector<Notice> out;
   while (!holds_.empty()) {
-    for (Notice& n : finish_hold(std::string(holds_.front()->path), at_us)) out.push_back(std::move(n));
+    for (Notice& n : finish_hold(std::string(holds_.front()->path), at_us))
+      out.push_back(std::move(n));
   }
   return out;
 }
@@ -249,8 +262,8 @@ void Application::change_mode(const std::string& path, std::uint32_t mode) {
 void Application::touch(const std::string& path) {
   const auto old = shown(path);
   if (!old || holds(path)) return;
-  disk_.app_set_mtime(
-      path, old->mtime_ns + 1'000'000'000 + static_cast<std::int64_t>(random_.below(1'000'000'000)));
+  disk_.app_set_mtime(path, old->mtime_ns + 1'000'000'000 +
+                                static_cast<std::int64_t>(random_.below(1'000'000'000)));
   wrote(path, old->state, old->state);
   note(path);
 }
@@ -377,7 +390,8 @@ std::vector<Notice> Application::run(const Step& step, std::uint64_t at_us) {
       swap(step.path, step.to);
       break;
     case Verb::unpack:
-      for (std::int64_t i = 0; i < step.number; ++i) write(step.path + fmt::format("/f{}", i), fresh_bytes(60));
+      for (std::int64_t i = 0; i < step.number; ++i)
+        write(step.path + fmt::format("/f{}", i), fresh_bytes(60));
       break;
     case Verb::to_dir:
       if (const auto old = at(step.path); !old || old->type == FileType::directory) break;
@@ -395,11 +409,12 @@ std::vector<Notice> Application::run(const Step& step, std::uint64_t at_us) {
   return std::exchange(notices_, {});
 }
 
-// No `sneak` here: an edit in the very clock tick of the apply, with size and mtime as before, shows only in
-// the event of its close, which may be lost.
+// No `sneak` here: an edit in the very clock tick of the apply, with size and mtime as before,
+// shows only in the event of its close, which may be lost.
 std::vector<Notice> Application::interfere(const std::string& path, std::uint64_t at_us) {
   history_.set_racing(true);
-  Step step{at_us / 1000, node_, Verb::write, path, "", static_cast<std::int64_t>(random_.below(300))};
+  Step step{at_us / 1000, node_, Verb::write,
+            path,         "",    static_cast<std::int64_t>(random_.below(300))};
   const std::uint64_t k = random_.below(100);
   if (k < 30)
     step.verb = Verb::write;

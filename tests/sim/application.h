@@ -17,9 +17,9 @@ struct Notice {
   std::string from{};  // a rename has brought it from there
 };
 
-// The programs that use one node's folder, and know nothing of Syncline. Whatever they do is entered in the
-// history. A step that makes no sense on the tree as it is (an edit of a file that is not there) does
-// nothing.
+// The programs that use one node's folder, and know nothing of Syncline. Whatever they do is
+// entered in the history. A step that makes no sense on the tree as it is (an edit of a file that
+// is not there) does nothing.
 class Application {
  public:
   Application(std::size_t node, MemoryFileSystem& disk, History& history, Random random)
@@ -38,9 +38,10 @@ class Application {
   bool holds(const std::string& path) const;
   bool holds_any() const { return !holds_.empty(); }
   std::vector<std::string> held() const;
-  // The node has renamed a directory: what this one has written there since, up to those numbers of writes, and has open there, goes along as if it
-  // had renamed that itself.
-  void carried(const std::string& from, const std::string& to, std::size_t since, std::size_t until);
+  // The node has renamed a directory: what this one has written there since, up to those numbers of
+  // writes, and has open there, goes along as if it had renamed that itself.
+  void carried(const std::string& from, const std::string& to, std::size_t since,
+               std::size_t until);
   // Writes as such programs do at a bad moment: called between two operations of the node.
   std::vector<Notice> interfere(const std::string& path, std::uint64_t at_us);
 
@@ -60,7 +61,9 @@ class Application {
   std::string fresh_bytes(std::size_t size);
   bool make_parents(const std::string& path);
   bool ready_for_file(const std::string& path);
-  void note(const std::string& path, bool closed_write = false, const std::string& from = {}) { notices_.push_back({path, closed_write, from}); }
+  void note(const std::string& path, bool closed_write = false, const std::string& from = {}) {
+    notices_.push_back({path, closed_write, from});
+  }
   void wrote(const std::string& path, std::optional<State> before, std::optional<State> after) {
     history_.wrote(at_us_, node_, path, std::move(before), std::move(after), disk_.changes());
   }

@@ -20,7 +20,8 @@ bool is_above(std::string_view directory, std::string_view path) {
 }
 
 bool same_file(const std::optional<State>& a, const std::optional<State>& b) {
-  return a && b ? a->type == b->type && a->content == b->content && a->target == b->target : !a && !b;
+  return a && b ? a->type == b->type && a->content == b->content && a->target == b->target
+                : !a && !b;
 }
 
 }  // namespace
@@ -72,7 +73,8 @@ void Asks::answered(std::size_t number, const Effect& effect) {
 
 std::optional<State> Asks::file_at(Node& node, const std::string& path) {
   const auto shown = node.shown(path);
-  if (!shown || shown->state.type != FileType::file || node.is_being_written(path)) return std::nullopt;
+  if (!shown || shown->state.type != FileType::file || node.is_being_written(path))
+    return std::nullopt;
   return shown->state;
 }
 
@@ -83,7 +85,8 @@ void Asks::find(Node& node, const std::string& path) {
     if (other.get() == &node) continue;
     joined.push_back(node_id(other->number()));
     if (other->gone() || !other->has_folder()) continue;
-    if (const auto state = file_at(*other, path)) find.holders.emplace_back(other->number(), *state);
+    if (const auto state = file_at(*other, path))
+      find.holders.emplace_back(other->number(), *state);
   }
   const auto id = node.replica().start_find(1, path, joined, node.now());
   if (!id) return;
@@ -94,14 +97,16 @@ void Asks::find(Node& node, const std::string& path) {
   node.feed(Tick{});
 }
 
-// Nothing was ever done to the path but that files were written there, in directories that stayed such.
+// Nothing was ever done to the path but that files were written there, in directories that stayed
+// such.
 bool Asks::only_written(const std::string& path) const {
-  return std::all_of(world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
-    if (is_above(path, w.path)) return false;
-    if (is_above(w.path, path)) return w.after && w.after->type == FileType::directory;
-    return w.path != path || w.unfinished ||
-           (w.after && w.after->type == FileType::file && !w.forgiven && !w.by_crash);
-  });
+  return std::all_of(
+      world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
+        if (is_above(path, w.path)) return false;
+        if (is_above(w.path, path)) return w.after && w.after->type == FileType::directory;
+        return w.path != path || w.unfinished ||
+               (w.after && w.after->type == FileType::file && !w.forgiven && !w.by_crash);
+      });
 }
 
 void Asks::judge(Node& node, const Find& find, const FindView& view) {
@@ -111,9 +116,12 @@ void Asks::judge(Node& node, const Find& find, const FindView& view) {
                      fmt::format("{} says that {} is here, and it is not", node.name(), find.path));
   if (view.state != FindView::State::nowhere) return;
   for (const auto& [holder, state] : find.holders) {
-    if (nodes_[holder]->gone() || !nodes_[holder]->has_folder() || !same_file(file_at(*nodes_[holder], find.path), state)) continue;
-    world_.violation("honest answers", fmt::format("{} says that {} is nowhere, and n{} had it all the time",
-                                                   node.name(), find.path, holder));
+    if (nodes_[holder]->gone() || !nodes_[holder]->has_folder() ||
+        !same_file(file_at(*nodes_[holder], find.path), state))
+      continue;
+    world_.violation("honest answers",
+                     fmt::format("{} says that {} is nowhere, and n{} had it all the time",
+                                 node.name(), find.path, holder));
   }
 }
 
@@ -121,12 +129,13 @@ void Asks::judge(Node& node, const Find& find, const FindView& view) {
 
 // Nobody but this node's applications has ever touched the path, what is above it or below.
 bool Asks::only_by(std::size_t writer, const std::string& path, bool whatever_power_took) const {
-  return std::all_of(world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
-    const bool concerns = w.path == path || is_above(w.path, path) || is_above(path, w.path);
-    if (!concerns) return true;
-    if (whatever_power_took) return w.by_crash || w.node == writer;
-    return w.node == writer && !w.forgiven && !w.by_crash;
-  });
+  return std::all_of(
+      world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
+        const bool concerns = w.path == path || is_above(w.path, path) || is_above(path, w.path);
+        if (!concerns) return true;
+        if (whatever_power_took) return w.by_crash || w.node == writer;
+        return w.node == writer && !w.forgiven && !w.by_crash;
+      });
 }
 
 // `kind`: 0 all, -1 a majority, else so many; 10 more: durable.
@@ -139,7 +148,8 @@ void Asks::wait(std::size_t number, const std::string& path, std::int64_t kind, 
   if (!state || !knows_members) return;
   if (!node.is_told(path, *state)) {  // nobody has looked yet
     if (looks > 0)
-      world_.queue.after(kLookUs, [this, number, path, kind, looks] { wait(number, path, kind, looks - 1); });
+      world_.queue.after(
+          kLookUs, [this, number, path, kind, looks] { wait(number, path, kind, looks - 1); });
     return;
   }
   WaitGoal goal{WaitGoal::Who::all, 0, kind >= 10};
@@ -171,60 +181,73 @@ void Asks::end_wait(std::size_t number, std::uint64_t id, bool over) {
 }
 
 // Whether the node shows this state of the path, or one that its only writer has made since.
-bool Asks::shows_no_older(Node& node, std::size_t writer, const std::string& path, const State& state,
-                          std::size_t since) {
+bool Asks::shows_no_older(Node& node, std::size_t writer, const std::string& path,
+                          const State& state, std::size_t since) {
   const auto shown = node.shown(path);
   const std::optional<State> at = shown ? std::optional(shown->state) : std::nullopt;
   if (same_file(at, state)) return true;
   const auto& writes = world_.history.writes();
-  return std::any_of(writes.begin() + static_cast<std::ptrdiff_t>(since), writes.end(), [&](const Write& w) {
-    if (w.node != writer) return false;
-    return (w.path == path && same_file(w.after, at)) || (!at && is_above(w.path, path));
-  });
+  return std::any_of(
+      writes.begin() + static_cast<std::ptrdiff_t>(since), writes.end(), [&](const Write& w) {
+        if (w.node != writer) return false;
+        return (w.path == path && same_file(w.after, at)) || (!at && is_above(w.path, path));
+      });
 }
 
 void Asks::judge(Node& node, const Wait& wait, const WaitView& view) {
-  const auto members = static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), [&](const auto& n) { return node.lists(n->number()); }));
-  const std::size_t wanted = wait.goal.who == WaitGoal::Who::majority ? members / 2 + 1 : wait.goal.count;
+  const auto members = static_cast<std::size_t>(std::count_if(
+      nodes_.begin(), nodes_.end(), [&](const auto& n) { return node.lists(n->number()); }));
+  const std::size_t wanted =
+      wait.goal.who == WaitGoal::Who::majority ? members / 2 + 1 : wait.goal.count;
   if (view.have.size() < wanted)
-    world_.violation("honest answers", fmt::format("{} says that {} has spread, to {} of {} nodes",
-                                                   node.name(), wait.path, view.have.size(), wanted));
+    world_.violation("honest answers",
+                     fmt::format("{} says that {} has spread, to {} of {} nodes", node.name(),
+                                 wait.path, view.have.size(), wanted));
   if (!only_by(node.number(), wait.path)) return;
   for (const auto& other : nodes_) {
-    if (std::find(view.have.begin(), view.have.end(), node_id(other->number())) == view.have.end()) continue;
+    if (std::find(view.have.begin(), view.have.end(), node_id(other->number())) == view.have.end())
+      continue;
     if (other->is_being_written(wait.path)) continue;  // anew, since it had it
     const bool same_power = other->power_losses() == wait.power_losses[other->number()];
     if (same_power && !shows_no_older(*other, node.number(), wait.path, wait.state, wait.writes))
-      world_.violation("honest answers", fmt::format("{} says that {} has {}, and it has not", node.name(),
-                                                     other->name(), wait.path));
+      world_.violation("honest answers", fmt::format("{} says that {} has {}, and it has not",
+                                                     node.name(), other->name(), wait.path));
     if (same_power && wait.goal.durable)
       promises_.push_back({other->number(), node.number(), wait.path, wait.state, wait.writes});
   }
 }
 
-// A part of `whole` as a loss of power leaves it: cut off, or with zeros where nothing had been written yet.
+// A part of `whole` as a loss of power leaves it: cut off, or with zeros where nothing had been
+// written yet.
 static bool is_torn(const std::string& part, const std::string& whole) {
-  return part.size() <= whole.size() && std::equal(part.begin(), part.end(), whole.begin(), [](char a, char b) { return a == b || a == '\0'; });
+  return part.size() <= whole.size() &&
+         std::equal(part.begin(), part.end(), whole.begin(),
+                    [](char a, char b) { return a == b || a == '\0'; });
 }
 
 void Asks::check_durable(std::size_t number) {
   for (const Promise& promise : promises_) {
     if (promise.node != number || !only_by(promise.writer, promise.path, true)) continue;
-    if (shows_no_older(*nodes_[number], promise.writer, promise.path, promise.state, promise.writes))
+    if (shows_no_older(*nodes_[number], promise.writer, promise.path, promise.state,
+                       promise.writes))
       continue;
-    // A newer one had taken its place, and was not synced yet: a part of that is there, and the others have it.
+    // A newer one had taken its place, and was not synced yet: a part of that is there, and the
+    // others have it.
     const auto shown = nodes_[number]->shown(promise.path);
     const auto& writes = world_.history.writes();
     const auto is_part_of = [&](const Write& w) {
-      return w.node == promise.writer && w.path == promise.path && w.after && w.after->type == FileType::file &&
-             is_torn(world_.history.bytes(shown->state.content), world_.history.bytes(w.after->content));
+      return w.node == promise.writer && w.path == promise.path && w.after &&
+             w.after->type == FileType::file &&
+             is_torn(world_.history.bytes(shown->state.content),
+                     world_.history.bytes(w.after->content));
     };
     if (shown && shown->state.type == FileType::file &&
-        std::any_of(writes.begin() + static_cast<std::ptrdiff_t>(promise.writes), writes.end(), is_part_of))
+        std::any_of(writes.begin() + static_cast<std::ptrdiff_t>(promise.writes), writes.end(),
+                    is_part_of))
       continue;
-    world_.violation(
-        "durability",
-        fmt::format("n{} has lost {} with its power, and had said that it is durable", number, promise.path));
+    world_.violation("durability",
+                     fmt::format("n{} has lost {} with its power, and had said that it is durable",
+                                 number, promise.path));
   }
 }
 
@@ -247,8 +270,9 @@ void Asks::watch_drain(std::size_t number, std::uint64_t starts, unsigned looks)
         return other.get() != &node && has_all_of(*other, node);
       });
       if (!safe && !node.begins_anew())
-        world_.violation("honest answers",
-                         fmt::format("{} is drained, and nobody else has all that it has", node.name()));
+        world_.violation(
+            "honest answers",
+            fmt::format("{} is drained, and nobody else has all that it has", node.name()));
       return;
     }
     default:
@@ -262,13 +286,15 @@ bool Asks::has_all_of(Node& other, Node& node) {
   const auto& writes = world_.history.writes();
   if (node.has_lost_events() || node.paused()) return true;  // a paused folder is left out
   for (const auto& [path, shown] : node.tree()) {
-    if (shown.state.type != FileType::file || node.is_being_written(path) || !only_by(node.number(), path))
+    if (shown.state.type != FileType::file || node.is_being_written(path) ||
+        !only_by(node.number(), path))
       continue;
     const bool fresh = std::any_of(writes.begin(), writes.end(), [&](const Write& w) {
       return w.node == node.number() && (w.path == path || is_above(w.path, path)) &&
              w.at_us + kOldUs > world_.queue.now_us();
     });
-    if (!fresh && !shows_no_older(other, node.number(), path, shown.state, writes.size())) return false;
+    if (!fresh && !shows_no_older(other, node.number(), path, shown.state, writes.size()))
+      return false;
   }
   return true;
 }

@@ -11,7 +11,8 @@
 namespace syncline::sim {
 namespace {
 
-std::string path_difference(const World& world, const std::string& path, const Tree& a, const Tree& b) {
+std::string path_difference(const World& world, const std::string& path, const Tree& a,
+                            const Tree& b) {
   const auto x = a.find(path), y = b.find(path);
   const auto text = [&](const Tree& t, Tree::const_iterator it) {
     if (it == t.end()) return std::string("nothing");
@@ -24,7 +25,8 @@ bool same(const Shown& a, const Shown& b) {
   return a.state == b.state && (a.state.type != FileType::file || a.mtime_ns == b.mtime_ns);
 }
 
-// A folder that only sends need not be like the others', one that only receives where it was changed (exemptions.h).
+// A folder that only sends need not be like the others', one that only receives where it was
+// changed (exemptions.h).
 void check_trees(World& world, const std::vector<NodeView>& nodes, const Exemptions& exemptions) {
   for (const NodeView& other : nodes) {
     if (other.mode == FolderMode::send_only) continue;
@@ -36,8 +38,9 @@ void check_trees(World& world, const std::vector<NodeView>& nodes, const Exempti
       const auto x = a.find(path), y = b.find(path);
       if (x != a.end() && y != b.end() && same(x->second, y->second)) continue;
       if (exemptions.is_exempt(path, other)) continue;
-      world.violation("convergence of trees", fmt::format("{} / {}: {}", nodes.front().name, other.name,
-                                                          path_difference(world, path, a, b)));
+      world.violation("convergence of trees",
+                      fmt::format("{} / {}: {}", nodes.front().name, other.name,
+                                  path_difference(world, path, a, b)));
     }
   }
 }
@@ -62,13 +65,15 @@ void check_conflict_lists(World& world, const std::vector<NodeView>& nodes) {
   }
 }
 
-// Of a conflict that is over it does not matter who said so: a loss of power may take the word that had stood for another's.
+// Of a conflict that is over it does not matter who said so: a loss of power may take the word that
+// had stood for another's.
 std::vector<std::string> log_text(const NodeView& node) {
   std::vector<std::string> out;
   for (const LogItem& item : node.log) {
     const auto* conflict = std::get_if<Conflict>(&item);
     const bool over = conflict != nullptr && conflict->resolved;
-    out.push_back(over ? "resolved: " + to_text(conflict->loser) : std::visit([](const auto& entry) { return to_text(entry); }, item));
+    out.push_back(over ? "resolved: " + to_text(conflict->loser)
+                       : std::visit([](const auto& entry) { return to_text(entry); }, item));
   }
   std::sort(out.begin(), out.end());
   return out;
@@ -79,63 +84,74 @@ void check_logs(World& world, const std::vector<NodeView>& nodes) {
     if (other.log == nodes.front().log) continue;
     const std::vector<std::string> ours = log_text(nodes.front()), theirs = log_text(other);
     std::vector<std::string> difference;
-    std::set_symmetric_difference(ours.begin(), ours.end(), theirs.begin(), theirs.end(), std::back_inserter(difference));
+    std::set_symmetric_difference(ours.begin(), ours.end(), theirs.begin(), theirs.end(),
+                                  std::back_inserter(difference));
     if (!difference.empty()) {
-      world.violation("convergence of logs",
-                      fmt::format("{} / {}: {}", nodes.front().name, other.name, difference.front()));
+      world.violation("convergence of logs", fmt::format("{} / {}: {}", nodes.front().name,
+                                                         other.name, difference.front()));
     }
   }
 }
 
-// Whether `state` is the version that `w` made; where an application raced with an apply, with whatever mode.
+// Whether `state` is the version that `w` made; where an application raced with an apply, with
+// whatever mode.
 bool is_version(const Write& w, const State& state, bool any_mode = false) {
   State other = state;
   if (w.racing || any_mode) other.mode = w.after->mode;
   return other == *w.after;
 }
 
-// Whether somebody has set this mode at the path, so that one version may have got it and the bytes of `w`.
+// Whether somebody has set this mode at the path, so that one version may have got it and the bytes
+// of `w`.
 bool got_mode(const History& history, const Write& w, const State& state) {
   const auto& all = history.writes();
   return std::any_of(all.begin(), all.end(), [&](const Write& m) {
-    const bool mode_only = m.before && m.after && m.before->content == m.after->content && m.before->mode != m.after->mode;
+    const bool mode_only = m.before && m.after && m.before->content == m.after->content &&
+                           m.before->mode != m.after->mode;
     return mode_only && m.path == w.path && m.after->mode == state.mode;
   });
 }
 
 bool listed(const History& history, const NodeView& node, const Write& w) {
   return std::any_of(node.conflicts.begin(), node.conflicts.end(), [&](const ConflictView& c) {
-    return !c.resolved && c.path == w.path && c.loser && is_version(w, *c.loser, got_mode(history, w, *c.loser));
+    return !c.resolved && c.path == w.path && c.loser &&
+           is_version(w, *c.loser, got_mode(history, w, *c.loser));
   });
 }
 
-// Whether the bytes of `w` were put there once more, with this mode: who overwrites that has overwritten them.
+// Whether the bytes of `w` were put there once more, with this mode: who overwrites that has
+// overwritten them.
 bool uploaded_again(const History& history, const Write& w, const State& state) {
   const auto& all = history.writes();
   return std::any_of(all.begin(), all.end(), [&](const Write& o) {
-    return o.id != w.id && o.path == w.path && o.after == state && !(o.before && o.before->content == state.content);
+    return o.id != w.id && o.path == w.path && o.after == state &&
+           !(o.before && o.before->content == state.content);
   });
 }
 
 bool overwritten(const History& history, const Write& w) {
   const auto& all = history.writes();
-  // A writer that brings back what was there, before anybody looked, has done nothing, and one that sets its time nothing that a conflict
-  // would be listed for: then it counts from when it first was there.
+  // A writer that brings back what was there, before anybody looked, has done nothing, and one that
+  // sets its time nothing that a conflict would be listed for: then it counts from when it first
+  // was there.
   std::size_t since = w.id;
   const auto brought_back = [&w](const Write& e) {
-    return e.id < w.id && e.node == w.node && e.path == w.path && e.before == w.after && e.after != w.after;
+    return e.id < w.id && e.node == w.node && e.path == w.path && e.before == w.after &&
+           e.after != w.after;
   };
   if (w.before == w.after || std::any_of(all.begin(), all.end(), brought_back)) {
     since = std::find_if(all.begin(), all.end(), [&w](const Write& e) {
               return e.path == w.path && e.after == w.after;
             })->id;
   }
-  return std::any_of(all.begin() + static_cast<std::ptrdiff_t>(since) + 1, all.end(),
-                     [&](const Write& later) {
-                       return later.path == w.path && !later.by_crash && !later.unpublished && later.before &&
-                              is_version(w, *later.before, later.racing || uploaded_again(history, w, *later.before) || got_mode(history, w, *later.before)) && later.after != w.after &&
-                              (later.node != w.node || later.id > w.id);
-                     });
+  return std::any_of(
+      all.begin() + static_cast<std::ptrdiff_t>(since) + 1, all.end(), [&](const Write& later) {
+        return later.path == w.path && !later.by_crash && !later.unpublished && later.before &&
+               is_version(w, *later.before,
+                          later.racing || uploaded_again(history, w, *later.before) ||
+                              got_mode(history, w, *later.before)) &&
+               later.after != w.after && (later.node != w.node || later.id > w.id);
+      });
 }
 
 // Whether what `write` was written upon had been written upon `other` in turn.
@@ -148,76 +164,99 @@ bool comes_after(const History& history, const Write& write, const Write& other)
   return seen.contains(other.after);
 }
 
-// The very bytes of a version that another node had made before, by somebody who had nothing of that one before him: the two are one, and go
-// together.
+// The very bytes of a version that another node had made before, by somebody who had nothing of
+// that one before him: the two are one, and go together.
 bool passes_for_another(const History& history, const Write& write) {
   const auto& writes = history.writes();
   const bool had_others = std::none_of(writes.begin(), writes.end(), [&](const Write& w) {
-    return w.id < write.id && w.node == write.node && w.path == write.path && w.after == write.before;
+    return w.id < write.id && w.node == write.node && w.path == write.path &&
+           w.after == write.before;
   });
-  // (Who begins to write over that version has removed nothing; and a removal that his node has not heard of is none to him.)
+  // (Who begins to write over that version has removed nothing; and a removal that his node has not
+  // heard of is none to him.)
   const auto is_removed_since = [&](const Write& other) {
     return std::any_of(writes.begin(), writes.end(), [&](const Write& w) {
-      return w.id > other.id && w.id < write.id && w.path == write.path && !w.after && !w.unfinished;
+      return w.id > other.id && w.id < write.id && w.path == write.path && !w.after &&
+             !w.unfinished;
     });
   };
   return std::any_of(writes.begin(), writes.end(), [&](const Write& w) {
-    if (w.id >= write.id || w.node == write.node || w.path != write.path || w.after != write.after) return false;
-    return !had_others || write.unwatched || (write.before && !comes_after(history, write, w)) || (!write.before && (write.unheard || !is_removed_since(w)));
+    if (w.id >= write.id || w.node == write.node || w.path != write.path || w.after != write.after)
+      return false;
+    return !had_others || write.unwatched || (write.before && !comes_after(history, write, w)) ||
+           (!write.before && (write.unheard || !is_removed_since(w)));
   });
 }
 
-// Somebody's new mode and somebody else's new bytes become one version where a node had not yet looked at the bytes when it set the mode
-// (a watcher that lost events): both are there.
+// Somebody's new mode and somebody else's new bytes become one version where a node had not yet
+// looked at the bytes when it set the mode (a watcher that lost events): both are there.
 bool joined(const History& history, const Write& w, const State& live) {
   const auto mode_only = [](const Write& m) {
-    return m.before && m.after && m.before->type == FileType::file && m.after->type == FileType::file && m.before->content == m.after->content;
+    return m.before && m.after && m.before->type == FileType::file &&
+           m.after->type == FileType::file && m.before->content == m.after->content;
   };
   const auto& all = history.writes();
-  const bool written = std::any_of(all.begin(), all.end(), [&](const Write& o) { return o.path == w.path && o.after == live; });
+  const bool written = std::any_of(
+      all.begin(), all.end(), [&](const Write& o) { return o.path == w.path && o.after == live; });
   if (written || live.type != FileType::file || w.after->type != FileType::file) return false;
   if (mode_only(w)) return w.after->mode == live.mode;
-  return w.after->content == live.content && std::any_of(all.begin(), all.end(), [&](const Write& m) {
+  return w.after->content == live.content &&
+         std::any_of(all.begin(), all.end(), [&](const Write& m) {
            return m.path == w.path && mode_only(m) && m.after->mode == live.mode;
          });
 }
 
-// A loss of power had brought back what somebody had written over, and he moved its directory before the node had looked at it: he has written
-// nothing, and what he had there last wins.
+// A loss of power had brought back what somebody had written over, and he moved its directory
+// before the node had looked at it: he has written nothing, and what he had there last wins.
 bool moved_back_to_life(const History& history, const Write& write) {
   const auto& all = history.writes();
   return std::any_of(all.begin(), all.end(), [&](const Write& back) {
-    if (!back.by_crash || back.id > write.id || back.node != write.node || back.after != write.after) return false;
-    const auto gave_way = [&](const Write& w) { return w.node == back.node && w.path == back.path && w.before == back.after; };
-    const bool overwritten = std::any_of(all.begin(), all.end(), [&](const Write& w) { return w.id < back.id && gave_way(w) && w.after; });
+    if (!back.by_crash || back.id > write.id || back.node != write.node ||
+        back.after != write.after)
+      return false;
+    const auto gave_way = [&](const Write& w) {
+      return w.node == back.node && w.path == back.path && w.before == back.after;
+    };
+    const bool overwritten = std::any_of(all.begin(), all.end(), [&](const Write& w) {
+      return w.id < back.id && gave_way(w) && w.after;
+    });
     return overwritten && std::any_of(all.begin(), all.end(), [&](const Write& w) {
              return w.id > write.id && w.at_us == write.at_us && gave_way(w) && !w.after;
            });
   });
 }
 
-void check_lost_writes(World& world, const std::vector<NodeView>& nodes, const Exemptions& exemptions) {
+void check_lost_writes(World& world, const std::vector<NodeView>& nodes,
+                       const Exemptions& exemptions) {
   for (const Write& w : world.history.writes()) {
-    if (!w.after || w.forgiven || w.after->type == FileType::directory || w.after->type == FileType::other)
+    if (!w.after || w.forgiven || w.after->type == FileType::directory ||
+        w.after->type == FileType::other)
       continue;
-    if (w.unpublished || exemptions.was_ignored(w.path) || world.history.has_stand_in(w.path)) continue;
+    if (w.unpublished || exemptions.was_ignored(w.path) || world.history.has_stand_in(w.path))
+      continue;
     if (world.history.is_let_go(w) || overwritten(world.history, w)) continue;
-    // A chmod of a file that an apply is just replacing: its content is the former version's, and no news.
+    // A chmod of a file that an apply is just replacing: its content is the former version's, and
+    // no news.
     const bool mode_only = w.racing && w.before && is_version(w, *w.before);
-    if (mode_only || passes_for_another(world.history, w) || moved_back_to_life(world.history, w)) continue;
+    if (mode_only || passes_for_another(world.history, w) || moved_back_to_life(world.history, w))
+      continue;
     const auto is_live = [&](const NodeView& node) {
       const auto live = node.tree.find(w.path);
-      return live != node.tree.end() && (is_version(w, live->second.state) || joined(world.history, w, live->second.state));
+      return live != node.tree.end() &&
+             (is_version(w, live->second.state) || joined(world.history, w, live->second.state));
     };
     if (is_live(nodes.front())) continue;
-    if (exemptions.is_exempt(w.path, nodes.front()) && std::any_of(nodes.begin(), nodes.end(), is_live)) continue;
+    if (exemptions.is_exempt(w.path, nodes.front()) &&
+        std::any_of(nodes.begin(), nodes.end(), is_live))
+      continue;
     for (const NodeView& node : nodes) {
       if (listed(world.history, node, w)) continue;
       world.judge(
           w, "no lost write",
-          fmt::format("{} wrote {} at n{}, {:.6f} s: neither live, nor overwritten, nor listed by {}", w.path,
-                      world.history.describe(w.after), w.node, static_cast<double>(w.at_us) / 1e6,
-                      node.name));
+          fmt::format(
+              "{} wrote {} at n{}, {:.6f} s: neither live, nor overwritten, nor listed by {}",
+              w.path, world.history.describe(w.after), w.node, static_cast<double>(w.at_us) / 1e6,
+              node.name));
       break;
     }
   }
@@ -235,43 +274,50 @@ void check_resurrection(World& world, const NodeView& node, const Exemptions& ex
     }
     // None: check_fabricated; several: nobody can tell which one this is.
     if (count != 1 || made->imaged_untold) continue;
-    if (made->racing && made->exposed && made->after->type == FileType::symlink) continue;  // the power took the word that it was told of
+    if (made->racing && made->exposed && made->after->type == FileType::symlink)
+      continue;  // the power took the word that it was told of
     for (const Write& w : world.history.writes()) {
-      if (w.forgiven || w.by_crash || w.of_untold || w.unpublished || w.id <= made->id || w.path != path || w.before != shown.state ||
-          w.after == shown.state)
+      if (w.forgiven || w.by_crash || w.of_untold || w.unpublished || w.id <= made->id ||
+          w.path != path || w.before != shown.state || w.after == shown.state)
         continue;
-      // Links carry no mark: one that only disks had when power failed gives way to what the members know, and is listed.
-      // So does what an old image has and its index not, where its writer's clock was behind.
-      const bool is_unsure = w.imaged_untold || (w.exposed && w.after && w.after->type == FileType::symlink);
+      // Links carry no mark: one that only disks had when power failed gives way to what the
+      // members know, and is listed. So does what an old image has and its index not, where its
+      // writer's clock was behind.
+      const bool is_unsure =
+          w.imaged_untold || (w.exposed && w.after && w.after->type == FileType::symlink);
       if (is_unsure && w.after && listed(world.history, node, w)) continue;
       world.judge(w, "no resurrection",
-                      fmt::format("{}: {} shows {}, which n{} replaced by {} at {:.6f} s", node.name, path,
-                                  world.history.describe(shown.state), w.node,
-                                  world.history.describe(w.after), static_cast<double>(w.at_us) / 1e6));
+                  fmt::format("{}: {} shows {}, which n{} replaced by {} at {:.6f} s", node.name,
+                              path, world.history.describe(shown.state), w.node,
+                              world.history.describe(w.after), static_cast<double>(w.at_us) / 1e6));
       break;
     }
   }
 }
 
-// The one write that made this state of the path; null where there were none or several, or where a crash or a
-// race makes it uncertain what the writer saw. (Of what a race had made, the first to touch it has made nothing.)
-const Write* sole_write(const History& history, const std::string& path, const std::optional<State>& state) {
+// The one write that made this state of the path; null where there were none or several, or where a
+// crash or a race makes it uncertain what the writer saw. (Of what a race had made, the first to
+// touch it has made nothing.)
+const Write* sole_write(const History& history, const std::string& path,
+                        const std::optional<State>& state) {
   const Write* made = nullptr;
   for (const Write& w : history.writes()) {
     if (w.path != path || w.after != state) continue;
     if (made != nullptr) return nullptr;
     made = &w;
   }
-  const bool certain = made != nullptr && made->before != made->after && !made->racing && !made->unpublished && !made->forgiven && !made->by_crash && !made->of_untold &&
-                       !made->imaged_untold;
+  const bool certain = made != nullptr && made->before != made->after && !made->racing &&
+                       !made->unpublished && !made->forgiven && !made->by_crash &&
+                       !made->of_untold && !made->imaged_untold;
   return certain ? made : nullptr;
 }
 
-// Who overwrites what he has before his eyes makes no conflict, nor does anybody after him. (Followed through files
-// only: the others say of what they replaced its number, not what it was, so that a file may stay listed that gave
-// way to a directory before its deletion was heard of.)
-// A node that was killed may be unsure of what a writer had seen: then it lists.
-void check_conflicts_are_concurrent(World& world, const NodeView& node, const Exemptions& exemptions) {
+// Who overwrites what he has before his eyes makes no conflict, nor does anybody after him.
+// (Followed through files only: the others say of what they replaced its number, not what it was,
+// so that a file may stay listed that gave way to a directory before its deletion was heard of.) A
+// node that was killed may be unsure of what a writer had seen: then it lists.
+void check_conflicts_are_concurrent(World& world, const NodeView& node,
+                                    const Exemptions& exemptions) {
   if (world.stats.crashes > 0) return;
   for (const ConflictView& c : node.conflicts) {
     if (exemptions.was_ignored(c.path)) continue;
@@ -284,10 +330,11 @@ void check_conflicts_are_concurrent(World& world, const NodeView& node, const Ex
       if (w->id >= since || !w->after || w->after->type != FileType::file) break;
       since = w->id;
       if (w->before == c.loser) {
-        world.violation("conflict only between concurrent versions",
-                        fmt::format("{} lists {} of {}, which n{} had before him when he wrote {} at {:.6f} s", node.name,
-                                    world.history.describe(c.loser), c.path, w->node, world.history.describe(w->after),
-                                    static_cast<double>(w->at_us) / 1e6));
+        world.violation(
+            "conflict only between concurrent versions",
+            fmt::format("{} lists {} of {}, which n{} had before him when he wrote {} at {:.6f} s",
+                        node.name, world.history.describe(c.loser), c.path, w->node,
+                        world.history.describe(w->after), static_cast<double>(w->at_us) / 1e6));
         break;
       }
       state = w->before;
@@ -298,9 +345,11 @@ void check_conflicts_are_concurrent(World& world, const NodeView& node, const Ex
 void check_fabricated(World& world, const std::vector<NodeView>& nodes) {
   for (const NodeView& node : nodes) {
     for (const auto& [path, shown] : node.tree) {
-      if (shown.state.type == FileType::directory || world.history.was_written(path, shown.state)) continue;
-      world.violation("no fabricated content", fmt::format("{}: {} is {}, which nobody wrote", node.name,
-                                                           path, world.history.describe(shown.state)));
+      if (shown.state.type == FileType::directory || world.history.was_written(path, shown.state))
+        continue;
+      world.violation("no fabricated content",
+                      fmt::format("{}: {} is {}, which nobody wrote", node.name, path,
+                                  world.history.describe(shown.state)));
     }
     for (const ConflictView& c : node.conflicts) {
       if (c.resolved || (!c.loser && c.forgiven)) continue;
@@ -332,8 +381,9 @@ void DotRegister::saw(World& world, const std::string& node, const Entries::Item
   const Dot dot = std::visit([](const auto& e) { return e.dot; }, item.entry);
   const auto [it, fresh] = seen_.try_emplace(dot, item.entry);
   if (fresh || same_entry(it->second, item.entry)) return;
-  world.violation("no dot used twice", fmt::format("{} sends {}:{} with another content than before", node,
-                                                   to_hex(dot.actor).substr(0, 8), dot.seq));
+  world.violation("no dot used twice",
+                  fmt::format("{} sends {}:{} with another content than before", node,
+                              to_hex(dot.actor).substr(0, 8), dot.seq));
 }
 
 // Whether the index has this version or one that stands above it.
@@ -349,8 +399,9 @@ static bool holds(const Index& index, const Conflict& c) {
   return known && (known->resolved || !c.resolved);
 }
 
-// Logs are compacted: who streams an actor's log leaves out what another actor has overwritten, and the overwriting version comes with that
-// one's log. Until then the claim is early, but the node's vector says that it lacks something.
+// Logs are compacted: who streams an actor's log leaves out what another actor has overwritten, and
+// the overwriting version comes with that one's log. Until then the claim is early, but the node's
+// vector says that it lacks something.
 bool DotRegister::lacks_what_overwrote(const Index& index, const Record& r) const {
   return std::any_of(seen_.begin(), seen_.end(), [&](const auto& seen) {
     const Record* other = std::get_if<Record>(&seen.second);
@@ -363,24 +414,28 @@ bool DotRegister::lacks_what_overwrote(const Index& index, const Record& r) cons
 bool DotRegister::lacks_what_overwrote(const Index& index, const Conflict& c) const {
   return std::any_of(seen_.begin(), seen_.end(), [&](const auto& seen) {
     const Conflict* other = std::get_if<Conflict>(&seen.second);
-    return other != nullptr && other->loser.folder == c.loser.folder && other->loser.path == c.loser.path && other->loser.dot == c.loser.dot &&
+    return other != nullptr && other->loser.folder == c.loser.folder &&
+           other->loser.path == c.loser.path && other->loser.dot == c.loser.dot &&
            index.vector().get(seen.first.actor) < seen.first.seq;
   });
 }
 
-void DotRegister::check_claims(World& world, const std::string& node, const Index& index, const Overwritten& is_overwritten) const {
+void DotRegister::check_claims(World& world, const std::string& node, const Index& index,
+                               const Overwritten& is_overwritten) const {
   for (const auto& [dot, item] : seen_) {
     if (index.vector().get(dot.actor) < dot.seq) continue;
     if (std::visit([&](const auto& e) { return holds(index, e); }, item)) continue;
     if (std::visit([&](const auto& e) { return lacks_what_overwrote(index, e); }, item)) continue;
     if (is_overwritten(index, item)) continue;  // and it has reached nobody yet
     world.violation("vector truthfulness",
-                    fmt::format("{} claims {}:{} and does not have it: {}", node, to_hex(dot.actor).substr(0, 8), dot.seq,
+                    fmt::format("{} claims {}:{} and does not have it: {}", node,
+                                to_hex(dot.actor).substr(0, 8), dot.seq,
                                 std::visit([](const auto& e) { return to_text(e); }, item)));
   }
 }
 
-// What a node may ask of another: small_wants_max, bulk_credit_bytes and one piece more (node/replica/impl.h).
+// What a node may ask of another: small_wants_max, bulk_credit_bytes and one piece more
+// (node/replica/impl.h).
 constexpr std::size_t kWantsMax = 256;
 constexpr std::uint64_t kWantedBytesMax = (12 << 20) + 256 * 1024;
 
@@ -391,8 +446,9 @@ void DebtRegister::asked(World& world, std::size_t asker, std::size_t of, const 
     debt.total += item.length;
   }
   if (debt.bytes.size() <= kWantsMax && debt.total <= kWantedBytesMax) return;
-  world.violation("bounded queues", fmt::format("n{} has asked n{} for {} pieces of {} bytes at once", asker, of,
-                                                debt.bytes.size(), debt.total));
+  world.violation("bounded queues",
+                  fmt::format("n{} has asked n{} for {} pieces of {} bytes at once", asker, of,
+                              debt.bytes.size(), debt.total));
 }
 
 void DebtRegister::answered(std::size_t asker, std::size_t by, std::uint64_t want) {
@@ -406,7 +462,8 @@ void DebtRegister::answered(std::size_t asker, std::size_t by, std::uint64_t wan
 
 void check_all(World& world, std::vector<NodeView> nodes) {
   // The one whose tree stands for all.
-  std::stable_partition(nodes.begin(), nodes.end(), [](const NodeView& n) { return n.mode == FolderMode::send_receive; });
+  std::stable_partition(nodes.begin(), nodes.end(),
+                        [](const NodeView& n) { return n.mode == FolderMode::send_receive; });
   const Exemptions exemptions(world, nodes.front());
   check_trees(world, nodes, exemptions);
   exemptions.check(nodes);
@@ -420,7 +477,8 @@ void check_all(World& world, std::vector<NodeView> nodes) {
   if (!one_tree) return;
   check_lost_writes(world, nodes, exemptions);
   for (const NodeView& node : nodes) {
-    if (node.mode == FolderMode::send_receive) check_conflicts_are_concurrent(world, node, exemptions);
+    if (node.mode == FolderMode::send_receive)
+      check_conflicts_are_concurrent(world, node, exemptions);
   }
 }
 

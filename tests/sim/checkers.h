@@ -6,8 +6,8 @@
 #include "storage/index/index.h"
 #include "tests/sim/world.h"
 
-// Judges a finished simulation by the history alone. Shares no code with merge or replica: what a node
-// believes is only compared with what other nodes believe, or with what applications did.
+// Judges a finished simulation by the history alone. Shares no code with merge or replica: what a
+// node believes is only compared with what other nodes believe, or with what applications did.
 namespace syncline::sim {
 
 struct ConflictView {
@@ -31,17 +31,18 @@ struct NodeView {
 
 void check_all(World& world, std::vector<NodeView> nodes);
 
-// Watches every version that leaves a node: no two versions may have one dot, and nobody may claim what he does
-// not hold.
+// Watches every version that leaves a node: no two versions may have one dot, and nobody may claim
+// what he does not hold.
 class DotRegister {
  public:
   void saw(World& world, const std::string& node, const Entries::Item& item);
-  // What the index' vector covers of all that was ever sent must be there, or what has taken its place, or the vector says that this
-  // lacks.
-  // `is_overwritten`: some node has what has taken its place (a later version of the path, or another entry of the same conflict), and `index`
-  // knows that it lacks that.
+  // What the index' vector covers of all that was ever sent must be there, or what has taken its
+  // place, or the vector says that this lacks. `is_overwritten`: some node has what has taken its
+  // place (a later version of the path, or another entry of the same conflict), and `index` knows
+  // that it lacks that.
   using Overwritten = std::function<bool(const Index& index, const LogItem& item)>;
-  void check_claims(World& world, const std::string& node, const Index& index, const Overwritten& is_overwritten) const;
+  void check_claims(World& world, const std::string& node, const Index& index,
+                    const Overwritten& is_overwritten) const;
 
  private:
   bool lacks_what_overwrote(const Index& index, const Record& r) const;
@@ -50,13 +51,15 @@ class DotRegister {
   std::map<Dot, LogItem> seen_;
 };
 
-// Watches what nodes have asked each other for and not been answered yet: without a bound on it, queues would
-// grow with what there is to fetch.
+// Watches what nodes have asked each other for and not been answered yet: without a bound on it,
+// queues would grow with what there is to fetch.
 class DebtRegister {
  public:
   void asked(World& world, std::size_t asker, std::size_t of, const Want& want);
   void answered(std::size_t asker, std::size_t by, std::uint64_t want);
-  void forget(std::size_t asker, std::size_t of) { open_.erase({asker, of}); }  // the link has broken
+  void forget(std::size_t asker, std::size_t of) {
+    open_.erase({asker, of});
+  }  // the link has broken
 
  private:
   struct Debt {

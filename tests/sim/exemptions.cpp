@@ -6,7 +6,8 @@
 
 namespace syncline::sim {
 
-Exemptions::Exemptions(World& world, const NodeView& reference) : world_(world), reference_(reference) {
+Exemptions::Exemptions(World& world, const NodeView& reference)
+    : world_(world), reference_(reference) {
   for (const Step& step : world.schedule.steps) {
     if (step.verb == Verb::ignore) rules_.push_back(IgnoreRules::parse(rules_of(step.to)));
   }
@@ -20,27 +21,35 @@ IgnoreRules Exemptions::rules_in(const Tree& tree) const {
 }
 
 bool Exemptions::was_ignored(const std::string& path) const {
-  return std::any_of(rules_.begin(), rules_.end(), [&](const IgnoreRules& r) { return r.ignores_either(path); });
+  return std::any_of(rules_.begin(), rules_.end(),
+                     [&](const IgnoreRules& r) { return r.ignores_either(path); });
 }
 
 // It or something in it: a directory that was deleted elsewhere stays for that.
 bool Exemptions::has_ignored(const IgnoreRules& rules, const Tree& tree, const std::string& path) {
   if (rules.empty()) return false;
   return std::any_of(tree.begin(), tree.end(), [&](const auto& at) {
-    return is_below(at.first, path) && rules.ignores(at.first, at.second.state.type == FileType::directory);
+    return is_below(at.first, path) &&
+           rules.ignores(at.first, at.second.state.type == FileType::directory);
   });
 }
 
 bool Exemptions::is_exempt(const std::string& path, const NodeView& node) const {
-  if (last_.ignores_either(path) || has_ignored(last_, node.tree, path) || has_ignored(last_, reference_.tree, path)) return true;
+  if (last_.ignores_either(path) || has_ignored(last_, node.tree, path) ||
+      has_ignored(last_, reference_.tree, path))
+    return true;
   if (node.mode != FolderMode::receive_only) return false;
-  // Where the rules themselves were changed it goes by its own, and keeps a directory that is none elsewhere for what they leave out in it.
+  // Where the rules themselves were changed it goes by its own, and keeps a directory that is none
+  // elsewhere for what they leave out in it.
   const IgnoreRules own = rules_in(node.tree);
   const auto there = reference_.tree.find(path);
-  const bool is_directory_there = there != reference_.tree.end() && there->second.state.type == FileType::directory;
-  if (own.ignores_either(path) || (!is_directory_there && has_ignored(own, node.tree, path))) return true;
+  const bool is_directory_there =
+      there != reference_.tree.end() && there->second.state.type == FileType::directory;
+  if (own.ignores_either(path) || (!is_directory_there && has_ignored(own, node.tree, path)))
+    return true;
   const auto& writes = world_.history.writes();
-  // Also where it was done to something above or below: a directory gives way to a file only with all that is in it.
+  // Also where it was done to something above or below: a directory gives way to a file only with
+  // all that is in it.
   return std::any_of(writes.begin(), writes.end(), [&](const Write& w) {
     return w.node == node.number && (is_below(w.path, path) || is_below(path, w.path));
   });
@@ -54,8 +63,10 @@ const Write* Exemptions::last_write(std::size_t node, const std::string& path) c
   return out;
 }
 
-// What a loss of power took from a node the others may know, and it comes back from them: all that its applications had left, or some of it.
-bool Exemptions::may_have_left(std::size_t node, const std::string& path, const std::optional<State>& state) const {
+// What a loss of power took from a node the others may know, and it comes back from them: all that
+// its applications had left, or some of it.
+bool Exemptions::may_have_left(std::size_t node, const std::string& path,
+                               const std::optional<State>& state) const {
   const auto& writes = world_.history.writes();
   for (auto w = writes.rbegin(); w != writes.rend(); ++w) {
     if (w->node != node || w->path != path) continue;
@@ -70,34 +81,49 @@ void Exemptions::check_sender(const NodeView& node) const {
     if (shown.state.type == FileType::directory) continue;
     if (may_have_left(node.number, path, shown.state)) continue;
     const Write* w = last_write(node.number, path);
-    world_.violation("a sender keeps to itself", fmt::format("{}, which only sends, shows {} at {}, where its applications had left {}", node.name,
-                                                             world_.history.describe(shown.state), path,
-                                                             world_.history.describe(w == nullptr ? std::nullopt : w->after)));
+    world_.violation(
+        "a sender keeps to itself",
+        fmt::format("{}, which only sends, shows {} at {}, where its applications had left {}",
+                    node.name, world_.history.describe(shown.state), path,
+                    world_.history.describe(w == nullptr ? std::nullopt : w->after)));
   }
   for (const Write& w : world_.history.writes()) {
-    if (w.node != node.number || !w.after || w.after->type == FileType::directory || last_write(node.number, w.path) != &w) continue;
+    if (w.node != node.number || !w.after || w.after->type == FileType::directory ||
+        last_write(node.number, w.path) != &w)
+      continue;
     if (node.tree.contains(w.path) || may_have_left(node.number, w.path, std::nullopt)) continue;
     world_.violation("a sender keeps to itself",
-                     fmt::format("{}, which only sends, lacks {} at {}", node.name, world_.history.describe(w.after), w.path));
+                     fmt::format("{}, which only sends, lacks {} at {}", node.name,
+                                 world_.history.describe(w.after), w.path));
   }
 }
 
-// Where it shows something else than the others, that is what its own applications left; below a file there can be nothing.
+// Where it shows something else than the others, that is what its own applications left; below a
+// file there can be nothing.
 void Exemptions::check_receiver(const NodeView& node) const {
   for (const Write& w : world_.history.writes()) {
-    if (w.node != node.number || last_write(node.number, w.path) != &w || w.racing || w.forgiven || w.by_crash) continue;
+    if (w.node != node.number || last_write(node.number, w.path) != &w || w.racing || w.forgiven ||
+        w.by_crash)
+      continue;
     if (last_.ignores_either(w.path) || w.unfinished) continue;
-    if ((w.after && w.after->type == FileType::directory) || (w.before && w.before->type == FileType::directory)) continue;
+    if ((w.after && w.after->type == FileType::directory) ||
+        (w.before && w.before->type == FileType::directory))
+      continue;
     const auto here = node.tree.find(w.path), there = reference_.tree.find(w.path);
     const auto is = here == node.tree.end() ? std::nullopt : std::optional(here->second.state);
-    const auto others = there == reference_.tree.end() ? std::nullopt : std::optional(there->second.state);
-    if (is == w.after || is == others || (is && is->type == FileType::directory)) continue;  // a directory may have been made for what is in it
+    const auto others =
+        there == reference_.tree.end() ? std::nullopt : std::optional(there->second.state);
+    if (is == w.after || is == others || (is && is->type == FileType::directory))
+      continue;  // a directory may have been made for what is in it
     const bool below_file = std::any_of(node.tree.begin(), node.tree.end(), [&](const auto& at) {
       return at.second.state.type != FileType::directory && is_below(w.path, at.first);
     });
     if (below_file) continue;
-    world_.violation("a receiver keeps its changes", fmt::format("{}, which only receives, shows {} at {}, where its applications had left {}", node.name,
-                                                                 world_.history.describe(is), w.path, world_.history.describe(w.after)));
+    world_.violation(
+        "a receiver keeps its changes",
+        fmt::format("{}, which only receives, shows {} at {}, where its applications had left {}",
+                    node.name, world_.history.describe(is), w.path,
+                    world_.history.describe(w.after)));
   }
 }
 
@@ -113,35 +139,51 @@ void Exemptions::check_leaks(const NodeView& node) const {
     return made;
   };
   for (const auto& [path, shown] : node.tree) {
-    if (node.mode == FolderMode::receive_only || shown.state.type == FileType::directory || !leaked(path, shown.state)) continue;
-    world_.violation("a receiver publishes nothing",
-                     fmt::format("{} shows {} at {}", node.name, world_.history.describe(shown.state), path));
+    if (node.mode == FolderMode::receive_only || shown.state.type == FileType::directory ||
+        !leaked(path, shown.state))
+      continue;
+    world_.violation(
+        "a receiver publishes nothing",
+        fmt::format("{} shows {} at {}", node.name, world_.history.describe(shown.state), path));
   }
   for (const ConflictView& c : node.conflicts) {
     if (c.resolved || !c.loser || !leaked(c.path, *c.loser)) continue;
-    world_.violation("a receiver publishes nothing", fmt::format("{} lists {} of {}", node.name, world_.history.describe(*c.loser), c.path));
+    world_.violation(
+        "a receiver publishes nothing",
+        fmt::format("{} lists {} of {}", node.name, world_.history.describe(*c.loser), c.path));
   }
 }
 
 void Exemptions::check_ignored(const NodeView& node, const std::vector<NodeView>& nodes) const {
-  const IgnoreRules own = node.mode == FolderMode::receive_only ? rules_in(node.tree) : last_;  // they may have been changed there
+  const IgnoreRules own = node.mode == FolderMode::receive_only
+                              ? rules_in(node.tree)
+                              : last_;  // they may have been changed there
   for (const Write& w : world_.history.writes()) {
     if (!own.ignores_both(w.path)) continue;
-    if (w.node != node.number || w.at_us <= node.rules_since_us || !last_.ignores_both(w.path) || last_write(w.node, w.path) != &w) continue;
-    if (w.racing || w.forgiven || w.by_crash || w.unfinished || (w.after && w.after->type == FileType::directory)) continue;
+    if (w.node != node.number || w.at_us <= node.rules_since_us || !last_.ignores_both(w.path) ||
+        last_write(w.node, w.path) != &w)
+      continue;
+    if (w.racing || w.forgiven || w.by_crash || w.unfinished ||
+        (w.after && w.after->type == FileType::directory))
+      continue;
     const auto here = node.tree.find(w.path);
     const auto is = here == node.tree.end() ? std::nullopt : std::optional(here->second.state);
     if (is != w.after)
-      world_.violation("ignored paths are left alone", fmt::format("{} shows {} at {}, where its applications had left {}", node.name,
-                                                                  world_.history.describe(is), w.path, world_.history.describe(w.after)));
+      world_.violation(
+          "ignored paths are left alone",
+          fmt::format("{} shows {} at {}, where its applications had left {}", node.name,
+                      world_.history.describe(is), w.path, world_.history.describe(w.after)));
     for (const NodeView& other : nodes) {
       const auto there = other.tree.find(w.path);
       if (!w.after || there == other.tree.end() || there->second.state != *w.after) continue;
       const auto& writes = world_.history.writes();
-      if (std::count_if(writes.begin(), writes.end(), [&](const Write& o) { return o.path == w.path && o.after == w.after; }) > 1) continue;
+      if (std::count_if(writes.begin(), writes.end(),
+                        [&](const Write& o) { return o.path == w.path && o.after == w.after; }) > 1)
+        continue;
       if (&other == &node) continue;
-      world_.violation("ignored paths are left alone", fmt::format("{} shows {} at {}, which was written on {}", other.name,
-                                                                  world_.history.describe(w.after), w.path, node.name));
+      world_.violation("ignored paths are left alone",
+                       fmt::format("{} shows {} at {}, which was written on {}", other.name,
+                                   world_.history.describe(w.after), w.path, node.name));
     }
   }
 }
@@ -151,7 +193,8 @@ void Exemptions::check(const std::vector<NodeView>& nodes) const {
     if (node.mode == FolderMode::send_only) check_sender(node);
     if (node.mode == FolderMode::receive_only) check_receiver(node);
     check_leaks(node);
-    if (node.mode != FolderMode::send_only) check_ignored(node, nodes);  // it goes by rules of its own
+    if (node.mode != FolderMode::send_only)
+      check_ignored(node, nodes);  // it goes by rules of its own
   }
 }
 

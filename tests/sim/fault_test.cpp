@@ -1,5 +1,5 @@
-// Proof that the checkers bite: every planted fault is found by the checker that is meant to find it, under a
-// schedule that without the fault ends well.
+// Proof that the checkers bite: every planted fault is found by the checker that is meant to find
+// it, under a schedule that without the fault ends well.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -28,7 +28,8 @@ Schedule without_leases(std::uint64_t seed) {
   out.weather.no_leases = 1;
   std::erase_if(out.steps, [](const Step& step) { return step.verb == Verb::crash; });
   for (Step& step : out.steps) {
-    if (step.verb == Verb::hold || step.verb == Verb::append) step.verb = Verb::linger, step.number = 3000;
+    if (step.verb == Verb::hold || step.verb == Verb::append)
+      step.verb = Verb::linger, step.number = 3000;
   }
   return out;
 }
@@ -41,8 +42,8 @@ Schedule frail(std::uint64_t seed) { return make_fair(make_frail_schedule(seed))
 
 Schedule members(std::uint64_t seed) { return make_fair(make_members_schedule(seed)); }
 
-// Uploads of one node, each asked for at once; the others are slow to have them, and lose their power in the
-// end.
+// Uploads of one node, each asked for at once; the others are slow to have them, and lose their
+// power in the end.
 Schedule asking(std::uint64_t seed) {
   Schedule out = make_fair(make_asking_schedule(seed));
   out.weather.job_us_max = std::max<std::uint64_t>(out.weather.job_us_max, 200'000);
@@ -114,7 +115,8 @@ constexpr Planted kPlanted[] = {
     {"arrival_decides", Fault::arrival_decides, "convergence of trees", 50},
     {"mtime_decides", Fault::mtime_decides, "no resurrection", 50},
     {"clock_behind_seen", Fault::clock_behind_seen, "no resurrection", 100},
-    {"context_forgotten", Fault::context_forgotten, "conflict only between concurrent versions", 100},
+    {"context_forgotten", Fault::context_forgotten, "conflict only between concurrent versions",
+     100},
     {"dominated_listed", Fault::dominated_listed, "conflict only between concurrent versions", 100},
     {"loser_never_listed", Fault::loser_never_listed, "no lost write", 100},
     {"loser_bytes_lost", Fault::loser_bytes_lost, "restorable conflicts", 100},

@@ -30,23 +30,33 @@ void History::wrote(std::uint64_t at_us, std::size_t node, const std::string& pa
   const bool away = away_.contains(node);
   const bool of_untold = away || (!after && untold_[node].contains(path));
   const std::size_t since = away ? away_[node] : killed_at_[node];
-  for (auto w = writes_.rbegin(); of_untold && w != writes_.rend(); ++w) {  // of what was done to it before its removal nothing is left
+  for (auto w = writes_.rbegin(); of_untold && w != writes_.rend();
+       ++w) {  // of what was done to it before its removal nothing is left
     if (w->id < since && (away || (w->node == node && w->path == path && !w->after))) break;
     w->of_untold |= w->node == node && w->path == path;
   }
-  writes_.push_back(
-      {.id = writes_.size(), .at_us = at_us, .node = node, .path = path, .before = std::move(before),
-                     .after = std::move(after), .racing = racing_, .of_untold = of_untold || is_forgotten(at_us, node, path),
-                     .unpublished = receive_only_.contains(node), .unwatched = unwatched_ || away, .change = change,
+  writes_.push_back({.id = writes_.size(),
+                     .at_us = at_us,
+                     .node = node,
+                     .path = path,
+                     .before = std::move(before),
+                     .after = std::move(after),
+                     .racing = racing_,
+                     .of_untold = of_untold || is_forgotten(at_us, node, path),
+                     .unpublished = receive_only_.contains(node),
+                     .unwatched = unwatched_ || away,
+                     .change = change,
                      .unheard = has_heard_of && !has_heard_of(node, path)});
   const auto reverting = reverting_.find({node, path});
-  if (reverting != reverting_.end() && reverting->second == writes_.back().after) writes_.back().forgiven = true;
+  if (reverting != reverting_.end() && reverting->second == writes_.back().after)
+    writes_.back().forgiven = true;
 }
 
 bool History::is_forgotten(std::uint64_t at_us, std::size_t node, const std::string& path) const {
   constexpr std::uint64_t hearing_us = 5'000'000;
   const auto it = forgotten_.find(node);
-  return it != forgotten_.end() && at_us < it->second.since_us + hearing_us && it->second.paths.contains(path);
+  return it != forgotten_.end() && at_us < it->second.since_us + hearing_us &&
+         it->second.paths.contains(path);
 }
 
 void History::reverted(std::size_t node, const std::string& path) {
@@ -63,12 +73,14 @@ void History::half_written(std::size_t node, const std::string& path, const std:
   half_written_.insert({node, path, content(bytes)});
 }
 
-void History::begun(std::uint64_t at_us, std::size_t node, const std::string& path, std::optional<State> before) {
+void History::begun(std::uint64_t at_us, std::size_t node, const std::string& path,
+                    std::optional<State> before) {
   wrote(at_us, node, path, std::move(before), std::nullopt);
   writes_.back().unfinished = true;
 }
 
-void History::lose(std::size_t node, const std::function<bool(const Write& write)>& is_lost, const Known& known) {
+void History::lose(std::size_t node, const std::function<bool(const Write& write)>& is_lost,
+                   const Known& known) {
   for (Write& w : writes_) {
     w.lost = w.lost || (w.node == node && is_lost(w));
     if (w.lost && !w.forgiven && !known(w)) w.forgiven = true;
@@ -76,7 +88,8 @@ void History::lose(std::size_t node, const std::function<bool(const Write& write
 }
 
 void History::synced(std::size_t node, const Known& is_recorded) {
-  for (Write& w : writes_) w.durable = w.durable || (w.node == node && !w.unfinished && is_recorded(w));
+  for (Write& w : writes_)
+    w.durable = w.durable || (w.node == node && !w.unfinished && is_recorded(w));
 }
 
 void History::power_failed(std::size_t node, const Known& others_know) {
@@ -87,8 +100,10 @@ void History::power_failed(std::size_t node, const Known& others_know) {
 }
 
 void History::lost_power(std::uint64_t at_us, std::size_t node, const std::string& path,
-                         std::optional<State> before, std::optional<State> after, std::uint64_t first_lost) {
-  // An older file whose bytes are gone looks like one that was left empty later: that one has not come back.
+                         std::optional<State> before, std::optional<State> after,
+                         std::uint64_t first_lost) {
+  // An older file whose bytes are gone looks like one that was left empty later: that one has not
+  // come back.
   const bool empty = after && after->type == FileType::file && bytes(after->content).empty();
   bool removed = false;  // who makes a link where something is takes that away first
   // Everything that this node's applications did here since the state that has come back.
@@ -106,11 +121,14 @@ void History::lost_power(std::uint64_t at_us, std::size_t node, const std::strin
 void History::set_back(std::size_t node, std::size_t since, const Known& known) {
   // Who was writing will never close it, and a file that is open nobody is told of.
   const auto never_closed = [this](const Write& w) {
-    return w.unfinished && std::none_of(writes_.begin() + static_cast<std::ptrdiff_t>(w.id) + 1, writes_.end(), [&w](const Write& later) {
-             return later.node == w.node && later.path == w.path;
-           });
+    return w.unfinished && std::none_of(writes_.begin() + static_cast<std::ptrdiff_t>(w.id) + 1,
+                                        writes_.end(), [&w](const Write& later) {
+                                          return later.node == w.node && later.path == w.path;
+                                        });
   };
-  lose(node, [since](const Write& w) { return w.id >= since; }, [&](const Write& w) { return !never_closed(w) && known(w); });
+  lose(
+      node, [since](const Write& w) { return w.id >= since; },
+      [&](const Write& w) { return !never_closed(w) && known(w); });
   for (Write& w : writes_) {
     if (w.node == node) w.change = 0;  // another disk
   }
@@ -129,16 +147,20 @@ bool History::is_let_go(const Write& write) const {
 }
 
 bool History::was_removed_before(const Write& write) const {
-  return std::any_of(writes_.begin(), writes_.end(), [&](const Write& w) { return w.id < write.id && w.path == write.path && !w.after; });
+  return std::any_of(writes_.begin(), writes_.end(), [&](const Write& w) {
+    return w.id < write.id && w.path == write.path && !w.after;
+  });
 }
 
 bool History::has_stand_in(const std::string& path) const {
-  return std::any_of(stand_ins_.begin(), stand_ins_.end(), [&path](const std::string& s) { return is_below(path, s); });
+  return std::any_of(stand_ins_.begin(), stand_ins_.end(),
+                     [&path](const std::string& s) { return is_below(path, s); });
 }
 
 bool History::was_made_before(const Write& write) const {
   return std::any_of(writes_.begin(), writes_.end(), [&](const Write& w) {
-    return w.id < write.id && w.node == write.node && w.path == write.path && w.after == write.after;
+    return w.id < write.id && w.node == write.node && w.path == write.path &&
+           w.after == write.after;
   });
 }
 
@@ -148,8 +170,10 @@ bool History::may_show(std::size_t node, const std::string& path, const State& s
 }
 
 bool History::was_written(const std::string& path, const State& state) const {
-  return state.type == FileType::directory || showable_.contains({path, state.type, state.content, state.target}) ||
-         (state.type == FileType::file && !torn_.empty() && torn_.contains({path.substr(path.rfind('/') + 1), state.content}));
+  return state.type == FileType::directory ||
+         showable_.contains({path, state.type, state.content, state.target}) ||
+         (state.type == FileType::file && !torn_.empty() &&
+          torn_.contains({path.substr(path.rfind('/') + 1), state.content}));
 }
 
 bool History::may_be_gone(const std::string& path,
@@ -191,7 +215,8 @@ std::optional<Shown> read_path(MemoryFileSystem& disk, History& history, const s
   return out;
 }
 
-static void walk(MemoryFileSystem& disk, History& history, const std::string& directory, Tree& out) {
+static void walk(MemoryFileSystem& disk, History& history, const std::string& directory,
+                 Tree& out) {
   for (const DirectoryItem& item : disk.app_list(directory)) {
     if (directory.empty() && item.name == kOwnDirectory) continue;
     const std::string path = join(directory, item.name);
@@ -208,7 +233,8 @@ Tree read_tree(MemoryFileSystem& disk, History& history) {
 
 bool is_below(std::string_view path, std::string_view directory) {
   if (directory.empty()) return true;
-  return path.starts_with(directory) && (path.size() == directory.size() || path[directory.size()] == '/');
+  return path.starts_with(directory) &&
+         (path.size() == directory.size() || path[directory.size()] == '/');
 }
 
 std::string join(const std::string& directory, const std::string& name) {

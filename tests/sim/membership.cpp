@@ -14,13 +14,17 @@ constexpr std::uint64_t kLookUs = 250'000;
 }  // namespace
 
 void Membership::perform(const Step& step) {
-  const std::size_t target = step.verb == Verb::leave ? step.node : static_cast<std::size_t>(step.number);
+  const std::size_t target =
+      step.verb == Verb::leave ? step.node : static_cast<std::size_t>(step.number);
   Node& by = *nodes_[step.node];
   if (evictors_.contains(target)) return;
-  if (target == 0 || target >= nodes_.size() || going_.contains(target) || going_.contains(step.node) || going_.size() + 2 >= nodes_.size()) return;
+  if (target == 0 || target >= nodes_.size() || going_.contains(target) ||
+      going_.contains(step.node) || going_.size() + 2 >= nodes_.size())
+    return;
   if (!by.linkable() || by.paused() || (step.verb == Verb::evict && target == step.node)) return;
   if (step.verb == Verb::leave) {
-    if (!by.idle() || !by.has_folder() || by.is_written_to() || !by.replica().drain(by.now())) return;
+    if (!by.idle() || !by.has_folder() || by.is_written_to() || !by.replica().drain(by.now()))
+      return;
     by.set_leaving();
   } else {
     by.put_departure({node_id(target), MemberState::evicted, node_id(step.node)});
@@ -32,7 +36,8 @@ void Membership::perform(const Step& step) {
 }
 
 bool Membership::may_link(std::size_t a, std::size_t b) const {
-  return going_.empty() || (nodes_[a]->lists(b) && nodes_[b]->lists(a) && nodes_[a]->keeps_links() && nodes_[b]->keeps_links());
+  return going_.empty() || (nodes_[a]->lists(b) && nodes_[b]->lists(a) &&
+                            nodes_[a]->keeps_links() && nodes_[b]->keeps_links());
 }
 
 void Membership::watch() {
@@ -45,8 +50,10 @@ void Membership::watch() {
     if (going.how == Verb::leave && node.linkable()) go_on_leaving(node);
     hang_up(node);
     bool linked = false;
-    for (const auto& other : nodes_) linked = linked || (other.get() != &node && network_.is_linked(number, other->number()));
-    if (!linked && node.running() && node.departure() && !node.keeps_links()) declare_gone(node, node.departure() == MemberState::evicted);
+    for (const auto& other : nodes_)
+      linked = linked || (other.get() != &node && network_.is_linked(number, other->number()));
+    if (!linked && node.running() && node.departure() && !node.keeps_links())
+      declare_gone(node, node.departure() == MemberState::evicted);
   }
   world_.queue.after(kLookUs, [this] { watch(); });
 }
@@ -54,12 +61,15 @@ void Membership::watch() {
 // Out of service first; then it says so, and stays linked until somebody has read it.
 void Membership::go_on_leaving(Node& node) {
   const auto sends_away = [&](const auto& other) {
-    return other.get() != &node && other->linkable() && !other->gone() && !other->lists(node.number()) && network_.passes(node.number(), other->number()) &&
-           network_.passes(other->number(), node.number()) && !network_.is_linked(node.number(), other->number());
+    return other.get() != &node && other->linkable() && !other->gone() &&
+           !other->lists(node.number()) && network_.passes(node.number(), other->number()) &&
+           network_.passes(other->number(), node.number()) &&
+           !network_.is_linked(node.number(), other->number());
   };
   const auto by = std::ranges::find_if(nodes_, sends_away);
   if (!node.departure()) {
-    // A loss of power took the news of it from itself alone: to be sent away looks like an eviction then.
+    // A loss of power took the news of it from itself alone: to be sent away looks like an eviction
+    // then.
     if (by != nodes_.end())
       node.put_departure({node_id(node.number()), MemberState::evicted, node_id((*by)->number())});
     else if (node.replica().drain_view().phase == DrainView::Phase::off)
@@ -71,8 +81,9 @@ void Membership::go_on_leaving(Node& node) {
   const auto peers = node.replica().peers();
   // Who leaves, too, does not count.
   const auto has_heard = [&](const auto& other) {
-    return node.lists(other->number()) &&
-           std::ranges::any_of(peers, [&](const PeerView& p) { return p.node == node_id(other->number()) && p.linked && p.behind == 0; });
+    return node.lists(other->number()) && std::ranges::any_of(peers, [&](const PeerView& p) {
+             return p.node == node_id(other->number()) && p.linked && p.behind == 0;
+           });
   };
   if (std::ranges::any_of(nodes_, has_heard)) node.set_told();
   // Who was killed before it knew that it was heard is sent away when it calls.
@@ -83,11 +94,14 @@ void Membership::go_on_leaving(Node& node) {
 void Membership::hang_up(Node& node) {
   for (const auto& other : nodes_) {
     if (other.get() == &node || !other->running()) continue;
-    const bool evicted = going_.at(node.number()).how == Verb::evict && !other->lists(node.number());
+    const bool evicted =
+        going_.at(node.number()).how == Verb::evict && !other->lists(node.number());
     if (!evicted && (!node.running() || node.keeps_links())) continue;
     network_.reset(node.number(), other->number());
-    if (evicted && !other->gone() && node.linkable() && !node.departure() && network_.passes(other->number(), node.number()))
-      node.put_departure({node_id(node.number()), MemberState::evicted, node_id(other->number())}), node.feed(Tick{});
+    if (evicted && !other->gone() && node.linkable() && !node.departure() &&
+        network_.passes(other->number(), node.number()))
+      node.put_departure({node_id(node.number()), MemberState::evicted, node_id(other->number())}),
+          node.feed(Tick{});
   }
 }
 
@@ -95,16 +109,22 @@ void Membership::declare_gone(Node& node, bool evicted) {
   world_.trace(fmt::format("{} has gone", node.name()));
   node.set_gone();
   gone_us_[node.number()] = world_.queue.now_us();
-  // What nobody had heard of by then is its own alone, and so is what its applications do from now on.
-  const std::vector<ProblemView> problems = node.running() ? node.replica().problems() : std::vector<ProblemView>{};
+  // What nobody had heard of by then is its own alone, and so is what its applications do from now
+  // on.
+  const std::vector<ProblemView> problems =
+      node.running() ? node.replica().problems() : std::vector<ProblemView>{};
   world_.history.set_back(node.number(), 0, [&](const Write& w) {
-    const bool unread = std::any_of(problems.begin(), problems.end(), [&w](const ProblemView& p) { return p.path == w.path; });
+    const bool unread = std::any_of(problems.begin(), problems.end(),
+                                    [&w](const ProblemView& p) { return p.path == w.path; });
     const auto shown = node.shown(w.path);
-    const bool untold = unread || (w.after && shown && shown->state == *w.after && !node.is_told(w.path, *w.after));
+    const bool untold =
+        unread || (w.after && shown && shown->state == *w.after && !node.is_told(w.path, *w.after));
     if (!evicted) return !untold;
     return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& other) {
-      const auto going = going_.find(other->number());  // who is being evicted, too, gives nobody anything
-      return !other->gone() && (going == going_.end() || going->second.how != Verb::evict) && other->knows(w);
+      const auto going =
+          going_.find(other->number());  // who is being evicted, too, gives nobody anything
+      return !other->gone() && (going == going_.end() || going->second.how != Verb::evict) &&
+             other->knows(w);
     });
   });
   world_.history.set_receive_only(node.number());
@@ -113,25 +133,34 @@ void Membership::declare_gone(Node& node, bool evicted) {
 bool Membership::is_settled() const {
   return std::all_of(going_.begin(), going_.end(), [this](const auto& g) {
     if (!nodes_[g.first]->gone()) return false;
-    return std::all_of(nodes_.begin(), nodes_.end(), [&](const auto& n) { return n->gone() || (n->running() && !n->lists(g.first)); });
+    return std::all_of(nodes_.begin(), nodes_.end(), [&](const auto& n) {
+      return n->gone() || (n->running() && !n->lists(g.first));
+    });
   });
 }
 
 void Membership::check() const {
   for (const auto& [number, gone_us] : gone_us_) {
     Node& node = *nodes_[number];
-    if (node.running() && node.departure() && node.replica().readiness().takes_readers())  // a loss of power may take its knowing
-      world_.violation("who has gone is out of service", fmt::format("{} takes readers", node.name()));
-    if (node.power_lost_us() > gone_us) continue;  // the same: until it hears of it again it goes on as before
+    if (node.running() && node.departure() &&
+        node.replica().readiness().takes_readers())  // a loss of power may take its knowing
+      world_.violation("who has gone is out of service",
+                       fmt::format("{} takes readers", node.name()));
+    if (node.power_lost_us() > gone_us)
+      continue;  // the same: until it hears of it again it goes on as before
     const auto& writes = world_.history.writes();
     for (const auto& [path, shown] : node.tree()) {
       if (shown.state.type == FileType::directory) continue;
-      const bool had = std::any_of(writes.begin(), writes.end(), [&, number = number, gone_us = gone_us](const Write& w) {
-        return w.path == path && w.after && w.after->content == shown.state.content && w.after->target == shown.state.target &&
-               (w.node == number || w.at_us <= gone_us);
-      });
+      const bool had = std::any_of(
+          writes.begin(), writes.end(), [&, number = number, gone_us = gone_us](const Write& w) {
+            return w.path == path && w.after && w.after->content == shown.state.content &&
+                   w.after->target == shown.state.target &&
+                   (w.node == number || w.at_us <= gone_us);
+          });
       if (!had)
-        world_.violation("who has gone gets nothing", fmt::format("{} shows {} at {}", node.name(), world_.history.describe(shown.state), path));
+        world_.violation("who has gone gets nothing",
+                         fmt::format("{} shows {} at {}", node.name(),
+                                     world_.history.describe(shown.state), path));
     }
   }
 }

@@ -25,31 +25,37 @@ bool Network::send(std::size_t from, std::size_t to, Lane lane, Bytes message) {
   if (!w.up) return false;
   Queue& q = w.lanes[static_cast<std::size_t>(lane)];
   const std::size_t size = message.size();
-  // The daemon's bulk lane holds all that a peer may have asked for (kWantedBytesMax in checkers.cpp): pieces are not sent again.
-  const std::uint64_t lane_bytes_max = lane == Lane::bulk ? std::max<std::uint64_t>(world_.weather.lane_bytes_max, 16 << 20) : world_.weather.lane_bytes_max;
+  // The daemon's bulk lane holds all that a peer may have asked for (kWantedBytesMax in
+  // checkers.cpp): pieces are not sent again.
+  const std::uint64_t lane_bytes_max =
+      lane == Lane::bulk ? std::max<std::uint64_t>(world_.weather.lane_bytes_max, 16 << 20)
+                         : world_.weather.lane_bytes_max;
   if (lane != Lane::control && q.bytes > 0 && q.bytes + size > lane_bytes_max) {
     q.refused = true;
     ++world_.stats.refusals;
     return false;
   }
   const std::uint64_t now = world_.queue.now_us();
-  q.sent_us = std::max(q.sent_us, now) + size * 1000 * (w.slow ? kSlower : 1) / world_.weather.rate_bytes_ms;
+  q.sent_us = std::max(q.sent_us, now) +
+              size * 1000 * (w.slow ? kSlower : 1) / world_.weather.rate_bytes_ms;
   q.arrives_us = std::max(q.arrives_us, q.sent_us + random_.between(world_.weather.latency_us_min,
                                                                     world_.weather.latency_us_max));
   q.bytes += size;
   queued_bytes_max_ = std::max(queued_bytes_max_, q.bytes);
   q.parcels.push_back({q.arrives_us, std::move(message)});
   const std::size_t l = static_cast<std::size_t>(lane);
-  world_.queue.at(q.arrives_us, [this, from, to, l, id = session(from, to)] { pump(from, to, l, id); });
+  world_.queue.at(q.arrives_us,
+                  [this, from, to, l, id = session(from, to)] { pump(from, to, l, id); });
   return true;
 }
 
-// Delivers one message, the oldest of its lane, if it is due. Whoever makes delivery possible again pumps as
-// often as there are messages.
+// Delivers one message, the oldest of its lane, if it is due. Whoever makes delivery possible again
+// pumps as often as there are messages.
 void Network::pump(std::size_t from, std::size_t to, std::size_t lane, std::uint64_t session_id) {
   Way& w = way(from, to);
   Queue& q = w.lanes[lane];
-  if (session(from, to) != session_id || q.parcels.empty() || q.parcels.front().at_us > world_.queue.now_us())
+  if (session(from, to) != session_id || q.parcels.empty() ||
+      q.parcels.front().at_us > world_.queue.now_us())
     return;
   if (w.blocked || !way(to, from).up) return;
   Bytes message = std::move(q.parcels.front().message);
@@ -67,7 +73,8 @@ void Network::pump(std::size_t from, std::size_t to, std::size_t lane, std::uint
 
 bool Network::carries_contents() const {
   return std::any_of(ways_.begin(), ways_.end(), [](const Way& w) {
-    return !w.lanes[static_cast<std::size_t>(Lane::small)].parcels.empty() || !w.lanes[static_cast<std::size_t>(Lane::bulk)].parcels.empty();
+    return !w.lanes[static_cast<std::size_t>(Lane::small)].parcels.empty() ||
+           !w.lanes[static_cast<std::size_t>(Lane::bulk)].parcels.empty();
   });
 }
 
@@ -75,9 +82,11 @@ void Network::side_up(std::size_t node, std::size_t peer, std::uint64_t session_
   if (session(node, peer) != session_id || !user_.linkable(node)) return;
   way(node, peer).up = true;
   user_.link_up(node, peer);
-  for (std::size_t lane = 0; lane < kLanes; ++lane) {  // what the other side, up earlier, has sent already
+  for (std::size_t lane = 0; lane < kLanes;
+       ++lane) {  // what the other side, up earlier, has sent already
     for (const Parcel& p : way(peer, node).lanes[lane].parcels) {
-      world_.queue.at(p.at_us, [this, node, peer, lane, session_id] { pump(peer, node, lane, session_id); });
+      world_.queue.at(p.at_us,
+                      [this, node, peer, lane, session_id] { pump(peer, node, lane, session_id); });
     }
   }
 }
@@ -96,9 +105,10 @@ void Network::end_session(std::size_t a, std::size_t b, std::uint64_t noticed_wi
   if (id % 2 == 0) return;
   ++id;
   for (const auto& [node, peer] : {std::pair(a, b), std::pair(b, a)}) {
-    world_.queue.after(random_.between(0, noticed_within_us), [this, node = node, peer = peer, ended = id] {
-      if (session(node, peer) == ended) side_down(node, peer);
-    });
+    world_.queue.after(random_.between(0, noticed_within_us),
+                       [this, node = node, peer = peer, ended = id] {
+                         if (session(node, peer) == ended) side_down(node, peer);
+                       });
   }
   connect_later(a, b, noticed_within_us + kRedialMaxUs);
 }
@@ -120,17 +130,20 @@ void Network::connect(std::size_t a, std::size_t b) {
   }
   ++id;
   for (const auto& [node, peer] : {std::pair(a, b), std::pair(b, a)}) {
-    world_.queue.after(random_.between(world_.weather.latency_us_min, world_.weather.latency_us_max),
-                       [this, node = node, peer = peer, started = id] { side_up(node, peer, started); });
+    world_.queue.after(
+        random_.between(world_.weather.latency_us_min, world_.weather.latency_us_max),
+        [this, node = node, peer = peer, started = id] { side_up(node, peer, started); });
   }
 }
 
 void Network::block(std::size_t from, std::size_t to) {
   if (from == to || way(from, to).blocked) return;
   way(from, to).blocked = true;
-  world_.queue.after(random_.between(kSilenceMinUs, kSilenceMaxUs), [this, from, to, id = session(from, to)] {
-    if (way(from, to).blocked && session(from, to) == id) end_session(from, to, kSilenceMaxUs / 2);
-  });
+  world_.queue.after(random_.between(kSilenceMinUs, kSilenceMaxUs),
+                     [this, from, to, id = session(from, to)] {
+                       if (way(from, to).blocked && session(from, to) == id)
+                         end_session(from, to, kSilenceMaxUs / 2);
+                     });
 }
 
 void Network::mend(std::size_t a, std::size_t b) {
@@ -141,8 +154,9 @@ void Network::mend(std::size_t a, std::size_t b) {
     way(from, to).blocked = false;
     for (std::size_t lane = 0; lane < kLanes; ++lane) {  // what was held up arrives after all
       for (const Parcel& p : way(from, to).lanes[lane].parcels) {
-        world_.queue.at(p.at_us,
-                        [this, from = from, to = to, lane, id = session(a, b)] { pump(from, to, lane, id); });
+        world_.queue.at(p.at_us, [this, from = from, to = to, lane, id = session(a, b)] {
+          pump(from, to, lane, id);
+        });
       }
     }
   }
@@ -158,7 +172,8 @@ void Network::hurry(std::size_t from, std::size_t to) {
     for (Parcel& p : q.parcels) {
       sent_us += p.message.size() * 1000 / world_.weather.rate_bytes_ms;
       p.at_us = std::min(p.at_us, sent_us + world_.weather.latency_us_max);
-      world_.queue.at(std::max(p.at_us, now), [this, from, to, lane, id = session(from, to)] { pump(from, to, lane, id); });
+      world_.queue.at(std::max(p.at_us, now),
+                      [this, from, to, lane, id = session(from, to)] { pump(from, to, lane, id); });
     }
     q.sent_us = std::min(q.sent_us, sent_us);
     q.arrives_us = q.parcels.empty() ? 0 : q.parcels.back().at_us;

@@ -8,9 +8,9 @@
 
 namespace syncline::sim {
 
-// The links between nodes, with the promises of node/link/transport.h and no others: messages of one lane arrive
-// whole, once and in order while the link is up; lanes overtake each other; what is in flight when a link
-// goes down is lost, whether the sender knows or not.
+// The links between nodes, with the promises of node/link/transport.h and no others: messages of
+// one lane arrive whole, once and in order while the link is up; lanes overtake each other; what is
+// in flight when a link goes down is lost, whether the sender knows or not.
 class Network {
  public:
   class User {
@@ -34,9 +34,12 @@ class Network {
   void node_up(std::size_t node);
   void node_down(std::size_t node);
   void heal();
-  bool is_linked(std::size_t a, std::size_t b) { return session(a, b) % 2 == 1 || way(a, b).up || way(b, a).up; }  // as either believes
+  bool is_linked(std::size_t a, std::size_t b) {
+    return session(a, b) % 2 == 1 || way(a, b).up || way(b, a).up;
+  }  // as either believes
   bool passes(std::size_t a, std::size_t b) { return !way(a, b).blocked && !way(b, a).blocked; }
-  bool carries_contents() const;  // of what was asked for a while ago: a slow line is longer than any pause of the nodes
+  bool carries_contents() const;  // of what was asked for a while ago: a slow line is longer than
+                                  // any pause of the nodes
   std::size_t queued_bytes_max() const { return queued_bytes_max_; }
 
  private:

@@ -38,7 +38,8 @@ Node::Node(World& world, std::size_t number, Network& network)
   drift_ppm_ = either_way(random_, world.weather.drift_ppm_max);
   if (world.weather.send_only == number + 1) mode_ = FolderMode::send_only;
   if (world.weather.receive_only == number + 1) mode_ = FolderMode::receive_only;
-  if (mode_ == FolderMode::receive_only && world.weather.modes_end == 0) world.history.set_receive_only(number);
+  if (mode_ == FolderMode::receive_only && world.weather.modes_end == 0)
+    world.history.set_receive_only(number);
   set_up_disk(std::make_unique<MemoryFileSystem>(disk_clock()));
   set_owners();
   const Status marked = Folder::create_marker(*disk_, folder_identity());
@@ -62,13 +63,15 @@ void Node::before_operation(const MemoryFileSystem::Access& access) {
     world_.trace(fmt::format("{}   {} {} fails", name_, access.operation, access.path));
     disk_->fail_at(access.index);
   }
-  if (ambush_in_ > 0 && --ambush_in_ == 0 && !leaving_ && !touches_rot(ambushed_) && !touches_rot("c")) {
+  if (ambush_in_ > 0 && --ambush_in_ == 0 && !leaving_ && !touches_rot(ambushed_) &&
+      !touches_rot("c")) {
     ++world_.stats.ambushes;
-    world_.trace(
-        fmt::format("{}   an application comes in before {} {}", name_, access.operation, access.path));
+    world_.trace(fmt::format("{}   an application comes in before {} {}", name_, access.operation,
+                             access.path));
     notice(application_->interfere(ambushed_, world_.queue.now_us()));
   }
-  if (std::string_view(access.operation) == "rename_new") writes_before_ = world_.history.writes().size();
+  if (std::string_view(access.operation) == "rename_new")
+    writes_before_ = world_.history.writes().size();
   if (crash_armed_ && crash_operations_-- <= 1) {
     halted_ = true;
     world_.trace(fmt::format("{}   dies before {} {}", name_, access.operation, access.path));
@@ -85,7 +88,8 @@ void Node::check_shown(const std::string& path) {
     seen_applying_ = bytes;
     return;
   }
-  world_.violation("no mixed content", fmt::format("{} shows {} at {}", name_, world_.history.describe(state), path));
+  world_.violation("no mixed content",
+                   fmt::format("{} shows {} at {}", name_, world_.history.describe(state), path));
 }
 
 // ---- events in, effects out
@@ -115,7 +119,8 @@ void Node::carry_out(std::vector<Effect> effects) {
     if (world_.trace_on) world_.trace(fmt::format("{} -> {}", name_, to_text(effect, world_)));
     if (auto* s = std::get_if<Send>(&effect))
       send(*s);
-    else if (auto* job = std::get_if<StartJob>(&effect); job && world_.weather.together != 0 && new_in(job->job))
+    else if (auto* job = std::get_if<StartJob>(&effect);
+             job && world_.weather.together != 0 && new_in(job->job))
       together[*new_in(job->job)].push_back(std::move(job->job));
     else if (job)
       start_job(std::move(job->job));
@@ -124,9 +129,11 @@ void Node::carry_out(std::vector<Effect> effects) {
     else if (std::holds_alternative<FlushIndex>(effect))
       plan_group(1000);
     else if (const auto* line = std::get_if<LogLine>(&effect)) {
-      for (const char* what : {": the bytes of its latest version are lost", ": what was at '"}) {  // and could not be put back
+      for (const char* what : {": the bytes of its latest version are lost",
+                               ": what was at '"}) {  // and could not be put back
         const std::size_t path_bytes = line->text.find(what);
-        if (path_bytes != std::string::npos) world_.history.stands_instead(line->text.substr(0, path_bytes));
+        if (path_bytes != std::string::npos)
+          world_.history.stands_instead(line->text.substr(0, path_bytes));
       }
     } else if (std::holds_alternative<WaitOver>(effect) || std::holds_alternative<FindOver>(effect))
       later(0, [this, effect] { answered(effect); });
@@ -145,7 +152,8 @@ void Node::send(Send& effect) {
 
 void Node::plan_tick() {
   Process& p = *process_;
-  const std::uint64_t due = std::max(p.replica->next_tick_ms() * 1000, world_.queue.now_us() + 1000);
+  const std::uint64_t due =
+      std::max(p.replica->next_tick_ms() * 1000, world_.queue.now_us() + 1000);
   if (due >= p.tick_at_us && p.tick_at_us > world_.queue.now_us()) return;
   p.tick_at_us = due;
   later(due - world_.queue.now_us(), [this, due] {
@@ -204,7 +212,8 @@ void Node::run_application(const Step& step) {
   const auto before = disk_->app_stat(step.path);
   notice(application_->run(step, world_.queue.now_us()));
   const auto after = disk_->app_stat(step.path);
-  if (jump_ms_ != 0 && before && after && before->print == after->print) world_.history.left_no_trace(number_, step.path);
+  if (jump_ms_ != 0 && before && after && before->print == after->print)
+    world_.history.left_no_trace(number_, step.path);
   world_.history.set_unwatched(false);
   if (step.verb != Verb::hold && step.verb != Verb::linger) return;
   world_.queue.after(static_cast<std::uint64_t>(step.number) * 1000, [this, path = step.path] {
@@ -236,41 +245,52 @@ void Node::set_disk_abilities() {
 
 void Node::heal() {
   heal_disk();
-  if (std::abs(jump_ms_) > kJumpBearableMs) jump_ms_ = 0;  // the others refuse to follow; somebody sets the clock
+  if (std::abs(jump_ms_) > kJumpBearableMs)
+    jump_ms_ = 0;  // the others refuse to follow; somebody sets the clock
   ambush_until_us_ = 0;
   finish_holds();
   take_up();
   glitch_in_ = 0;
-  if (std::exchange(glitched_, false) && process_) {  // what lies aside, and could not be put back, is seen to at the start
+  if (std::exchange(glitched_, false) &&
+      process_) {  // what lies aside, and could not be put back, is seen to at the start
     crash_by_power_ = false;
     die();
   }
   start();
 }
 
-// What an administrator does about the first open conflict of a path, once the node has settled enough for
-// him to have seen it.
+// What an administrator does about the first open conflict of a path, once the node has settled
+// enough for him to have seen it.
 void Node::resolve(const std::string& path, bool restore) {
-  if (!process_ || given_up_ || process_->paused || !idle() || (crash_armed_ && crash_by_power_)) return;  // armed: what he asks for goes with the power
+  if (!process_ || given_up_ || process_->paused || !idle() || (crash_armed_ && crash_by_power_))
+    return;  // armed: what he asks for goes with the power
   for (const Conflict& c : process_->index->conflicts_of(1, path)) {
     if (c.resolved || c.loser.content.kind != Kind::file) continue;
-    const auto bytes = process_->folder->read_version(c.loser.content.hash, 0, c.loser.content.size);
-    if (c.loser.content.size > 0 && (!bytes || world_.rotten.contains(world_.hash_key.hash(*bytes)))) return;
-    const State state{FileType::file,
-                      world_.history.content(Bytes(c.loser.content.size > 0 ? BytesView(*bytes) : "")),
-                      c.loser.content.mode,
-                      {}};
-    world_.trace(fmt::format("{} {} conflict of {}: {}", name_, restore ? "restores" : "drops", path,
-                             world_.history.describe(state)));
+    const auto bytes =
+        process_->folder->read_version(c.loser.content.hash, 0, c.loser.content.size);
+    if (c.loser.content.size > 0 &&
+        (!bytes || world_.rotten.contains(world_.hash_key.hash(*bytes))))
+      return;
+    const State state{
+        FileType::file,
+        world_.history.content(Bytes(c.loser.content.size > 0 ? BytesView(*bytes) : "")),
+        c.loser.content.mode,
+        {}};
+    world_.trace(fmt::format("{} {} conflict of {}: {}", name_, restore ? "restores" : "drops",
+                             path, world_.history.describe(state)));
     if (!restore) {
-      if (process_->replica->drop_conflict(1, path, c.loser.dot, now())) world_.history.let_go(path, state);
+      if (process_->replica->drop_conflict(1, path, c.loser.dot, now()))
+        world_.history.let_go(path, state);
     } else {
       const auto shown = read_path(*disk_, world_.history, path);
       const auto known = process_->index->get(1, path);
-      const bool same_mode = !shown || (known && known->disk && known->disk->state.content.mode == shown->state.mode);
-      if (shown && (!is_told(path, shown->state) || !same_mode)) return;  // he does not see what nobody has looked at
+      const bool same_mode =
+          !shown || (known && known->disk && known->disk->state.content.mode == shown->state.mode);
+      if (shown && (!is_told(path, shown->state) || !same_mode))
+        return;  // he does not see what nobody has looked at
       if (process_->replica->restore_conflict(1, path, c.loser.dot, "", now())) {
-        world_.history.restored(world_.queue.now_us(), number_, path, shown ? std::optional(shown->state) : std::nullopt, state);
+        world_.history.restored(world_.queue.now_us(), number_, path,
+                                shown ? std::optional(shown->state) : std::nullopt, state);
       }
     }
     return feed(Tick{});
@@ -279,9 +299,11 @@ void Node::resolve(const std::string& path, bool restore) {
 
 void Node::revert(const std::string& asked) {
   const std::string path = asked == "." ? "" : asked;
-  if (!process_ || mode_ != FolderMode::receive_only || !process_->scanned || process_->paused) return;
+  if (!process_ || mode_ != FolderMode::receive_only || !process_->scanned || process_->paused)
+    return;
   for (const HeldView& held : process_->replica->held(1, SIZE_MAX)) {
-    if (held.held == Held::unpublished && is_below(held.path, path)) world_.history.reverted(number_, held.path);
+    if (held.held == Held::unpublished && is_below(held.path, path))
+      world_.history.reverted(number_, held.path);
   }
   if (process_->replica->revert(1, path, now())) feed(Tick{});
 }
@@ -294,8 +316,8 @@ void Node::end_mode() {
 }
 
 bool Node::idle() const {
-  return process_ && process_->scanned && process_->under_way == 0 && process_->folder->limbo_size() == 0 &&
-         process_->replica->idle();
+  return process_ && process_->scanned && process_->under_way == 0 &&
+         process_->folder->limbo_size() == 0 && process_->replica->idle();
 }
 std::uint64_t Node::pending() const { return process_->index->counts(1).pending; }
 const VersionVector& Node::vector() const { return process_->index->vector(); }
@@ -308,10 +330,13 @@ std::string Node::why_busy() const {
   for (const ProblemView& problem : process_->replica->problems())
     problems += "; " + problem.path + ": " + problem.text;
   for (const Conflict& c : process_->index->conflicts(1, false, SIZE_MAX)) {
-    if (!has_bytes(c)) problems += fmt::format("; no bytes for the conflict of {}: {}", c.loser.path, to_hex(c.loser.content.hash).substr(0, 8));
+    if (!has_bytes(c))
+      problems += fmt::format("; no bytes for the conflict of {}: {}", c.loser.path,
+                              to_hex(c.loser.content.hash).substr(0, 8));
   }
-  return fmt::format("{}: scanned {}, {} under way, replica {}, pending{}{}", name_, process_->scanned,
-                     process_->under_way, process_->replica->idle() ? "idle" : "busy", paths, problems);
+  return fmt::format("{}: scanned {}, {} under way, replica {}, pending{}{}", name_,
+                     process_->scanned, process_->under_way,
+                     process_->replica->idle() ? "idle" : "busy", paths, problems);
 }
 
 }  // namespace syncline::sim

@@ -5,8 +5,8 @@
 
 #include "node/folder/latest_looks.h"
 #include "node/folder/new_directories.h"
-#include "node/replica/replica.h"
 #include "node/folder/verify_file.h"
+#include "node/replica/replica.h"
 #include "protocol/member.h"
 #include "storage/index/index.h"
 #include "storage/kv/kv.h"
@@ -19,15 +19,16 @@ namespace syncline::sim {
 NodeId node_id(std::size_t number);
 Folder::Identity folder_identity();  // of every node: one cluster
 
-// One machine: a disk, a clock, applications, and (while it runs) the node's process: index, folder and
-// replica, put together as the real node does, but with simulated delays in place of threads.
+// One machine: a disk, a clock, applications, and (while it runs) the node's process: index, folder
+// and replica, put together as the real node does, but with simulated delays in place of threads.
 class Node {
  public:
   Node(World& world, std::size_t number, Network& network);
   ~Node();
 
   void start();
-  // kill -9, or the loss of power, after `operations` more operations on the disk, or soon in any case.
+  // kill -9, or the loss of power, after `operations` more operations on the disk, or soon in any
+  // case.
   void crash(bool power, std::uint64_t operations);
   // A backup of the machine at rest; nothing while an application has a file open.
   void take_image();
@@ -69,25 +70,33 @@ class Node {
   void set_gone() { gone_ = true; }
   bool gone() const { return gone_; }
 
-  // The folder is not this node's any more: nobody looks at it, and it stays as it is. Then it is taken up again.
+  // The folder is not this node's any more: nobody looks at it, and it stays as it is. Then it is
+  // taken up again.
   void give_up();
   void take_up();
   bool has_folder() const { return !given_up_; }
-  std::vector<std::string> given_away();  // paths that belong to the node's user, and should to the site's
+  std::vector<std::string>
+  given_away();  // paths that belong to the node's user, and should to the site's
 
   // Before it starts first: its folder gets what the other's has.
   void inherit(Node& other);
   void pause();
   void unpause();
 
-  // Whether this node has what was written, shown or listed, or knows of the removal; also when it is down.
+  // Whether this node has what was written, shown or listed, or knows of the removal; also when it
+  // is down.
   bool knows(const Write& write) const;
-  bool has_heard_of(const std::string& path) const;  // of more than a first version that is still to come
-  bool keeps(const Hash128& content) const { return process_->folder->has_version(content); }  // for a conflict
+  bool has_heard_of(
+      const std::string& path) const;  // of more than a first version that is still to come
+  bool keeps(const Hash128& content) const {
+    return process_->folder->has_version(content);
+  }  // for a conflict
   bool powered() const { return powered_; }
   bool running() const { return process_ != nullptr; }
   bool linkable() const { return process_ != nullptr && process_->scanned; }
-  bool begins_anew() const { return process_ != nullptr && process_->first_scans > 0; }  // after a pause, too
+  bool begins_anew() const {
+    return process_ != nullptr && process_->first_scans > 0;
+  }  // after a pause, too
   // Nothing is under way but gossip, as far as can be told from here.
   bool idle() const;
   std::uint64_t pending() const;
@@ -111,15 +120,15 @@ class Node {
   bool has_lost_events() const { return events_lost_until_us_ > 0; }
   std::uint64_t power_losses() const { return power_losses_; }
   std::uint64_t power_lost_us() const { return power_lost_us_; }  // the last time; 0: never
-  std::uint64_t images() const { return disks_ - 1; }  // that its disk was set back to
+  std::uint64_t images() const { return disks_ - 1; }             // that its disk was set back to
   Replica& replica() { return *process_->replica; }
   Now now() const { return {world_.queue.now_us() / 1000, wall_ms()}; }
 
   // Set by whoever asks: WaitOver and FindOver; and that the power has failed.
   std::function<void(const Effect& effect)> answered;
   std::function<void()> on_power_loss;
-  History::Known anyone_knows;  // knows() of all nodes
-  History::Known others_know;   // of all but this one
+  History::Known anyone_knows;                               // knows() of all nodes
+  History::Known others_know;                                // of all but this one
   std::function<bool(const Hash128& content)> anyone_keeps;  // keeps() of all members that run
 
  private:
@@ -133,10 +142,11 @@ class Node {
     std::unique_ptr<Replica> replica;
     bool scanned = false;
     bool paused = false;
-    std::size_t under_way = 0;    // looks and jobs
+    std::size_t under_way = 0;          // looks and jobs
     std::multiset<std::string> closed;  // after writing, and not looked at since
-    std::size_t first_looks = 0;  // of the first scan, not told yet
-    std::size_t first_scans = 0;  // and those that were ordered like it, for changed rules or after a pause, not over yet
+    std::size_t first_looks = 0;        // of the first scan, not told yet
+    std::size_t first_scans =
+        0;  // and those that were ordered like it, for changed rules or after a pause, not over yet
     std::shared_ptr<const IgnoreRules> rules = std::make_shared<IgnoreRules>();
     std::map<std::string, Strand> strands;
     NewDirectories new_directories;
@@ -159,8 +169,8 @@ class Node {
   void plan_tick();
   void plan_group(std::uint64_t within_us);
   void group_commit();
-  // Calls the folder in its turn on the strand, and gives what comes out to the replica later, in the
-  // strand's order.
+  // Calls the folder in its turn on the strand, and gives what comes out to the replica later, in
+  // the strand's order.
   void on_strand(const std::string& strand, std::uint64_t delay_us,
                  std::function<std::function<void()>()> work);
   // node_jobs.cpp
@@ -170,9 +180,11 @@ class Node {
   void end_apply(const FileJob& job, const FileOutcome& outcome);
   void end_applies();
   void look(const std::string& path, bool force, std::uint64_t delay_us, bool at_start = false,
-            unsigned attempts = 0, bool asked = false, bool written = false, const std::string& from = {});
+            unsigned attempts = 0, bool asked = false, bool written = false,
+            const std::string& from = {});
   bool look_at_new_directory(const std::string& path, std::uint64_t as_of, std::uint64_t number);
-  void look_at_new(const std::string& path, std::uint64_t delay_us, std::uint64_t as_of, std::uint64_t number, bool written);
+  void look_at_new(const std::string& path, std::uint64_t delay_us, std::uint64_t as_of,
+                   std::uint64_t number, bool written);
   void look_below(const std::string& path);
   std::vector<std::string> all_paths();
   bool is_noticed(const std::string& path);
@@ -184,7 +196,8 @@ class Node {
   void settle_limbo();
   void notice(const std::vector<Notice>& notices);
   bool is_rotten(const std::string& path);
-  void verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict, const Hash128& found);
+  void verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict,
+                const Hash128& found);
   void before_operation(const MemoryFileSystem::Access& access);
   bool died_in_call();
   void die();
@@ -201,7 +214,8 @@ class Node {
     std::unique_ptr<MemoryFileSystem> disk;
     std::unique_ptr<MemoryKv> kv;
     std::size_t writes = 0;  // of the history
-    std::vector<std::pair<std::string, State>> untold;  // what the disk shows and the index does not know
+    std::vector<std::pair<std::string, State>>
+        untold;  // what the disk shows and the index does not know
   };
   std::optional<Image> make_image();
   void put_image(const Image& image, std::size_t since);
@@ -241,15 +255,16 @@ class Node {
   std::uint64_t ambush_until_us_ = 0, ambush_in_ = 0;
   bool leaving_ = false, told_ = false, gone_ = false;
   bool given_up_ = false, forgotten_ = false;
-  Tree left_;              // what was there when it was given up,
+  Tree left_;                // what was there when it was given up,
   std::size_t left_at_ = 0;  // and how much had been written
   std::uint64_t glitch_in_ = 0;
   bool glitched_ = false;
   std::map<std::string, std::size_t> rotten_;  // path: content
   std::string applying_;
-  std::string ambushed_;             // the same, or something in a directory that is being renamed
-  std::size_t writes_before_ = 0;    // that rename, by all applications
-  std::shared_ptr<const std::string> seen_applying_;  // what was found right there: held, these bytes never change
+  std::string ambushed_;           // the same, or something in a directory that is being renamed
+  std::size_t writes_before_ = 0;  // that rename, by all applications
+  std::shared_ptr<const std::string>
+      seen_applying_;  // what was found right there: held, these bytes never change
   std::uint64_t events_lost_until_us_ = 0;
 };
 

@@ -1,4 +1,5 @@
-// How a node learns what is on its disk: looks, scans, and a watcher that may be slow or lose events.
+// How a node learns what is on its disk: looks, scans, and a watcher that may be slow or lose
+// events.
 #include <algorithm>
 #include <utility>
 
@@ -24,43 +25,56 @@ void Node::look(const std::string& path, bool force, std::uint64_t delay_us, boo
     return entry && entry->disk ? entry->disk->state : DiskState{};
   };
   DiskState known = known_at(path);
-  const bool is_moved = !from.empty() && !force && !process_->replica->recovering() && !known.present();
+  const bool is_moved =
+      !from.empty() && !force && !process_->replica->recovering() && !known.present();
   if (is_moved) known = known_at(from);
   const std::uint64_t as_of = process_->replica->looks_as_of();
-  const bool is_new = world_.weather.together != 0 && !known.present() && from.empty() && !at_start && !asked && attempts == 0 && !process_->replica->recovering();
+  const bool is_new = world_.weather.together != 0 && !known.present() && from.empty() &&
+                      !at_start && !asked && attempts == 0 && !process_->replica->recovering();
   const bool unordered = is_new && !process_->latest_looks.contains(path);
   const std::uint64_t number = process_->latest_looks.begin(path);
-  if (unordered && world_.weather.together > 1 && look_at_new_directory(path, as_of, number)) return;
+  if (unordered && world_.weather.together > 1 && look_at_new_directory(path, as_of, number))
+    return;
   if (unordered) return look_at_new(path, delay_us, as_of, number, written);
-  on_strand(path, delay_us, [this, path, known, force, at_start, attempts, asked, written, as_of, number, is_moved, from]() -> std::function<void()> {
-    Observation o = is_moved ? process_->folder->observe_moved(path, from, known)
-                             : process_->folder->observe(path, known, force, process_->replica->recovering());
-    if (o.state == Observation::State::busy && !asked) {
-      return [this, path, attempts, at_start, written, number] {
-        process_->latest_looks.end(path, number);
-        process_->first_looks -= at_start;
-        if (!written) process_->closed.insert(path);  // it will be
-        later(kBusyAgainUs << std::min(attempts, 4u),
-              [this, path, attempts] { look(path, true, 0, false, attempts + 1, false, true); });
-      };
-    }
-    const bool lost = o.state == Observation::State::absent && !process_->folder->check_marker();
-    o.written = written;
-    return [this, path, at_start, lost, asked, as_of, number, o = std::move(o)] {
-      process_->latest_looks.end(path, number);
-      if (o.written) process_->closed.erase(process_->closed.find(path));
-      process_->first_looks -= at_start;
-      if (lost) return;
-      if (o.state != Observation::State::unchanged) world_.last_activity_us = world_.queue.now_us();
-      if (o.state == Observation::State::present || o.state == Observation::State::unchanged) world_.history.told(number_, path);
-      feed(Observed{1, o, as_of, asked});
-      if (process_ && o.path == kIgnoreFile) read_rules(false);
-    };
-  });
+  on_strand(
+      path, delay_us,
+      [this, path, known, force, at_start, attempts, asked, written, as_of, number, is_moved,
+       from]() -> std::function<void()> {
+        Observation o = is_moved ? process_->folder->observe_moved(path, from, known)
+                                 : process_->folder->observe(path, known, force,
+                                                             process_->replica->recovering());
+        if (o.state == Observation::State::busy && !asked) {
+          return [this, path, attempts, at_start, written, number] {
+            process_->latest_looks.end(path, number);
+            process_->first_looks -= at_start;
+            if (!written) process_->closed.insert(path);  // it will be
+            later(kBusyAgainUs << std::min(attempts, 4u), [this, path, attempts] {
+              look(path, true, 0, false, attempts + 1, false, true);
+            });
+          };
+        }
+        const bool lost =
+            o.state == Observation::State::absent && !process_->folder->check_marker();
+        o.written = written;
+        return [this, path, at_start, lost, asked, as_of, number, o = std::move(o)] {
+          process_->latest_looks.end(path, number);
+          if (o.written) process_->closed.erase(process_->closed.find(path));
+          process_->first_looks -= at_start;
+          if (lost) return;
+          if (o.state != Observation::State::unchanged)
+            world_.last_activity_us = world_.queue.now_us();
+          if (o.state == Observation::State::present || o.state == Observation::State::unchanged)
+            world_.history.told(number_, path);
+          feed(Observed{1, o, as_of, asked});
+          if (process_ && o.path == kIgnoreFile) read_rules(false);
+        };
+      });
 }
 
-// As the real node's loop does, before its workers tell of what is in it. False: there is none, or not for certain.
-bool Node::look_at_new_directory(const std::string& path, std::uint64_t as_of, std::uint64_t number) {
+// As the real node's loop does, before its workers tell of what is in it. False: there is none, or
+// not for certain.
+bool Node::look_at_new_directory(const std::string& path, std::uint64_t as_of,
+                                 std::uint64_t number) {
   if (process_->latest_looks.contains_above(path)) return false;
   in_call_ = true;
   auto seen = process_->folder->observe_directory(path);
@@ -78,7 +92,8 @@ bool Node::look_at_new_directory(const std::string& path, std::uint64_t as_of, s
 }
 
 // As the real node's workers do with new files, many in one go, and not in their paths' turns.
-void Node::look_at_new(const std::string& path, std::uint64_t delay_us, std::uint64_t as_of, std::uint64_t number, bool written) {
+void Node::look_at_new(const std::string& path, std::uint64_t delay_us, std::uint64_t as_of,
+                       std::uint64_t number, bool written) {
   on_strand("", delay_us, [this, path, as_of, number, written]() -> std::function<void()> {
     return [this, path, as_of, number, written, o = process_->folder->observe_new(path)]() mutable {
       const bool is_latest = process_->latest_looks.end(path, number);
@@ -109,7 +124,9 @@ std::vector<std::string> Node::all_paths() {
     if (!rules.ignores(path, shown.state.type == FileType::directory)) out.insert(path);
   }
   for (const auto& [path, entry] : process_->index->below(1, "", "", SIZE_MAX)) {
-    if (entry.disk && entry.disk->state.present() && !rules.ignores(path, entry.disk->state.content.kind == Kind::directory)) out.insert(path);
+    if (entry.disk && entry.disk->state.present() &&
+        !rules.ignores(path, entry.disk->state.content.kind == Kind::directory))
+      out.insert(path);
   }
   return {out.begin(), out.end()};
 }
@@ -118,10 +135,12 @@ bool Node::is_noticed(const std::string& path) {
   if (process_->rules->empty()) return true;
   const auto stat = disk_->app_stat(path);
   if (!stat && process_->index->get(1, path)) return true;
-  return stat ? !process_->rules->ignores(path, stat->type == FileType::directory) : !process_->rules->ignores_both(path);
+  return stat ? !process_->rules->ignores(path, stat->type == FileType::directory)
+              : !process_->rules->ignores_both(path);
 }
 
-// At the start, and after every look at the file and every apply of it. A scan follows changed ones.
+// At the start, and after every look at the file and every apply of it. A scan follows changed
+// ones.
 void Node::read_rules(bool at_start) {
   if (given_up_) return;
   in_call_ = true;
@@ -132,7 +151,8 @@ void Node::read_rules(bool at_start) {
     later(kBusyAgainUs, [this] { read_rules(false); });
     return;
   }
-  const bool ever_any = at_start && rules_since_us_ > 0;  // then that there are none any more may be news
+  const bool ever_any =
+      at_start && rules_since_us_ > 0;  // then that there are none any more may be news
   if (process_->rules->text() == *text && !ever_any) return;
   process_->rules = std::make_shared<IgnoreRules>(IgnoreRules::parse(*text));
   if (std::exchange(rules_text_, *text) != *text) rules_since_us_ = world_.queue.now_us();
@@ -158,7 +178,8 @@ void Node::rescan() {
   scan_slice(std::make_shared<std::vector<std::string>>(all_paths()), 0, false);
 }
 
-void Node::scan_slice(std::shared_ptr<std::vector<std::string>> paths, std::size_t from, bool at_start) {
+void Node::scan_slice(std::shared_ptr<std::vector<std::string>> paths, std::size_t from,
+                      bool at_start) {
   const std::size_t end = std::min(paths->size(), from + kScanSlice);
   for (std::size_t i = from; i < end && process_; ++i) look((*paths)[i], false, 0, at_start);
   if (end < paths->size()) {
@@ -178,7 +199,8 @@ void Node::first_scan_over() {
   if (process_ && first) network_.node_up(number_);
 }
 
-// An administrator pauses the folder: nobody looks at it. The scan at the end of that finds what was done meanwhile.
+// An administrator pauses the folder: nobody looks at it. The scan at the end of that finds what
+// was done meanwhile.
 void Node::pause() {
   if (!process_ || !process_->scanned || process_->paused || given_up_) return;
   process_->paused = true;
@@ -200,9 +222,11 @@ void Node::notice(const std::vector<Notice>& notices) {
     // As a rule the new name is looked at before the old one, as the real watcher has it.
     const std::uint64_t delay = draw(world_.weather.watch_us_max / (n.from.empty() ? 1 : 8));
     if (n.closed_write) process_->closed.insert(n.path);
-    later(delay, [this, n] { look(n.path, n.closed_write, 0, false, 0, false, n.closed_write, n.from); });
+    later(delay,
+          [this, n] { look(n.path, n.closed_write, 0, false, 0, false, n.closed_write, n.from); });
     const std::size_t slash = n.path.rfind('/');
-    const std::string parent = slash == std::string::npos ? std::string(kRootPath) : n.path.substr(0, slash);
+    const std::string parent =
+        slash == std::string::npos ? std::string(kRootPath) : n.path.substr(0, slash);
     later(delay + kDirectoryQuietUs, [this, parent] { look(parent, false, 0); });
   }
 }

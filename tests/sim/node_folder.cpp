@@ -1,4 +1,5 @@
-// How a node does without the folder for a while: `syncline folder remove`, and add (node/daemon/daemon_folders.cpp).
+// How a node does without the folder for a while: `syncline folder remove`, and add
+// (node/daemon/daemon_folders.cpp).
 #include <fmt/format.h>
 
 #include "tests/sim/node.h"
@@ -15,22 +16,28 @@ bool Node::has_seen_all() const {
   const Tree tree = read_tree(*disk_, world_.history);
   for (const auto& [path, shown] : tree) {
     const auto entry = process_->index->get(1, path);
-    if (!entry || !entry->disk || !entry->disk->state.present() || !is_told(path, shown.state)) return false;
-    if (shown.state.type == FileType::file && entry->disk->state.content.mode != shown.state.mode) return false;
+    if (!entry || !entry->disk || !entry->disk->state.present() || !is_told(path, shown.state))
+      return false;
+    if (shown.state.type == FileType::file && entry->disk->state.content.mode != shown.state.mode)
+      return false;
   }
   for (const auto& [path, entry] : process_->index->below(1, "", "", SIZE_MAX)) {
-    if (path != kRootPath && entry.disk && entry.disk->state.present() && !tree.contains(path)) return false;
+    if (path != kRootPath && entry.disk && entry.disk->state.present() && !tree.contains(path))
+      return false;
   }
   return true;
 }
 
 void Node::give_up() {
-  if (!linkable() || given_up_ || process_->paused || leaving_ || mode_ != FolderMode::send_receive || application_->holds_any() || !has_seen_all()) return;
+  if (!linkable() || given_up_ || process_->paused || leaving_ ||
+      mode_ != FolderMode::send_receive || application_->holds_any() || !has_seen_all())
+    return;
   world_.trace(name_ + " gives the folder up");
   // What was removed a moment before nobody looks at any more.
   const auto is_unseen_removal = [this](const Write& w) {
     const auto entry = process_->index->get(1, w.path);
-    return !w.after && entry && entry->live && entry->live->content.kind != Kind::deleted && !shown(w.path);
+    return !w.after && entry && entry->live && entry->live->content.kind != Kind::deleted &&
+           !shown(w.path);
   };
   world_.history.lose(number_, is_unseen_removal, anyone_knows);
   given_up_ = true, forgotten_ = false;
@@ -42,7 +49,8 @@ void Node::give_up() {
 
 // Once what was under way has ended.
 void Node::forget_folder() {
-  if (process_->replica->is_busy(1) || process_->under_way > 0) return later(kBusyUs, [this] { forget_folder(); });
+  if (process_->replica->is_busy(1) || process_->under_way > 0)
+    return later(kBusyUs, [this] { forget_folder(); });
   std::string after;
   do after = process_->replica->forget_disk(1, after);
   while (!after.empty());
@@ -67,11 +75,14 @@ void Node::take_up() {
   for (const auto& [path, shown] : tree) {
     const auto at = expected.find(path);
     if (at == expected.end() || at->second.state != shown.state)
-      world_.violation("a folder given up is left alone", fmt::format("{} shows {} at {}", name_, world_.history.describe(shown.state), path));
+      world_.violation(
+          "a folder given up is left alone",
+          fmt::format("{} shows {} at {}", name_, world_.history.describe(shown.state), path));
     world_.history.imaged_untold(path, shown.state);
   }
   for (const auto& [path, shown] : expected) {
-    if (!tree.contains(path)) world_.violation("a folder given up is left alone", fmt::format("{} lacks {}", name_, path));
+    if (!tree.contains(path))
+      world_.violation("a folder given up is left alone", fmt::format("{} lacks {}", name_, path));
   }
   auto folder = Folder::open(*disk_, world_.hash_key, folder_identity());
   if (!folder) return;
@@ -89,14 +100,20 @@ void Node::take_up() {
 std::vector<std::string> Node::given_away() {
   std::vector<std::string> out;
   for (const auto& [path, shown] : read_tree(*disk_, world_.history)) {
-    // Killed between making a directory for what is in it and giving it away, the node does not come back to that (ARCHITECTURE.md, Known to fail).
-    // What takes such a one's place is given to the same.
+    // Killed between making a directory for what is in it and giving it away, the node does not
+    // come back to that (ARCHITECTURE.md, Known to fail). What takes such a one's place is given to
+    // the same.
     const auto& writes = world_.history.writes();
-    const auto was_directory = [&, &path = path](const Write& w) { return is_below(w.path, path) && (w.path != path || (w.after && w.after->type == FileType::directory)); };
-    if (world_.stats.crashes > 0 && std::any_of(writes.begin(), writes.end(), was_directory)) continue;
+    const auto was_directory = [&, &path = path](const Write& w) {
+      return is_below(w.path, path) &&
+             (w.path != path || (w.after && w.after->type == FileType::directory));
+    };
+    if (world_.stats.crashes > 0 && std::any_of(writes.begin(), writes.end(), was_directory))
+      continue;
     if (world_.stats.crashes > 0 && shown.state.type == FileType::directory) continue;
     const std::size_t slash = path.rfind('/');
-    if (slash != std::string::npos && disk_->app_stat(path.substr(0, slash))->uid != kSite) continue;  // as its directory
+    if (slash != std::string::npos && disk_->app_stat(path.substr(0, slash))->uid != kSite)
+      continue;  // as its directory
     if (world_.weather.owners != 0 && disk_->app_stat(path)->uid != kSite) out.push_back(path);
   }
   return out;

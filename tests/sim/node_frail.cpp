@@ -13,16 +13,24 @@ void Node::glitch(std::uint64_t operations) {
   glitched_ = true;
 }
 
-// Only a file at rest, of which `is_elsewhere` finds the same whole on another node: else nobody could bring it again.
+// Only a file at rest, of which `is_elsewhere` finds the same whole on another node: else nobody
+// could bring it again.
 void Node::rot(const std::string& path, const Whole& is_elsewhere) {
-  if (!linkable() || process_->paused || application_->holds(path) || is_rotten(path) || process_->closed.contains(path)) return;
+  if (!linkable() || process_->paused || application_->holds(path) || is_rotten(path) ||
+      process_->closed.contains(path))
+    return;
   const auto strand = process_->strands.find(path);
-  if (strand != process_->strands.end() && strand->second.told_us >= world_.queue.now_us()) return;  // it was just being looked at
+  if (strand != process_->strands.end() && strand->second.told_us >= world_.queue.now_us())
+    return;  // it was just being looked at
   const auto entry = process_->index->get(1, path);
   const auto shown = read_path(*disk_, world_.history, path);
-  if (!shown || shown->state.type != FileType::file || !entry || !entry->disk || !entry->live || entry->live->dot != entry->disk->dot) return;
+  if (!shown || shown->state.type != FileType::file || !entry || !entry->disk || !entry->live ||
+      entry->live->dot != entry->disk->dot)
+    return;
   const Fingerprint print = disk_->app_stat(path)->print;
-  if (print.size == 0 || !(print == entry->disk->state.print) || !is_told(path, shown->state) || !is_elsewhere(path, shown->state)) return;
+  if (print.size == 0 || !(print == entry->disk->state.print) || !is_told(path, shown->state) ||
+      !is_elsewhere(path, shown->state))
+    return;
   // Within the tick of the last change no stamp could tell it from somebody's work.
   if (disk_->now_ns() - print.ctime_ns <= 2 * disk_->stamp_tick_ns()) return;
   disk_->rot(path, random_.below(print.size));
@@ -42,8 +50,8 @@ bool Node::is_rotten(const std::string& path) {
   return false;
 }
 
-// The node moves a file, or a directory with its files, that was renamed elsewhere, and does not read what its stamps vouch for. Asked before and
-// after.
+// The node moves a file, or a directory with its files, that was renamed elsewhere, and does not
+// read what its stamps vouch for. Asked before and after.
 void Node::follow_rot(const std::string& from, const std::string& to) {
   const auto known = rotten_;
   for (const auto& [path, content] : known) {
@@ -58,10 +66,12 @@ void Node::follow_rot(const std::string& from, const std::string& to) {
 
 bool Node::has_rot() {
   const auto rotten = rotten_;
-  return std::any_of(rotten.begin(), rotten.end(), [this](const auto& r) { return is_rotten(r.first); });
+  return std::any_of(rotten.begin(), rotten.end(),
+                     [this](const auto& r) { return is_rotten(r.first); });
 }
 
-// Whoever reads a rotten file, or moves it, spreads what nobody can tell from his own work: no application does.
+// Whoever reads a rotten file, or moves it, spreads what nobody can tell from his own work: no
+// application does.
 bool Node::touches_rot(const std::string& path) {
   if (path.empty() || world_.rotten.empty()) return false;
   const auto paths = disk_->app_paths();  // an apply may just have moved it
@@ -80,9 +90,8 @@ void Node::verify() {
     on_strand(path, 0, [this, path = path, known = entry.disk->state] {
       const bool rotten = is_rotten(path);
       const Observation seen = process_->folder->observe(path, known, true);
-      return [this, path, known, rotten, verdict = verdict_of(known, seen), found = seen.disk.content.hash] {
-        verified(path, known, rotten, verdict, found);
-      };
+      return [this, path, known, rotten, verdict = verdict_of(known, seen),
+              found = seen.disk.content.hash] { verified(path, known, rotten, verdict, found); };
     });
   }
   for (const Conflict& c : process_->index->conflicts(1, false, SIZE_MAX)) {
@@ -101,17 +110,23 @@ void Node::verify() {
   }
 }
 
-void Node::verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict, const Hash128& found) {
+void Node::verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict,
+                    const Hash128& found) {
   if (verdict == Verdict::changed) return look(path, true, 0);
   if (verdict == Verdict::unreadable) return;
-  if (rotten && world_.rotten.contains(known.content.hash)) return;  // it was found before, and is being brought again
+  if (rotten && world_.rotten.contains(known.content.hash))
+    return;  // it was found before, and is being brought again
   if (rotten != (verdict == Verdict::damaged)) {
-    world_.violation("verify tells the truth", fmt::format("{} finds {} {}, which is {}", name_, path, verdict == Verdict::damaged ? "damaged" : "whole",
-                                                           rotten ? "rotten" : "as it was written"));
+    world_.violation("verify tells the truth",
+                     fmt::format("{} finds {} {}, which is {}", name_, path,
+                                 verdict == Verdict::damaged ? "damaged" : "whole",
+                                 rotten ? "rotten" : "as it was written"));
   }
   if (verdict != Verdict::damaged) return;
   ++world_.stats.damaged;
-  (void)process_->replica->repair(1, path, known, found, now());  // refused where something is under way: a later verify finds it
+  (void)process_->replica->repair(
+      1, path, known, found,
+      now());  // refused where something is under way: a later verify finds it
   feed(Tick{});
 }
 

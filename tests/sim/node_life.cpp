@@ -27,27 +27,34 @@ void Node::start() {
   constexpr std::uint64_t off_us = 50'000;
   if (!powered_ && power_lost_us_ > 0 && world_.queue.now_us() < power_lost_us_ + off_us)
     return world_.queue.after(power_lost_us_ + off_us - world_.queue.now_us(), [this] { start(); });
-  if (!std::exchange(powered_, true)) booted_us_ = world_.queue.now_us() - std::min(world_.queue.now_us(), off_us / 2);
+  if (!std::exchange(powered_, true))
+    booted_us_ = world_.queue.now_us() - std::min(world_.queue.now_us(), off_us / 2);
   if (process_) return;
   auto p = std::make_unique<Process>();
   p->id = ++processes_;
   auto index = Index::open(*kv_);
-  if (!index) return world_.violation("restart", fmt::format("{}: {}", name_, index.error().message));
+  if (!index)
+    return world_.violation("restart", fmt::format("{}: {}", name_, index.error().message));
   p->index = std::move(*index);
   world_.history.killed(number_, untold(*p->index));
   if (p->index->after_power_loss()) {
     world_.history.started_forgetful(number_, world_.queue.now_us());
-    for (const auto& [path, shown] : read_tree(*disk_, world_.history))  // newer than this start, by a clock that was set back
-      if (shown.ctime_ns / 1'000'000 >= static_cast<std::int64_t>(wall_ms())) world_.history.imaged_untold(path, shown.state);
+    for (const auto& [path, shown] :
+         read_tree(*disk_, world_.history))  // newer than this start, by a clock that was set back
+      if (shown.ctime_ns / 1'000'000 >= static_cast<std::int64_t>(wall_ms()))
+        world_.history.imaged_untold(path, shown.state);
   }
-  world_.history.lose(number_, [&](const Write& w) { return is_unknown_removal(*p->index, w); }, anyone_knows);
+  world_.history.lose(
+      number_, [&](const Write& w) { return is_unknown_removal(*p->index, w); }, anyone_knows);
   auto folder = Folder::open(*disk_, world_.hash_key, folder_identity());
-  if (!folder) return world_.queue.after(1'000'000, [this] { start(); });  // a fault of the disk: try again
+  if (!folder)
+    return world_.queue.after(1'000'000, [this] { start(); });  // a fault of the disk: try again
   p->folder = std::move(*folder);
   ReplicaOptions options;
   options.self = node_id(number_);
   options.name = name_;
-  Random actor(world_.schedule.seed, 1'000'000 + number_ * 1000 + (planted(Fault::counter_restored) ? 0 : processes_));
+  Random actor(world_.schedule.seed,
+               1'000'000 + number_ * 1000 + (planted(Fault::counter_restored) ? 0 : processes_));
   for (auto& byte : options.actor.bytes) byte = static_cast<std::uint8_t>(actor.next());
   options.actor_certificate = encode_actor({options.actor, options.self, {}});
   options.random_seed = actor.next();
@@ -61,7 +68,9 @@ void Node::start() {
   process_ = std::move(p);
   sleeping_.reset();
   world_.trace(fmt::format("{} starts as {}", name_, to_hex(options.actor).substr(0, 8)));
-  if (number_ == 0 && process_->replica->values("members").size() < world_.schedule.nodes) {  // the founder, whose home knows them whatever power took
+  if (number_ == 0 &&
+      process_->replica->values("members").size() <
+          world_.schedule.nodes) {  // the founder, whose home knows them whatever power took
     for (std::size_t n = 0; n < world_.schedule.nodes; ++n) {
       process_->replica->put_value("members/" + to_hex(node_id(n)), Bytes("member"), now());
     }
@@ -73,25 +82,33 @@ void Node::start() {
   if (process_) later(kSettleUs, [this] { settle_limbo(); });
 }
 
-// An apply whose end the index has not heard of, and an application that removed what it made before the process died. After a loss of power a
-// name that is not there may be one that it took: what was known to be there shortly before is brought again, whoever removed it.
+// An apply whose end the index has not heard of, and an application that removed what it made
+// before the process died. After a loss of power a name that is not there may be one that it took:
+// what was known to be there shortly before is brought again, whoever removed it.
 bool Node::is_unknown_removal(const Index& index, const Write& w) const {
   if (w.after || !w.before) return false;
   const auto entry = index.get(1, w.path);
   if (!entry || !entry->live) return true;  // a loss of power took even the news of it
-  const bool is_sure = !index.is_distrusted(1, w.path) || (entry->disk && entry->disk->state.print == Fingerprint{});
+  const bool is_sure =
+      !index.is_distrusted(1, w.path) || (entry->disk && entry->disk->state.print == Fingerprint{});
   if (entry->disk && entry->disk->state.present() && is_sure) return false;
   const auto is_live = [&, &live = entry->live->content](const std::optional<State>& state) {
     if (!state) return false;
-    if (state->type == FileType::symlink) return live.kind == Kind::symlink && live.target == state->target;
-    return state->type == FileType::file && live.kind == Kind::file && live.hash == world_.hash_key.hash(world_.history.bytes(state->content));
+    if (state->type == FileType::symlink)
+      return live.kind == Kind::symlink && live.target == state->target;
+    return state->type == FileType::file && live.kind == Kind::file &&
+           live.hash == world_.hash_key.hash(world_.history.bytes(state->content));
   };
   if (is_live(w.before)) return true;
-  // It took the news of that version, and what the index knows is the one before: he may have removed either.
+  // It took the news of that version, and what the index knows is the one before: he may have
+  // removed either.
   const auto& writes = world_.history.writes();
-  const auto made = std::find_if(writes.begin(), writes.end(), [&](const Write& o) { return o.path == w.path && o.after == w.before; });
+  const auto made = std::find_if(writes.begin(), writes.end(), [&](const Write& o) {
+    return o.path == w.path && o.after == w.before;
+  });
   const auto made_live = [&](const Write& o) { return o.path == w.path && is_live(o.after); };
-  return std::any_of(writes.begin(), made, made_live) && std::none_of(made, writes.end(), made_live);
+  return std::any_of(writes.begin(), made, made_live) &&
+         std::none_of(made, writes.end(), made_live);
 }
 
 void Node::inherit(Node& other) {
@@ -101,8 +118,8 @@ void Node::inherit(Node& other) {
   world_.history.set_unwatched(false);
 }
 
-// What a crash left in .syncline: partial contents stay where a pending path may go on with them, kept
-// versions are reported.
+// What a crash left in .syncline: partial contents stay where a pending path may go on with them,
+// kept versions are reported.
 void Node::clean() {
   if (given_up_) return;
   Process& p = *process_;
@@ -110,7 +127,8 @@ void Node::clean() {
   for (const std::string& path : p.index->pending(1, "", SIZE_MAX))
     wanted.insert(p.index->get(1, path)->live->content.hash);
   const bool recovering = p.replica->recovering();
-  p.folder->clean_staging([&](const Hash128& hash) { return wanted.contains(hash); }, p.index->after_power_loss());
+  p.folder->clean_staging([&](const Hash128& hash) { return wanted.contains(hash); },
+                          p.index->after_power_loss());
   KeptFound found{1, {}};
   const auto is_in_tree = [&](const Hash128& hash) {
     const auto paths = p.index->paths_with(1, hash, 4);
@@ -121,13 +139,15 @@ void Node::clean() {
   };
   for (const Hash128& hash : p.folder->versions().value_or(std::vector<Hash128>{})) {
     if (p.index->conflict_needs(hash)) continue;
-    if (!recovering && !p.index->after_power_loss() && is_in_tree(hash))  // the index may be older than the tree
+    if (!recovering && !p.index->after_power_loss() &&
+        is_in_tree(hash))  // the index may be older than the tree
       (void)p.folder->drop_version(hash);
     else if (p.folder->has_version(hash, recovering))
       found.contents.push_back(hash);
     else
       continue;
-    if (auto loser = recovering ? p.folder->loser(hash) : std::nullopt) found.losers.push_back(*std::move(loser));
+    if (auto loser = recovering ? p.folder->loser(hash) : std::nullopt)
+      found.losers.push_back(*std::move(loser));
   }
   if (!found.contents.empty()) feed(found);
 }
@@ -152,7 +172,8 @@ void Node::crash(bool power, std::uint64_t operations) {
     return;
   }
   if (crash_armed_) return;
-  // Rot in what was replaced a moment ago would pass for a late write after it (ARCHITECTURE.md, Known to fail).
+  // Rot in what was replaced a moment ago would pass for a late write after it (ARCHITECTURE.md,
+  // Known to fail).
   if (!world_.rotten.empty() && process_->folder->limbo_size() > 0) return;
   crash_armed_ = true;
   crash_by_power_ = power;
@@ -215,9 +236,12 @@ void Node::lose_power() {
   const std::set<std::size_t> bytes = all_bytes();
   fall_asleep();
   world_.history.power_failed(number_, others_know);
-  std::set<std::size_t> links;  // never synced; and where an apply has replaced one, the index alone has it
+  std::set<std::size_t>
+      links;  // never synced; and where an apply has replaced one, the index alone has it
   for (const Write& w : world_.history.writes())
-    if (w.node == number_ && w.change > synced_ && w.after && w.after->type == FileType::symlink && knows(w)) links.insert(w.id);
+    if (w.node == number_ && w.change > synced_ && w.after && w.after->type == FileType::symlink &&
+        knows(w))
+      links.insert(w.id);
   application_->lose_power();
   kv_->crash(random_.between(kv_->durable(), kv_->applied()), true);
   const std::uint64_t first_lost = disk_->crash([this] { return random_.next(); });
@@ -227,33 +251,41 @@ void Node::lose_power() {
     if (!path.starts_with(".syncline/staging/") || swap == std::string::npos) continue;
     // Its name ends with where it was, or it is in a directory that was there.
     const std::size_t slash = path.rfind('/'), part = path.rfind("%2f");
-    const std::size_t name = slash > swap ? slash + 1 : part != std::string::npos ? part + 3 : path.rfind('-') + 1;
-    if (const auto torn = disk_->app_bytes(path)) world_.history.torn(path.substr(name), world_.history.content(torn));
+    const std::size_t name = slash > swap                ? slash + 1
+                             : part != std::string::npos ? part + 3
+                                                         : path.rfind('-') + 1;
+    if (const auto torn = disk_->app_bytes(path))
+      world_.history.torn(path.substr(name), world_.history.content(torn));
   }
   const Tree after = read_tree(*disk_, world_.history);
   std::set<std::string> paths(held.begin(), held.end());
-  std::set<std::string> alike;  // an older file, whose bytes the power took, is as empty as the one that was saved over it
+  std::set<std::string> alike;  // an older file, whose bytes the power took, is as empty as the one
+                                // that was saved over it
   for (const auto& [path, shown] : before) paths.insert(path);
   for (const auto& [path, shown] : after) paths.insert(path);
   for (const std::string& path : paths) {
     const auto x = before.find(path), y = after.find(path);
     const auto was = x == before.end() ? std::nullopt : std::optional(x->second.state);
     const auto is = y == after.end() ? std::nullopt : std::optional(y->second.state);
-    const bool is_empty = was && was->type == FileType::file && world_.history.bytes(was->content).empty();
+    const bool is_empty =
+        was && was->type == FileType::file && world_.history.bytes(was->content).empty();
     if (was == is && is_empty && x->second.mtime_ns != y->second.mtime_ns) alike.insert(path);
     if (was == is && std::find(held.begin(), held.end(), path) == held.end()) continue;
-    world_.trace(fmt::format("{}   the disk has {} at {} where {} was", name_, world_.history.describe(is),
-                             path, world_.history.describe(was)));
+    world_.trace(fmt::format("{}   the disk has {} at {} where {} was", name_,
+                             world_.history.describe(is), path, world_.history.describe(was)));
     world_.history.lost_power(world_.queue.now_us(), number_, path, was, is, first_lost);
   }
-  // Names come back as they were at one moment: what was done since never was, unless somebody has been told. So it is with bytes that lay aside.
+  // Names come back as they were at one moment: what was done since never was, unless somebody has
+  // been told. So it is with bytes that lay aside.
   std::set<std::size_t> gone = bytes;
   for (const std::size_t content : all_bytes()) gone.erase(content);
-  // What came as its file was just being replaced, and was not filed yet, cannot be told from what the disk lost of that file (Folder::clean_staging).
+  // What came as its file was just being replaced, and was not filed yet, cannot be told from what
+  // the disk lost of that file (Folder::clean_staging).
   const std::set<std::size_t> filed = all_bytes(".syncline/staging");
   fall_asleep();
   const auto is_lost = [&](const Write& w) {
-    if (w.change >= first_lost || passes_for_older(w) || (links.contains(w.id) && !knows(w))) return true;
+    if (w.change >= first_lost || passes_for_older(w) || (links.contains(w.id) && !knows(w)))
+      return true;
     if (!w.after || w.after->type != FileType::file) return false;
     return gone.contains(w.after->content) || (w.racing && !filed.contains(w.after->content));
   };
@@ -262,7 +294,8 @@ void Node::lose_power() {
     return only_alike || passes_for_older(w) ? others_know(w) : anyone_knows(w);
   };
   world_.history.lose(number_, is_lost, is_known);
-  for (const auto& [path, shown] : after) {  // an apply's, without the mark yet (ARCHITECTURE.md, Known to fail)
+  for (const auto& [path, shown] :
+       after) {  // an apply's, without the mark yet (ARCHITECTURE.md, Known to fail)
     if (has_untold_mode(path, shown.state)) world_.history.imaged_untold(path, shown.state);
   }
   on_power_loss();
@@ -279,8 +312,9 @@ void Node::set_up_disk(std::unique_ptr<MemoryFileSystem> disk) {
   application_.reset();
   disk_ = std::move(disk);
   synced_ = disk_->changes();
-  application_ = std::make_unique<Application>(number_, *disk_, world_.history,
-                                               Random(world_.schedule.seed, 200 + number_ + 1000 * disks_++));
+  application_ =
+      std::make_unique<Application>(number_, *disk_, world_.history,
+                                    Random(world_.schedule.seed, 200 + number_ + 1000 * disks_++));
   set_disk_abilities();
   disk_->before_each([this](const MemoryFileSystem::Access& access) { before_operation(access); });
 }
@@ -290,22 +324,27 @@ std::optional<Node::Image> Node::make_image() {
   Image image{disk_->copy(), kv_->copy(), world_.history.writes().size(), {}};
   image.kv->make_durable();
   for (const auto& [path, shown] : read_tree(*disk_, world_.history)) {
-    if (!is_told(path, shown.state) || has_untold_mode(path, shown.state)) image.untold.emplace_back(path, shown.state);
+    if (!is_told(path, shown.state) || has_untold_mode(path, shown.state))
+      image.untold.emplace_back(path, shown.state);
   }
   return image;
 }
 
 bool Node::is_told(const std::string& path, const State& state) const {
   const auto entry = (process_ ? process_->index : sleeping_)->get(1, path);
-  if (state.type == FileType::symlink) return entry && entry->disk && entry->disk->state.content.target == state.target;
+  if (state.type == FileType::symlink)
+    return entry && entry->disk && entry->disk->state.content.target == state.target;
   if (state.type != FileType::file) return true;
-  return entry && entry->disk && entry->disk->state.content.hash == world_.hash_key.hash(world_.history.bytes(state.content));
+  return entry && entry->disk &&
+         entry->disk->state.content.hash ==
+             world_.hash_key.hash(world_.history.bytes(state.content));
 }
 
 // Of a file whose bytes the index knows.
 bool Node::has_untold_mode(const std::string& path, const State& state) const {
   const auto entry = (process_ ? process_->index : sleeping_)->get(1, path);
-  return state.type == FileType::file && is_told(path, state) && entry->disk->state.content.mode != state.mode;
+  return state.type == FileType::file && is_told(path, state) &&
+         entry->disk->state.content.mode != state.mode;
 }
 
 void Node::take_image() {

@@ -25,41 +25,50 @@ std::optional<State> loser_state(const Content& content, Folder& folder, History
 // Of a version that another node has made.
 bool is_anothers(const Index* index, const Dot& dot, const Write& write) {
   const auto writer = index->get(kClusterFolder, actor_path(dot.actor));
-  const auto actor = writer && writer->live ? decode_actor(writer->live->content.target) : Result<Actor>(fail(Error::Code::not_found, "no such actor"));
+  const auto actor = writer && writer->live
+                         ? decode_actor(writer->live->content.target)
+                         : Result<Actor>(fail(Error::Code::not_found, "no such actor"));
   return actor && actor->node != node_id(write.node);
 }
 
 // An application on another node had made the same: that it is there tells nothing of this write.
 bool is_anothers(const Index* index, const std::optional<PathEntry>& entry, const Write& write) {
-  return entry && entry->disk && entry->disk->dot.seq > 0 && is_anothers(index, entry->disk->dot, write);
+  return entry && entry->disk && entry->disk->dot.seq > 0 &&
+         is_anothers(index, entry->disk->dot, write);
 }
 
 // A symlink is all in its record.
 bool knows_link(const Index& index, const Write& write) {
   const auto is = [&](const Record& r) {
-    return r.content.kind == Kind::symlink && r.content.target == write.after->target && !is_anothers(&index, r.dot, write);
+    return r.content.kind == Kind::symlink && r.content.target == write.after->target &&
+           !is_anothers(&index, r.dot, write);
   };
   const auto entry = index.get(1, write.path);
   const auto listed = index.conflicts_of(1, write.path);
-  return (entry && entry->live && is(*entry->live)) || std::any_of(listed.begin(), listed.end(), [&](const Conflict& c) { return !c.resolved && is(c.loser); });
+  return (entry && entry->live && is(*entry->live)) ||
+         std::any_of(listed.begin(), listed.end(),
+                     [&](const Conflict& c) { return !c.resolved && is(c.loser); });
 }
 
 }  // namespace
 
-std::optional<Shown> Node::shown(const std::string& path) { return read_path(*disk_, world_.history, path); }
+std::optional<Shown> Node::shown(const std::string& path) {
+  return read_path(*disk_, world_.history, path);
+}
 Tree Node::tree() { return read_tree(*disk_, world_.history); }
 
 bool Node::has_bytes(const Conflict& conflict) const {
   const Content& content = conflict.loser.content;
-  return content.kind != Kind::file || content.size == 0 || process_->folder->has_version(content.hash) ||
-         may_be_gone(conflict);
+  return content.kind != Kind::file || content.size == 0 ||
+         process_->folder->has_version(content.hash) || may_be_gone(conflict);
 }
 
 // What one member has the others get, however slow the line.
 bool Node::may_be_gone(const Conflict& conflict) const {
-  return !anyone_keeps(conflict.loser.content.hash) && world_.history.may_be_gone(conflict.loser.path, [&](const std::string& bytes) {
-    return world_.hash_key.hash(bytes) == conflict.loser.content.hash;
-  });
+  return !anyone_keeps(conflict.loser.content.hash) &&
+         world_.history.may_be_gone(conflict.loser.path, [&](const std::string& bytes) {
+           return world_.hash_key.hash(bytes) == conflict.loser.content.hash;
+         });
 }
 
 bool Node::has_conflict_bytes() const {
@@ -70,59 +79,83 @@ bool Node::has_conflict_bytes() const {
 bool Node::searches_in_vain() const {
   const auto open = process_->index->conflicts(1, false, SIZE_MAX);
   return std::any_of(open.begin(), open.end(), [this](const Conflict& c) {
-    return c.loser.content.size > 0 && !process_->folder->has_version(c.loser.content.hash) && may_be_gone(c);
+    return c.loser.content.size > 0 && !process_->folder->has_version(c.loser.content.hash) &&
+           may_be_gone(c);
   });
 }
 
 bool Node::knows(const Write& write) const {
   const Index* index = process_ ? process_->index.get() : sleeping_.get();
   const auto entry = index ? index->get(1, write.path) : std::nullopt;
-  const auto hash = [this](const State& state) { return world_.hash_key.hash(world_.history.bytes(state.content)); };
+  const auto hash = [this](const State& state) {
+    return world_.hash_key.hash(world_.history.bytes(state.content));
+  };
   if (!write.after) {
     if (!entry || !entry->live || entry->live->content.kind != Kind::deleted) return false;
     const Hash128& of = entry->live->base;  // else it is an earlier one
     const bool of_link = write.before && write.before->type == FileType::symlink;
-    if (of_link && (!of.is_zero() || is_anothers(index, entry->live->dot, write))) return false;  // of something else there
+    if (of_link && (!of.is_zero() || is_anothers(index, entry->live->dot, write)))
+      return false;  // of something else there
     if (!write.before || write.before->type != FileType::file) return true;
     return of.is_zero() ? !world_.history.was_removed_before(write) : of == hash(*write.before);
   }
   const auto shown = read_path(*disk_, world_.history, write.path);
-  const bool may_be_its = write.node == number_ || (entry && entry->disk);  // what nobody has looked at here comes from this node
-  if (shown && shown->state == *write.after && may_be_its && !is_anothers(index, entry, write)) return true;
-  if (index && write.after->type == FileType::symlink) return !world_.history.was_made_before(write) && knows_link(*index, write);
+  const bool may_be_its =
+      write.node == number_ ||
+      (entry && entry->disk);  // what nobody has looked at here comes from this node
+  if (shown && shown->state == *write.after && may_be_its && !is_anothers(index, entry, write))
+    return true;
+  if (index && write.after->type == FileType::symlink)
+    return !world_.history.was_made_before(write) && knows_link(*index, write);
   if (!index || write.after->type != FileType::file || write.restored) return false;
   const auto kept = disk_->app_bytes(".syncline/versions/" + to_hex(hash(*write.after)));
-  if (!kept || *kept != world_.history.bytes(write.after->content)) return false;  // a loss of power may leave a part of it
+  if (!kept || *kept != world_.history.bytes(write.after->content))
+    return false;  // a loss of power may leave a part of it
   const auto listed = index->conflicts_of(1, write.path);
-  return std::any_of(listed.begin(), listed.end(), [&](const Conflict& c) { return !c.resolved && c.loser.content.hash == hash(*write.after) && c.loser.content.mode == write.after->mode; });
+  return std::any_of(listed.begin(), listed.end(), [&](const Conflict& c) {
+    return !c.resolved && c.loser.content.hash == hash(*write.after) &&
+           c.loser.content.mode == write.after->mode;
+  });
 }
 
 // Whether the index knows what is there now, and so what came of this write.
 bool Node::is_recorded(const Write& write) const {
-  if (const auto shown = read_path(*disk_, world_.history, write.path)) return is_told(write.path, shown->state);
+  if (const auto shown = read_path(*disk_, world_.history, write.path))
+    return is_told(write.path, shown->state);
   const auto entry = process_->index->get(1, write.path);
   if (!entry) return true;
-  if (!entry->disk) return !entry->live || entry->live->content.kind == Kind::deleted;  // else that may have been there, and removed
+  if (!entry->disk)
+    return !entry->live || entry->live->content.kind ==
+                               Kind::deleted;  // else that may have been there, and removed
   return !entry->disk->state.present();
 }
 
-// After a loss of power: what is there was written upon a version of this node's own of which the index cannot tell whether it had been synced, by a
-// clock that was behind. So looks an older file that has come back in the place of that version.
+// After a loss of power: what is there was written upon a version of this node's own of which the
+// index cannot tell whether it had been synced, by a clock that was behind. So looks an older file
+// that has come back in the place of that version.
 bool Node::passes_for_older(const Write& write) const {
   const auto shown = read_path(*disk_, world_.history, write.path);
   const auto entry = sleeping_ ? sleeping_->get(1, write.path) : std::nullopt;
-  if (write.node != number_ || !shown || shown->state != write.after || shown->state.type != FileType::file) return false;
-  if (!entry || !entry->disk || entry->disk->state.print.ctime_ns != 0 || is_anothers(sleeping_.get(), entry, write)) return false;
+  if (write.node != number_ || !shown || shown->state != write.after ||
+      shown->state.type != FileType::file)
+    return false;
+  if (!entry || !entry->disk || entry->disk->state.print.ctime_ns != 0 ||
+      is_anothers(sleeping_.get(), entry, write))
+    return false;
   const Content& known = entry->disk->state.content;
-  const bool is_behind = shown->mtime_ns < known.mtime_ns && shown->ctime_ns / 1'000'000 <= static_cast<std::int64_t>(entry->disk->hlc.ms());
-  return is_behind && known.kind == Kind::file && known.hash != world_.hash_key.hash(world_.history.bytes(shown->state.content));
+  const bool is_behind =
+      shown->mtime_ns < known.mtime_ns &&
+      shown->ctime_ns / 1'000'000 <= static_cast<std::int64_t>(entry->disk->hlc.ms());
+  return is_behind && known.kind == Kind::file &&
+         known.hash != world_.hash_key.hash(world_.history.bytes(shown->state.content));
 }
 
 bool Node::has_heard_of(const std::string& path) const {
   const Index* index = process_ ? process_->index.get() : sleeping_.get();
   if (index == nullptr) return true;  // (What it has forgotten it has not heard of.)
   const auto entry = index->get(1, path);
-  const bool is_coming = entry && !entry->disk && entry->live && entry->live->content.kind != Kind::deleted;
+  const bool is_coming =
+      entry && !entry->disk && entry->live && entry->live->content.kind != Kind::deleted;
   return entry && !is_coming;
 }
 
@@ -137,14 +170,16 @@ NodeView Node::view() {
   for (const Conflict& c : p.index->conflicts(1, true, SIZE_MAX)) {
     ConflictView v;
     v.path = c.loser.path;
-    v.key = fmt::format("{} {}:{}", c.loser.path, to_hex(c.loser.dot.actor).substr(0, 8), c.loser.dot.seq);
+    v.key = fmt::format("{} {}:{}", c.loser.path, to_hex(c.loser.dot.actor).substr(0, 8),
+                        c.loser.dot.seq);
     v.resolved = c.resolved;
     if (!c.resolved) v.loser = loser_state(c.loser.content, *p.folder, world_.history);
     if (!c.resolved && !v.loser) v.forgiven = may_be_gone(c);
     out.conflicts.push_back(std::move(v));
   }
   for (const auto& actor : p.index->vector().entries()) {
-    for (LogEntry& e : p.index->log(actor.actor, 0, SIZE_MAX, SIZE_MAX)) out.log.push_back(std::move(e.item));
+    for (LogEntry& e : p.index->log(actor.actor, 0, SIZE_MAX, SIZE_MAX))
+      out.log.push_back(std::move(e.item));
   }
   return out;
 }

@@ -6,9 +6,9 @@
 
 namespace syncline::sim {
 
-// SplitMix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", OOPSLA 2014). Ours,
-// because the standard distributions differ between libraries, and a seed must mean the same schedule
-// everywhere.
+// SplitMix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", OOPSLA 2014).
+// Ours, because the standard distributions differ between libraries, and a seed must mean the same
+// schedule everywhere.
 class Random {
  public:
   explicit Random(std::uint64_t seed) : state_(seed) {}
@@ -27,7 +27,9 @@ class Random {
     assert(n > 0);
     return next() % n;
   }
-  std::uint64_t between(std::uint64_t low, std::uint64_t high) { return low + below(high - low + 1); }
+  std::uint64_t between(std::uint64_t low, std::uint64_t high) {
+    return low + below(high - low + 1);
+  }
   bool chance(std::uint64_t per_mille) { return below(1000) < per_mille; }
   template <class T>
   const T& pick(const std::vector<T>& from) {

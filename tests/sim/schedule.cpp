@@ -114,7 +114,8 @@ struct Maker {
     else if (k < 88)
       s.verb = Verb::full, s.number = ms;
     else if (k < 91)
-      s.verb = Verb::broken, s.path = kPaths[static_cast<std::size_t>(ms) % kPaths.size()], s.number = ms;
+      s.verb = Verb::broken, s.path = kPaths[static_cast<std::size_t>(ms) % kPaths.size()],
+      s.number = ms;
     else if (k < 94)
       s.verb = Verb::rescan;
     else
@@ -125,7 +126,8 @@ struct Maker {
 
 }  // namespace
 
-static Schedule make_schedule(std::uint64_t seed, std::size_t nodes_min, std::size_t nodes_max, std::uint64_t steps_max) {
+static Schedule make_schedule(std::uint64_t seed, std::size_t nodes_min, std::size_t nodes_max,
+                              std::uint64_t steps_max) {
   Schedule out;
   out.seed = seed;
   Random random(seed, 1);

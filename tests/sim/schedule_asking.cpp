@@ -7,7 +7,8 @@
 namespace syncline::sim {
 namespace {
 
-const std::vector<std::string> kPaths = {"a", "b", "c", "d/a", "d/b", "e", "u0", "u1", "u2", "v/u3"};
+const std::vector<std::string> kPaths = {"a", "b",  "c",  "d/a", "d/b",
+                                         "e", "u0", "u1", "u2",  "v/u3"};
 
 Step ask(Random& random, std::size_t nodes) {
   Step s;

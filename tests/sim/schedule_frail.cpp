@@ -1,4 +1,5 @@
-// Disks that are going bad, put into schedules of the common kind: bits that flip, operations that fail.
+// Disks that are going bad, put into schedules of the common kind: bits that flip, operations that
+// fail.
 #include <algorithm>
 
 #include "tests/sim/schedule_parts.h"
@@ -7,8 +8,11 @@ namespace syncline::sim {
 namespace {
 
 void add_rot(Random& random, Schedule& out) {
-  // After a loss of power or a kill in the midst of an apply nobody can tell a rotten file from one that an application has written to.
-  std::erase_if(out.steps, [](const Step& s) { return s.verb == Verb::power || (s.verb == Verb::crash && s.number > 0); });
+  // After a loss of power or a kill in the midst of an apply nobody can tell a rotten file from one
+  // that an application has written to.
+  std::erase_if(out.steps, [](const Step& s) {
+    return s.verb == Verb::power || (s.verb == Verb::crash && s.number > 0);
+  });
   for (std::uint64_t i = random.between(3, 12); i > 0; --i) {
     Step s;
     s.verb = Verb::rot, s.path = random.pick(kPaths);
@@ -35,9 +39,12 @@ void add_glitches(Random& random, Schedule& out) {
   }
 }
 
-// What shows a failing disk most: files, directories and links in each other's place, little room, administrators.
+// What shows a failing disk most: files, directories and links in each other's place, little room,
+// administrators.
 void add_changes(Random& random, Schedule& out) {
-  const std::vector<Verb> verbs = {Verb::to_dir, Verb::to_file, Verb::to_file, Verb::mkdir, Verb::symlink, Verb::symlink, Verb::remove, Verb::drop, Verb::full};
+  const std::vector<Verb> verbs = {Verb::to_dir, Verb::to_file, Verb::to_file,
+                                   Verb::mkdir,  Verb::symlink, Verb::symlink,
+                                   Verb::remove, Verb::drop,    Verb::full};
   for (std::uint64_t i = random.between(5, 20); i > 0; --i) {
     Step s;
     s.verb = random.pick(verbs), s.path = random.pick(kPaths);

@@ -1,4 +1,5 @@
-// Paths that are not synced, and nodes that only send or only receive, put into schedules of the common kind.
+// Paths that are not synced, and nodes that only send or only receive, put into schedules of the
+// common kind.
 #include <algorithm>
 
 #include "tests/sim/schedule_parts.h"
@@ -6,8 +7,10 @@
 namespace syncline::sim {
 namespace {
 
-const std::vector<std::string> kRules = {"a,", "d/,", "/d/a,", "+_d/b,d/*,", "e,", "e/,", "*b,", ",", ",", "+_/e/a,a,"};
-const std::vector<std::string> kReverted = {"a", "b", "c", "d", "d/a", "d/b", "d/e", "e", "e/a", ""};
+const std::vector<std::string> kRules = {"a,",  "d/,", "/d/a,", "+_d/b,d/*,", "e,",
+                                         "e/,", "*b,", ",",     ",",          "+_/e/a,a,"};
+const std::vector<std::string> kReverted = {"a",   "b",   "c", "d",   "d/a",
+                                            "d/b", "d/e", "e", "e/a", ""};
 
 bool is_administrators(Verb verb) { return verb == Verb::restore || verb == Verb::drop; }
 
@@ -29,8 +32,11 @@ Schedule make_held_schedule(std::uint64_t seed) {
   if (modes >= 2) w.send_only = random.between(2, out.nodes);
   if (w.send_only == w.receive_only) w.send_only = 0;
   w.modes_end = random.below(2);
-  const auto does_both = [&](std::size_t node) { return node + 1 != w.receive_only && node + 1 != w.send_only; };
-  std::erase_if(out.steps, [&](const Step& s) { return is_administrators(s.verb) && !does_both(s.node); });
+  const auto does_both = [&](std::size_t node) {
+    return node + 1 != w.receive_only && node + 1 != w.send_only;
+  };
+  std::erase_if(out.steps,
+                [&](const Step& s) { return is_administrators(s.verb) && !does_both(s.node); });
   if (modes == 0 || random.chance(300)) {
     for (std::uint64_t i = random.between(1, 4); i > 0; --i) {
       Step s;

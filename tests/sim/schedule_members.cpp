@@ -1,4 +1,5 @@
-// Members that leave, are evicted, or do without the folder for a while, put into schedules of the common kind.
+// Members that leave, are evicted, or do without the folder for a while, put into schedules of the
+// common kind.
 #include <algorithm>
 
 #include "tests/sim/schedule_parts.h"
@@ -17,13 +18,15 @@ Schedule make_members_schedule(std::uint64_t seed) {
     if (s.verb == Verb::evict) s.number = static_cast<std::int64_t>(random.below(out.nodes));
     put_in_anywhere(random, out, std::move(s));
   }
-  if (random.chance(300)) {  // a server comes, or comes back with a new home, and with files of before
+  if (random.chance(
+          300)) {  // a server comes, or comes back with a new home, and with files of before
     out.weather.late_nodes = 1;
     Step s;
     s.node = out.nodes - 1;
     s.verb = Verb::start;
     put_in(random, out, s);
-    const auto started = static_cast<std::size_t>(std::ranges::find(out.steps, Verb::start, &Step::verb) - out.steps.begin());
+    const auto started = static_cast<std::size_t>(
+        std::ranges::find(out.steps, Verb::start, &Step::verb) - out.steps.begin());
     s.verb = Verb::inherit;
     s.number = static_cast<std::int64_t>(random.below(out.nodes - 1));
     put_at(out, random.below(started + 1), s);

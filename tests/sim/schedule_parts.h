@@ -5,7 +5,8 @@
 namespace syncline::sim {
 
 // Few names, so that nodes meet; among them a file and a directory that want the same name.
-inline const std::vector<std::string> kPaths = {"a", "b", "c", "d", "d/a", "d/b", "d/e", "d/e/a", "e", "e/a"};
+inline const std::vector<std::string> kPaths = {"a",   "b",   "c",     "d", "d/a",
+                                                "d/b", "d/e", "d/e/a", "e", "e/a"};
 
 // Puts the step behind `place` others, at the time of the last of them.
 inline void put_at(Schedule& out, std::size_t place, Step step) {
@@ -14,7 +15,9 @@ inline void put_at(Schedule& out, std::size_t place, Step step) {
 }
 
 // Somewhere among the others,
-inline void put_in(Random& random, Schedule& out, Step step) { put_at(out, random.below(out.steps.size() + 1), std::move(step)); }
+inline void put_in(Random& random, Schedule& out, Step step) {
+  put_at(out, random.below(out.steps.size() + 1), std::move(step));
+}
 
 // and on some node.
 inline void put_in_anywhere(Random& random, Schedule& out, Step step) {

@@ -24,24 +24,28 @@ Step rare_step(Random& random, std::size_t nodes) {
   else if (k < 80)
     s.verb = Verb::swap, s.path = random.pick(kPaths), s.to = random.pick(kPaths);
   else if (k < 90)
-    s.verb = Verb::broken, s.path = random.pick(kPaths), s.number = static_cast<std::int64_t>(random.between(1, 5'000));
+    s.verb = Verb::broken, s.path = random.pick(kPaths),
+    s.number = static_cast<std::int64_t>(random.between(1, 5'000));
   else if (k < 97)
     s.verb = Verb::clock, s.number = -kYearMs * static_cast<std::int64_t>(random.between(1, 20));
   else
-    s.verb = Verb::unpack, s.path = random.chance(500) ? "d/u" : "u", s.number = static_cast<std::int64_t>(random.between(10, 300));
+    s.verb = Verb::unpack, s.path = random.chance(500) ? "d/u" : "u",
+    s.number = static_cast<std::int64_t>(random.between(10, 300));
   return s;
 }
 
 // Who is still writing cannot be told there, so that half a file may pass for a whole one.
 void without_leases(Schedule& schedule) {
   schedule.weather.no_leases = 1;
-  std::erase_if(schedule.steps, [](const Step& s) { return s.verb == Verb::crash || s.verb == Verb::power; });
+  std::erase_if(schedule.steps,
+                [](const Step& s) { return s.verb == Verb::crash || s.verb == Verb::power; });
   for (Step& s : schedule.steps) {
     if (s.verb == Verb::hold) s.verb = Verb::linger;
   }
 }
 
-// Two texts that have much in common, written three times over: the delta of one may refer to the other.
+// Two texts that have much in common, written three times over: the delta of one may refer to the
+// other.
 void add_releases(Schedule& schedule, Random& random) {
   std::size_t from = 0;
   for (int release = 0; release < 3; ++release) {
@@ -75,7 +79,8 @@ Schedule make_rare_schedule(std::uint64_t seed) {
   if (random.chance(200)) out.weather.late_nodes = random.between(1, out.nodes - 1);
   for (std::uint64_t i = random.between(1, 5); i > 0; --i) {
     Step step = rare_step(random, out.nodes);
-    const auto place = out.steps.begin() + static_cast<std::ptrdiff_t>(random.below(out.steps.size() + 1));
+    const auto place =
+        out.steps.begin() + static_cast<std::ptrdiff_t>(random.below(out.steps.size() + 1));
     step.at_ms = place == out.steps.begin() ? 0 : std::prev(place)->at_ms;
     if (step.verb == Verb::rewind) {  // to a moment before it
       Step image = step;
@@ -95,8 +100,11 @@ Schedule make_large_schedule(std::uint64_t seed) {
   Schedule out = make_schedule(seed);
   Random random(seed, 6);  // apart from what the schedule is made of
   for (Step& step : out.steps) {
-    if (step.verb == Verb::write || step.verb == Verb::save) step.number = random.chance(700) ? 70'000 : kTextBytes;
-    if (step.verb == Verb::touch || step.verb == Verb::chmod || (step.verb == Verb::append && random.chance(500))) step.verb = Verb::patch;
+    if (step.verb == Verb::write || step.verb == Verb::save)
+      step.number = random.chance(700) ? 70'000 : kTextBytes;
+    if (step.verb == Verb::touch || step.verb == Verb::chmod ||
+        (step.verb == Verb::append && random.chance(500)))
+      step.verb = Verb::patch;
   }
   if (random.chance(300)) add_releases(out, random);
   return out;
@@ -104,8 +112,9 @@ Schedule make_large_schedule(std::uint64_t seed) {
 
 Schedule make_fair(Schedule schedule) {
   schedule.weather.ambush_per_mille = 0;
-  std::erase_if(schedule.steps,
-                [](const Step& step) { return step.verb == Verb::ambush || step.verb == Verb::power; });
+  std::erase_if(schedule.steps, [](const Step& step) {
+    return step.verb == Verb::ambush || step.verb == Verb::power;
+  });
   return schedule;
 }
 

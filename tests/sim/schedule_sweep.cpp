@@ -1,4 +1,5 @@
-// Every kind of change, each applied on n0 with a fault before its first operation, its second, and so on.
+// Every kind of change, each applied on n0 with a fault before its first operation, its second, and
+// so on.
 #include <fmt/format.h>
 
 #include "tests/sim/schedule.h"
@@ -13,14 +14,28 @@ struct Change {
   const char* expect;  // everywhere, once it has settled; "": nothing said
 };
 constexpr Change kChanges[] = {
-    {"put x one#", "x one#"},     {"put x two#", "x two#"},   {"symlink x a#", ""},     {"symlink x b#", ""},   {"remove x", "x -"},
-    {"put x three#", "x three#"}, {"to_dir x", "x /"},        {"to_file x", ""},        {"chmod x 600", ""},    {"remove x", "x -"},
-    {"symlink x a#", ""},         {"remove x", "x -"},        {"mkdir d#/e", "d#/e /"}, {"remove d#", "d# -"},  {"put d#/f/g four", "d#/f/g four"},
-    {"rename d#/f/g y", "y four"}, {"rename y d#/y", "d#/y four"},
+    {"put x one#", "x one#"},
+    {"put x two#", "x two#"},
+    {"symlink x a#", ""},
+    {"symlink x b#", ""},
+    {"remove x", "x -"},
+    {"put x three#", "x three#"},
+    {"to_dir x", "x /"},
+    {"to_file x", ""},
+    {"chmod x 600", ""},
+    {"remove x", "x -"},
+    {"symlink x a#", ""},
+    {"remove x", "x -"},
+    {"mkdir d#/e", "d#/e /"},
+    {"remove d#", "d# -"},
+    {"put d#/f/g four", "d#/f/g four"},
+    {"rename d#/f/g y", "y four"},
+    {"rename y d#/y", "d#/y four"},
 };
 
 std::string of_round(std::string text, int round) {
-  for (auto at = text.find('#'); at != std::string::npos; at = text.find('#')) text.replace(at, 1, std::to_string(round));
+  for (auto at = text.find('#'); at != std::string::npos; at = text.find('#'))
+    text.replace(at, 1, std::to_string(round));
   return text;
 }
 
@@ -32,10 +47,12 @@ Schedule make_sweep_schedule(Verb fault, bool exchange) {
   for (int round = 1; round <= kOperations; ++round) {
     for (const Change& change : kChanges) {
       at_ms += 100;
-      text += fmt::format("{} n1 {}\n{} n0 {} {}\n", at_ms, of_round(change.step, round), at_ms, fault == Verb::crash ? "crash" : "glitch", round);
+      text += fmt::format("{} n1 {}\n{} n0 {} {}\n", at_ms, of_round(change.step, round), at_ms,
+                          fault == Verb::crash ? "crash" : "glitch", round);
       if (fault == Verb::crash) text += fmt::format("{} n0 start\n", at_ms += 400);
       text += fmt::format("{} n0 settle\n", at_ms);
-      if (*change.expect != '\0') text += fmt::format("{} n0 expect {}\n", at_ms, of_round(change.expect, round));
+      if (*change.expect != '\0')
+        text += fmt::format("{} n0 expect {}\n", at_ms, of_round(change.expect, round));
     }
   }
   return *parse_schedule(text);

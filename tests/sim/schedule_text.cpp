@@ -8,7 +8,16 @@
 namespace syncline::sim {
 namespace {
 
-enum class Operands : std::uint8_t { none, path, path_number, path_mode, path_word, word, number, peer };
+enum class Operands : std::uint8_t {
+  none,
+  path,
+  path_number,
+  path_mode,
+  path_word,
+  word,
+  number,
+  peer
+};
 struct VerbForm {
   const char* name;
   Operands operands;
@@ -18,19 +27,18 @@ constexpr std::array kVerbs = {
     VerbForm{"save", Operands::path_number},   VerbForm{"append", Operands::path_number},
     VerbForm{"patch", Operands::path},         VerbForm{"sneak", Operands::path},
     VerbForm{"hold", Operands::path_number},   VerbForm{"linger", Operands::path_number},
-    VerbForm{"chmod", Operands::path_mode},
-    VerbForm{"touch", Operands::path},         VerbForm{"remove", Operands::path},
-    VerbForm{"mkdir", Operands::path},         VerbForm{"symlink", Operands::path_word},
-    VerbForm{"rename", Operands::path_word},   VerbForm{"swap", Operands::path_word},
-    VerbForm{"to_dir", Operands::path},        VerbForm{"to_file", Operands::path},
-    VerbForm{"unpack", Operands::path_number}, VerbForm{"ignore", Operands::word},
-    VerbForm{"ambush", Operands::number},      VerbForm{"restore", Operands::path},
-    VerbForm{"drop", Operands::path},          VerbForm{"revert", Operands::path},
-    VerbForm{"cut", Operands::peer},           VerbForm{"mute", Operands::peer},
-    VerbForm{"mend", Operands::peer},          VerbForm{"reset", Operands::peer},
-    VerbForm{"slow", Operands::peer},          VerbForm{"crash", Operands::number},
-    VerbForm{"power", Operands::number},       VerbForm{"start", Operands::none},
-    VerbForm{"inherit", Operands::peer},
+    VerbForm{"chmod", Operands::path_mode},    VerbForm{"touch", Operands::path},
+    VerbForm{"remove", Operands::path},        VerbForm{"mkdir", Operands::path},
+    VerbForm{"symlink", Operands::path_word},  VerbForm{"rename", Operands::path_word},
+    VerbForm{"swap", Operands::path_word},     VerbForm{"to_dir", Operands::path},
+    VerbForm{"to_file", Operands::path},       VerbForm{"unpack", Operands::path_number},
+    VerbForm{"ignore", Operands::word},        VerbForm{"ambush", Operands::number},
+    VerbForm{"restore", Operands::path},       VerbForm{"drop", Operands::path},
+    VerbForm{"revert", Operands::path},        VerbForm{"cut", Operands::peer},
+    VerbForm{"mute", Operands::peer},          VerbForm{"mend", Operands::peer},
+    VerbForm{"reset", Operands::peer},         VerbForm{"slow", Operands::peer},
+    VerbForm{"crash", Operands::number},       VerbForm{"power", Operands::number},
+    VerbForm{"start", Operands::none},         VerbForm{"inherit", Operands::peer},
     VerbForm{"image", Operands::none},         VerbForm{"rewind", Operands::none},
     VerbForm{"clone", Operands::peer},         VerbForm{"clock", Operands::number},
     VerbForm{"lose", Operands::number},        VerbForm{"full", Operands::number},
@@ -38,13 +46,12 @@ constexpr std::array kVerbs = {
     VerbForm{"glitch", Operands::number},      VerbForm{"rot", Operands::path},
     VerbForm{"leave", Operands::none},         VerbForm{"give_up", Operands::none},
     VerbForm{"take_up", Operands::none},       VerbForm{"evict", Operands::peer},
-    VerbForm{"verify", Operands::none},
-    VerbForm{"wait", Operands::path_number},   VerbForm{"find", Operands::path},
-    VerbForm{"drain", Operands::none},         VerbForm{"resume", Operands::none},
-    VerbForm{"pause", Operands::none},         VerbForm{"unpause", Operands::none},
-    VerbForm{"settle", Operands::none},        VerbForm{"expect", Operands::path_word},
-    VerbForm{"shows", Operands::path_word},    VerbForm{"conflict", Operands::path_word},
-    VerbForm{"conflicts", Operands::number},
+    VerbForm{"verify", Operands::none},        VerbForm{"wait", Operands::path_number},
+    VerbForm{"find", Operands::path},          VerbForm{"drain", Operands::none},
+    VerbForm{"resume", Operands::none},        VerbForm{"pause", Operands::none},
+    VerbForm{"unpause", Operands::none},       VerbForm{"settle", Operands::none},
+    VerbForm{"expect", Operands::path_word},   VerbForm{"shows", Operands::path_word},
+    VerbForm{"conflict", Operands::path_word}, VerbForm{"conflicts", Operands::number},
 };
 static_assert(kVerbs.size() == static_cast<std::size_t>(Verb::conflicts) + 1);
 
@@ -130,7 +137,8 @@ bool read_line(const std::string& line, Schedule& out) {
   }
   if (head.find_first_not_of("0123456789") != std::string::npos) return false;
   Step step;
-  if (!read_step(in, std::strtoull(head.c_str(), nullptr, 10), step) || step.node >= out.nodes) return false;
+  if (!read_step(in, std::strtoull(head.c_str(), nullptr, 10), step) || step.node >= out.nodes)
+    return false;
   if (!out.steps.empty() && step.at_ms < out.steps.back().at_ms) return false;
   out.steps.push_back(std::move(step));
   return true;
@@ -173,9 +181,10 @@ std::string to_text(const Schedule& schedule) {
   std::string out = fmt::format("seed {}\nnodes {}\n", schedule.seed, schedule.nodes);
   Weather w = schedule.weather, usual;
   for (const char* name :
-       {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max", "job_us_max", "watch_us_max",
-        "skew_ms_max", "drift_ppm_max", "ambush_per_mille", "sync_ms", "no_leases", "no_exchange",
-        "late_nodes", "one_near", "together", "owners", "receive_only", "send_only", "modes_end"}) {
+       {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max", "job_us_max",
+        "watch_us_max", "skew_ms_max", "drift_ppm_max", "ambush_per_mille", "sync_ms", "no_leases",
+        "no_exchange", "late_nodes", "one_near", "together", "owners", "receive_only", "send_only",
+        "modes_end"}) {
     if (*weather_field(w, name) != *weather_field(usual, name)) {
       out += fmt::format("weather {} {}\n", name, *weather_field(w, name));
     }
@@ -189,7 +198,8 @@ Result<Schedule> parse_schedule(std::string_view text) {
   std::istringstream lines{std::string(text)};
   std::string line;
   for (int number = 1; std::getline(lines, line); ++number) {
-    if (!read_line(line, out)) return fail(Error::Code::invalid, fmt::format("line {}: {}", number, line));
+    if (!read_line(line, out))
+      return fail(Error::Code::invalid, fmt::format("line {}: {}", number, line));
   }
   return out;
 }

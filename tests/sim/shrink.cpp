@@ -18,12 +18,13 @@ bool still_fails(const Schedule& schedule, const std::string& checker) {
 // Takes out runs of steps, long ones first.
 bool drop_steps(Schedule& schedule, const std::string& checker, std::size_t& runs) {
   bool any = false;
-  for (std::size_t length = std::max<std::size_t>(schedule.steps.size() / 2, 1); length > 0; length /= 2) {
+  for (std::size_t length = std::max<std::size_t>(schedule.steps.size() / 2, 1); length > 0;
+       length /= 2) {
     for (std::size_t at = 0; at < schedule.steps.size() && runs > 0;) {
       Schedule smaller = schedule;
       const auto first = smaller.steps.begin() + static_cast<std::ptrdiff_t>(at);
-      smaller.steps.erase(first,
-                          first + static_cast<std::ptrdiff_t>(std::min(length, smaller.steps.size() - at)));
+      smaller.steps.erase(
+          first, first + static_cast<std::ptrdiff_t>(std::min(length, smaller.steps.size() - at)));
       --runs;
       if (still_fails(smaller, checker))
         schedule = std::move(smaller), any = true;
@@ -45,10 +46,11 @@ void calm_weather(Schedule& schedule, const std::string& checker, std::size_t& r
     if (still_fails(better, checker)) schedule = std::move(better);
   };
   for (const auto field :
-       {&Weather::latency_us_min, &Weather::latency_us_max, &Weather::latency_us_min, &Weather::rate_bytes_ms,
-        &Weather::job_us_max, &Weather::watch_us_max, &Weather::skew_ms_max, &Weather::drift_ppm_max,
-        &Weather::ambush_per_mille, &Weather::sync_ms, &Weather::no_leases, &Weather::no_exchange,
-        &Weather::late_nodes, &Weather::one_near, &Weather::together, &Weather::owners}) {
+       {&Weather::latency_us_min, &Weather::latency_us_max, &Weather::latency_us_min,
+        &Weather::rate_bytes_ms, &Weather::job_us_max, &Weather::watch_us_max,
+        &Weather::skew_ms_max, &Weather::drift_ppm_max, &Weather::ambush_per_mille,
+        &Weather::sync_ms, &Weather::no_leases, &Weather::no_exchange, &Weather::late_nodes,
+        &Weather::one_near, &Weather::together, &Weather::owners}) {
     attempt(field);
   }
   attempt(&Weather::lane_bytes_max);
@@ -89,7 +91,8 @@ std::string report(const Schedule& schedule, std::size_t shrink_runs) {
   out += "shrunk to:\n" + to_text(smaller) + "which gives:\n";
   for (const Violation& v : last.violations) out += fmt::format("  {}: {}\n", v.checker, v.text);
   out += "trace:\n";
-  const std::size_t skip = last.trace.size() > kTraceLinesShown ? last.trace.size() - kTraceLinesShown : 0;
+  const std::size_t skip =
+      last.trace.size() > kTraceLinesShown ? last.trace.size() - kTraceLinesShown : 0;
   for (std::size_t i = 0; i < last.trace.size(); ++i) {
     if (i >= skip)
       out += last.trace[i] + "\n";

@@ -17,15 +17,16 @@ namespace {
 using namespace syncline::sim;
 
 struct Totals {
-  std::uint64_t runs = 0, failures = 0, steps = 0, writes = 0, conflicts = 0, crashes = 0, ambushes = 0, renames = 0,
-                messages = 0, losses = 0;
+  std::uint64_t runs = 0, failures = 0, steps = 0, writes = 0, conflicts = 0, crashes = 0,
+                ambushes = 0, renames = 0, messages = 0, losses = 0;
 
   void add(const Outcome& o) {
     ++runs;
     failures += !o.violations.empty();
     losses += o.stats.losses > 0;
     steps += o.stats.steps, writes += o.stats.writes, conflicts += o.stats.conflicts;
-    crashes += o.stats.crashes, ambushes += o.stats.ambushes, renames += o.stats.renames, messages += o.stats.messages;
+    crashes += o.stats.crashes, ambushes += o.stats.ambushes, renames += o.stats.renames,
+        messages += o.stats.messages;
   }
 };
 
@@ -45,7 +46,8 @@ volatile std::sig_atomic_t interrupted = 0;  // then the totals are printed all 
 
 using Make = std::function<Schedule(std::uint64_t seed)>;
 
-int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double minutes, std::uint64_t failures_max) {
+int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double minutes,
+             std::uint64_t failures_max) {
   using clock = std::chrono::steady_clock;
   const auto begin = clock::now();
   Totals totals;
@@ -61,10 +63,11 @@ int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double 
   }
   const double seconds = std::chrono::duration<double>(clock::now() - begin).count();
   fmt::print(
-      "{} schedules from seed {} in {:.1f} s: {} failed, {} lost something that was not synced when power failed; {} replica steps, {} writes, {} conflicts, {} "
+      "{} schedules from seed {} in {:.1f} s: {} failed, {} lost something that was not synced "
+      "when power failed; {} replica steps, {} writes, {} conflicts, {} "
       "crashes, {} ambushes, {} directories moved, {} messages\n",
-      totals.runs, first, seconds, totals.failures, totals.losses, totals.steps, totals.writes, totals.conflicts,
-      totals.crashes, totals.ambushes, totals.renames, totals.messages);
+      totals.runs, first, seconds, totals.failures, totals.losses, totals.steps, totals.writes,
+      totals.conflicts, totals.crashes, totals.ambushes, totals.renames, totals.messages);
   return totals.failures == 0 ? 0 : 1;
 }
 
@@ -75,13 +78,18 @@ struct Choice {
   bool chosen = false;
 };
 std::array weathers = {
-    Choice{"--rare", "with old images, copied machines, joins, weaker disks, clocks years behind", make_rare_schedule},
+    Choice{"--rare", "with old images, copied machines, joins, weaker disks, clocks years behind",
+           make_rare_schedule},
     Choice{"--wide", "five to seven nodes, not three to five", make_wide_schedule},
-    Choice{"--asking", "with waits, fetch on miss, and nodes and folders out of service", make_asking_schedule},
-    Choice{"--held", "with ignore rules, and nodes that only send or only receive", make_held_schedule},
-    Choice{"--large", "with files that travel as deltas, and are changed in part", make_large_schedule},
+    Choice{"--asking", "with waits, fetch on miss, and nodes and folders out of service",
+           make_asking_schedule},
+    Choice{"--held", "with ignore rules, and nodes that only send or only receive",
+           make_held_schedule},
+    Choice{"--large", "with files that travel as deltas, and are changed in part",
+           make_large_schedule},
     Choice{"--frail", "with files that rot, and disks that fail now and then", make_frail_schedule},
-    Choice{"--members", "with members that leave, are evicted, or join with files of before", make_members_schedule},
+    Choice{"--members", "with members that leave, are evicted, or join with files of before",
+           make_members_schedule},
     Choice{"--outages", "with power that fails again and again", make_outage_schedule},
 };
 
@@ -96,8 +104,11 @@ int main(int argc, char** argv) {
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
   app.add_option("--file", file, "run this schedule");
   app.add_flag("--trace", trace, "print everything that happens, do not shrink");
-  app.add_flag("--fair", fair, "no loss of power, no application that writes in the midst of an apply");
-  app.add_flag("--strict", strict, "count as a failure, too, what had not been synced when power failed and is lost though the disk had kept it");
+  app.add_flag("--fair", fair,
+               "no loss of power, no application that writes in the midst of an apply");
+  app.add_flag("--strict", strict,
+               "count as a failure, too, what had not been synced when power failed and is lost "
+               "though the disk had kept it");
   for (Choice& weather : weathers) app.add_flag(weather.flag, weather.chosen, weather.what);
   app.add_flag("--mixed", mixed, "each of these weathers, and the common one, in turn");
   app.add_option("--from", first, "first seed of many");
@@ -115,8 +126,10 @@ int main(int argc, char** argv) {
   }
   const auto chosen = std::ranges::find(weathers, true, &Choice::chosen);
   const Make make = [&](std::uint64_t number) {
-    const std::size_t turn = mixed ? number % (weathers.size() + 1) : static_cast<std::size_t>(chosen - weathers.begin());
-    Schedule schedule = turn < weathers.size() ? weathers[turn].make(number) : make_schedule(number);
+    const std::size_t turn = mixed ? number % (weathers.size() + 1)
+                                   : static_cast<std::size_t>(chosen - weathers.begin());
+    Schedule schedule =
+        turn < weathers.size() ? weathers[turn].make(number) : make_schedule(number);
     schedule.strict = strict;
     return fair ? make_fair(std::move(schedule)) : schedule;
   };

@@ -18,7 +18,8 @@ void expect_all_hold(std::uint64_t first, Schedule (*make)(std::uint64_t), const
   for (std::uint64_t seed = first; seed < first + kBlock; ++seed) {
     const Schedule schedule = make_fair(make(seed));
     if (simulate(schedule).violations.empty()) continue;
-    ADD_FAILURE() << report(schedule) << "again: scripts/sim --fair " << option << "--seed " << seed;
+    ADD_FAILURE() << report(schedule) << "again: scripts/sim --fair " << option << "--seed "
+                  << seed;
     if (++failures >= 3) return;
   }
 }
@@ -31,32 +32,46 @@ INSTANTIATE_TEST_SUITE_P(Sim, SeedTest, testing::Range<std::uint64_t>(1, 1 + 4 *
 // 20,000 schedules of five nodes and more.
 class WideSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(WideSeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_wide_schedule, "--wide "); }
-INSTANTIATE_TEST_SUITE_P(Sim, WideSeedTest, testing::Range<std::uint64_t>(1, 1 + 40 * kBlock, kBlock));
+TEST_P(WideSeedTest, EveryInvariantHolds) {
+  expect_all_hold(GetParam(), make_wide_schedule, "--wide ");
+}
+INSTANTIATE_TEST_SUITE_P(Sim, WideSeedTest,
+                         testing::Range<std::uint64_t>(1, 1 + 40 * kBlock, kBlock));
 
 // Nodes that are asked things.
 class AskingSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(AskingSeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_asking_schedule, "--asking "); }
-INSTANTIATE_TEST_SUITE_P(Sim, AskingSeedTest, testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
+TEST_P(AskingSeedTest, EveryInvariantHolds) {
+  expect_all_hold(GetParam(), make_asking_schedule, "--asking ");
+}
+INSTANTIATE_TEST_SUITE_P(Sim, AskingSeedTest,
+                         testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
 // Paths that are not synced, and nodes that only send or only receive.
 class HeldSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(HeldSeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_held_schedule, "--held "); }
-INSTANTIATE_TEST_SUITE_P(Sim, HeldSeedTest, testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
+TEST_P(HeldSeedTest, EveryInvariantHolds) {
+  expect_all_hold(GetParam(), make_held_schedule, "--held ");
+}
+INSTANTIATE_TEST_SUITE_P(Sim, HeldSeedTest,
+                         testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
 // Disks that are going bad.
 class FrailSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(FrailSeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_frail_schedule, "--frail "); }
+TEST_P(FrailSeedTest, EveryInvariantHolds) {
+  expect_all_hold(GetParam(), make_frail_schedule, "--frail ");
+}
 INSTANTIATE_TEST_SUITE_P(Sim, FrailSeedTest, testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
 
 // Members that leave, are evicted, or do without the folder for a while.
 class MembersSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(MembersSeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_members_schedule, "--members "); }
-INSTANTIATE_TEST_SUITE_P(Sim, MembersSeedTest, testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
+TEST_P(MembersSeedTest, EveryInvariantHolds) {
+  expect_all_hold(GetParam(), make_members_schedule, "--members ");
+}
+INSTANTIATE_TEST_SUITE_P(Sim, MembersSeedTest,
+                         testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
 
 // A kill -9, and an error of the disk, at every operation of every kind of apply.
 TEST(SweepTest, EveryInvariantHolds) {
@@ -64,7 +79,9 @@ TEST(SweepTest, EveryInvariantHolds) {
     for (const bool exchange : {true, false}) {
       const Outcome outcome = simulate(make_sweep_schedule(fault, exchange));
       for (const Violation& v : outcome.violations)
-        ADD_FAILURE() << (fault == Verb::crash ? "killed" : "failed") << (exchange ? "" : ", without exchange") << ": " << v.checker << ": " << v.text;
+        ADD_FAILURE() << (fault == Verb::crash ? "killed" : "failed")
+                      << (exchange ? "" : ", without exchange") << ": " << v.checker << ": "
+                      << v.text;
     }
   }
 }
@@ -74,14 +91,16 @@ TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
     const Outcome a = simulate(make_schedule(seed)), b = simulate(make_schedule(seed), true);
     EXPECT_EQ(a.trace_hash, b.trace_hash) << "seed " << seed;
     for (const auto make : {make_asking_schedule, make_frail_schedule, make_members_schedule})
-      EXPECT_EQ(simulate(make(seed)).trace_hash, simulate(make(seed)).trace_hash) << "seed " << seed;
+      EXPECT_EQ(simulate(make(seed)).trace_hash, simulate(make(seed)).trace_hash)
+          << "seed " << seed;
   }
   EXPECT_NE(simulate(make_schedule(1)).trace_hash, simulate(make_schedule(2)).trace_hash);
 }
 
 TEST(ScheduleTest, TextReadsBackAsItWas) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    for (const Schedule& schedule : {make_schedule(seed), make_held_schedule(seed), make_frail_schedule(seed), make_members_schedule(seed)}) {
+    for (const Schedule& schedule : {make_schedule(seed), make_held_schedule(seed),
+                                     make_frail_schedule(seed), make_members_schedule(seed)}) {
       const std::string text = to_text(schedule);
       const auto read = parse_schedule(text);
       ASSERT_TRUE(read) << read.error().message;

@@ -15,7 +15,8 @@ constexpr std::uint64_t kSecondUs = 1'000'000;
 constexpr std::uint64_t kConvergeUs = 300 * kSecondUs;  // from healing to one tree
 constexpr std::uint64_t kQuietUs = 12 * kSecondUs;      // longer than any back-off of a replica
 constexpr std::uint64_t kSettleUs = 600 * kSecondUs;
-constexpr std::uint64_t kNewsUs = 30 * kSecondUs;  // until everybody knows what everybody has, where a few are told
+constexpr std::uint64_t kNewsUs =
+    30 * kSecondUs;  // until everybody knows what everybody has, where a few are told
 constexpr unsigned kVerifyRounds = 5;
 constexpr unsigned kSearchRounds = 5;  // until nodes give up bytes that nobody has
 // Liveness in messages: what healing may take, for each write and pair of nodes, plus gossip.
@@ -26,7 +27,8 @@ bool is_gossip(const Message& m) {
          std::holds_alternative<Announce>(m);
 }
 
-// Conflicts are resolved whose bytes no member could find. The first thing that a process says is who it is, and then that.
+// Conflicts are resolved whose bytes no member could find. The first thing that a process says is
+// who it is, and then that.
 class EndedSearches {
  public:
   void take(const LogItem& item) {
@@ -36,7 +38,8 @@ class EndedSearches {
       return;
     }
     const Record& record = std::get<Record>(item);
-    others_ = others_ || record.folder != kClusterFolder || record.path != "actors/" + to_hex(record.dot.actor) || record.dot.seq != 1;
+    others_ = others_ || record.folder != kClusterFolder ||
+              record.path != "actors/" + to_hex(record.dot.actor) || record.dot.seq != 1;
   }
   bool only() const { return !others_ && resolved_ > 0; }
 
@@ -48,21 +51,28 @@ class EndedSearches {
 bool ends_searches(const Message& m) {
   const auto* entries = std::get_if<Entries>(&m);
   EndedSearches seen;
-  if (entries) std::ranges::for_each(entries->items, [&](const Entries::Item& item) { seen.take(item.entry); });
+  if (entries)
+    std::ranges::for_each(entries->items,
+                          [&](const Entries::Item& item) { seen.take(item.entry); });
   return seen.only();
 }
 
 bool only_ended_searches(const Index& index, const VersionVector& since) {
   EndedSearches seen;  // of all: two may resolve the same one, and the log keeps the later
   for (const auto& e : index.vector().entries())
-    std::ranges::for_each(index.log(e.actor, since.get(e.actor), SIZE_MAX, SIZE_MAX), [&](const LogEntry& entry) { seen.take(entry.item); });
+    std::ranges::for_each(index.log(e.actor, since.get(e.actor), SIZE_MAX, SIZE_MAX),
+                          [&](const LogEntry& entry) { seen.take(entry.item); });
   return seen.only();
 }
 
 }  // namespace
 
 Simulator::Simulator(const Schedule& schedule, bool trace)
-    : world_(schedule, trace), network_(world_, schedule.nodes, *this), asks_(world_, nodes_), membership_(world_, network_, nodes_), claims_checked_(schedule.nodes) {
+    : world_(schedule, trace),
+      network_(world_, schedule.nodes, *this),
+      asks_(world_, nodes_),
+      membership_(world_, network_, nodes_),
+      claims_checked_(schedule.nodes) {
   is_overwritten_ = [this](const Index& index, const LogItem& item) {
     const Record* record = std::get_if<Record>(&item);
     const Record& of = record != nullptr ? *record : std::get<Conflict>(item).loser;
@@ -73,23 +83,32 @@ Simulator::Simulator(const Schedule& schedule, bool trace)
         return known && !index.vector().covers(known->dot);
       }
       const auto entry = node->index().get(of.folder, of.path);
-      return entry && entry->live && std::pair(entry->live->hlc.value, entry->live->dot) > std::pair(of.hlc.value, of.dot) && !index.vector().covers(entry->live->dot);
+      return entry && entry->live &&
+             std::pair(entry->live->hlc.value, entry->live->dot) >
+                 std::pair(of.hlc.value, of.dot) &&
+             !index.vector().covers(entry->live->dot);
     });
   };
   for (std::size_t n = 0; n < schedule.nodes; ++n)
     nodes_.push_back(std::make_unique<Node>(world_, n, network_));
-  world_.history.has_heard_of = [this](std::size_t node, const std::string& path) { return nodes_[node]->has_heard_of(path); };
+  world_.history.has_heard_of = [this](std::size_t node, const std::string& path) {
+    return nodes_[node]->has_heard_of(path);
+  };
   for (std::size_t n = 0; n < schedule.nodes; ++n) {
     nodes_[n]->answered = [this, n](const Effect& effect) { asks_.answered(n, effect); };
     nodes_[n]->on_power_loss = [this, n] { asks_.check_durable(n); };
     nodes_[n]->anyone_knows = [this](const Write& write) {
-      return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& node) { return node->knows(write); });
+      return std::any_of(nodes_.begin(), nodes_.end(),
+                         [&](const auto& node) { return node->knows(write); });
     };
     nodes_[n]->others_know = [this, n](const Write& write) {
-      return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& node) { return node != nodes_[n] && node->knows(write); });
+      return std::any_of(nodes_.begin(), nodes_.end(),
+                         [&](const auto& node) { return node != nodes_[n] && node->knows(write); });
     };
     nodes_[n]->anyone_keeps = [this](const Hash128& content) {
-      return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& node) { return node->running() && !node->gone() && node->keeps(content); });
+      return std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& node) {
+        return node->running() && !node->gone() && node->keeps(content);
+      });
     };
   }
 }
@@ -97,7 +116,8 @@ Simulator::Simulator(const Schedule& schedule, bool trace)
 void Simulator::link_up(std::size_t node, std::size_t peer) {
   debts_.forget(node, peer);
   if (nodes_[node]->running()) nodes_[node]->feed(LinkUp{node_id(peer)});
-  if (nodes_[node]->running() && relays_contents(world_.schedule)) nodes_[node]->feed(LinkPath{node_id(peer), 1});
+  if (nodes_[node]->running() && relays_contents(world_.schedule))
+    nodes_[node]->feed(LinkPath{node_id(peer), 1});
 }
 
 void Simulator::link_down(std::size_t node, std::size_t peer) {
@@ -115,7 +135,8 @@ void Simulator::watch(std::size_t from, std::size_t to, const Message& message) 
       dots_.saw(world_, nodes_[from]->name(), item);
       const auto* record = std::get_if<Record>(&item.entry);
       if (record != nullptr && world_.rotten.contains(record->content.hash))
-        world_.violation("rot is not published", fmt::format("n{} tells of {} as it rotted", from, record->path));
+        world_.violation("rot is not published",
+                         fmt::format("n{} tells of {} as it rotted", from, record->path));
     }
   } else if (const auto* want = std::get_if<Want>(&message)) {
     debts_.asked(world_, from, to, *want);
@@ -144,16 +165,21 @@ void Simulator::received(std::size_t node, std::size_t peer, Lane, Bytes message
     ++world_.stats.gossip;
   } else {
     world_.last_activity_us = world_.queue.now_us();
-    const bool search =
-        decoded && (std::holds_alternative<Want>(*decoded) || std::holds_alternative<Unavailable>(*decoded));
-    // That a node is counted on again is asked and answered whenever it has caught up, and who goes out of service hears of those who have
-    // all when they have, as who waits for a version hears that it is durable only once the disk has it: no change is behind it.
-    const bool clock = decoded && std::holds_alternative<Hello>(*decoded) && world_.weather.drift_ppm_max > 0;  // it has drifted far enough to say so
-    const bool handshake = decoded && (clock || std::holds_alternative<Lookup>(*decoded) || std::holds_alternative<LookupAnswer>(*decoded) ||
-                                       std::holds_alternative<Settled>(*decoded) || std::holds_alternative<ProbeAnswer>(*decoded));
-    if (quiescent_ && !handshake && !((search || (decoded && ends_searches(*decoded))) && bytes_gone_)) {
-      world_.violation("quiescence", fmt::format("n{} told n{} when nothing had changed: {}", peer, node,
-                                                 message_text(message)));
+    const bool search = decoded && (std::holds_alternative<Want>(*decoded) ||
+                                    std::holds_alternative<Unavailable>(*decoded));
+    // That a node is counted on again is asked and answered whenever it has caught up, and who goes
+    // out of service hears of those who have all when they have, as who waits for a version hears
+    // that it is durable only once the disk has it: no change is behind it.
+    const bool clock = decoded && std::holds_alternative<Hello>(*decoded) &&
+                       world_.weather.drift_ppm_max > 0;  // it has drifted far enough to say so
+    const bool handshake = decoded && (clock || std::holds_alternative<Lookup>(*decoded) ||
+                                       std::holds_alternative<LookupAnswer>(*decoded) ||
+                                       std::holds_alternative<Settled>(*decoded) ||
+                                       std::holds_alternative<ProbeAnswer>(*decoded));
+    if (quiescent_ && !handshake &&
+        !((search || (decoded && ends_searches(*decoded))) && bytes_gone_)) {
+      world_.violation("quiescence", fmt::format("n{} told n{} when nothing had changed: {}", peer,
+                                                 node, message_text(message)));
     }
   }
   nodes_[node]->feed(Received{node_id(peer), std::move(message)});
@@ -164,12 +190,18 @@ void Simulator::received(std::size_t node, std::size_t peer, Lane, Bytes message
 void Simulator::perform(const Step& step) {
   Node& node = *nodes_[step.node];
   world_.trace("==== " + to_text(step));
-  // Stamps as new as the look would hide what has rotted elsewhere (ARCHITECTURE.md, Known to fail).
+  // Stamps as new as the look would hide what has rotted elsewhere (ARCHITECTURE.md, Known to
+  // fail).
   constexpr std::int64_t together_ms = 1000;
-  const bool hides = (step.verb == Verb::chmod || step.verb == Verb::touch) && std::ranges::any_of(world_.schedule.steps, [&](const Step& s) {
-    return s.verb == Verb::verify && std::abs(static_cast<std::int64_t>(s.at_ms) - static_cast<std::int64_t>(step.at_ms)) < together_ms;
-  });
-  if (hides && std::ranges::any_of(nodes_, [&](const auto& n) { return n->touches_rot(step.path); })) return;
+  const bool hides = (step.verb == Verb::chmod || step.verb == Verb::touch) &&
+                     std::ranges::any_of(world_.schedule.steps, [&](const Step& s) {
+                       return s.verb == Verb::verify &&
+                              std::abs(static_cast<std::int64_t>(s.at_ms) -
+                                       static_cast<std::int64_t>(step.at_ms)) < together_ms;
+                     });
+  if (hides &&
+      std::ranges::any_of(nodes_, [&](const auto& n) { return n->touches_rot(step.path); }))
+    return;
   if (Application::does(step.verb)) return node.run_application(step);
   if (Asks::does(step.verb)) return asks_.perform(step);
   if (Membership::does(step.verb)) return membership_.perform(step);
@@ -244,7 +276,8 @@ void Simulator::perform(const Step& step) {
 void Simulator::settle() {
   const std::uint64_t begin = world_.queue.now_us();
   world_.last_activity_us = begin;
-  while (world_.queue.now_us() < world_.last_activity_us + kQuietUs || network_.carries_contents()) {
+  while (world_.queue.now_us() < world_.last_activity_us + kQuietUs ||
+         network_.carries_contents()) {
     world_.queue.run_until(world_.queue.now_us() + kSecondUs / 4);
     if (world_.queue.now_us() < begin + kSettleUs) continue;
     world_.violation("liveness", "does not settle");
@@ -294,8 +327,9 @@ std::vector<Node*> Simulator::members() const {
 bool Simulator::together() const {
   const std::vector<Node*> all = members();
   return membership_.is_settled() && std::all_of(all.begin(), all.end(), [this](const Node* node) {
-    return node->idle() && node->pending() == 0 && node->vector() == nodes_.front()->vector();
-  });
+           return node->idle() && node->pending() == 0 &&
+                  node->vector() == nodes_.front()->vector();
+         });
 }
 
 void Simulator::heal() {
@@ -306,7 +340,8 @@ void Simulator::heal() {
     if (world_.weather.modes_end != 0) node->end_mode();
     node->heal();
   }
-  world_.queue.run_until(world_.queue.now_us() + 15 * kSecondUs);  // lost events, crashes under way, busy files
+  world_.queue.run_until(world_.queue.now_us() +
+                         15 * kSecondUs);  // lost events, crashes under way, busy files
   for (const auto& node : nodes_) {
     node->heal();
     node->rescan();
@@ -325,8 +360,9 @@ bool Simulator::converge(std::uint64_t begin) {
     if (world_.queue.now_us() > begin + kConvergeUs) {
       std::string why;
       for (const auto& node : nodes_) why += "\n    " + node->why_busy();
-      world_.violation(have_bytes ? "liveness" : "restorable conflicts",
-                       fmt::format("not together {} s after healing:{}", kConvergeUs / kSecondUs, why));
+      world_.violation(
+          have_bytes ? "liveness" : "restorable conflicts",
+          fmt::format("not together {} s after healing:{}", kConvergeUs / kSecondUs, why));
       return false;
     }
   }
@@ -341,10 +377,14 @@ void Simulator::mend_rot() {
     for (const auto& node : nodes_) node->verify();
     world_.queue.run_until(begin + 5 * kSecondUs);
     if (!converge(begin)) return;
-    const bool rotten = std::any_of(nodes_.begin(), nodes_.end(), [](const auto& node) { return !node->gone() && node->has_rot(); });
+    const bool rotten = std::any_of(nodes_.begin(), nodes_.end(), [](const auto& node) {
+      return !node->gone() && node->has_rot();
+    });
     if (world_.stats.damaged == damaged && !rotten) return;
   }
-  world_.violation("rot is repaired", fmt::format("something is damaged still after {} rounds of verify", kVerifyRounds));
+  world_.violation(
+      "rot is repaired",
+      fmt::format("something is damaged still after {} rounds of verify", kVerifyRounds));
 }
 
 void Simulator::heal_and_converge() {
@@ -357,7 +397,8 @@ void Simulator::heal_and_converge() {
   const std::uint64_t bound = kMessagesPerPair * nodes_.size() * nodes_.size() +
                               kMessagesPerWrite * nodes_.size() * world_.history.writes().size();
   if (took > bound)
-    world_.violation("liveness", fmt::format("{} messages after healing, more than {}", took, bound));
+    world_.violation("liveness",
+                     fmt::format("{} messages after healing, more than {}", took, bound));
   if (!world_.rotten.empty()) mend_rot();
 }
 
@@ -373,8 +414,10 @@ void Simulator::check_quiescence() {
   world_.queue.run_until(world_.queue.now_us() + kQuietUs);
   for (std::size_t n = 0; n < all.size(); ++n) {
     if (all[n]->running() && all[n]->vector() == before[n]) continue;
-    if (all[n]->running() && bytes_gone_ && only_ended_searches(all[n]->index(), before[n])) continue;
-    world_.violation("quiescence", fmt::format("{} made a version when nothing had changed", all[n]->name()));
+    if (all[n]->running() && bytes_gone_ && only_ended_searches(all[n]->index(), before[n]))
+      continue;
+    world_.violation("quiescence",
+                     fmt::format("{} made a version when nothing had changed", all[n]->name()));
   }
 }
 
@@ -397,19 +440,25 @@ Outcome Simulator::run() {
   if (world_.violations.empty()) {
     const auto nodes = views();
     check_all(world_, nodes);
-    for (const Node* node : members()) dots_.check_claims(world_, node->name(), node->index(), is_overwritten_);
+    for (const Node* node : members())
+      dots_.check_claims(world_, node->name(), node->index(), is_overwritten_);
     membership_.check();
     for (Node* node : members()) {
       for (const std::string& path : node->given_away())
-        world_.violation("files belong to the site", fmt::format("{}: {} does not", node->name(), path));
+        world_.violation("files belong to the site",
+                         fmt::format("{}: {} does not", node->name(), path));
     }
     for (const ConflictView& c : nodes.front().conflicts) world_.stats.conflicts += !c.resolved;
   }
   if (world_.violations.empty()) check_quiescence();
-  const auto searches = [](const auto& node) { return node->running() && node->searches_in_vain(); };
-  for (unsigned round = 0; round < kSearchRounds && std::any_of(nodes_.begin(), nodes_.end(), searches); ++round)
+  const auto searches = [](const auto& node) {
+    return node->running() && node->searches_in_vain();
+  };
+  for (unsigned round = 0;
+       round < kSearchRounds && std::any_of(nodes_.begin(), nodes_.end(), searches); ++round)
     world_.queue.run_until(world_.queue.now_us() + kNewsUs);
-  if (world_.weather.one_near != 0 || bytes_gone_) world_.queue.run_until(world_.queue.now_us() + kNewsUs);  // one may just have ended
+  if (world_.weather.one_near != 0 || bytes_gone_)
+    world_.queue.run_until(world_.queue.now_us() + kNewsUs);  // one may just have ended
   if (world_.violations.empty()) check_quiet_status(world_, nodes_);
   const std::size_t bound = std::max<std::size_t>(world_.weather.lane_bytes_max, 16 << 20);
   if (network_.queued_bytes_max() > bound)

@@ -24,16 +24,20 @@ void check_status(World& world, const std::vector<std::unique_ptr<Node>>& nodes)
     for (const PeerView& view : node->replica().peers()) {
       for (const auto& peer : nodes) {
         // A peer whose disk was set back has had more than it has.
-        if (node_id(peer->number()) != view.node || !peer->running() || peer->power_losses() + peer->images() > 0) continue;
+        if (node_id(peer->number()) != view.node || !peer->running() ||
+            peer->power_losses() + peer->images() > 0)
+          continue;
         const std::uint64_t lacks = missing(node->vector(), peer->vector());
         if (view.behind >= lacks) continue;
-        world.violation("honest status", fmt::format("{} says that {} lacks {} versions of its own, and it lacks {}", node->name(), peer->name(),
-                                                     view.behind, lacks));
+        world.violation("honest status",
+                        fmt::format("{} says that {} lacks {} versions of its own, and it lacks {}",
+                                    node->name(), peer->name(), view.behind, lacks));
       }
     }
     for (const TransferView& transfer : node->replica().transfers()) {
       if (transfer.done > transfer.size)
-        world.violation("honest status", fmt::format("{} has {} of {} bytes of {}", node->name(), transfer.done, transfer.size, transfer.path));
+        world.violation("honest status", fmt::format("{} has {} of {} bytes of {}", node->name(),
+                                                     transfer.done, transfer.size, transfer.path));
     }
   }
 }
@@ -43,19 +47,24 @@ void check_quiet_status(World& world, const std::vector<std::unique_ptr<Node>>& 
     if (!node->running() || node->gone()) continue;
     for (const PeerView& view : node->replica().peers()) {
       if (view.linked && view.behind == 0 && view.ahead == 0) continue;
-      world.violation("honest status", fmt::format("{} says {} of a peer: {} behind, {} ahead", node->name(), view.linked ? "linked" : "not linked",
-                                                   view.behind, view.ahead));
+      world.violation("honest status",
+                      fmt::format("{} says {} of a peer: {} behind, {} ahead", node->name(),
+                                  view.linked ? "linked" : "not linked", view.behind, view.ahead));
     }
     for (const TransferView& transfer : node->replica().transfers())
-      world.violation("honest status", fmt::format("{} still speaks of a transfer of {}", node->name(), transfer.path));
+      world.violation("honest status", fmt::format("{} still speaks of a transfer of {}",
+                                                   node->name(), transfer.path));
     for (const ProblemView& problem : node->replica().problems()) {
       if (problem.path == kIgnoreFile) continue;  // torn by a loss of power, and so it stays
-      world.violation("honest status", fmt::format("{} still has a problem: {}: {}", node->name(), problem.path, problem.text));
+      world.violation("honest status", fmt::format("{} still has a problem: {}: {}", node->name(),
+                                                   problem.path, problem.text));
     }
     if (const std::string why = node->replica().folder_stopped(1); !why.empty())
-      world.violation("honest status", fmt::format("{} says that its folder is stopped: {}", node->name(), why));
+      world.violation("honest status",
+                      fmt::format("{} says that its folder is stopped: {}", node->name(), why));
     if (const auto state = node->replica().readiness().state; state != Readiness::State::ready)
-      world.violation("honest status", fmt::format("{} is not ready: {}", node->name(), node->replica().readiness().reason));
+      world.violation("honest status", fmt::format("{} is not ready: {}", node->name(),
+                                                   node->replica().readiness().reason));
   }
 }
 

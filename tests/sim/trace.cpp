@@ -7,20 +7,26 @@
 namespace syncline::sim {
 namespace {
 
-std::string dot_text(const Dot& dot) { return fmt::format("{}:{}", to_hex(dot.actor).substr(0, 4), dot.seq); }
+std::string dot_text(const Dot& dot) {
+  return fmt::format("{}:{}", to_hex(dot.actor).substr(0, 4), dot.seq);
+}
 
 std::string vector_text(const VersionVector& v) {
   std::string out;
-  for (const auto& e : v.entries()) out.append(out.empty() ? "" : " ").append(dot_text({e.actor, e.seq}));
+  for (const auto& e : v.entries())
+    out.append(out.empty() ? "" : " ").append(dot_text({e.actor, e.seq}));
   return fmt::format("{{{}}}", out);
 }
 
 std::string short_hash(const Hash128& hash) { return to_hex(hash).substr(0, 8); }
 
-std::string peer_text(const NodeId& node) { return fmt::format("n{}", node.bytes[0] * 256 + node.bytes[1]); }
+std::string peer_text(const NodeId& node) {
+  return fmt::format("n{}", node.bytes[0] * 256 + node.bytes[1]);
+}
 
 std::string state_text(Observation::State state) {
-  constexpr const char* names[] = {"unchanged", "present", "absent", "busy", "unsupported", "failed"};
+  constexpr const char* names[] = {"unchanged", "present",     "absent",
+                                   "busy",      "unsupported", "failed"};
   return names[static_cast<std::size_t>(state)];
 }
 
@@ -39,7 +45,8 @@ struct MessageText {
     return out;
   }
   std::string operator()(const Entries& m) const {
-    std::string out = fmt::format("Entries {} ({}..{}]", to_hex(m.actor).substr(0, 4), m.after, m.upto);
+    std::string out =
+        fmt::format("Entries {} ({}..{}]", to_hex(m.actor).substr(0, 4), m.after, m.upto);
     for (const auto& i : m.items) {
       out += "; " + std::visit([](const auto& e) { return to_text(e); }, i.entry);
       if (i.attachment) out += fmt::format(" +{}", i.attachment->bytes.size());
@@ -49,14 +56,19 @@ struct MessageText {
   std::string operator()(const Want& m) const {
     std::string out = "Want";
     for (const auto& i : m.items)
-      out += fmt::format(" #{} {} {} at {}+{}", i.id, i.path, short_hash(i.hash), i.offset, i.length);
+      out +=
+          fmt::format(" #{} {} {} at {}+{}", i.id, i.path, short_hash(i.hash), i.offset, i.length);
     return out;
   }
   std::string operator()(const Piece& m) const {
     return fmt::format("Piece #{} {} of {}", m.id, m.bytes.size(), m.total);
   }
-  std::string operator()(const Unavailable& m) const { return fmt::format("Unavailable #{}", m.id); }
-  std::string operator()(const Refusal& m) const { return fmt::format("Refusal, ahead {} ms", m.ahead_ms); }
+  std::string operator()(const Unavailable& m) const {
+    return fmt::format("Unavailable #{}", m.id);
+  }
+  std::string operator()(const Refusal& m) const {
+    return fmt::format("Refusal, ahead {} ms", m.ahead_ms);
+  }
   template <class M>
   std::string operator()(const M&) const {
     return "other message";
@@ -65,26 +77,42 @@ struct MessageText {
 
 struct JobText {
   std::string operator()(const ApplyJob& j) const {
-    return fmt::format("apply {} {}{} expecting {}", j.request.path, to_text(j.request.content), j.request.from.empty() ? "" : " moved from " + j.request.from,
+    return fmt::format("apply {} {}{} expecting {}", j.request.path, to_text(j.request.content),
+                       j.request.from.empty() ? "" : " moved from " + j.request.from,
                        to_text(j.request.expect.content));
   }
   std::string operator()(const ReadJob& j) const {
     return fmt::format("read {} {}+{}", j.path, j.offset, j.size);
   }
-  std::string operator()(const StageProgressJob& j) const { return "stage progress " + short_hash(j.hash); }
-  std::string operator()(const StageWriteJob& j) const {
-    return fmt::format("stage {} at {}, {} pieces", short_hash(j.hash), j.pieces.front().first, j.pieces.size());
+  std::string operator()(const StageProgressJob& j) const {
+    return "stage progress " + short_hash(j.hash);
   }
-  std::string operator()(const StageFinishJob& j) const { return "stage finish " + short_hash(j.hash); }
+  std::string operator()(const StageWriteJob& j) const {
+    return fmt::format("stage {} at {}, {} pieces", short_hash(j.hash), j.pieces.front().first,
+                       j.pieces.size());
+  }
+  std::string operator()(const StageFinishJob& j) const {
+    return "stage finish " + short_hash(j.hash);
+  }
   std::string operator()(const StageCopyJob& j) const {
     return fmt::format("stage copy {} from \"{}\"", short_hash(j.hash), j.from);
   }
-  std::string operator()(const StageDeltaJob& j) const { return "stage delta " + short_hash(j.hash); }
-  std::string operator()(const StageVersionJob& j) const { return "keep version " + short_hash(j.hash); }
-  std::string operator()(const StageDropJob& j) const { return "drop staged " + short_hash(j.hash); }
+  std::string operator()(const StageDeltaJob& j) const {
+    return "stage delta " + short_hash(j.hash);
+  }
+  std::string operator()(const StageVersionJob& j) const {
+    return "keep version " + short_hash(j.hash);
+  }
+  std::string operator()(const StageDropJob& j) const {
+    return "drop staged " + short_hash(j.hash);
+  }
   std::string operator()(const RoomJob& j) const { return fmt::format("room for {}", j.bytes); }
-  std::string operator()(const HasVersionJob& j) const { return "has version " + short_hash(j.hash); }
-  std::string operator()(const DropVersionJob& j) const { return "drop version " + short_hash(j.hash); }
+  std::string operator()(const HasVersionJob& j) const {
+    return "has version " + short_hash(j.hash);
+  }
+  std::string operator()(const DropVersionJob& j) const {
+    return "drop version " + short_hash(j.hash);
+  }
   std::string operator()(const MakeDeltaJob& j) const { return "make delta " + j.path; }
   std::string operator()(const RestoreTimeJob& j) const {
     return fmt::format("restore time {} {}", j.path, j.mtime_ns);
@@ -131,8 +159,9 @@ std::string message_text(BytesView message) {
 std::string to_text(const FileOutcome& outcome) {
   struct Text {
     std::string operator()(const ApplyResult& r) const {
-      constexpr const char* names[] = {"applied",    "changed", "busy",        "not_empty", "blocked",
-                                       "no_content", "full",    "unsupported", "failed"};
+      constexpr const char* names[] = {"applied",   "changed",     "busy",
+                                       "not_empty", "blocked",     "no_content",
+                                       "full",      "unsupported", "failed"};
       std::string out =
           fmt::format("{} {}", names[static_cast<std::size_t>(r.outcome)], to_text(r.disk.content));
       if (r.displaced) out += ", displaced " + to_text(r.displaced->content);
@@ -142,13 +171,19 @@ std::string to_text(const FileOutcome& outcome) {
     std::string operator()(const Result<SharedBytes>& r) const {
       return r ? fmt::format("{} bytes", r->size()) : error_text(r.error());
     }
-    std::string operator()(const StageProgress& r) const { return fmt::format("{} staged", r.have_bytes); }
-    std::string operator()(const Result<Staged>& r) const { return r ? "ok" : error_text(r.error()); }
+    std::string operator()(const StageProgress& r) const {
+      return fmt::format("{} staged", r.have_bytes);
+    }
+    std::string operator()(const Result<Staged>& r) const {
+      return r ? "ok" : error_text(r.error());
+    }
     std::string operator()(bool r) const { return r ? "yes" : "no"; }
     std::string operator()(const Result<Fingerprint>& r) const {
       return r ? fmt::format("mtime {}", r->mtime_ns) : error_text(r.error());
     }
-    std::string operator()(const Result<std::uint64_t>& r) const { return r ? fmt::format("{} free", *r) : error_text(r.error()); }
+    std::string operator()(const Result<std::uint64_t>& r) const {
+      return r ? fmt::format("{} free", *r) : error_text(r.error());
+    }
   };
   return std::visit(Text{}, outcome);
 }
@@ -156,17 +191,22 @@ std::string to_text(const FileOutcome& outcome) {
 std::string to_text(const Event& event, const World&) {
   struct Text {
     std::string operator()(const LinkUp& e) const { return "link up " + peer_text(e.peer); }
-    std::string operator()(const LinkPath& e) const { return fmt::format("{} is {} ms away", peer_text(e.peer), e.rtt_ms); }
+    std::string operator()(const LinkPath& e) const {
+      return fmt::format("{} is {} ms away", peer_text(e.peer), e.rtt_ms);
+    }
     std::string operator()(const LinkDown& e) const { return "link down " + peer_text(e.peer); }
     std::string operator()(const Received& e) const {
       return fmt::format("{}: {}", peer_text(e.peer), message_text(e.message));
     }
-    std::string operator()(const SendRefused& e) const { return "send refused " + peer_text(e.peer); }
-    std::string operator()(const LaneWritable& e) const { return "lane writable " + peer_text(e.peer); }
+    std::string operator()(const SendRefused& e) const {
+      return "send refused " + peer_text(e.peer);
+    }
+    std::string operator()(const LaneWritable& e) const {
+      return "lane writable " + peer_text(e.peer);
+    }
     std::string operator()(const Observed& e) const {
       const Observation& o = e.observation;
-      return fmt::format("observed {} {} {} inode {} ctime {} {}", o.path,
-                         state_text(o.state),
+      return fmt::format("observed {} {} {} inode {} ctime {} {}", o.path, state_text(o.state),
                          o.state == Observation::State::present ? to_text(o.disk.content) : "",
                          o.disk.print.inode, o.disk.print.ctime_ns, o.problem);
     }
@@ -176,7 +216,9 @@ std::string to_text(const Event& event, const World&) {
     std::string operator()(const Durable& e) const { return fmt::format("durable {}", e.batch); }
     std::string operator()(const FolderStopped& e) const { return "folder stopped: " + e.reason; }
     std::string operator()(const ScanFinished&) const { return "scan finished"; }
-    std::string operator()(const IgnoreChanged& e) const { return fmt::format("{} ignore rules", e.rules->size()); }
+    std::string operator()(const IgnoreChanged& e) const {
+      return fmt::format("{} ignore rules", e.rules->size());
+    }
     std::string operator()(const WroteLate& e) const {
       return fmt::format("wrote late \"{}\" {}", e.late.path, to_text(e.late.disk.content));
     }

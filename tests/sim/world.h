@@ -38,7 +38,9 @@ class EventQueue {
     std::uint64_t us = 0, number = 0;
     std::function<void()> what;
   };
-  static bool is_later(const Event& a, const Event& b) { return std::pair(a.us, a.number) > std::pair(b.us, b.number); }
+  static bool is_later(const Event& a, const Event& b) {
+    return std::pair(a.us, a.number) > std::pair(b.us, b.number);
+  }
 
   std::uint64_t now_us_ = 0, next_ = 0;
   std::vector<Event> events_;  // a heap, the next first
@@ -52,10 +54,12 @@ struct Violation {
 struct Stats {
   std::uint64_t messages = 0, bytes = 0;  // delivered
   std::uint64_t gossip = 0;               // of them, digests
-  std::uint64_t steps = 0, jobs = 0, applies = 0, looks = 0, crashes = 0, refusals = 0, ambushes = 0, renames = 0, damaged = 0;
+  std::uint64_t steps = 0, jobs = 0, applies = 0, looks = 0, crashes = 0, refusals = 0,
+                ambushes = 0, renames = 0, damaged = 0;
   std::uint64_t converged_us = 0;  // from the end of the schedule
   std::uint64_t writes = 0, conflicts = 0;
-  std::uint64_t losses = 0;  // of what had not been synced when power failed, though the disk had kept it
+  std::uint64_t losses =
+      0;  // of what had not been synced when power failed, though the disk had kept it
 };
 
 // What all parts of one simulation share.
@@ -68,7 +72,8 @@ struct World {
   void mix(std::uint64_t value) { trace_hash = (trace_hash ^ value) * 0x100000001b3; }
   void mix(std::string_view bytes);
   void violation(std::string checker, std::string text);
-  // Of what became of `write`: a loss where it need not have outlived a loss of power, unless the schedule is strict.
+  // Of what became of `write`: a loss where it need not have outlived a loss of power, unless the
+  // schedule is strict.
   void judge(const Write& write, std::string checker, std::string text);
 
   const Schedule& schedule;

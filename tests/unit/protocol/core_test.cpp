@@ -1,4 +1,5 @@
-// The rules of the data model by example; tests/unit/protocol/laws_property.cpp has them for any values.
+// The rules of the data model by example; tests/unit/protocol/laws_property.cpp has them for any
+// values.
 #include <gtest/gtest.h>
 
 #include "protocol/codec.h"
@@ -15,17 +16,21 @@ ActorId actor(char c) {
   return a;
 }
 
-Record version(char who, std::uint64_t seq, std::uint64_t hlc, Kind kind = Kind::file, char bytes = 'x') {
+Record version(char who, std::uint64_t seq, std::uint64_t hlc, Kind kind = Kind::file,
+               char bytes = 'x') {
   Record r;
   r.folder = 1, r.path = "p", r.dot = {actor(who), seq}, r.hlc = {hlc};
   r.content.kind = kind;
-  if (kind == Kind::file) r.content.hash.bytes.fill(static_cast<std::uint8_t>(bytes)), r.content.size = 1;
+  if (kind == Kind::file)
+    r.content.hash.bytes.fill(static_cast<std::uint8_t>(bytes)), r.content.size = 1;
   return r;
 }
 
 TEST(Path, CanonicalOnly) {
-  for (const char* good : {"a", "a/b", "a b", "\xff\xfe", "a/.hidden", "...", ".", "a\nb"}) EXPECT_TRUE(is_canonical_path(good)) << good;
-  for (const char* bad : {"", "/a", "a/", "a//b", "..", "a/../b", "a/.", "./a", "a/.."}) EXPECT_FALSE(is_canonical_path(bad)) << bad;
+  for (const char* good : {"a", "a/b", "a b", "\xff\xfe", "a/.hidden", "...", ".", "a\nb"})
+    EXPECT_TRUE(is_canonical_path(good)) << good;
+  for (const char* bad : {"", "/a", "a/", "a//b", "..", "a/../b", "a/.", "./a", "a/.."})
+    EXPECT_FALSE(is_canonical_path(bad)) << bad;
   EXPECT_FALSE(is_canonical_path(std::string("a\0b", 3)));
   EXPECT_TRUE(is_canonical_path(std::string(limits::name_bytes, 'n')));
   EXPECT_FALSE(is_canonical_path(std::string(limits::name_bytes + 1, 'n')));
@@ -49,7 +54,8 @@ TEST(Merge, DeleteAgainstEditObeysTheSameOrder) {
   const Record edit = version('a', 1, 10), tombstone = version('b', 1, 20, Kind::deleted);
   EXPECT_EQ(merge(edit, tombstone), (Merged{true, true}));  // the edit's bytes are kept
   const Record later_edit = version('a', 2, 30);
-  EXPECT_EQ(merge(tombstone, later_edit), (Merged{true, false}));  // a tombstone has nothing to keep
+  EXPECT_EQ(merge(tombstone, later_edit),
+            (Merged{true, false}));  // a tombstone has nothing to keep
 }
 
 TEST(Merge, DirectoriesAreNeverWorthAConflict) {
@@ -58,14 +64,17 @@ TEST(Merge, DirectoriesAreNeverWorthAConflict) {
 }
 
 TEST(Codec, VarintHasOneEncodingPerValue) {
-  for (const std::uint64_t v : {std::uint64_t{0}, std::uint64_t{127}, std::uint64_t{128}, UINT64_MAX}) {
+  for (const std::uint64_t v :
+       {std::uint64_t{0}, std::uint64_t{127}, std::uint64_t{128}, UINT64_MAX}) {
     Writer w;
     w.varint(v);
     Reader r(w.data());
     EXPECT_EQ(r.varint(), v);
     EXPECT_TRUE(r.done());
   }
-  for (const BytesView bad : {BytesView("\x80\x00", 2), BytesView("\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02", 10), BytesView("\x80", 1)}) {
+  for (const BytesView bad :
+       {BytesView("\x80\x00", 2), BytesView("\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02", 10),
+        BytesView("\x80", 1)}) {
     Reader r(bad);
     r.varint();
     EXPECT_FALSE(r.ok());

@@ -35,7 +35,16 @@ using Tree = std::map<std::string, bool>;  // path -> is a directory
 
 // Few letters, so that names and patterns meet.
 std::string any_name() {
-  const auto letter = rc::gen::weightedElement<char>({{8, 'a'}, {8, 'b'}, {3, '.'}, {2, 'c'}, {1, '['}, {1, ']'}, {1, '*'}, {1, '\\'}, {1, '!'}, {1, '-'}});
+  const auto letter = rc::gen::weightedElement<char>({{8, 'a'},
+                                                      {8, 'b'},
+                                                      {3, '.'},
+                                                      {2, 'c'},
+                                                      {1, '['},
+                                                      {1, ']'},
+                                                      {1, '*'},
+                                                      {1, '\\'},
+                                                      {1, '!'},
+                                                      {1, '-'}});
   std::string name = *rc::gen::container<std::string>(*rc::gen::inRange<std::size_t>(1, 4), letter);
   return name == "." || name == ".." ? "a" : name;
 }
@@ -57,8 +66,10 @@ Tree any_tree() {
 
 std::string any_rule() {
   const auto piece = rc::gen::weightedElement<std::string>(
-      {{8, "a"}, {8, "b"}, {2, "c"}, {3, "."}, {6, "*"}, {3, "**"}, {2, "***"}, {3, "?"}, {6, "/"}, {2, "[ab]"}, {2, "[!a]"},
-       {1, "[^b-z]"}, {1, "[[:alpha:]]"}, {1, "[a"}, {1, "[]]"}, {1, "[[:x]"}, {1, "\\"}, {1, "!"}, {1, "-"}, {1, "]"}});
+      {{8, "a"},     {8, "b"},      {2, "c"},           {3, "."},  {6, "*"},
+       {3, "**"},    {2, "***"},    {3, "?"},           {6, "/"},  {2, "[ab]"},
+       {2, "[!a]"},  {1, "[^b-z]"}, {1, "[[:alpha:]]"}, {1, "[a"}, {1, "[]]"},
+       {1, "[[:x]"}, {1, "\\"},     {1, "!"},           {1, "-"},  {1, "]"}});
   std::string pattern;
   const auto pieces = *rc::gen::inRange(1, 6);
   for (int i = 0; i < pieces; ++i) pattern += *piece;
@@ -66,7 +77,8 @@ std::string any_rule() {
   if (pattern == "!") prefix.clear();  // rsync's versions differ about "- !"
   const std::string anchor = *rc::gen::weightedElement<std::string>({{3, ""}, {1, "/"}});
   const std::string end = *rc::gen::weightedElement<std::string>({{4, ""}, {1, "/"}, {1, "/***"}});
-  return *rc::gen::weightedElement<std::string>({{20, prefix + anchor + pattern + end}, {1, "!"}, {1, "# a"}});
+  return *rc::gen::weightedElement<std::string>(
+      {{20, prefix + anchor + pattern + end}, {1, "!"}, {1, "# a"}});
 }
 
 void make(const Tree& tree, const fs::path& root) {
@@ -81,8 +93,8 @@ void make(const Tree& tree, const fs::path& root) {
 
 // What rsync would copy.
 std::set<std::string> copied(const fs::path& root, const fs::path& rules) {
-  const std::string command = "rsync -an --exclude-from=" + rules.string() + " --out-format=%n " + root.string() + "/ " +
-                              root.string() + ".to/";
+  const std::string command = "rsync -an --exclude-from=" + rules.string() + " --out-format=%n " +
+                              root.string() + "/ " + root.string() + ".to/";
   std::FILE* out = popen(command.c_str(), "r");
   RC_ASSERT(out != nullptr);
   std::set<std::string> paths;
@@ -115,7 +127,9 @@ RC_GTEST_PROP(IgnoreProperty, DecidesAsRsyncDoes, ()) {
   for (const auto& [path, directory] : tree)
     if (!rules.ignores(path, directory)) ours.insert(path);
   RC_LOG() << "rules:\n" << text;
-  RC_TAG(tree.size() == ours.size() ? "nothing ignored" : ours.empty() ? "all ignored" : "some ignored");
+  RC_TAG(tree.size() == ours.size() ? "nothing ignored"
+         : ours.empty()             ? "all ignored"
+                                    : "some ignored");
   RC_ASSERT(ours == theirs);
 }
 

@@ -26,7 +26,8 @@ class IgnoreCases : public ::testing::TestWithParam<Case> {};
 TEST_P(IgnoreCases, are_as_the_manual_page_says) {
   const Case& c = GetParam();
   EXPECT_EQ(ignores(c.rules, c.path, c.directory), c.ignored)
-      << "rules:\n" << c.rules << "\npath: " << c.path << (c.directory ? "/" : "");
+      << "rules:\n"
+      << c.rules << "\npath: " << c.path << (c.directory ? "/" : "");
 }
 
 constexpr Case kCases[] = {
@@ -55,7 +56,8 @@ constexpr Case kCases[] = {
     {"+ */\n+ *.jpg\n- *", "d", true, false},
     {"+ */\n+ *.jpg\n- *", "d/a.jpg", false, false},
     {"+ */\n+ *.jpg\n- *", "d/a.png", false, true},
-    {"- /d/\n+ /d/keep", "d/keep", false, true},  // nothing below an excluded directory is looked at
+    {"- /d/\n+ /d/keep", "d/keep", false,
+     true},  // nothing below an excluded directory is looked at
     {"a\n!\nb", "a", false, false},
     {"a\n!\nb", "b", false, true},
     {"# a\n; b\n\nc\r\n", "c", false, true},
@@ -71,7 +73,7 @@ constexpr Case kCases[] = {
     {"a\\b", "a\\b", false, true},  // no wildcard: the backslash is itself
     {"*", ".synclineignore", false, false},
     {"*", ".", true, false},
-    {"*", "", true, false},  // the root, as the watcher has it
+    {"*", "", true, false},           // the root, as the watcher has it
     {"", "a/.syncline", true, true},  // another node's own, or a copy of it
     {"+ *", "a/.syncline/versions/x", false, true},
     {"", "a.syncline/.synclines", false, false},
@@ -79,20 +81,24 @@ constexpr Case kCases[] = {
 INSTANTIATE_TEST_SUITE_P(Manual, IgnoreCases, ::testing::ValuesIn(kCases));
 
 TEST(Ignore, a_malformed_rule_is_one_line_and_the_rest_holds) {
-  const IgnoreRules rules = IgnoreRules::parse("*.tmp\n[a\n\na//b\n+ \n/\nx*\\\n[[:smile:]]\n*.bak\n");
+  const IgnoreRules rules =
+      IgnoreRules::parse("*.tmp\n[a\n\na//b\n+ \n/\nx*\\\n[[:smile:]]\n*.bak\n");
   EXPECT_EQ(rules.size(), 2u);
   EXPECT_TRUE(rules.ignores("a.tmp", false));
   EXPECT_TRUE(rules.ignores("a.bak", false));
   ASSERT_THAT(rules.problems(), SizeIs(6));
   EXPECT_EQ(rules.problems()[0].line, 2u);
-  EXPECT_THAT(rules.problems()[0].text, HasSubstr("line 2 is left out: the pattern has a [ without its ]"));
+  EXPECT_THAT(rules.problems()[0].text,
+              HasSubstr("line 2 is left out: the pattern has a [ without its ]"));
   EXPECT_EQ(rules.problems()[1].line, 4u);
   EXPECT_THAT(rules.problems()[5].text, HasSubstr("line 8"));
 }
 
 TEST(Ignore, is_bounded_in_count_and_length) {
-  std::string text = std::string(limits::ignore_pattern_bytes, 'a') + "\n" + std::string(limits::ignore_pattern_bytes + 1, 'b') + "\n";
-  for (std::size_t i = 0; i < limits::ignore_rules + 10; ++i) text += "f" + std::to_string(i) + "\n";
+  std::string text = std::string(limits::ignore_pattern_bytes, 'a') + "\n" +
+                     std::string(limits::ignore_pattern_bytes + 1, 'b') + "\n";
+  for (std::size_t i = 0; i < limits::ignore_rules + 10; ++i)
+    text += "f" + std::to_string(i) + "\n";
   const IgnoreRules rules = IgnoreRules::parse(text);
   EXPECT_TRUE(rules.ignores(std::string(limits::ignore_pattern_bytes, 'a'), false));
   ASSERT_THAT(rules.problems(), SizeIs(2));
@@ -109,7 +115,8 @@ TEST(Ignore, what_is_left_out_besides_is_so_by_its_very_name_and_before_all_rule
     EXPECT_TRUE(rules.ignores(path, true)) << path;
     EXPECT_TRUE(rules.ignores(path + "/below/it", false)) << path;
   }
-  for (const char* path : {"a", "disk", "b/a/disk", "wx123", "a/disk2"}) EXPECT_FALSE(rules.ignores(path, true)) << path;
+  for (const char* path : {"a", "disk", "b/a/disk", "wx123", "a/disk2"})
+    EXPECT_FALSE(rules.ignores(path, true)) << path;
   EXPECT_NE(rules.text(), IgnoreRules::parse("+ *\n").text());
 }
 

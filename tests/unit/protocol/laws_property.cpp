@@ -21,15 +21,19 @@ rc::Gen<ActorId> actor() {
 }
 
 rc::Gen<Dot> dot() {
-  return rc::gen::map(rc::gen::pair(actor(), rc::gen::inRange<std::uint64_t>(1, 50)), [](const auto& p) { return Dot{p.first, p.second}; });
+  return rc::gen::map(rc::gen::pair(actor(), rc::gen::inRange<std::uint64_t>(1, 50)),
+                      [](const auto& p) {
+                        return Dot{p.first, p.second};
+                      });
 }
 
 rc::Gen<VersionVector> vector() {
-  return rc::gen::map(rc::gen::container<std::vector<Dot>>(dot()), [](const std::vector<Dot>& dots) {
-    VersionVector v;
-    for (const Dot& d : dots) v.raise(d);
-    return v;
-  });
+  return rc::gen::map(rc::gen::container<std::vector<Dot>>(dot()),
+                      [](const std::vector<Dot>& dots) {
+                        VersionVector v;
+                        for (const Dot& d : dots) v.raise(d);
+                        return v;
+                      });
 }
 
 rc::Gen<Bytes> text(std::size_t longest) {
@@ -45,7 +49,8 @@ rc::Gen<Content> content() {
       c.hash.bytes.fill(static_cast<std::uint8_t>(*rc::gen::inRange(0, 4)));
       c.size = *rc::gen::inRange<std::uint64_t>(0, 1 << 20);
     }
-    if (c.kind == Kind::file || c.kind == Kind::directory) c.mode = *rc::gen::inRange<std::uint32_t>(0, 07777);
+    if (c.kind == Kind::file || c.kind == Kind::directory)
+      c.mode = *rc::gen::inRange<std::uint32_t>(0, 07777);
     if (c.kind == Kind::symlink) c.target = *text(100);
     if (c.kind != Kind::deleted) c.mtime_ns = *rc::gen::arbitrary<std::int64_t>();
     return c;
@@ -99,15 +104,17 @@ RC_GTEST_PROP(HlcLaws, TickIsAboveAllThatWasSeenAndNeverBehindTheWall, ()) {
 
 // Versions of one path with distinct dots, whatever their contexts say.
 rc::Gen<std::vector<Record>> versions() {
-  return rc::gen::map(rc::gen::container<std::vector<Record>>(record()), [](std::vector<Record> all) {
-    std::vector<Record> out;
-    for (Record& r : all) {
-      r.path = "p";
-      const bool known = std::any_of(out.begin(), out.end(), [&](const Record& o) { return o.dot == r.dot; });
-      if (!known && out.size() < 6) out.push_back(std::move(r));
-    }
-    return out;
-  });
+  return rc::gen::map(
+      rc::gen::container<std::vector<Record>>(record()), [](std::vector<Record> all) {
+        std::vector<Record> out;
+        for (Record& r : all) {
+          r.path = "p";
+          const bool known =
+              std::any_of(out.begin(), out.end(), [&](const Record& o) { return o.dot == r.dot; });
+          if (!known && out.size() < 6) out.push_back(std::move(r));
+        }
+        return out;
+      });
 }
 
 std::optional<Record> live_after(const std::vector<Record>& delivered) {
@@ -121,9 +128,15 @@ std::optional<Record> live_after(const std::vector<Record>& delivered) {
 RC_GTEST_PROP(MergeLaws, AnyOrderAndAnyRepetitionGivesTheGreatestVersion, ()) {
   auto delivered = *versions();
   RC_PRE(!delivered.empty());
-  const auto expected = std::max_element(delivered.begin(), delivered.end(), [](const Record& a, const Record& b) { return newer(b, a); })->dot;
+  const auto expected =
+      std::max_element(delivered.begin(), delivered.end(), [](const Record& a, const Record& b) {
+        return newer(b, a);
+      })->dot;
   auto twice = delivered;
-  for (const Record& r : delivered) twice.insert(twice.begin() + *rc::gen::inRange<std::ptrdiff_t>(0, static_cast<std::ptrdiff_t>(twice.size())), r);
+  for (const Record& r : delivered)
+    twice.insert(twice.begin() + *rc::gen::inRange<std::ptrdiff_t>(
+                                     0, static_cast<std::ptrdiff_t>(twice.size())),
+                 r);
   RC_ASSERT(live_after(delivered)->dot == expected);
   RC_ASSERT(live_after(twice)->dot == expected);
 }
@@ -148,7 +161,11 @@ RC_GTEST_PROP(MergeLaws, WhatTheWinnersWriterHadSeenIsNeverAConflict, ()) {
 
 RC_GTEST_PROP(CodecLaws, ReadsWhatItWrites, ()) {
   const Record r = *record();
-  Conflict c{.loser = r, .winner = *dot(), .detected = {9}, .resolved = *rc::gen::arbitrary<bool>(), .dot = *dot()};
+  Conflict c{.loser = r,
+             .winner = *dot(),
+             .detected = {9},
+             .resolved = *rc::gen::arbitrary<bool>(),
+             .dot = *dot()};
   Writer w;
   write(w, r), write(w, c);
   Reader in(w.data());
@@ -159,14 +176,21 @@ RC_GTEST_PROP(CodecLaws, ReadsWhatItWrites, ()) {
 
 Message example() {
   const Record r = *record();
-  Entries entries{r.dot.actor, r.dot.seq - 1, r.dot.seq, {{r, Entries::Attachment{Encoding::raw, *text(500)}}}, *vector()};
+  Entries entries{r.dot.actor,
+                  r.dot.seq - 1,
+                  r.dot.seq,
+                  {{r, Entries::Attachment{Encoding::raw, *text(500)}}},
+                  *vector()};
   Want want{{{*rc::gen::arbitrary<std::uint64_t>(), 1, "a/b", {}, 9, {}, Encoding::raw, 3, 5}}};
-  return *rc::gen::element<Message>(Hello{1, "n", 5, r.dot.actor, true, *vector()}, Announce{r.dot.actor, true, *vector()}, Digest{},
-                                    AskVector{}, Need{{{r.dot.actor, 4}}}, entries, want, Piece{1, 2, Bytes("xy")}, Unavailable{8},
-                                    Probe{1, 1, "p", r.dot, r.hlc, true}, ProbeAnswer{5, false}, ProbeAnswer{6, true}, Refusal{r.dot.actor, 100},
-                                    Lookup{6, 1, "a/b"}, LookupAnswer{6, LookupAnswer::What::live, r.dot},
-                                    LookupAnswer{6, LookupAnswer::What::none, {}}, LookupAnswer{6, LookupAnswer::What::unsure, {}},
-                                    Settle{7, {1, folder_id_of("media")}}, Settled{7});
+  return *rc::gen::element<Message>(
+      Hello{1, "n", 5, r.dot.actor, true, *vector()}, Announce{r.dot.actor, true, *vector()},
+      Digest{}, AskVector{}, Need{{{r.dot.actor, 4}}}, entries, want, Piece{1, 2, Bytes("xy")},
+      Unavailable{8}, Probe{1, 1, "p", r.dot, r.hlc, true}, ProbeAnswer{5, false},
+      ProbeAnswer{6, true}, Refusal{r.dot.actor, 100}, Lookup{6, 1, "a/b"},
+      LookupAnswer{6, LookupAnswer::What::live, r.dot},
+      LookupAnswer{6, LookupAnswer::What::none, {}},
+      LookupAnswer{6, LookupAnswer::What::unsure, {}}, Settle{7, {1, folder_id_of("media")}},
+      Settled{7});
 }
 
 RC_GTEST_PROP(MessageLaws, DecodesWhatItEncodes, ()) {
@@ -182,7 +206,8 @@ RC_GTEST_PROP(MessageLaws, RefusesEveryTruncationAndSurvivesAnyByte, ()) {
   RC_ASSERT(!decode(BytesView(good).substr(0, cut)).has_value());
   RC_ASSERT(!decode(good + "x").has_value());
   Bytes bad = good;
-  bad[*rc::gen::inRange<std::size_t>(0, bad.size())] ^= static_cast<char>(*rc::gen::inRange(1, 256));
+  bad[*rc::gen::inRange<std::size_t>(0, bad.size())] ^=
+      static_cast<char>(*rc::gen::inRange(1, 256));
   if (const auto m = decode(bad)) RC_ASSERT(decode(encode(*m)).has_value());
 }
 

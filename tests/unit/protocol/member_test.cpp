@@ -67,9 +67,9 @@ TEST(Member, bad_values_are_refused) {
         +[](Member& m) { m.addresses = {"nonsense"}; }, +[](Member& m) { m.addresses = {"a:0"}; },
         +[](Member& m) { m.node = {}; }, +[](Member& m) { m.link_key = {}; },
         +[](Member& m) {
-          m.addresses.assign(limits::addresses, std::string(63, 'a') + "." + std::string(63, 'b') + "." +
-                                                    std::string(63, 'c') + "." + std::string(60, 'd') +
-                                                    ":7440");
+          m.addresses.assign(limits::addresses, std::string(63, 'a') + "." + std::string(63, 'b') +
+                                                    "." + std::string(63, 'c') + "." +
+                                                    std::string(60, 'd') + ":7440");
         }}) {
     Member m = some_member();
     spoil(m);
@@ -103,7 +103,8 @@ TEST(ClusterFolder, survives_the_wire_and_nothing_else_does) {
   const Bytes good = encode_folder(media);
   ASSERT_TRUE(decode_folder(good));
   EXPECT_EQ(*decode_folder(good), media);
-  for (std::size_t size = 0; size < good.size(); ++size) EXPECT_FALSE(decode_folder(BytesView(good).substr(0, size))) << size;
+  for (std::size_t size = 0; size < good.size(); ++size)
+    EXPECT_FALSE(decode_folder(BytesView(good).substr(0, size))) << size;
   EXPECT_FALSE(decode_folder(good + '\0'));
   EXPECT_FALSE(decode_folder(encode_folder({media.id, "other"}))) << "an id that is not its name's";
   EXPECT_FALSE(decode_folder(encode_folder({folder_id_of("a/b"), "a/b"})));
@@ -116,7 +117,8 @@ TEST(Departure, survives_the_wire_and_nothing_else_does) {
     const Bytes good = encode_departure(d);
     ASSERT_TRUE(decode_departure(good));
     EXPECT_EQ(*decode_departure(good), d);
-    for (std::size_t size = 0; size < good.size(); ++size) EXPECT_FALSE(decode_departure(BytesView(good).substr(0, size))) << size;
+    for (std::size_t size = 0; size < good.size(); ++size)
+      EXPECT_FALSE(decode_departure(BytesView(good).substr(0, size))) << size;
     EXPECT_FALSE(decode_departure(good + '\0'));
     for (const char bad : {'\0', '\3'}) {  // joined is no way to be gone
       Bytes other_state = good;
@@ -198,7 +200,8 @@ TEST(JoinMessages, the_longest_answer_fits_a_message) {
   JoinReply reply;
   reply.you = some_member();
   while (check(reply.you) && reply.you.addresses.size() < limits::addresses)
-    reply.you.addresses.push_back(std::string(63, 'a') + "." + std::string(63, 'b') + ".example:7440");
+    reply.you.addresses.push_back(std::string(63, 'a') + "." + std::string(63, 'b') +
+                                  ".example:7440");
   if (!check(reply.you)) reply.you.addresses.pop_back();
   reply.members.assign(limits::join_members, reply.you);
   reply.folders.assign(limits::folders, {1, std::string(limits::name_bytes, 'f')});

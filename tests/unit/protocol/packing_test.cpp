@@ -21,7 +21,8 @@ Bytes noise(std::size_t size) {
 
 Bytes prose(std::size_t size) {
   Bytes out;
-  for (int line = 0; out.size() < size; ++line) out += "const line" + std::to_string(line) + " = require('./line');\n";
+  for (int line = 0; out.size() < size; ++line)
+    out += "const line" + std::to_string(line) + " = require('./line');\n";
   out.resize(size);
   return out;
 }
@@ -35,7 +36,8 @@ Bytes head(std::uint64_t size) {
 Bytes packed_of(Bytes message) { return join(pack({std::move(message)})); }
 
 TEST(PackingTest, TextShrinksAndComesBack) {
-  for (const std::size_t size : {std::size_t{600}, std::size_t{8192}, std::size_t{300'000}, limits::message_bytes}) {
+  for (const std::size_t size :
+       {std::size_t{600}, std::size_t{8192}, std::size_t{300'000}, limits::message_bytes}) {
     const Bytes text = prose(size), packed = packed_of(text);
     ASSERT_TRUE(is_packed(packed)) << size;
     EXPECT_LT(packed.size(), size / 2);
@@ -44,7 +46,8 @@ TEST(PackingTest, TextShrinksAndComesBack) {
 }
 
 TEST(PackingTest, WhatDoesNotShrinkStaysAsItIs) {
-  for (const std::size_t size : {std::size_t{0}, std::size_t{100}, std::size_t{600}, std::size_t{300'000}}) {
+  for (const std::size_t size :
+       {std::size_t{0}, std::size_t{100}, std::size_t{600}, std::size_t{300'000}}) {
     const Bytes bytes = "\x06" + noise(size);
     EXPECT_EQ(packed_of(bytes), bytes);
   }
@@ -76,9 +79,11 @@ TEST(PackingTest, LargeContentsAreNotCopiedOnTheirWay) {
 
 TEST(PackingTest, GarbageIsRefused) {
   const Bytes good = packed_of(prose(10'000));
-  for (std::size_t cut = 0; cut < good.size(); cut += 7) EXPECT_FALSE(unpack(BytesView(good).substr(0, cut))) << cut;
+  for (std::size_t cut = 0; cut < good.size(); cut += 7)
+    EXPECT_FALSE(unpack(BytesView(good).substr(0, cut))) << cut;
   EXPECT_FALSE(unpack(good + "x"));
-  EXPECT_FALSE(unpack(head(9'999) + good.substr(head(10'000).size()))) << "another size than the frame's";
+  EXPECT_FALSE(unpack(head(9'999) + good.substr(head(10'000).size())))
+      << "another size than the frame's";
   EXPECT_FALSE(unpack(head(limits::message_bytes + 1) + good.substr(3)));
   EXPECT_FALSE(unpack(prose(1000)));
   EXPECT_FALSE(decode(head(10) + noise(100)));

@@ -19,10 +19,13 @@ class ReferringDelta : public ::testing::Test {
     made.header = peek_delta_header(made.delta).value();
     return made;
   }
-  Result<Bytes> patch_with(const Made& made, BytesView reference) { return patch(made, base_, 1000, &key(), reference); }
+  Result<Bytes> patch_with(const Made& made, BytesView reference) {
+    return patch(made, base_, 1000, &key(), reference);
+  }
 
   const Bytes reference_ = text(1, kMiB), target_ = text(1, kMiB, "    "), base_ = text(2, kMiB);
-  const DeltaReference beside_{key().hash(reference_), reference_.size(), reader_of(reference_, 100'000)};
+  const DeltaReference beside_{key().hash(reference_), reference_.size(),
+                               reader_of(reference_, 100'000)};
 };
 
 TEST_F(ReferringDelta, IsSmallWhereTheOtherContentHasTheText) {
@@ -38,8 +41,11 @@ TEST_F(ReferringDelta, IsSmallWhereTheOtherContentHasTheText) {
 TEST_F(ReferringDelta, IsNotMadeWhereItDoesNotPay) {
   const Bytes foreign = text(3, kMiB), changed = Bytes(base_).replace(500'000, 1000, text(1, 1000));
   const Made alone = make_with(target_, {});
-  EXPECT_EQ(make_with(target_, {key().hash(foreign), foreign.size(), reader_of(foreign)}).delta, alone.delta);
-  const ReadAt broken = [](std::uint64_t, std::span<char>) -> Result<std::size_t> { return fail(Error::Code::busy, "it has changed"); };
+  EXPECT_EQ(make_with(target_, {key().hash(foreign), foreign.size(), reader_of(foreign)}).delta,
+            alone.delta);
+  const ReadAt broken = [](std::uint64_t, std::span<char>) -> Result<std::size_t> {
+    return fail(Error::Code::busy, "it has changed");
+  };
   EXPECT_EQ(make_with(target_, {beside_.hash, beside_.bytes, broken}).delta, alone.delta);
   EXPECT_EQ(make_with(changed, beside_).header.reference_bytes, 0u) << "for a few literals";
 }
@@ -57,7 +63,8 @@ TEST_F(ReferringDelta, MakesNothingOfAnotherReference) {
 TEST_F(ReferringDelta, HasAHeaderWithinTheLimits) {
   const auto header = [&](BytesView magic, std::optional<std::uint64_t> reference_bytes) {
     Writer w;
-    w.raw(magic), w.id(key().hash(base_)), w.varint(base_.size()), w.id(key().hash(target_)), w.varint(target_.size());
+    w.raw(magic), w.id(key().hash(base_)), w.varint(base_.size()), w.id(key().hash(target_)),
+        w.varint(target_.size());
     if (reference_bytes) w.id(beside_.hash), w.varint(*reference_bytes);
     return peek_delta_header(w.data());
   };

@@ -22,8 +22,9 @@ Token some_token() {
 TEST(Token, survives_the_paste) {
   const std::string text = token_text(some_token());
   EXPECT_EQ(text.substr(0, 9), "syncline-");
-  EXPECT_EQ(text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"),
-            std::string::npos);
+  EXPECT_EQ(
+      text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"),
+      std::string::npos);
   const auto back = parse_token(" \t" + text + "\r\n");
   ASSERT_TRUE(back) << back.error().message;
   EXPECT_EQ(*back, some_token());
@@ -41,7 +42,8 @@ TEST(Token, every_cut_and_every_wrong_character_is_named_as_damage) {
     changed[at] = changed[at] == 'A' ? 'B' : 'A';
     const auto bad = parse_token(changed);
     ASSERT_FALSE(bad) << at;
-    EXPECT_THAT(bad.error().message, Not(HasSubstr(text.substr(20, 20))));  // a secret stays out of messages
+    EXPECT_THAT(bad.error().message,
+                Not(HasSubstr(text.substr(20, 20))));  // a secret stays out of messages
   }
 }
 
@@ -54,8 +56,8 @@ TEST(Token, something_else_is_named_as_such) {
 
 TEST(Token, the_longest_one_fits_its_bound) {
   Token t = some_token();
-  const std::string host = std::string(63, 'a') + "." + std::string(63, 'b') + "." + std::string(63, 'c') +
-                           "." + std::string(61, 'd');
+  const std::string host = std::string(63, 'a') + "." + std::string(63, 'b') + "." +
+                           std::string(63, 'c') + "." + std::string(61, 'd');
   t.addresses.assign(limits::addresses, host + ":65535");
   const auto back = parse_token(token_text(t));
   ASSERT_TRUE(back) << back.error().message;

@@ -79,26 +79,31 @@ const char* const kLong[] = {"verbose",
                              "size-only",
                              "append"};
 const char* const kWithValue[] = {
-    "backup-dir",    "suffix",  "block-size", "rsh",     "rsync-path",    "max-delete",     "timeout",
-    "password-file", "exclude", "bwlimit",    "include", "exclude-from",  "include-from",   "filter",
-    "log-file",      "port",    "contimeout", "chmod",   "modify-window", "compress-level", "address"};
+    "backup-dir",    "suffix",         "block-size", "rsh",     "rsync-path", "max-delete",
+    "timeout",       "password-file",  "exclude",    "bwlimit", "include",    "exclude-from",
+    "include-from",  "filter",         "log-file",   "port",    "contimeout", "chmod",
+    "modify-window", "compress-level", "address"};
 
 TEST(Import, every_option_of_the_common_set_is_answered) {
   for (const char* c = kShort; *c != 0; ++c)
-    EXPECT_NE(verdict(client(std::string("rsync -") + *c + " a b"), std::string("-") + *c), Verdict::unknown)
+    EXPECT_NE(verdict(client(std::string("rsync -") + *c + " a b"), std::string("-") + *c),
+              Verdict::unknown)
         << *c;
   for (const char c : {'z', 'A', 'X', 'k', 'K', 'h', 'i'})
-    EXPECT_NE(verdict(client(std::string("rsync -") + c + " a b"), std::string("-") + c), Verdict::unknown)
+    EXPECT_NE(verdict(client(std::string("rsync -") + c + " a b"), std::string("-") + c),
+              Verdict::unknown)
         << c;
   for (const std::string name : kLong) {
     EXPECT_NE(verdict(client("rsync --" + name + " a b"), "--" + name), Verdict::unknown) << name;
-    EXPECT_NE(verdict(client("rsync --no-" + name + " a b"), "--no-" + name), Verdict::unknown) << name;
+    EXPECT_NE(verdict(client("rsync --no-" + name + " a b"), "--no-" + name), Verdict::unknown)
+        << name;
   }
   for (const std::string name : kWithValue)
     for (const char* between : {"=", " "}) {
       const ImportResult result = client("rsync --" + name + between + "v a host::m");
       EXPECT_NE(verdict(result, "--" + name), Verdict::unknown) << name;
-      EXPECT_TRUE(answer(result, "SRC") && answer(result, "SRC")->value == "a") << name << " takes its value";
+      EXPECT_TRUE(answer(result, "SRC") && answer(result, "SRC")->value == "a")
+          << name << " takes its value";
     }
 }
 
@@ -114,7 +119,8 @@ TEST(Import, every_row_of_the_tables_is_reached_and_says_something) {
     EXPECT_GT(std::string(option.text).size(), 10u) << name;
     EXPECT_NE(option.verdict, Verdict::unknown) << name;
     const std::string value = name == "filter" ? "- v" : "v";
-    const ImportResult result = client("rsync --" + name + (option.takes_value ? "='" + value + "'" : "") + " a b");
+    const ImportResult result =
+        client("rsync --" + name + (option.takes_value ? "='" + value + "'" : "") + " a b");
     ASSERT_TRUE(answer(result, "--" + name)) << name;
     EXPECT_EQ(answer(result, "--" + name)->text, option.text);
     EXPECT_EQ(answer(result, "--" + name)->value, option.shows_value ? value : "") << name;
@@ -148,7 +154,8 @@ TEST(Import, what_is_not_known_gets_an_honest_line) {
   const ImportResult result = client("rsync -a? --frobnicate=7 --no-such a b");
   for (const char* option : {"-?", "--frobnicate", "--no-such"})
     EXPECT_EQ(verdict(result, option), Verdict::unknown);
-  EXPECT_EQ(verdict(import_rsync("[m]\nfrobnicate = 7\n", "f", {}), "frobnicate"), Verdict::unknown);
+  EXPECT_EQ(verdict(import_rsync("[m]\nfrobnicate = 7\n", "f", {}), "frobnicate"),
+            Verdict::unknown);
   EXPECT_EQ(verdict(import_rsync("[m]\nnonsense\n", "f", {}), "(a line)"), Verdict::unknown);
   EXPECT_EQ(verdict(client("scp a b"), "(no rsync)"), Verdict::unknown);
 }
@@ -157,20 +164,25 @@ TEST(Import, what_is_taken_cannot_be_turned_off_and_the_rest_need_not_be) {
   EXPECT_EQ(verdict(client("rsync -a --no-perms a b"), "--no-perms"), Verdict::unsupported);
   EXPECT_EQ(verdict(client("rsync -a --no-owner a b"), "--no-owner"), Verdict::not_needed);
   EXPECT_EQ(verdict(client("rsync -a --no-o a b"), "--no-o"), Verdict::not_needed);
-  EXPECT_EQ(verdict(import_rsync("[m]\nread only = no\n", "f", {}), "read only"), Verdict::not_needed);
-  EXPECT_EQ(verdict(import_rsync("[m]\nread only = yes\n", "f", {}), "read only"), Verdict::unsupported);
+  EXPECT_EQ(verdict(import_rsync("[m]\nread only = no\n", "f", {}), "read only"),
+            Verdict::not_needed);
+  EXPECT_EQ(verdict(import_rsync("[m]\nread only = yes\n", "f", {}), "read only"),
+            Verdict::unsupported);
 }
 
 TEST(Import, no_secret_is_printed) {
   const char* const conf =
-      "auth users = hunter2a:rw\n[m]\npath = /srv/m\nfrob = hunter2b\nalice:hunter2c\nbob:hunter2d=x\n"
+      "auth users = hunter2a:rw\n[m]\npath = /srv/m\nfrob = "
+      "hunter2b\nalice:hunter2c\nbob:hunter2d=x\n"
       "hunter2 e = f\n& hunter2g\npost-xfer exec = curl -u x:hunter2h http://y\n";
   const std::vector<std::string> clients{
       "* * * * * root RSYNC_PASSWORD=hunter2i flock /x-hunter2j rsync -e 'sshpass -p hunter2k ssh' "
       "--frob=hunter2l "
-      "-Qhunter2m --rsync-path='echo hunter2n|sudo -S rsync' -M--p=hunter2o a rsync://joe:hunter2p@h/m | "
+      "-Qhunter2m --rsync-path='echo hunter2n|sudo -S rsync' -M--p=hunter2o a "
+      "rsync://joe:hunter2p@h/m | "
       "mail hunter2q",
-      "set RSYNC_PASSWORD=hunter2r && C:\\cwrsync\\bin\\rsync.exe -a /cygdrive/c/x joe:hunter2s@h::m > "
+      "set RSYNC_PASSWORD=hunter2r && C:\\cwrsync\\bin\\rsync.exe -a /cygdrive/c/x "
+      "joe:hunter2s@h::m > "
       "hunter2t"};
   const ImportResult result = import_rsync(conf, "f", clients);
   EXPECT_THAT(render(result), Not(HasSubstr("hunter2")));
@@ -180,64 +192,83 @@ TEST(Import, no_secret_is_printed) {
 
 TEST(Import, modules_become_folders_and_the_configuration_is_one_that_the_node_reads) {
   const ImportResult result = import_rsync(
-      "# global\nhosts allow = 192.0.2.0/24\naddress = 192.0.2.7\n\n[uploads]\n  PATH = /srv/up \\\nloads\n"
+      "# global\nhosts allow = 192.0.2.0/24\naddress = 192.0.2.7\n\n[uploads]\n  PATH = /srv/up "
+      "\\\nloads\n"
       "[media]\n path=/srv/media\"x\n hostsallow = 198.51.100.7, *.example.org 2001:db8::/32\n",
       "f", {});
   ASSERT_EQ(result.folders.size(), 2u);
   EXPECT_EQ(result.folders[0].path, "/srv/up loads");
   EXPECT_THAT(result.folders[0].allow, ElementsAre("192.0.2.0/24"));
-  EXPECT_THAT(result.folders[1].allow, ElementsAre("198.51.100.7", "*.example.org", "2001:db8::/32"));
+  EXPECT_THAT(result.folders[1].allow,
+              ElementsAre("198.51.100.7", "*.example.org", "2001:db8::/32"));
   const auto config = parse_config(import_config(result), "config.toml");
   ASSERT_TRUE(config) << config.error().message;
   EXPECT_EQ(config->folder.path, "/srv/up loads");
   EXPECT_EQ(config->listen, "192.0.2.7:7440");
-  EXPECT_THAT(import_commands(result),
-              ElementsAre("# uploads: on every server",
-                          "nft add rule inet filter input ip saddr '{ 192.0.2.0/24, 198.51.100.7 }' udp dport 7440 accept",
-                          "nft add rule inet filter input ip6 saddr '{ 2001:db8::/32 }' udp dport 7440 accept",
-                          "# hosts allow *.example.org: put its address into a rule like these",
-                          "# uploads: on the server that has the files", "syncline init '/srv/up loads' --listen 192.0.2.7:7440",
-                          "systemctl enable --now synclined", "syncline cluster invite --uses 10   # prints a secret token",
-                          "# uploads: on each of the others; its folder may hold the copy that rsync made",
-                          "syncline cluster join - '/srv/up loads' --listen 192.0.2.7:7440   # paste the token",
-                          "systemctl enable --now synclined", "# media: on the server that has the files",
-                          "syncline folder add '/srv/media\"x' --name media",
-                          "# media: on each of the others; its folder may hold the copy that rsync made",
-                          "syncline folder add '/srv/media\"x' --name media"));
+  EXPECT_THAT(
+      import_commands(result),
+      ElementsAre(
+          "# uploads: on every server",
+          "nft add rule inet filter input ip saddr '{ 192.0.2.0/24, 198.51.100.7 }' udp dport 7440 "
+          "accept",
+          "nft add rule inet filter input ip6 saddr '{ 2001:db8::/32 }' udp dport 7440 accept",
+          "# hosts allow *.example.org: put its address into a rule like these",
+          "# uploads: on the server that has the files",
+          "syncline init '/srv/up loads' --listen 192.0.2.7:7440",
+          "systemctl enable --now synclined",
+          "syncline cluster invite --uses 10   # prints a secret token",
+          "# uploads: on each of the others; its folder may hold the copy that rsync made",
+          "syncline cluster join - '/srv/up loads' --listen 192.0.2.7:7440   # paste the token",
+          "systemctl enable --now synclined", "# media: on the server that has the files",
+          "syncline folder add '/srv/media\"x' --name media",
+          "# media: on each of the others; its folder may hold the copy that rsync made",
+          "syncline folder add '/srv/media\"x' --name media"));
   EXPECT_THAT(result.notes, ::testing::Contains(HasSubstr("--exclude=/.syncline/")));
 }
 
 TEST(Import, excludes_become_rules) {
   const ImportResult result = import_rsync(
-      "exclude = *.bak\n[m]\npath = /srv/m\nexclude = /cache/ - b + c*\ninclude = d\n[n]\npath = /srv/n\n", "f",
-      {"rsync -a --exclude='*.tmp' --exclude '+ keep.tmp' --include=*/ -f '- x' --filter='P y' --exclude='[a' h::m/ /srv/copy/"});
+      "exclude = *.bak\n[m]\npath = /srv/m\nexclude = /cache/ - b + c*\ninclude = d\n[n]\npath = "
+      "/srv/n\n",
+      "f",
+      {"rsync -a --exclude='*.tmp' --exclude '+ keep.tmp' --include=*/ -f '- x' --filter='P y' "
+       "--exclude='[a' h::m/ /srv/copy/"});
   ASSERT_EQ(result.folders.size(), 2u);
-  EXPECT_EQ(import_ignore(result, 0), "- /cache/\n- b\n+ c*\n+ d\n- *.tmp\n+ keep.tmp\n+ */\n- x\n");
-  EXPECT_EQ(import_ignore(result, 1), "- *.bak\n") << "the global part's, where a module says nothing";
+  EXPECT_EQ(import_ignore(result, 0),
+            "- /cache/\n- b\n+ c*\n+ d\n- *.tmp\n+ keep.tmp\n+ */\n- x\n");
+  EXPECT_EQ(import_ignore(result, 1), "- *.bak\n")
+      << "the global part's, where a module says nothing";
   EXPECT_TRUE(IgnoreRules::parse(import_ignore(result, 0)).problems().empty());
-  EXPECT_THAT(import_commands(result), ::testing::Contains(HasSubstr(
-      "printf '%s\\n' '- /cache/' '- b' '+ c*' '+ d' '- *.tmp' '+ keep.tmp' '+ */' '- x' > /srv/m/.synclineignore")));
+  EXPECT_THAT(
+      import_commands(result),
+      ::testing::Contains(HasSubstr("printf '%s\\n' '- /cache/' '- b' '+ c*' '+ d' '- *.tmp' '+ "
+                                    "keep.tmp' '+ */' '- x' > /srv/m/.synclineignore")));
   EXPECT_EQ(verdict(result, "--filter"), Verdict::unsupported);
   EXPECT_EQ(verdict(result, "--include"), Verdict::taken);
   EXPECT_THAT(render(result), HasSubstr("has a [ without its ]"));
   EXPECT_THAT(result.notes, Not(::testing::Contains(HasSubstr("counts from the folder"))));
-  EXPECT_THAT(client("rsync -a --exclude=/a/b /srv/a h:/srv/").notes, ::testing::Contains(HasSubstr("counts from the folder")));
+  EXPECT_THAT(client("rsync -a --exclude=/a/b /srv/a h:/srv/").notes,
+              ::testing::Contains(HasSubstr("counts from the folder")));
   const ImportResult cvs = client("rsync -aC /srv/a/ h:/srv/a/");
   const IgnoreRules rules = IgnoreRules::parse(import_ignore(cvs, 0));
   EXPECT_TRUE(rules.problems().empty());
-  EXPECT_TRUE(rules.ignores("x/#file", false) && rules.ignores(".git", true) && !rules.ignores(".git", false));
+  EXPECT_TRUE(rules.ignores("x/#file", false) && rules.ignores(".git", true) &&
+              !rules.ignores(".git", false));
 }
 
 TEST(Import, who_has_the_files_founds_the_cluster) {
   const char* const conf = "[uploads]\npath = /srv/app1\n";
-  const auto found = [](const ImportResult& r) { return r.folders.at(0).path + " " + r.folders.at(0).other; };
+  const auto found = [](const ImportResult& r) {
+    return r.folders.at(0).path + " " + r.folders.at(0).other;
+  };
   EXPECT_EQ(found(import_rsync(conf, "f", {"rsync -a app1::uploads/ /var/www/uploads/"})),
             "/srv/app1 /var/www/uploads");
   EXPECT_EQ(found(import_rsync(conf, "f", {"rsync -a /var/www/uploads/ rsync://app1/uploads"})),
             "/var/www/uploads /srv/app1");
   EXPECT_EQ(found(client("rsync -a /srv/uploads/ joe@app2:/srv/copy/")), "/srv/uploads /srv/copy");
   EXPECT_EQ(client("rsync -a --fsync a b:/c").strict, true);
-  EXPECT_THAT(import_config(client("rsync -a --fsync /a b:/c")), HasSubstr("durability = \"strict\""));
+  EXPECT_THAT(import_config(client("rsync -a --fsync /a b:/c")),
+              HasSubstr("durability = \"strict\""));
 }
 
 TEST(Import, windows_paths_are_known_and_said_to_be_no_members_yet) {

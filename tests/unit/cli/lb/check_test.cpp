@@ -46,8 +46,10 @@ TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
   LbObservation few = seen;
   few.probes.resize(5);
   EXPECT_EQ(bad_lines(few), "") << "too few to tell";
-  EXPECT_THAT(render(judge({}, few)),
-              HasSubstr("unclear  method pinning: POST went to web1 every time, but 5 uploads are too few"));
+  EXPECT_THAT(
+      render(judge({}, few)),
+      HasSubstr(
+          "unclear  method pinning: POST went to web1 every time, but 5 uploads are too few"));
   seen.servers.clear();
   for (LbProbe& p : seen.probes) p.at_once.clear(), p.in_the_end.clear();
   EXPECT_THAT(bad_lines(seen), HasSubstr("method pinning")) << "told from the readers alone";
@@ -75,7 +77,8 @@ TEST(LbCheck, missing_and_stale_reads_are_problems) {
 TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
   LbObservation seen = healthy();
   seen.servers[2].ready = 503;
-  EXPECT_THAT(bad_lines(seen), HasSubstr("web3 is not ready (503), and the balancer sent it 4 requests"));
+  EXPECT_THAT(bad_lines(seen),
+              HasSubstr("web3 is not ready (503), and the balancer sent it 4 requests"));
   for (LbProbe& p : seen.probes) p.taken_by = "web1", p.read_from = "web2";
   seen.probes[0].taken_by = "web2";
   EXPECT_EQ(bad_lines(seen), "");
@@ -85,7 +88,8 @@ TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
 
 TEST(LbCheck, failed_uploads_are_counted_by_their_status_and_leftovers_named) {
   LbObservation seen = healthy();
-  seen.probes[0].upload_status = 502, seen.probes[1].upload_status = -1, seen.probes[2].removed = false;
+  seen.probes[0].upload_status = 502, seen.probes[1].upload_status = -1,
+  seen.probes[2].removed = false;
   const std::string text = render(judge({}, seen));
   EXPECT_THAT(text, HasSubstr("problem  uploads (POST) failed: no answer: 1, status 502: 1"));
   EXPECT_THAT(text, HasSubstr("1 probe could not be removed (DELETE): p2"));

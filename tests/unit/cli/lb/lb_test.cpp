@@ -16,7 +16,8 @@ using ::testing::Not;
 MemberStatus member(const std::string& name, std::vector<std::string> addresses,
                     std::string http = "127.0.0.1:7441", std::string state = "joined") {
   MemberStatus m;
-  m.name = name, m.addresses = std::move(addresses), m.http = std::move(http), m.state = std::move(state);
+  m.name = name, m.addresses = std::move(addresses), m.http = std::move(http),
+  m.state = std::move(state);
   return m;
 }
 
@@ -111,10 +112,13 @@ TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
   EXPECT_THAT(refusal(with([](auto& o) { o.servers = {"web9=h"}; })), HasSubstr("no such member"));
   EXPECT_THAT(refusal(with([](auto& o) { o.servers = {"web1=10.0.0.2"}; })),
               HasSubstr("both be 10.0.0.2:80"));
-  EXPECT_THAT(refusal(with([](auto& o) { o.app_server = LbProgram::haproxy; })), HasSubstr("serve no files"));
-  EXPECT_THAT(refusal(with([](auto& o) { o.checks = LbChecks::node; })), HasSubstr("can only ask the port"));
-  EXPECT_THAT(refusal(with([](auto& o) { o.checks = LbChecks::node, o.balancer = LbProgram::haproxy; })),
-              HasSubstr("web1 answers on 127.0.0.1:7441 only"));
+  EXPECT_THAT(refusal(with([](auto& o) { o.app_server = LbProgram::haproxy; })),
+              HasSubstr("serve no files"));
+  EXPECT_THAT(refusal(with([](auto& o) { o.checks = LbChecks::node; })),
+              HasSubstr("can only ask the port"));
+  EXPECT_THAT(
+      refusal(with([](auto& o) { o.checks = LbChecks::node, o.balancer = LbProgram::haproxy; })),
+      HasSubstr("web1 answers on 127.0.0.1:7441 only"));
   EXPECT_THAT(refusal({}, {{member("web1", {})}}), HasSubstr("--server web1=HOST"));
   EXPECT_THAT(refusal({}, {}), HasSubstr("no members"));
 }
@@ -130,31 +134,44 @@ std::vector<std::string> shown(const LbOptions& options) {
   const auto made = make_lb_plan(options, three(), two_folders());
   std::vector<std::string> out;
   if (!made) return {made.error().message};
-  for (const LbFolder& f : made->options.folders) out.push_back(f.name + " " + f.uri + " " + f.path);
+  for (const LbFolder& f : made->options.folders)
+    out.push_back(f.name + " " + f.uri + " " + f.path);
   return out;
 }
 
 TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
   using ::testing::ElementsAre;
-  EXPECT_THAT(shown({}), ElementsAre("uploads /uploads/ /srv/uploads", "avatars /avatars/ /srv/avatars"));
-  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"/u/"}; })), ElementsAre("uploads /u/ /srv/uploads"));
-  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"/u/", "avatars=/a/"}, o.paths = {"avatars=/data/a/"}; })),
+  EXPECT_THAT(shown({}),
+              ElementsAre("uploads /uploads/ /srv/uploads", "avatars /avatars/ /srv/avatars"));
+  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"/u/"}; })),
+              ElementsAre("uploads /u/ /srv/uploads"));
+  EXPECT_THAT(shown(with([](auto& o) {
+                o.uris = {"/u/", "avatars=/a/"}, o.paths = {"avatars=/data/a/"};
+              })),
               ElementsAre("uploads /u/ /srv/uploads", "avatars /a/ /data/a"));
-  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"avatars=/a/"}; })), ElementsAre("uploads /uploads/ /srv/uploads", "avatars /a/ /srv/avatars"));
-  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"music=/m/"}; })), ElementsAre(HasSubstr("music: this node has no such folder")));
-  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"/a/", "/b/"}; })), ElementsAre(HasSubstr("NAME=/b/")));
-  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"avatars=/uploads/small/"}; })), ElementsAre(HasSubstr("would both serve /uploads/small/")));
+  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"avatars=/a/"}; })),
+              ElementsAre("uploads /uploads/ /srv/uploads", "avatars /a/ /srv/avatars"));
+  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"music=/m/"}; })),
+              ElementsAre(HasSubstr("music: this node has no such folder")));
+  EXPECT_THAT(shown(with([](auto& o) {
+                o.uris = {"/a/", "/b/"};
+              })),
+              ElementsAre(HasSubstr("NAME=/b/")));
+  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"avatars=/uploads/small/"}; })),
+              ElementsAre(HasSubstr("would both serve /uploads/small/")));
 }
 
 TEST(Lb, what_a_folder_lacks_is_asked_for_by_its_name) {
-  for (const LbProgram program : {LbProgram::nginx, LbProgram::apache, LbProgram::caddy, LbProgram::iis}) {
+  for (const LbProgram program :
+       {LbProgram::nginx, LbProgram::apache, LbProgram::caddy, LbProgram::iis}) {
     LbOptions o;
     o.balancer = program, o.app_backend = "127.0.0.1:8080";
     const auto made = make_lb_plan(o, three(), two_folders());
     ASSERT_TRUE(made) << made.error().message;
     const std::string all = render(make_lb_parts(*made, true));
     SCOPED_TRACE(all);
-    for (const char* word : {"/v1/file", "/v1/folder/avatars", "/srv/uploads", "/srv/avatars"}) EXPECT_THAT(all, HasSubstr(word));
+    for (const char* word : {"/v1/file", "/v1/folder/avatars", "/srv/uploads", "/srv/avatars"})
+      EXPECT_THAT(all, HasSubstr(word));
     EXPECT_THAT(all, Not(HasSubstr("@{")));
     EXPECT_THAT(all, Not(HasSubstr("@@")));
   }
@@ -177,7 +194,8 @@ TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
       EXPECT_THAT(all, HasSubstr("/v1/file"));
       EXPECT_EQ(all.find("replaces `") != std::string::npos, explain);
       if (!explain) {
-        EXPECT_FALSE(std::regex_search(all, std::regex("METH_POST|method POST|Method\\(|\\bPOST;")));
+        EXPECT_FALSE(
+            std::regex_search(all, std::regex("METH_POST|method POST|Method\\(|\\bPOST;")));
       }
     }
   }
@@ -205,8 +223,8 @@ TEST(Lb, explain_names_the_old_line_above_the_new_one) {
 TEST(Lb, checks_may_go_to_the_nodes_own_port) {
   LbOptions o;
   o.balancer = LbProgram::haproxy, o.checks = LbChecks::node;
-  const MembersReply members{
-      {member("a", {"10.0.0.1:7440"}, "0.0.0.0:7441"), member("b", {"10.0.0.2:7440"}, "10.1.0.2:7444")}};
+  const MembersReply members{{member("a", {"10.0.0.1:7440"}, "0.0.0.0:7441"),
+                              member("b", {"10.0.0.2:7440"}, "10.1.0.2:7444")}};
   std::string all = render(make_lb_parts(plan(o, members), false));
   EXPECT_THAT(all, HasSubstr("uri /readyz "));
   EXPECT_THAT(all, HasSubstr("server a 10.0.0.1:80 addr 10.0.0.1 port 7441"));

@@ -1,4 +1,5 @@
-// What outlives the eyes of a folder: tasks under way, and the folder itself for the index's last group.
+// What outlives the eyes of a folder: tasks under way, and the folder itself for the index's last
+// group.
 #include "node/folder/folder_runner.h"
 
 #include <gtest/gtest.h>
@@ -38,9 +39,10 @@ class FolderRunnerTest : public ::testing::Test {
     options.slot = slot_;
     options.is_held_up = [this] { return held_up_; };
     options.forget_disk = [this](const std::string& after) { return forget_disk_(after); };
-    runner_ = new (place_) FolderRunner(std::move(options), loop_, executor_, *index_, *kv_, [this](Event e) {
-      if (told_) told_(std::move(e));
-    });
+    runner_ = new (place_)
+        FolderRunner(std::move(options), loop_, executor_, *index_, *kv_, [this](Event e) {
+          if (told_) told_(std::move(e));
+        });
     runner_->start();
   }
   virtual void prepare(FileSystem&) {}  // what an earlier run left
@@ -77,7 +79,8 @@ TEST_F(FolderRunnerTest, a_look_may_outlive_it) {
 
 TEST_F(FolderRunnerTest, no_alarm_outlives_it) {
   destroy();
-  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::milliseconds(1200));  // longer than its shortest period
+  loop_.alarm([this] { loop_.stop(); })
+      .set(Clock::now() + std::chrono::milliseconds(1200));  // longer than its shortest period
   loop_.run();
 }
 
@@ -86,10 +89,12 @@ TEST_F(FolderRunnerTest, a_paused_folder_is_closed_when_its_jobs_have_ended) {
   ASSERT_TRUE(job);
   runner_->pause();
   EXPECT_FALSE(runner_->open()) << "none begins";
-  loop_.alarm([&] {
-    EXPECT_FALSE(runner_->closed());
-    job.reset();
-  }).set(Clock::now() + std::chrono::milliseconds(200));
+  loop_
+      .alarm([&] {
+        EXPECT_FALSE(runner_->closed());
+        job.reset();
+      })
+      .set(Clock::now() + std::chrono::milliseconds(200));
   loop_.before_wait([this] {
     if (runner_->closed()) loop_.stop();
   });
@@ -101,7 +106,8 @@ TEST_F(FolderRunnerTest, a_paused_folder_is_closed_when_its_jobs_have_ended) {
   destroy();
 }
 
-// More than one slice of a scan: what is told before the last one is told of a folder that still counts as stopped.
+// More than one slice of a scan: what is told before the last one is told of a folder that still
+// counts as stopped.
 TEST_F(FolderRunnerTest, all_that_came_while_it_was_paused_is_told_after_the_pause) {
   constexpr std::size_t kFiles = 5000;
   std::set<std::string> heard;
@@ -165,7 +171,8 @@ TEST_F(FolderRunnerTest, nothing_is_told_while_it_is_held_up) {
       for (std::size_t i = 0; i < kFiles; ++i) ASSERT_TRUE(fs->open_write("f" + std::to_string(i)));
       soon.set(Clock::now() + std::chrono::milliseconds(100));
     }
-    if (const auto* o = std::get_if<Observed>(&e); o && o->observation.path != kRootPath) heard.insert(o->observation.path);
+    if (const auto* o = std::get_if<Observed>(&e); o && o->observation.path != kRootPath)
+      heard.insert(o->observation.path);
     if (heard.size() == kFiles) loop_.stop();
   };
   loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(60));
@@ -202,12 +209,14 @@ TEST_F(FolderRunnerTest, one_that_cannot_be_synced_is_closed_and_looked_at_anew)
   loop_.run();
   EXPECT_EQ(scans, 2u);
   EXPECT_EQ(reason, "");
-  EXPECT_EQ(forgotten, (std::vector<std::string>{"", "a"})) << "like a copy that was put in its place";
+  EXPECT_EQ(forgotten, (std::vector<std::string>{"", "a"}))
+      << "like a copy that was put in its place";
   EXPECT_TRUE(slot_->get());
   destroy();
 }
 
-// New files are looked at by the dozen, and each may be written again meanwhile, or be too large for that.
+// New files are looked at by the dozen, and each may be written again meanwhile, or be too large
+// for that.
 TEST_F(FolderRunnerTest, the_last_write_of_a_new_file_is_told_last) {
   constexpr std::size_t kFiles = 2000, kLarge = 1 << 20;
   std::map<std::string, std::uint64_t> sizes;
@@ -228,7 +237,8 @@ TEST_F(FolderRunnerTest, the_last_write_of_a_new_file_is_told_last) {
     for (std::size_t i = 0; i < kFiles; ++i) {
       const std::string path = "f" + std::to_string(i);
       EXPECT_TRUE((*fs->open_write(path))->write_at(0, "1"));
-      EXPECT_TRUE((*fs->open_write(path))->write_at(1, i % 100 == 0 ? std::string(kLarge, '2') : "2"));
+      EXPECT_TRUE(
+          (*fs->open_write(path))->write_at(1, i % 100 == 0 ? std::string(kLarge, '2') : "2"));
     }
   });
   loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(60));
@@ -245,16 +255,21 @@ TEST_F(FolderRunnerTest, a_new_directory_is_told_before_what_is_in_it) {
   const std::string outside = path_ + "-outside";
   std::set<std::string> heard;
   told_ = [&](Event e) {
-    if (std::get_if<ScanFinished>(&e) && stdfs::exists(outside)) stdfs::rename(outside, path_ + "/tree");
+    if (std::get_if<ScanFinished>(&e) && stdfs::exists(outside))
+      stdfs::rename(outside, path_ + "/tree");
     const auto* o = std::get_if<Observed>(&e);
-    if (!o || !o->observation.path.starts_with("tree") || !heard.insert(o->observation.path).second) return;
-    EXPECT_TRUE(o->observation.path == "tree" || heard.contains(std::string(parent_path(o->observation.path)))) << o->observation.path;
+    if (!o || !o->observation.path.starts_with("tree") || !heard.insert(o->observation.path).second)
+      return;
+    EXPECT_TRUE(o->observation.path == "tree" ||
+                heard.contains(std::string(parent_path(o->observation.path))))
+        << o->observation.path;
     if (heard.size() == 1 + kDirectories * (1 + kFiles)) loop_.stop();
   };
   for (std::size_t d = 0; d < kDirectories; ++d) {
     const std::string directory = outside + "/" + std::to_string(d);
     stdfs::create_directories(directory);
-    for (std::size_t f = 0; f < kFiles; ++f) std::ofstream(directory + "/" + std::to_string(f)) << d << f;
+    for (std::size_t f = 0; f < kFiles; ++f)
+      std::ofstream(directory + "/" + std::to_string(f)) << d << f;
   }
   loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(60));
   loop_.run();
@@ -272,7 +287,10 @@ class KnownTreeTest : public FolderRunnerTest {
       const auto stat = *fs.stat(path);
       PathEntry entry;
       DiskState& state = entry.disk.emplace().state;
-      state.content = {.kind = Kind::file, .hash = key_.hash(""), .mode = stat.mode, .mtime_ns = stat.print.mtime_ns};
+      state.content = {.kind = Kind::file,
+                       .hash = key_.hash(""),
+                       .mode = stat.mode,
+                       .mtime_ns = stat.print.mtime_ns};
       state.print = stat.print;
       index_->put(1, path, entry);
     }
@@ -300,7 +318,8 @@ TEST_F(KnownTreeTest, what_is_written_during_the_scan_after_a_pause_is_told) {
     if (stopped && written.size() < 1000) {
       ASSERT_TRUE(fs->open_write(*written.insert("new" + std::to_string(written.size())).first));
     }
-    const bool all = !stopped && std::includes(heard.begin(), heard.end(), written.begin(), written.end());
+    const bool all =
+        !stopped && std::includes(heard.begin(), heard.end(), written.begin(), written.end());
     if (all || Clock::now() > limit) loop_.stop();
   });
   again = &application;
@@ -320,7 +339,12 @@ TEST_F(FolderRunnerTest, what_is_known_below_a_directory_is_looked_at_when_that_
       missed = o->observation.state == Observation::State::absent;
     if (std::get_if<ScanFinished>(&e)) {
       PathEntry entry;
-      entry.disk = OnDisk{{{.kind = Kind::file, .hash = key_.hash("x"), .size = 1, .mode = 0644, .mtime_ns = 1}, {}}, Dot{{}, 1}, {}, {}};
+      entry.disk = OnDisk{
+          {{.kind = Kind::file, .hash = key_.hash("x"), .size = 1, .mode = 0644, .mtime_ns = 1},
+           {}},
+          Dot{{}, 1},
+          {},
+          {}};
       index_->put(1, "new/gone", entry);
       std::filesystem::create_directory(path_ + "/new");
     }
@@ -345,7 +369,8 @@ class LargeTreeTest : public FolderRunnerTest {
 TEST_F(LargeTreeTest, is_scanned_once_after_a_start) {
   int scans = 0;
   told_ = [&](Event e) {
-    if (const auto* o = std::get_if<Observed>(&e)) scans += o->observation.path == kRootPath;  // each begins with it
+    if (const auto* o = std::get_if<Observed>(&e))
+      scans += o->observation.path == kRootPath;  // each begins with it
     if (std::get_if<ScanFinished>(&e)) loop_.stop();
   };
   loop_.run();
@@ -390,17 +415,21 @@ TEST(FolderRunner, a_file_that_nobody_has_closed_may_be_half_written_where_no_le
   ASSERT_TRUE(Folder::create_marker(fs, {}));
   const HashKey key{Key32{}};
   const auto folder = *Folder::open(fs, key, {});
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "a lease tells";
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {})))
+      << "a lease tells";
   fs.without_leases();
   const Observation seen = folder->observe("file", {});
   EXPECT_TRUE(FolderRunner::may_be_half_written(fs, {}, {}, seen));
   Look closed, renamed;
   closed.written = renamed.whole = true;
   EXPECT_FALSE(FolderRunner::may_be_half_written(fs, closed, {}, seen));
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, renamed, {}, seen)) << "to its place, complete";
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, seen.disk, seen)) << "these bytes were there before";
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, renamed, {}, seen))
+      << "to its place, complete";
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, seen.disk, seen))
+      << "these bytes were there before";
   now_ns += 60'000'000'000;
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "at rest";
+  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {})))
+      << "at rest";
 }
 
 TEST_F(FolderRunnerTest, the_folder_can_be_made_durable_after_it) {
@@ -416,12 +445,17 @@ class KeptBytesTest : public FolderRunnerTest {
   void prepare(FileSystem& fs) override {
     const auto folder = *Folder::open(fs, key_, {});
     hash_ = key_.hash(bytes_);
-    ASSERT_TRUE(folder->stage_write(hash_, 0, bytes_) && folder->stage_finish(hash_, bytes_.size()) && folder->stage_to_version(hash_));
+    ASSERT_TRUE(folder->stage_write(hash_, 0, bytes_) &&
+                folder->stage_finish(hash_, bytes_.size()) && folder->stage_to_version(hash_));
     auto file = *fs.open_write("file");
     ASSERT_TRUE(file->write_at(0, bytes_) && file->set_attributes(0644, 1'000'000'000));
     PathEntry entry;
     OnDisk& disk = entry.disk.emplace();
-    disk.state.content = {.kind = Kind::file, .hash = hash_, .size = bytes_.size(), .mode = 0644, .mtime_ns = 1'000'000'000};
+    disk.state.content = {.kind = Kind::file,
+                          .hash = hash_,
+                          .size = bytes_.size(),
+                          .mode = 0644,
+                          .mtime_ns = 1'000'000'000};
     disk.state.print = file->stat()->print;
     disk.dot.seq = 1;
     index_->put(1, "file", entry);

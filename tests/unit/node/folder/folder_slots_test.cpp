@@ -32,7 +32,9 @@ TEST(FolderSlots, NameAFolderThatCannotBeSyncedAndSyncTheOthers) {
     slots.put(id, all[id]);
   }
   std::vector<FolderId> lasting;
-  const auto sync = [&] { return slots.sync([&](FolderId id, const Error&) { lasting.push_back(id); }); };
+  const auto sync = [&] {
+    return slots.sync([&](FolderId id, const Error&) { lasting.push_back(id); });
+  };
   ASSERT_TRUE(sync());
   disks[2]->dead = true;
   const int before = disks[3]->syncs;

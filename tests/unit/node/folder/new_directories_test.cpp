@@ -18,7 +18,9 @@ FileJob apply_job(const std::string& path, Kind kind = Kind::file) {
 }
 
 TEST(NewDirectories, OnlyWhatIsNewAndInHandGoesWithOthers) {
-  const auto directory_of = [](const FileJob& job) { return new_in(job).value_or(PathKey{0, "alone"}).path; };
+  const auto directory_of = [](const FileJob& job) {
+    return new_in(job).value_or(PathKey{0, "alone"}).path;
+  };
   EXPECT_EQ(directory_of(apply_job("d/f")), "d");
   EXPECT_EQ(directory_of(apply_job("f")), "");
   EXPECT_EQ(directory_of(apply_job("d/e", Kind::directory)), "d/e");
@@ -51,7 +53,8 @@ TEST(NewDirectories, WhatIsBelowOneWaitsForIt) {
 class ApplyGroupsTest : public ::testing::Test {
  protected:
   ApplyGroupsTest() {
-    open_->fs = std::make_unique<MemoryFileSystem>([] { return std::int64_t{1'700'000'000'000'000'000}; });
+    open_->fs =
+        std::make_unique<MemoryFileSystem>([] { return std::int64_t{1'700'000'000'000'000'000}; });
     EXPECT_TRUE(Folder::create_marker(*open_->fs, {}));
     open_->folder = std::move(Folder::open(*open_->fs, key_, {}).value());
   }
@@ -69,17 +72,19 @@ class ApplyGroupsTest : public ::testing::Test {
   Executor executor_{2};
   std::vector<std::vector<std::string>> done_;  // paths, by group
   std::size_t waited_for_ = 0;
-  ApplyGroups groups_{executor_, loop_, [this](ApplyGroups::Group& group) {
-                        done_.emplace_back();
-                        for (std::size_t i = 0; i < group.jobs.size(); ++i) {
-                          const ApplyResult& result = group.results[i];
-                          EXPECT_EQ(result.outcome, ApplyResult::Outcome::applied) << std::get<ApplyJob>(group.jobs[i].work).request.path << ": " << result.problem;
-                          EXPECT_TRUE(result.made_parents.empty()) << "made for another's sake";
-                          done_.back().push_back(std::get<ApplyJob>(group.jobs[i].work).request.path);
-                        }
-                        if (next_) std::exchange(next_, nullptr)();
-                        if ((waited_for_ -= group.jobs.size()) == 0) loop_.stop();
-                      }};
+  ApplyGroups groups_{
+      executor_, loop_, [this](ApplyGroups::Group& group) {
+        done_.emplace_back();
+        for (std::size_t i = 0; i < group.jobs.size(); ++i) {
+          const ApplyResult& result = group.results[i];
+          EXPECT_EQ(result.outcome, ApplyResult::Outcome::applied)
+              << std::get<ApplyJob>(group.jobs[i].work).request.path << ": " << result.problem;
+          EXPECT_TRUE(result.made_parents.empty()) << "made for another's sake";
+          done_.back().push_back(std::get<ApplyJob>(group.jobs[i].work).request.path);
+        }
+        if (next_) std::exchange(next_, nullptr)();
+        if ((waited_for_ -= group.jobs.size()) == 0) loop_.stop();
+      }};
   std::function<void()> next_;  // once the first group has ended
 };
 
@@ -97,7 +102,8 @@ TEST_F(ApplyGroupsTest, AWorkerTakesAllThatHasGathered) {
   go.set_value();
   loop_.run();
   std::ranges::sort(done_);
-  EXPECT_EQ(done_, (std::vector<std::vector<std::string>>{{"d", "d/a", "d/b"}, {"d/e", "d/e/a"}, {"f"}}));
+  EXPECT_EQ(done_,
+            (std::vector<std::vector<std::string>>{{"d", "d/a", "d/b"}, {"d/e", "d/e/a"}, {"f"}}));
 }
 
 TEST_F(ApplyGroupsTest, ANewDirectoryWaitsForWhatComesRightAfterIt) {
@@ -114,15 +120,21 @@ TEST_F(ApplyGroupsTest, TheLatestWaitForWhatIsUnread) {
   int whole = 0;
   for (int i = 0; i < kTimes; ++i) {
     std::vector<std::vector<std::string>> expected;
-    for (const auto& [name, files] : {std::pair{"a", 20}, {"b", 120}, {"c", 120}, {"d", 3}}) {  // all of them are more than a group, all but the first are not
+    for (const auto& [name, files] :
+         {std::pair{"a", 20},
+          {"b", 120},
+          {"c", 120},
+          {"d", 3}}) {  // all of them are more than a group, all but the first are not
       const std::string directory = name + std::to_string(i);
       add(expected.emplace_back().emplace_back(directory), Kind::directory);
-      for (int file = files; file > 0; --file) add(expected.back().emplace_back(directory + '/' + std::to_string(file)));
+      for (int file = files; file > 0; --file)
+        add(expected.back().emplace_back(directory + '/' + std::to_string(file)));
     }
     groups_.begin_due();
     groups_.leave_unread(true);
     next_ = [&] {  // the first one has ended
-      for (std::size_t n = 1; n < expected.size(); ++n) add(expected[n].emplace_back(expected[n][0] + "/late"));
+      for (std::size_t n = 1; n < expected.size(); ++n)
+        add(expected[n].emplace_back(expected[n][0] + "/late"));
       groups_.leave_unread(false);
     };
     done_.clear();

@@ -30,8 +30,10 @@ class HomeTest : public ::testing::Test {
   }
   ~HomeTest() override { fs::remove_all(root_); }
 
-  SetupOptions options(const std::string& home = "home", const std::string& folder = "uploads") const {
-    return {(root_ / home).string(), (root_ / folder).string(), "web1", "127.0.0.1:7440", "127.0.0.1:0"};
+  SetupOptions options(const std::string& home = "home",
+                       const std::string& folder = "uploads") const {
+    return {(root_ / home).string(), (root_ / folder).string(), "web1", "127.0.0.1:7440",
+            "127.0.0.1:0"};
   }
   std::set<std::string> everything() const {
     std::set<std::string> names;
@@ -180,7 +182,8 @@ TEST_F(HomeTest, a_killed_set_up_is_taken_over) {
   EXPECT_EQ(load_home(home()).error().code, Error::Code::not_found);
   const auto made = init_home(options());
   ASSERT_TRUE(made) << made.error().message;
-  EXPECT_THAT(get((root_ / "uploads/.syncline/folder").string()), HasSubstr(to_hex(made->cluster.cluster)));
+  EXPECT_THAT(get((root_ / "uploads/.syncline/folder").string()),
+              HasSubstr(to_hex(made->cluster.cluster)));
 
   fs::remove(home("cluster"));  // a marker that this home cannot prove to be its own stays
   fs::remove(home("cluster.new"));
@@ -190,7 +193,8 @@ TEST_F(HomeTest, a_killed_set_up_is_taken_over) {
 
 TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   ASSERT_TRUE(init_home(options()));
-  const auto broken = [&](const char* file, const std::string& text, const char* what, unsigned mode = 0600) {
+  const auto broken = [&](const char* file, const std::string& text, const char* what,
+                          unsigned mode = 0600) {
     const std::string good = get(home(file));
     put(home(file), text, mode);
     const auto loaded = load_home(home());
@@ -222,7 +226,8 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   ClusterSecrets other = *parse_cluster(cluster, "x");
   other.cluster.bytes[0] ^= 1;
   put(home("cluster"), cluster_text(other));
-  EXPECT_THAT(load_home(home()).error().message, HasSubstr("members:3: is a member of another cluster"));
+  EXPECT_THAT(load_home(home()).error().message,
+              HasSubstr("members:3: is a member of another cluster"));
 }
 
 TEST_F(HomeTest, folders_are_kept_and_a_damaged_list_is_named) {
@@ -233,13 +238,18 @@ TEST_F(HomeTest, folders_are_kept_and_a_damaged_list_is_named) {
   EXPECT_EQ(home_now->folders[0].config, home_now->config.folder);
   auto folders = home_now->folders;
   folders[0].paused = true;
-  folders.push_back({folder_id_of("media"), "media", {(root_ / "m").string(), Durability::strict, FolderMode::send_only}, false, true});
+  folders.push_back({folder_id_of("media"),
+                     "media",
+                     {(root_ / "m").string(), Durability::strict, FolderMode::send_only},
+                     false,
+                     true});
   ASSERT_TRUE(save_folders(home(), folders));
   EXPECT_EQ(mode(home("folders.json")), 0600u);
   home_now = load_home(home());
   ASSERT_TRUE(home_now);
   EXPECT_EQ(home_now->folders, folders);
-  for (const char* text : {"", "{}", "[1]", "[{}]", R"([{"name":"a/b"}])", R"([{"name":"media"}])", R"([{"name":"media","path":"relative"}])",
+  for (const char* text : {"", "{}", "[1]", "[{}]", R"([{"name":"a/b"}])", R"([{"name":"media"}])",
+                           R"([{"name":"media","path":"relative"}])",
                            R"([{"name":"media","path":"/m","mode":"sideways"}])",
                            R"([{"name":"media","path":"/m"},{"name":"media","path":"/n"}])"}) {
     put(home("folders.json"), text);

@@ -22,12 +22,16 @@ WallTime now() {
       duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count())};
 }
 
-// A link that needs no network: what the newcomer sends is answered by `answer`, at the next service().
+// A link that needs no network: what the newcomer sends is answered by `answer`, at the next
+// service().
 class FakeTransport final : public Transport {
  public:
   using Answer = std::function<std::optional<Bytes>(const Options&, const JoinTarget&, BytesView)>;
   FakeTransport(const Options& options, TransportHandler& handler, Answer answer)
-      : options_(options), handler_(handler), answer_(std::move(answer)), fd_(::eventfd(1, EFD_NONBLOCK)) {}
+      : options_(options),
+        handler_(handler),
+        answer_(std::move(answer)),
+        fd_(::eventfd(1, EFD_NONBLOCK)) {}
   ~FakeTransport() override { ::close(fd_); }
 
   std::string local_address() const override { return options_.listen; }
@@ -71,8 +75,8 @@ class JoinTest : public ::testing::Test {
     std::string pattern = fs::temp_directory_path() / "syncline-join-XXXXXX";
     root_ = fs::canonical(::mkdtemp(pattern.data()));
     for (const char* folder : {"a", "b"}) fs::create_directory(root_ / folder);
-    founder_ =
-        *init_home({(root_ / "home-a").string(), (root_ / "a").string(), "web1", "192.0.2.1:7440", ""});
+    founder_ = *init_home(
+        {(root_ / "home-a").string(), (root_ / "a").string(), "web1", "192.0.2.1:7440", ""});
     invites_ = *Invites::load(founder_.path + "/invites");
     token_ = make_invitation({}, founder_.cluster.cluster, founder_.identity.link.public_key,
                              {"192.0.2.1:7440"}, *invites_, now())
@@ -88,7 +92,8 @@ class JoinTest : public ::testing::Test {
   }
 
   // The inviter as the running node has it: the handshake would have checked the token's secret.
-  std::optional<Bytes> inviter(const Transport::Options& o, const JoinTarget& target, BytesView request) {
+  std::optional<Bytes> inviter(const Transport::Options& o, const JoinTarget& target,
+                               BytesView request) {
     if (invites_->secret(target.token_id, now()) != target.token_secret) return Bytes{};
     const Admission admission =
         admit(request, o.keys.public_key, target.token_id, "198.51.100.9:40000", context());
@@ -96,8 +101,10 @@ class JoinTest : public ::testing::Test {
     return encode_join_reply(admission.reply);
   }
   TransportFactory factory(FakeTransport::Answer answer = nullptr) {
-    if (!answer) answer = [this](const auto& o, const auto& t, BytesView r) { return inviter(o, t, r); };
-    return [answer](const Transport::Options& o, TransportHandler& h) -> Result<std::unique_ptr<Transport>> {
+    if (!answer)
+      answer = [this](const auto& o, const auto& t, BytesView r) { return inviter(o, t, r); };
+    return [answer](const Transport::Options& o,
+                    TransportHandler& h) -> Result<std::unique_ptr<Transport>> {
       return std::make_unique<FakeTransport>(o, h, answer);
     };
   }
@@ -109,14 +116,16 @@ class JoinTest : public ::testing::Test {
     EXPECT_FALSE(fs::exists(root_ / "b/.syncline")) << what;
   }
   JoinRequest request(const Identity& identity, const std::string& name = "web2") const {
-    return {kProtocolVersion, make_member(identity, founder_.cluster.cluster, name, {"0.0.0.0:7440"}, {})};
+    return {kProtocolVersion,
+            make_member(identity, founder_.cluster.cluster, name, {"0.0.0.0:7440"}, {})};
   }
 
   void fill(std::size_t members) {
     while (founder_.members.size() < members) {
       Member m = founder_.members[0];
       const std::size_t i = founder_.members.size();
-      m.node.bytes[0] = static_cast<std::uint8_t>(i), m.node.bytes[1] = static_cast<std::uint8_t>(i >> 8);
+      m.node.bytes[0] = static_cast<std::uint8_t>(i),
+      m.node.bytes[1] = static_cast<std::uint8_t>(i >> 8);
       m.link_key = Key32::from(m.node.view());
       m.name = "n" + std::to_string(i);
       founder_.members.push_back(m);
@@ -204,10 +213,13 @@ TEST_F(JoinTest, an_answer_that_does_not_fit_is_refused) {
   for (const auto& spoil :
        {+[](JoinReply& r) { r.cluster.bytes[0] ^= 1; }, +[](JoinReply& r) { r.psk = {}; },
         +[](JoinReply& r) { r.hash_key = {}; }, +[](JoinReply& r) { r.members.clear(); },
-        +[](JoinReply& r) { r.members[0].signature.bytes[0] ^= 1; }, +[](JoinReply& r) { r.folders.clear(); },
-        +[](JoinReply& r) { r.folders[0].name = "a/b"; }, +[](JoinReply& r) { r.you = r.members[0]; }}) {
-    const auto answer = [&](const auto& o, const auto& t, BytesView request) -> std::optional<Bytes> {
-      const Admission admission = admit(request, o.keys.public_key, t.token_id, "198.51.100.9:1", context());
+        +[](JoinReply& r) { r.members[0].signature.bytes[0] ^= 1; },
+        +[](JoinReply& r) { r.folders.clear(); }, +[](JoinReply& r) { r.folders[0].name = "a/b"; },
+        +[](JoinReply& r) { r.you = r.members[0]; }}) {
+    const auto answer = [&](const auto& o, const auto& t,
+                            BytesView request) -> std::optional<Bytes> {
+      const Admission admission =
+          admit(request, o.keys.public_key, t.token_id, "198.51.100.9:1", context());
       JoinReply reply = admission.reply;
       spoil(reply);
       return encode_join_reply(reply);
@@ -242,8 +254,8 @@ TEST_F(JoinTest, admit_takes_nobody_whose_keys_do_not_fit) {
   EXPECT_THAT(reason(r, newcomer.link.public_key), HasSubstr("protocol version"));
   EXPECT_THAT(admit("abc", {}, token, "a:1", context()).reply.refusal, HasSubstr("malformed"));
   EXPECT_EQ(invites_->outstanding(now()), 1u);
-  EXPECT_TRUE(admit(encode_join_request(request(newcomer)), newcomer.link.public_key, token, "198.51.100.9:1",
-                    context())
+  EXPECT_TRUE(admit(encode_join_request(request(newcomer)), newcomer.link.public_key, token,
+                    "198.51.100.9:1", context())
                   .admitted);
 }
 
@@ -251,11 +263,11 @@ TEST_F(JoinTest, admit_takes_nobody_whose_keys_do_not_fit) {
 TEST_F(JoinTest, the_second_of_two_at_once_is_refused) {
   const Identity one = make_identity(), two = make_identity();
   const TokenId token = parse_token(token_)->id;
-  EXPECT_TRUE(admit(encode_join_request(request(one, "web2")), one.link.public_key, token, "198.51.100.9:1",
-                    context())
+  EXPECT_TRUE(admit(encode_join_request(request(one, "web2")), one.link.public_key, token,
+                    "198.51.100.9:1", context())
                   .admitted);
-  EXPECT_THAT(admit(encode_join_request(request(two, "web3")), two.link.public_key, token, "198.51.100.9:1",
-                    context())
+  EXPECT_THAT(admit(encode_join_request(request(two, "web3")), two.link.public_key, token,
+                    "198.51.100.9:1", context())
                   .reply.refusal,
               HasSubstr("used up"));
 }
@@ -267,8 +279,9 @@ TEST_F(JoinTest, a_cluster_of_the_greatest_size_still_answers) {
   const Admission a = admit(encode_join_request(request(newcomer)), newcomer.link.public_key, token,
                             "[::ffff:198.51.100.9]:1", context());
   ASSERT_TRUE(a.admitted) << a.reply.refusal;
-  EXPECT_EQ(a.admitted->addresses,
-            std::vector<std::string>{"198.51.100.9:7440"});  // an IPv4 peer of a socket for both families
+  EXPECT_EQ(
+      a.admitted->addresses,
+      std::vector<std::string>{"198.51.100.9:7440"});  // an IPv4 peer of a socket for both families
   EXPECT_EQ(a.reply.members.size(), limits::join_members);
   EXPECT_TRUE(decode_join_reply(encode_join_reply(a.reply)));
 }
@@ -277,7 +290,8 @@ TEST_F(JoinTest, who_has_left_takes_nobodys_place) {
   fill(limits::members);
   const Identity newcomer = make_identity();
   const auto ask = [&] {
-    return admit(encode_join_request(request(newcomer)), newcomer.link.public_key, parse_token(token_)->id, "198.51.100.9:1", context());
+    return admit(encode_join_request(request(newcomer)), newcomer.link.public_key,
+                 parse_token(token_)->id, "198.51.100.9:1", context());
   };
   EXPECT_THAT(ask().reply.refusal, HasSubstr("full"));
   founder_.members.back().state = MemberState::left;

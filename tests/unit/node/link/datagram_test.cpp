@@ -8,11 +8,11 @@
 namespace syncline {
 namespace {
 
-using transport_test::TransportTest;
-using transport_test::Udp;
-using transport_test::port_of;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+using transport_test::port_of;
+using transport_test::TransportTest;
+using transport_test::Udp;
 
 constexpr std::size_t kBytes = 1000;
 
@@ -64,7 +64,8 @@ TEST_F(DeadNameServer, IsNotWaitedForOnceThePeerHasCalled) {
   a_.transport->service(now());
   b_.transport->set_peers({a_.as_peer({a_.address()})});
   ASSERT_TRUE(until([&] { return a_.linked[b_.id()] && b_.linked[a_.id()]; }));
-  EXPECT_TRUE(until([&] { return a_.transport->service(now()) - now() > milliseconds(100); }, seconds(5)));
+  EXPECT_TRUE(
+      until([&] { return a_.transport->service(now()) - now() > milliseconds(100); }, seconds(5)));
 }
 
 }  // namespace

@@ -42,7 +42,8 @@ class EnetLossTest : public ::testing::Test {
     to_ = EnetLink::create({false, kDatagramBytes}, b_);
     for (EnetLink* link : {from_.get(), to_.get()}) link->set_window(1 << 20);
     pass(milliseconds(200));
-    for (int i = 0; i < 50; ++i) send("warm"), pass(milliseconds(20));  // ENet learns how long the line is
+    for (int i = 0; i < 50; ++i)
+      send("warm"), pass(milliseconds(20));  // ENet learns how long the line is
     pass(milliseconds(200));
     arrived_.clear();
   }
@@ -54,7 +55,8 @@ class EnetLossTest : public ::testing::Test {
     for (milliseconds t{0}; t < time; ++t) {
       a_.now += milliseconds(1), b_.now += milliseconds(1);
       from_->service(a_.now, {[] {}, [](std::uint32_t) {}, [](std::size_t, BytesView) {}});
-      to_->service(b_.now, {[] {}, [](std::uint32_t) {}, [this](std::size_t, BytesView chunk) { arrived_ += chunk; }});
+      to_->service(b_.now, {[] {}, [](std::uint32_t) {},
+                            [this](std::size_t, BytesView chunk) { arrived_ += chunk; }});
     }
   }
 

@@ -14,7 +14,8 @@ using namespace std::chrono_literals;
 constexpr Clock::time_point kStart{1000h};
 
 // Sends chunks as soon as they may go; returns how many bytes went until `end`.
-std::uint64_t send_all(LinkRate& rate, Clock::time_point& now, Clock::time_point end, std::size_t chunk) {
+std::uint64_t send_all(LinkRate& rate, Clock::time_point& now, Clock::time_point end,
+                       std::size_t chunk) {
   std::uint64_t sent = 0;
   while (now < end) {
     const auto at = rate.free_at(now);
@@ -59,18 +60,23 @@ TEST(Bandwidth, rates_and_periods_are_read) {
   EXPECT_EQ(parse_rate("1.5 MB/s"), 1'500'000u);
   EXPECT_EQ(parse_rate("100 Mbit/s"), 12'500'000u);
   EXPECT_EQ(parse_rate("unlimited"), 0u);
-  for (const char* bad : {"", "20", "MiB/s", "-1 MiB/s", "0 MiB/s", "1 B/s", "20 MiB", "nan MiB/s", "inf MiB/s", "1e99 MiB/s"})
+  for (const char* bad : {"", "20", "MiB/s", "-1 MiB/s", "0 MiB/s", "1 B/s", "20 MiB", "nan MiB/s",
+                          "inf MiB/s", "1e99 MiB/s"})
     EXPECT_FALSE(parse_rate(bad)) << bad;
   EXPECT_EQ(parse_rate_period("08:00-18:30 5 MiB/s"), (RatePeriod{480, 1110, 5u << 20}));
   EXPECT_EQ(parse_rate_period("22:00-24:00 unlimited"), (RatePeriod{1320, 1440, 0}));
-  for (const char* bad : {"", "8:00-18:00 5 MiB/s", "08:00-08:00 5 MiB/s", "08:00-25:00 5 MiB/s", "08:60-09:00 5 MiB/s", "24:01-02:00 5 MiB/s",
-                          "08:00-18:00", "08:00-18:00 5"})
+  for (const char* bad :
+       {"", "8:00-18:00 5 MiB/s", "08:00-08:00 5 MiB/s", "08:00-25:00 5 MiB/s",
+        "08:60-09:00 5 MiB/s", "24:01-02:00 5 MiB/s", "08:00-18:00", "08:00-18:00 5"})
     EXPECT_FALSE(parse_rate_period(bad)) << bad;
 }
 
 TEST(Bandwidth, the_first_period_that_holds_the_moment_counts) {
-  const Bandwidth b{"2 MiB/s", {"12:00-13:00 unlimited", "08:00-18:00 1 MiB/s", "22:00-06:00 8 MiB/s"}};
-  const auto at = [&](std::uint32_t hour, std::uint32_t minute) { return b.rate_at(hour * 60 + minute); };
+  const Bandwidth b{"2 MiB/s",
+                    {"12:00-13:00 unlimited", "08:00-18:00 1 MiB/s", "22:00-06:00 8 MiB/s"}};
+  const auto at = [&](std::uint32_t hour, std::uint32_t minute) {
+    return b.rate_at(hour * 60 + minute);
+  };
   EXPECT_EQ(at(7, 59), 2u << 20);
   EXPECT_EQ(at(8, 0), 1u << 20);
   EXPECT_EQ(at(12, 30), 0u);
@@ -91,12 +97,14 @@ TEST_F(RateTest, links_keep_to_it_and_control_does_not_wait) {
   link(a_, b_);
   a_.transport->set_upload_rate(1 << 20);
   const auto begin = now();
-  for (unsigned i = 0; i < 3; ++i) ASSERT_TRUE(a_.transport->send(b_.id(), Lane::bulk, pattern(1'000'000, i)));
-  for (unsigned i = 0; i < 10; ++i) ASSERT_TRUE(a_.transport->send(b_.id(), Lane::small, pattern(50'000, i)));
+  for (unsigned i = 0; i < 3; ++i)
+    ASSERT_TRUE(a_.transport->send(b_.id(), Lane::bulk, pattern(1'000'000, i)));
+  for (unsigned i = 0; i < 10; ++i)
+    ASSERT_TRUE(a_.transport->send(b_.id(), Lane::small, pattern(50'000, i)));
   skip(1000ms);
   const double seconds = std::chrono::duration<double>(now() - begin).count();
   const auto got = static_cast<double>(total(b_)), expected = seconds * (1 << 20);
-  EXPECT_LE(got, expected + 300e3);  // a burst and a chunk
+  EXPECT_LE(got, expected + 300e3);        // a burst and a chunk
   EXPECT_GE(got, expected - 300e3 - 1e6);  // of a message that is on its way nothing is told yet
   EXPECT_EQ(b_.received_bytes[1], 500'000u) << "small ones first";
   ASSERT_TRUE(a_.transport->send(b_.id(), Lane::control, "now"));
@@ -118,7 +126,8 @@ TEST_F(RateTest, two_links_share_it) {
   ASSERT_TRUE(until([&] { return a_.linked[b_.id()] && a_.linked[c.id()]; }));
   a_.transport->set_upload_rate(2 << 20);
   for (Node* to : {&b_, &c})
-    for (unsigned i = 0; i < 30; ++i) ASSERT_TRUE(a_.transport->send(to->id(), Lane::bulk, pattern(100'000, i)));
+    for (unsigned i = 0; i < 30; ++i)
+      ASSERT_TRUE(a_.transport->send(to->id(), Lane::bulk, pattern(100'000, i)));
   const auto begin = now();
   skip(1500ms);
   const double seconds = std::chrono::duration<double>(now() - begin).count();

@@ -17,8 +17,8 @@
 #include "protocol/limits.h"
 
 namespace syncline {
-// What the tests of the transport share: nodes that record what they are told, a network with faults, a clock
-// that can skip.
+// What the tests of the transport share: nodes that record what they are told, a network with
+// faults, a clock that can skip.
 namespace transport_test {
 
 using std::chrono::milliseconds;
@@ -72,7 +72,9 @@ class Node final : public TransportHandler {
   }
   void disowned(const NodeId& peer) override { ++disowned_by[peer]; }
   void dial_failed(const NodeId&, const std::string& reason) override { dial_reason = reason; }
-  void caller_refused(const std::string&, const std::string& reason) override { refused_reason = reason; }
+  void caller_refused(const std::string&, const std::string& reason) override {
+    refused_reason = reason;
+  }
   void received(const NodeId& peer, Lane lane, SharedBytes message) override {
     received_bytes[static_cast<std::size_t>(lane)] += message.size();
     if (on_message) return on_message(lane, message);
@@ -163,7 +165,8 @@ inline std::uint16_t port_of(const std::string& address) {
 class Relay {
  public:
   struct Faults {
-    double drop = 0, duplicate = 0, hold = 0;  // share of datagrams; held ones come after later ones
+    double drop = 0, duplicate = 0,
+           hold = 0;  // share of datagrams; held ones come after later ones
   };
   explicit Relay(std::uint16_t target, unsigned seed = 1) : target_(target), random_(seed) {}
   std::string address() const { return "127.0.0.1:" + std::to_string(front_->port()); }
@@ -269,10 +272,12 @@ class TransportTest : public ::testing::Test {
     for (Node* node : nodes_)
       if (node->transport) next_ = std::min(next_, node->transport->service(now()));
   }
-  ::testing::AssertionResult until(const std::function<bool()>& done, seconds patience = seconds(20)) {
+  ::testing::AssertionResult until(const std::function<bool()>& done,
+                                   seconds patience = seconds(20)) {
     const auto end = Clock::now() + patience;
     while (!done()) {
-      if (Clock::now() > end) return ::testing::AssertionFailure() << "still not so after a long time";
+      if (Clock::now() > end)
+        return ::testing::AssertionFailure() << "still not so after a long time";
       step();
     }
     return ::testing::AssertionSuccess();

@@ -78,9 +78,11 @@ TEST_F(JoinLinkTest, ReplayedCallsKeepNoNewcomerOut) {
   const Bytes init = relay_->recorded.front();
   ASSERT_EQ(init[0], static_cast<char>(DatagramType::join_init));
   const Udp stranger;
-  for (std::size_t i = 0; i < limits::join_links; ++i) stranger.send(port_of(a_.address()), init), step();
+  for (std::size_t i = 0; i < limits::join_links; ++i)
+    stranger.send(port_of(a_.address()), init), step();
   c.transport->join(target());
-  EXPECT_TRUE(until([&] { return c.joins_opened == 1; }, seconds(1))) << "before the first of them is given up";
+  EXPECT_TRUE(until([&] { return c.joins_opened == 1; }, seconds(1)))
+      << "before the first of them is given up";
   nodes_.clear();
 }
 
@@ -89,7 +91,8 @@ TEST_F(TransportTest, GarbageHarmsNobody) {
   relay_->record = true;
   exchange(a_, b_, 1);
   relay_->record = false;
-  const std::vector<Bytes> real = relay_->recorded;  // replayed, cut short, lengthened, with bits flipped
+  const std::vector<Bytes> real =
+      relay_->recorded;  // replayed, cut short, lengthened, with bits flipped
   std::mt19937 random(5);
   const Udp stranger;
   const std::uint16_t ports[] = {port_of(a_.address()), port_of(b_.address())};

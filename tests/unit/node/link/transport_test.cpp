@@ -53,7 +53,8 @@ TEST_F(TransportTest, BothCallAtOnceAndOneLinkLives) {
   }
 }
 
-// A call is repeated before the answer can be there: whichever answer the caller goes on with, the peer must know it.
+// A call is repeated before the answer can be there: whichever answer the caller goes on with, the
+// peer must know it.
 TEST_F(TransportTest, ACallerFarAwayIsLinkedByItsFirstCall) {
   Node a(1), b(2);
   start({&a, &b});
@@ -61,7 +62,8 @@ TEST_F(TransportTest, ACallerFarAwayIsLinkedByItsFirstCall) {
   relay_->delay = milliseconds(100);
   const auto begin = Clock::now();
   connect(a, b);
-  EXPECT_LT(Clock::now() - begin, seconds(2)) << "an answered call was given up before another began";
+  EXPECT_LT(Clock::now() - begin, seconds(2))
+      << "an answered call was given up before another began";
 }
 
 // Whoever of the two had called, and whoever has the smaller key.
@@ -111,7 +113,8 @@ TEST_F(TransportTest, ASilentPeerIsGivenUpWithinTenSeconds) {
   EXPECT_TRUE(a_.linked[b_.id()]);
 }
 
-// Between its link with one and the next call to another a node would serve readers of whom the other knows nothing.
+// Between its link with one and the next call to another a node would serve readers of whom the
+// other knows nothing.
 TEST_F(TransportTest, ALinkThatComesUpHasTheOthersCalledAtOnce) {
   Node c{3};
   start({&a_, &b_, &c});
@@ -120,7 +123,8 @@ TEST_F(TransportTest, ALinkThatComesUpHasTheOthersCalledAtOnce) {
   a_.transport->set_peers({b_.as_peer({}), c.as_peer({relay_->address()})});
   c.transport->set_peers({a_.as_peer({})});
   skip(seconds(20));
-  while (a_.transport->service(now()) - now() < seconds(3)) skip(milliseconds(50));  // its next call is so far away
+  while (a_.transport->service(now()) - now() < seconds(3))
+    skip(milliseconds(50));  // its next call is so far away
   relay_->cut = false;
   b_.transport->set_peers({a_.as_peer({a_.address()})});
   ASSERT_TRUE(until([&] { return a_.linked[b_.id()]; }, seconds(2)));
@@ -213,7 +217,10 @@ TEST_F(TransportTest, ALinkFollowsItsPeerToAnotherAddress) {
 
 // What the path carries beyond the least is made use of, and what it does not carry is not missed.
 TEST_F(TransportTest, DatagramsBecomeAsLongAsThePathCarries) {
-  for (const auto& [mtu, longest] : {std::pair<std::size_t, std::size_t>{1300, 1232}, {1400, 1372}, {1472, 1472}, {9000, 4125}}) {
+  for (const auto& [mtu, longest] : {std::pair<std::size_t, std::size_t>{1300, 1232},
+                                     {1400, 1372},
+                                     {1472, 1472},
+                                     {9000, 4125}}) {
     Node a(1), b(2);
     nodes_.clear();
     for (Node* node : {&a, &b}) node->tuning.datagram_bytes = PathMtu::kEverywhere;
@@ -226,7 +233,9 @@ TEST_F(TransportTest, DatagramsBecomeAsLongAsThePathCarries) {
     const Bytes message = pattern(500'000, 1);
     ASSERT_TRUE(a.transport->send(b.id(), Lane::bulk, message));
     ASSERT_TRUE(b.transport->send(a.id(), Lane::bulk, message));
-    ASSERT_TRUE(until([&] { return !b.inbox[{a.id(), Lane::bulk}].empty() && !a.inbox[{b.id(), Lane::bulk}].empty(); }));
+    ASSERT_TRUE(until([&] {
+      return !b.inbox[{a.id(), Lane::bulk}].empty() && !a.inbox[{b.id(), Lane::bulk}].empty();
+    }));
     EXPECT_EQ(b.inbox.at({a.id(), Lane::bulk}).front(), message);
     EXPECT_EQ(relay_->longest, longest) << "at " << mtu;
     EXPECT_EQ(a.downs[b.id()] + b.downs[a.id()], 0);
@@ -289,7 +298,8 @@ TEST_F(TransportTest, ManySmallMessagesTakeALongLineAsALargeOneDoes) {
     }
     return true;
   };
-  EXPECT_TRUE(until([&] { return fill() && relay_->most_under_way > 1'500'000; })) << relay_->most_under_way;
+  EXPECT_TRUE(until([&] { return fill() && relay_->most_under_way > 1'500'000; }))
+      << relay_->most_under_way;
 }
 
 TEST_F(TransportTest, QueuesAreBoundedAndSayWhenThereIsRoom) {
@@ -341,7 +351,8 @@ TEST_F(TransportTest, OneThatGoesWhileLinkedIsToldToo) {
   LinkPeer gone = a_.as_peer({a_.address()});
   gone.gone = true;
   b_.transport->set_peers({gone});
-  ASSERT_TRUE(until([&] { return a_.disowned_by[b_.id()] > 0 && !a_.linked[b_.id()] && !b_.linked[a_.id()]; }));
+  ASSERT_TRUE(until(
+      [&] { return a_.disowned_by[b_.id()] > 0 && !a_.linked[b_.id()] && !b_.linked[a_.id()]; }));
   EXPECT_TRUE(b_.disowned_by.empty());
 }
 

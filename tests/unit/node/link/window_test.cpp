@@ -1,4 +1,5 @@
-// How much a link has under way, on simulated lines: a rate with a queue before it, a delay, random loss. Time is simulated, too.
+// How much a link has under way, on simulated lines: a rate with a queue before it, a delay, random
+// loss. Time is simulated, too.
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -31,7 +32,8 @@ struct Flow {
   EnetLink::Path path{.datagram_bytes = kDatagram};
   std::uint64_t in_flight = 0, arrived = 0;
   double smoothed_ms = 0;
-  double tcp = 0;  // above 0: the window of a sender that grows by a datagram a round trip and shrinks with every loss
+  double tcp = 0;  // above 0: the window of a sender that grows by a datagram a round trip and
+                   // shrinks with every loss
   Clock::time_point shrunk{};
 };
 
@@ -44,17 +46,21 @@ class Road {
     const std::uint64_t before = arrived();
     for (const auto end = now_ + time; now_ < end; now_ += kTick)
       if (now_.time_since_epoch() % milliseconds(97) >= line.pause) step();
-    return static_cast<double>(arrived() - before) * 8e-4 / line.mbit / std::chrono::duration<double>(time).count();
+    return static_cast<double>(arrived() - before) * 8e-4 / line.mbit /
+           std::chrono::duration<double>(time).count();
   }
   Flow& flow(std::size_t i) { return flows_[i]; }
   Clock::time_point now() const { return now_; }
   // Both since the last call.
   double lost_percent() {
     double sent = 0, lost = 0;
-    for (const Flow& f : flows_) sent += static_cast<double>(f.path.sent), lost += static_cast<double>(f.path.lost);
+    for (const Flow& f : flows_)
+      sent += static_cast<double>(f.path.sent), lost += static_cast<double>(f.path.lost);
     return 100 * (lost - std::exchange(lost_, lost)) / (sent - std::exchange(sent_, sent));
   }
-  milliseconds longest_queue() { return std::chrono::duration_cast<milliseconds>(std::exchange(longest_, {})); }
+  milliseconds longest_queue() {
+    return std::chrono::duration_cast<milliseconds>(std::exchange(longest_, {}));
+  }
 
   Line line;
 
@@ -71,14 +77,17 @@ class Road {
     return sum;
   }
   void step() {
-    for (; !under_way_.empty() && under_way_.front().known <= now_; under_way_.pop_front()) learn(under_way_.front());
+    for (; !under_way_.empty() && under_way_.front().known <= now_; under_way_.pop_front())
+      learn(under_way_.front());
     for (std::size_t i = 0; i < flows_.size(); ++i) {
       Flow& f = flows_[i];
       if (f.tcp > 0) {
         while (static_cast<double>(f.in_flight) < f.tcp) send(i);
         continue;
       }
-      f.window.update(f.path, !line.idle && (f.in_flight >= f.window.bytes() || f.window.paced_until() > now_), now_);
+      f.window.update(
+          f.path, !line.idle && (f.in_flight >= f.window.bytes() || f.window.paced_until() > now_),
+          now_);
       f.path.least_ms = 0;
       if (line.idle) {
         if (now_.time_since_epoch() % milliseconds(100) < kTick) send(i);
@@ -94,12 +103,16 @@ class Road {
     ++flows_[i].path.sent;
     flows_[i].in_flight += kDatagram;
     const auto begin = std::max(now_, free_at_);
-    const bool lost = begin - now_ > line.queue || std::uniform_real_distribution<>(0, 1)(random_) < line.loss;
-    if (!lost) free_at_ = begin + std::chrono::nanoseconds(static_cast<long>(kDatagram * 8e3 / line.mbit));
+    const bool lost =
+        begin - now_ > line.queue || std::uniform_real_distribution<>(0, 1)(random_) < line.loss;
+    if (!lost)
+      free_at_ = begin + std::chrono::nanoseconds(static_cast<long>(kDatagram * 8e3 / line.mbit));
     longest_ = std::max(longest_, begin - now_);
     const bool is_late = now_.time_since_epoch() % seconds(1) < milliseconds(500);
-    const auto known = std::max(begin, free_at_) + line.rtt + (is_late ? line.late : milliseconds(0));
-    under_way_.push_back({i, now_, std::max(known, under_way_.empty() ? known : under_way_.back().known), lost});
+    const auto known =
+        std::max(begin, free_at_) + line.rtt + (is_late ? line.late : milliseconds(0));
+    under_way_.push_back(
+        {i, now_, std::max(known, under_way_.empty() ? known : under_way_.back().known), lost});
   }
   void learn(const Datagram& d) {
     Flow& f = flows_[d.flow];
@@ -132,7 +145,8 @@ TEST(LinkWindow, a_long_line_is_full_soon_and_stays_so_whatever_it_loses) {
     Road road({.mbit = 1000, .loss = loss});
     EXPECT_GT(road.run(milliseconds(500)), 45) << loss;
     EXPECT_GT(road.run(seconds(10)), 98 - 100 * loss) << loss;
-    EXPECT_LT(road.lost_percent(), 100 * loss + 0.2) << loss << ": it is the line that loses them, not a full queue";
+    EXPECT_LT(road.lost_percent(), 100 * loss + 0.2)
+        << loss << ": it is the line that loses them, not a full queue";
   }
 }
 
@@ -182,7 +196,8 @@ TEST(LinkWindow, a_line_that_was_cut_is_full_again_soon) {
   EXPECT_GT(road.run(seconds(2)), 98);
 }
 
-// The sender does not run for a while: what has arrived meanwhile is heard of all at once, and is no sign of a faster line.
+// The sender does not run for a while: what has arrived meanwhile is heard of all at once, and is
+// no sign of a faster line.
 TEST(LinkWindow, pauses_cost_what_they_last_and_fill_no_queue) {
   Road road({.mbit = 1000, .loss = 0.001, .pause = milliseconds(10)});
   road.run(seconds(2));
@@ -256,7 +271,10 @@ TEST(LinkWindow, a_short_line_is_filled_and_the_window_stays_small) {
 }
 
 TEST(LinkWindow, a_short_line_is_not_paced_where_busy_hosts_answer_late) {
-  Road road({.mbit = 10'000, .rtt = milliseconds(1), .queue = milliseconds(100), .late = milliseconds(8)});
+  Road road({.mbit = 10'000,
+             .rtt = milliseconds(1),
+             .queue = milliseconds(100),
+             .late = milliseconds(8)});
   road.run(seconds(2));
   Flow& flow = road.flow(0);
   flow.path.rtt_ms = 8;
@@ -281,7 +299,8 @@ TEST(LinkWindow, bulk_data_takes_less_of_a_short_line_beside_small_things) {
   EXPECT_EQ(window.bulk_bytes(near.now()), window.bytes());
   window.count_small(near.now());
   EXPECT_LE(window.bulk_bytes(near.now()), limits::link_window_bytes / 8);
-  EXPECT_EQ(window.bulk_bytes(near.now() + seconds(2)), window.bytes()) << "there are none any more";
+  EXPECT_EQ(window.bulk_bytes(near.now() + seconds(2)), window.bytes())
+      << "there are none any more";
 
   Road far({.mbit = 1000});  // less than what the path holds would leave it idle
   far.run(seconds(2));

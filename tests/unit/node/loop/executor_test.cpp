@@ -14,7 +14,8 @@ TEST(Executor, WhatHasNotBegunCanBeDropped) {
   std::atomic<int> ended = 0;
   executor.run("a", true, [&] { begun.set_value(), go_on.get_future().wait(), ++ended; });
   begun.get_future().wait();
-  for (const char* strand : {"a", "a", "b", ""}) executor.run(strand, true, [&] { ended += 100; });  // no bulk task takes the last thread
+  for (const char* strand : {"a", "a", "b", ""})
+    executor.run(strand, true, [&] { ended += 100; });  // no bulk task takes the last thread
   executor.drop();
   go_on.set_value();
   executor.join();

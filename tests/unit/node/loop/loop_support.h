@@ -18,7 +18,8 @@ class LoopThread {
   LoopThread() {
     uv_loop_init(&loop_);
     wake_.data = this;
-    uv_async_init(&loop_, &wake_, [](uv_async_t* a) { static_cast<LoopThread*>(a->data)->drain(); });
+    uv_async_init(&loop_, &wake_,
+                  [](uv_async_t* a) { static_cast<LoopThread*>(a->data)->drain(); });
     thread_ = std::thread([this] { uv_run(&loop_, UV_RUN_DEFAULT); });
   }
   ~LoopThread() {

@@ -14,7 +14,8 @@
 namespace syncline {
 namespace {
 
-// What a service manager that listens at `name` hears; its names may be files or, with '@' in front, abstract.
+// What a service manager that listens at `name` hears; its names may be files or, with '@' in
+// front, abstract.
 std::string heard_at(const std::string& name) {
   const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0);
   sockaddr_un address{};

@@ -13,7 +13,8 @@ using Farm = testing::ReplicaFarm;
 constexpr std::uint64_t kFarMs = 10 * limits::clock_ahead_ms;
 
 void say_hello(Farm& farm, std::uint64_t wall_ms) {
-  farm.feed(0, Received{Farm::node(1), encode(Hello{kProtocolVersion, "n1", wall_ms, {}, false, {}})});
+  farm.feed(0,
+            Received{Farm::node(1), encode(Hello{kProtocolVersion, "n1", wall_ms, {}, false, {}})});
 }
 
 void greet(Farm& farm, std::uint64_t wall_ms) {
@@ -44,7 +45,8 @@ TEST(ClockTest, APeersClockIsSetWhileLinked) {
   say_hello(farm, farm.now().wall_ms);
   EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty());
   say_hello(farm, farm.now().wall_ms - kFarMs);
-  EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty()) << "it is the peer's that has moved";
+  EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty())
+      << "it is the peer's that has moved";
 }
 
 TEST(ClockTest, TheOwnClockIsSetWhileLinked) {
@@ -54,13 +56,17 @@ TEST(ClockTest, TheOwnClockIsSetWhileLinked) {
   farm.epoch_ms -= kFarMs;
   farm.feed(0, Tick{});
   EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty());
-  EXPECT_EQ(std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 1) << "the peers are told";
+  EXPECT_EQ(
+      std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 1)
+      << "the peers are told";
   farm.packets.clear();
   farm.feed(0, Tick{});
-  EXPECT_EQ(std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 0);
+  EXPECT_EQ(
+      std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 0);
 }
 
-// Before that, refused; afterwards it would hold up for ever what its writer does next, and what all do who have heard of it.
+// Before that, refused; afterwards it would hold up for ever what its writer does next, and what
+// all do who have heard of it.
 TEST(ClockTest, WhatWasWrittenWithAClockAheadComesWhenItIsSet) {
   Farm farm(3, true);
   for (std::size_t n = 0; n < 3; ++n) farm.feed(n, ScanFinished{1});

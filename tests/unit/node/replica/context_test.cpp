@@ -22,8 +22,10 @@ TEST(ContextTest, StaysShortHoweverOftenItsWritersStart) {
     if (start % 10 == 0) write(1, "by one that runs on, " + std::to_string(start));
   }
   for (const auto& machine : farm.machines) {
-    EXPECT_LE(machine.index->get(1, "counter")->live->context.entries().size(), tuning::context_max + 1);
-    EXPECT_EQ(machine.index->counts(1).open_conflicts, 0u) << "everybody had seen what he wrote over";
+    EXPECT_LE(machine.index->get(1, "counter")->live->context.entries().size(),
+              tuning::context_max + 1);
+    EXPECT_EQ(machine.index->counts(1).open_conflicts, 0u)
+        << "everybody had seen what he wrote over";
   }
 }
 

@@ -10,11 +10,13 @@ namespace {
 
 using testing::ReplicaFarm;
 
-// Lines of digits, two thirds of a MiB. The same `seed` gives the same ones, behind another `indent`, so that no block is that of another.
+// Lines of digits, two thirds of a MiB. The same `seed` gives the same ones, behind another
+// `indent`, so that no block is that of another.
 std::string text(std::uint64_t seed, const std::string& indent) {
   std::mt19937_64 random(seed);
   std::string out;
-  while (out.size() < 700'000) out += indent + std::to_string(random()) + std::to_string(random()) + "\n";
+  while (out.size() < 700'000)
+    out += indent + std::to_string(random()) + std::to_string(random()) + "\n";
   return out;
 }
 
@@ -36,7 +38,9 @@ class DeltaTest : public ::testing::Test {
   void settle() {
     for (int i = 0; i < 10; ++i) farm_.advance(100);
   }
-  bool is_equal(const std::string& path) { return farm_.machines[0].disk->app_read(path).value() == farm_.shown(1, path); }
+  bool is_equal(const std::string& path) {
+    return farm_.machines[0].disk->app_read(path).value() == farm_.shown(1, path);
+  }
 
   ReplicaFarm farm_{2, true};
   std::size_t sent_ = 0;

@@ -7,9 +7,11 @@
 namespace syncline {
 namespace {
 
-// Large files that were looked at while the index could not be written: their signatures would make a batch that it never takes.
+// Large files that were looked at while the index could not be written: their signatures would make
+// a batch that it never takes.
 TEST(EventBatch, LargeSignaturesAreCommittedInSeveralBatches) {
-  constexpr std::size_t kFiles = 12, kBlocks = 200'000, kSignatureBytes = kBlocks * (Hash128::size + 4);
+  constexpr std::size_t kFiles = 12, kBlocks = 200'000,
+                        kSignatureBytes = kBlocks * (Hash128::size + 4);
   testing::ReplicaFarm farm(1);
   auto& machine = farm.machines[0];
   farm.feed(0, ScanFinished{1});
@@ -21,10 +23,11 @@ TEST(EventBatch, LargeSignaturesAreCommittedInSeveralBatches) {
     farm.advance(1000);
     Observation seen = machine.folder->observe(path, {});
     contents.push_back(seen.disk.content.hash);
-    seen.signature = std::make_shared<const Signature>(Signature{.file_bytes = kBlocks * limits::delta_block_bytes,
-                                                                 .file_hash = contents.back(),
-                                                                 .weak = std::vector<std::uint32_t>(kBlocks),
-                                                                 .strong = std::vector<Hash128>(kBlocks)});
+    seen.signature = std::make_shared<const Signature>(
+        Signature{.file_bytes = kBlocks * limits::delta_block_bytes,
+                  .file_hash = contents.back(),
+                  .weak = std::vector<std::uint32_t>(kBlocks),
+                  .strong = std::vector<Hash128>(kBlocks)});
     events.push_back(Observed{1, std::move(seen)});
   }
   std::size_t batches = 0;

@@ -18,8 +18,8 @@
 
 namespace syncline::testing {
 
-// Some replicas with disks in memory. Nothing happens by itself: messages and looks at disks wait in queues
-// until the test lets them go, so that it decides what comes before what.
+// Some replicas with disks in memory. Nothing happens by itself: messages and looks at disks wait
+// in queues until the test lets them go, so that it decides what comes before what.
 class ReplicaFarm {
  public:
   struct Packet {
@@ -42,15 +42,16 @@ class ReplicaFarm {
     std::deque<FileDone> done;
     std::set<std::uint64_t> over;
     std::size_t asked_looks = 0;
-    bool blind = false;  // looks are not made
-    bool slow = false;   // what jobs did is not told
-    bool flushing = false;  // somebody waits for it
+    bool blind = false;         // looks are not made
+    bool slow = false;          // what jobs did is not told
+    bool flushing = false;      // somebody waits for it
     std::int64_t ahead_ms = 0;  // its clock
   };
 
   // With `members` each knows all the others from the start.
   // Those in `without` do not have the folder.
-  explicit ReplicaFarm(std::size_t count, bool members = false, const std::map<std::size_t, FolderMode>& modes = {},
+  explicit ReplicaFarm(std::size_t count, bool members = false,
+                       const std::map<std::size_t, FolderMode>& modes = {},
                        const std::set<std::size_t>& without = {})
       : machines(count), key_(Key32{}), members_(members), modes_(modes), without_(without) {
     for (std::size_t n = 0; n < count; ++n) {
@@ -77,9 +78,13 @@ class ReplicaFarm {
   }
   Now now() const { return {now_ms, epoch_ms + now_ms}; }
 
-  Now now(std::size_t n) const { return {now_ms, now().wall_ms + static_cast<std::uint64_t>(machines[n].ahead_ms)}; }
+  Now now(std::size_t n) const {
+    return {now_ms, now().wall_ms + static_cast<std::uint64_t>(machines[n].ahead_ms)};
+  }
 
-  void feed(std::size_t n, const Event& event) { carry_out(n, machines[n].replica->step(event, now(n))); }
+  void feed(std::size_t n, const Event& event) {
+    carry_out(n, machines[n].replica->step(event, now(n)));
+  }
 
   void link(std::size_t a, std::size_t b) {
     linked_.insert({a, b}), linked_.insert({b, a});
@@ -92,8 +97,9 @@ class ReplicaFarm {
   }
   void cut(std::size_t a, std::size_t b) {
     linked_.erase({a, b}), linked_.erase({b, a});
-    std::erase_if(packets,
-                  [&](const Packet& p) { return (p.from == a && p.to == b) || (p.from == b && p.to == a); });
+    std::erase_if(packets, [&](const Packet& p) {
+      return (p.from == a && p.to == b) || (p.from == b && p.to == a);
+    });
     feed(a, LinkDown{node(b)}), feed(b, LinkDown{node(a)});
   }
 
@@ -153,8 +159,8 @@ class ReplicaFarm {
   // What the watcher would cause.
   void observe(std::size_t n, const std::string& path, bool asked = false) {
     const auto entry = machines[n].index->get(1, path);
-    Observation o =
-        machines[n].folder->observe(path, entry && entry->disk ? entry->disk->state : DiskState{}, !asked);
+    Observation o = machines[n].folder->observe(
+        path, entry && entry->disk ? entry->disk->state : DiskState{}, !asked);
     if (o.state == Observation::State::busy && !asked) return;
     feed(n, Observed{1, std::move(o), UINT64_MAX, asked});
   }

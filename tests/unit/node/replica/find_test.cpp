@@ -1,5 +1,5 @@
-// Fetch on miss, decided by replicas in memory: what a reader is told, and that nobody is told "nowhere" of a
-// file that some member had taken before he asked.
+// Fetch on miss, decided by replicas in memory: what a reader is told, and that nobody is told
+// "nowhere" of a file that some member had taken before he asked.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -81,7 +81,8 @@ TEST_F(FindTest, nowhere_when_all_have_said_so) {
   farm_.run();
   EXPECT_EQ(farm_.state(1, find), State::nowhere);
   EXPECT_TRUE(farm_.over(1, find));
-  for (const auto& machine : farm_.machines) EXPECT_EQ(machine.asked_looks, 1u);  // every disk was looked at
+  for (const auto& machine : farm_.machines)
+    EXPECT_EQ(machine.asked_looks, 1u);  // every disk was looked at
 }
 
 TEST_F(FindTest, a_member_that_is_not_linked) {
@@ -143,8 +144,8 @@ TEST_F(FindTest, what_was_deleted_is_nowhere) {
   EXPECT_EQ(farm_.shown(1, "p"), "again");
 }
 
-// The record of the deletion has not come everywhere: who still has the file says so, and the newest version
-// decides.
+// The record of the deletion has not come everywhere: who still has the file says so, and the
+// newest version decides.
 TEST_F(FindTest, what_was_deleted_is_nowhere_though_a_member_has_it_still) {
   farm_.upload(0, "p", "bytes");
   farm_.run();
@@ -341,7 +342,8 @@ TEST_F(FindTest, an_abandoned_find_gives_its_place_to_the_next) {
   EXPECT_EQ(farm_.state(1, second), State::nowhere);
 }
 
-// A member that starts anew counts its questions from 1 again: answers to its former self must not reach it.
+// A member that starts anew counts its questions from 1 again: answers to its former self must not
+// reach it.
 TEST_F(FindTest, questions_of_a_lost_link_are_void) {
   farm_.machines[0].blind = true;
   farm_.find(1, "p");
@@ -350,7 +352,9 @@ TEST_F(FindTest, questions_of_a_lost_link_are_void) {
   farm_.link(0, 1);
   farm_.run();
   std::size_t answers = 0;
-  farm_.held = [&](const Farm::Packet& p) { return answers += p.is<LookupAnswer>() && p.from == 0, false; };
+  farm_.held = [&](const Farm::Packet& p) {
+    return answers += p.is<LookupAnswer>() && p.from == 0, false;
+  };
   farm_.machines[0].blind = false;
   farm_.run();
   EXPECT_EQ(answers, 0u);

@@ -49,7 +49,8 @@ TEST_F(FoldersTest, AMemberWithoutTheFolderCountsForNoWait) {
   settle(farm);
   farm.upload(0, "p", "one");
   const auto all = farm.machines[0].replica->start_wait(1, "p", {}, farm.now());
-  const auto three = farm.machines[0].replica->start_wait(1, "p", {.who = WaitGoal::Who::count, .count = 3}, farm.now());
+  const auto three = farm.machines[0].replica->start_wait(
+      1, "p", {.who = WaitGoal::Who::count, .count = 3}, farm.now());
   ASSERT_TRUE(all && three);
   farm.feed(0, Tick{});
   farm.run();
@@ -100,7 +101,8 @@ TEST_F(FoldersTest, AReaderIsToldByThoseThatHaveIt) {
   settle(farm);
   const auto nowhere = farm.find(0, "p");
   farm.run();
-  EXPECT_EQ(farm.state(0, nowhere), FindView::State::nowhere) << "the one without it could not have it";
+  EXPECT_EQ(farm.state(0, nowhere), FindView::State::nowhere)
+      << "the one without it could not have it";
 }
 
 TEST_F(FoldersTest, WhatGoesFromARemovedFolderIsNoDeletion) {
@@ -128,7 +130,9 @@ TEST_F(FoldersTest, WhatGoesFromARemovedFolderIsNoDeletion) {
   EXPECT_EQ(farm.shown(1, "goes"), "goes");
   EXPECT_EQ(farm.shown(1, "new"), "new");
   EXPECT_EQ(farm.shown(0, "goes"), "goes");
-  for (std::size_t n : {0, 1}) EXPECT_EQ(farm.shown(n, "deleted"), "(nothing)") << "its removal was known before anybody looked at the old file";
+  for (std::size_t n : {0, 1})
+    EXPECT_EQ(farm.shown(n, "deleted"), "(nothing)")
+        << "its removal was known before anybody looked at the old file";
   EXPECT_EQ(farm.machines[0].index->counts(1).pending, 0u);
 }
 

@@ -73,7 +73,8 @@ TEST_F(GossipTest, WhoIsCutOffFromTheWriterHearsOfItSoon) {
 TEST_F(GossipTest, WhoOnlyHearsOfItByADigestAsks) {
   ReplicaFarm farm(kMany, true);
   begin(farm);
-  // Linked to one node only, and that one does not count it among the near: 5 after 0 in a ring of 14.
+  // Linked to one node only, and that one does not count it among the near: 5 after 0 in a ring
+  // of 14.
   for (std::size_t n = 1; n < kMany; ++n) {
     if (n != 5) farm.cut(5, n);
   }

@@ -20,12 +20,14 @@ std::vector<std::string> listed(Farm& farm, std::size_t n) {
   return out;
 }
 
-// A look at every path that is on the disk or in the index, the leaves first, as after a change of the rules.
+// A look at every path that is on the disk or in the index, the leaves first, as after a change of
+// the rules.
 void scan(Farm& farm, std::size_t n) {
   std::set<std::string, std::greater<>> paths;
   for (const std::string& path : farm.machines[n].disk->app_paths())
     if (!path.empty() && !path.starts_with(".syncline/") && path != ".syncline") paths.insert(path);
-  for (const auto& [path, entry] : farm.machines[n].index->below(1, "", "", SIZE_MAX)) paths.insert(path);
+  for (const auto& [path, entry] : farm.machines[n].index->below(1, "", "", SIZE_MAX))
+    paths.insert(path);
   for (const std::string& path : paths) farm.observe(n, path);
   farm.feed(n, ScanFinished{1});
   farm.run();
@@ -54,7 +56,9 @@ void remove(Farm& farm, std::size_t n, const std::string& path) {
   farm.run();
   farm.advance(100);
 }
-std::uint64_t pending(Farm& farm, std::size_t n) { return farm.machines[n].index->counts(1).pending; }
+std::uint64_t pending(Farm& farm, std::size_t n) {
+  return farm.machines[n].index->counts(1).pending;
+}
 
 void start(Farm& farm) {
   for (std::size_t n = 0; n < farm.machines.size(); ++n) farm.feed(n, ScanFinished{1});
@@ -117,7 +121,13 @@ TEST_F(IgnoreTest, what_is_a_nodes_own_further_down_is_taken_from_nobody) {
   theirs.path = path, theirs.dot = {actor, 1}, theirs.hlc = theirs.hlc.next();
   theirs.content.kind = Kind::file, theirs.content.size = 6, theirs.content.hash = {{7}};
   for (const std::size_t n : {0u, 1u})
-    farm_.feed(n, Received{Farm::node(2), encode(Entries{actor, 0, 1, {{theirs, Entries::Attachment{Encoding::raw, Bytes("marker")}}}, {}})});
+    farm_.feed(
+        n, Received{Farm::node(2),
+                    encode(Entries{actor,
+                                   0,
+                                   1,
+                                   {{theirs, Entries::Attachment{Encoding::raw, Bytes("marker")}}},
+                                   {}})});
   for (int i = 0; i < 5; ++i) farm_.advance(1000);
   EXPECT_EQ(farm_.shown(1, path), "(nothing)");
   EXPECT_EQ(pending(farm_, 1), 0u);
@@ -125,10 +135,12 @@ TEST_F(IgnoreTest, what_is_a_nodes_own_further_down_is_taken_from_nobody) {
 
   remove(farm_, 0, "d");
   for (int i = 0; i < 5; ++i) farm_.advance(1000);
-  for (const std::size_t n : {0u, 1u}) EXPECT_FALSE(farm_.machines[n].disk->stat("d")) << "it keeps no directory alive";
+  for (const std::size_t n : {0u, 1u})
+    EXPECT_FALSE(farm_.machines[n].disk->stat("d")) << "it keeps no directory alive";
 }
 
-// Nobody looked while it was ignored: what is gone by then was not deleted, what was changed is a change.
+// Nobody looked while it was ignored: what is gone by then was not deleted, what was changed is a
+// change.
 TEST_F(IgnoreTest, what_is_ignored_no_more_is_synced_again_and_nothing_is_deleted) {
   for (const char* path : {"gone", "changed", "same", "theirs"}) upload(farm_, 0, path, "first");
   rule(farm_, 1, "gone\nchanged\nsame\ntheirs\n");
@@ -171,7 +183,8 @@ TEST_F(IgnoreTest, a_directory_deleted_elsewhere_stays_while_something_ignored_i
   EXPECT_FALSE(farm_.machines[1].disk->stat("d"));
 }
 
-// The index has such paths in the order of their hashes; a directory that goes before what is in it would be made again for that.
+// The index has such paths in the order of their hashes; a directory that goes before what is in it
+// would be made again for that.
 TEST_F(IgnoreTest, a_removed_tree_of_long_paths_is_removed_everywhere) {
   std::vector<std::string> tree{std::string(200, 'a')};
   tree.push_back(tree.back() + "/" + std::string(250, 'b'));
@@ -185,7 +198,8 @@ TEST_F(IgnoreTest, a_removed_tree_of_long_paths_is_removed_everywhere) {
   farm_.observe(0, tree.back());
   farm_.run();
   farm_.advance(10'000);
-  for (const std::size_t n : {0u, 1u, 2u}) EXPECT_FALSE(farm_.machines[n].disk->stat(tree.back())) << n;
+  for (const std::size_t n : {0u, 1u, 2u})
+    EXPECT_FALSE(farm_.machines[n].disk->stat(tree.back())) << n;
 }
 
 TEST_F(IgnoreTest, a_removed_directory_takes_its_ignored_entries_with_it_here_only) {
@@ -249,11 +263,12 @@ TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
   EXPECT_EQ(farm_.shown(0, "changed"), "first");
   EXPECT_EQ(farm_.shown(0, "new"), "(nothing)");
   EXPECT_EQ(farm_.shown(0, "removed"), "first");
-  EXPECT_THAT(listed(farm_, 1), ElementsAre("changed (changed here)", "dir (changed here)", "new (changed here)",
-                                            "removed (changed here)"));
+  EXPECT_THAT(listed(farm_, 1), ElementsAre("changed (changed here)", "dir (changed here)",
+                                            "new (changed here)", "removed (changed here)"));
   EXPECT_EQ(farm_.machines[1].index->counts(1).unpublished, 4u);
   EXPECT_EQ(pending(farm_, 1), 0u);
-  EXPECT_EQ(farm_.machines[0].index->vector().get(ActorId::from(Bytes(16, '\x02'))), 0u) << "it has written nothing at all";
+  EXPECT_EQ(farm_.machines[0].index->vector().get(ActorId::from(Bytes(16, '\x02'))), 0u)
+      << "it has written nothing at all";
 }
 
 TEST_F(ReceiveOnly, a_change_here_is_not_overwritten_from_elsewhere) {

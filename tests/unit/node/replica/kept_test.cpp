@@ -1,4 +1,5 @@
-// A loser's bytes stay, and come again, whatever happens to the folder, the disk and the jobs meanwhile.
+// A loser's bytes stay, and come again, whatever happens to the folder, the disk and the jobs
+// meanwhile.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -15,7 +16,8 @@ std::optional<std::string> kept(Farm& farm, std::size_t n, const Hash128& hash) 
 }
 
 // Two versions of `path` that have not seen each other; the one of node 0 loses. Its hash.
-Hash128 collide(Farm& farm, const std::string& path, const std::string& loser, const std::string& winner) {
+Hash128 collide(Farm& farm, const std::string& path, const std::string& loser,
+                const std::string& winner) {
   farm.cut(0, 1);
   farm.upload(0, path, loser);
   const Hash128 hash = farm.machines[0].index->get(1, path)->live->content.hash;
@@ -83,7 +85,8 @@ TEST(KeptTest, ALoserIsRestoredOverNothingThatNobodyWouldFindAgain) {
   const auto conflicts = farm.machines[1].index->conflicts(1, false, 10);
   ASSERT_EQ(conflicts.size(), 1u);
   const auto restore = [&](const std::string& as) {
-    const Status done = farm.machines[1].replica->restore_conflict(1, "p", conflicts.front().loser.dot, as, farm.now());
+    const Status done = farm.machines[1].replica->restore_conflict(
+        1, "p", conflicts.front().loser.dot, as, farm.now());
     farm.feed(1, Tick{});
     farm.run();
     return done ? "restored" : done.error().message;

@@ -1,4 +1,5 @@
-// What this node's own applies have made is nobody's version: seen before they are told, or after a kill.
+// What this node's own applies have made is nobody's version: seen before they are told, or after a
+// kill.
 #include <gtest/gtest.h>
 
 #include "tests/unit/node/replica/farm.h"
@@ -46,7 +47,8 @@ TEST_F(MadeParentTest, SeenAfterAKillAndAfterItsChild) {
   expect_nobodys();
 }
 
-// Killed in the midst of an apply, and written by an application before the next start: what it had before its eyes is not certain.
+// Killed in the midst of an apply, and written by an application before the next start: what it had
+// before its eyes is not certain.
 TEST(KilledTest, AnEditOfUncertainOriginClaimsNoBaseThoughItIsLarge) {
   Farm farm(2);
   for (std::size_t n : {0, 1}) farm.feed(n, ScanFinished{1});

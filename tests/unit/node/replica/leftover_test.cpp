@@ -1,4 +1,5 @@
-// What is left of work that came to nothing: staged bytes, and reports that a kill makes come twice.
+// What is left of work that came to nothing: staged bytes, and reports that a kill makes come
+// twice.
 #include <gtest/gtest.h>
 
 #include "tests/unit/node/replica/farm.h"
@@ -12,7 +13,8 @@ std::vector<std::string> staged(Farm& farm, std::size_t n) {
   std::vector<std::string> out;
   FileSystem& disk = *farm.machines[n].disk;
   for (const std::string& path : farm.machines[n].disk->app_paths()) {
-    if (path.starts_with(".syncline/staging/") && disk.stat(path)->type == FileType::file) out.push_back(path);
+    if (path.starts_with(".syncline/staging/") && disk.stat(path)->type == FileType::file)
+      out.push_back(path);
   }
   return out;
 }
@@ -75,7 +77,8 @@ TEST_F(LateWriteTest, ThatOfADeletionIsKeptAndListed) {
   late_.by = {};
   farm_.feed(0, WroteLate{1, late_});
   ASSERT_EQ(farm_.machines[0].replica->problems().size(), 1u);
-  EXPECT_EQ(farm_.machines[0].replica->problems().front().path, ".syncline/versions/" + to_hex(late_.disk.content.hash));
+  EXPECT_EQ(farm_.machines[0].replica->problems().front().path,
+            ".syncline/versions/" + to_hex(late_.disk.content.hash));
 }
 
 }  // namespace

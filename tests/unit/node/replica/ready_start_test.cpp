@@ -25,7 +25,8 @@ TEST_F(Ready, before_the_scan_after_a_restart) {
   EXPECT_EQ(farm_.shown(1, "a"), "y");
 }
 
-// Three members, of which the last has not been there yet: nothing holds it up but what the test holds back.
+// Three members, of which the last has not been there yet: nothing holds it up but what the test
+// holds back.
 class Newcomer : public Ready {
  protected:
   Newcomer() : Ready(3) {
@@ -68,7 +69,9 @@ TEST_F(Newcomer, gets_no_reader_before_all_wait_for_it) {
   arrives();
   EXPECT_FALSE(gets_ready_within(5'000));
   EXPECT_THAT(of(2).reason, HasSubstr("telling the other members"));
-  farm_.held = [](const Packet& p) { return is_control_from_newcomer(p) || is_small_to_newcomer(p); };
+  farm_.held = [](const Packet& p) {
+    return is_control_from_newcomer(p) || is_small_to_newcomer(p);
+  };
   upload_for_all();
   EXPECT_FALSE(gets_ready_within(1'000));
   EXPECT_EQ(farm_.shown(2, "promised"), "(nothing)");
@@ -82,7 +85,9 @@ TEST_F(Newcomer, gets_no_reader_before_all_wait_for_it) {
 TEST_F(Newcomer, waits_for_contents_that_were_promised_before_it_counted) {
   farm_.held = is_control_from_newcomer;
   arrives();
-  farm_.held = [](const Packet& p) { return is_control_from_newcomer(p) || (p.to == 2 && p.is<Piece>()); };
+  farm_.held = [](const Packet& p) {
+    return is_control_from_newcomer(p) || (p.to == 2 && p.is<Piece>());
+  };
   farm_.upload(1, "promised", std::string(300 * 1024, 'x'));
   farm_.run();
   EXPECT_FALSE(gets_ready_within(4'000));
@@ -108,7 +113,9 @@ TEST_F(Newcomer, does_not_wait_for_a_member_that_is_gone) {
 
 TEST_F(Newcomer, tells_a_member_that_is_linked_meanwhile) {
   farm_.link(0, 2);
-  farm_.held = [](const Packet& p) { return p.from == 2 && p.to == 0 && p.lane == Lane::control && !p.is<Hello>(); };
+  farm_.held = [](const Packet& p) {
+    return p.from == 2 && p.to == 0 && p.lane == Lane::control && !p.is<Hello>();
+  };
   farm_.run();
   EXPECT_FALSE(gets_ready_within(4'000));
   farm_.link(1, 2);

@@ -28,7 +28,8 @@ class Ready : public ::testing::Test {
   }
   void upload_many(std::size_t n, std::size_t count, std::size_t bytes = 10) {
     for (std::size_t i = 0; i < count; ++i)
-      farm_.upload(n, "f" + std::to_string(i), std::string(bytes, static_cast<char>('a' + i % 26)) + std::to_string(i));
+      farm_.upload(n, "f" + std::to_string(i),
+                   std::string(bytes, static_cast<char>('a' + i % 26)) + std::to_string(i));
   }
   // What holds contents back: the records pass.
   void hold_contents() {

@@ -346,7 +346,8 @@ TEST_F(CutOff, what_a_member_took_along_is_not_missing_any_more) {
   EXPECT_LT(of(0).missing_ms, 1'000u);
 }
 
-// Who is gone counts for no majority, and who hears that it is gone itself takes neither readers nor uploads.
+// Who is gone counts for no majority, and who hears that it is gone itself takes neither readers
+// nor uploads.
 TEST_F(CutOff, who_is_evicted_counts_no_more) {
   start();
   farm_.upload(0, "a", "x");
@@ -371,11 +372,14 @@ TEST_F(CutOff, who_is_evicted_counts_no_more) {
 TEST_F(CutOff, who_is_evicted_counts_no_more_after_a_thousand_others) {
   start();
   const auto evict = [&](const NodeId& node) {
-    replica(0).put_value(departure_path(node), encode_departure({node, MemberState::evicted, ReplicaFarm::node(0)}), farm_.now());
+    replica(0).put_value(departure_path(node),
+                         encode_departure({node, MemberState::evicted, ReplicaFarm::node(0)}),
+                         farm_.now());
   };
   for (std::size_t i = 0; i < limits::members; ++i) {
     NodeId other;  // before the farm's in the order of ids
-    other.bytes[1] = static_cast<std::uint8_t>(i), other.bytes[2] = static_cast<std::uint8_t>(i >> 8);
+    other.bytes[1] = static_cast<std::uint8_t>(i),
+    other.bytes[2] = static_cast<std::uint8_t>(i >> 8);
     evict(other);
   }
   evict(ReplicaFarm::node(2));

@@ -23,13 +23,15 @@ class RelayTest : public ::testing::Test {
       }
     }
     farm_.held = [this](const ReplicaFarm::Packet& packet) { return count(packet); };
-    for (std::size_t i = 0; i < content_.size(); ++i) content_[i] = static_cast<char>(i * 2654435761u >> 13);
+    for (std::size_t i = 0; i < content_.size(); ++i)
+      content_[i] = static_cast<char>(i * 2654435761u >> 13);
   }
 
   // Called for every packet, possibly more than once.
   bool count(const ReplicaFarm::Packet& packet) {
     if (hold && hold(packet)) return true;
-    if (packet.is<Piece>()) sent_[packet.from] += std::get<Piece>(*decode(packet.message)).bytes.size();
+    if (packet.is<Piece>())
+      sent_[packet.from] += std::get<Piece>(*decode(packet.message)).bytes.size();
     return false;
   }
   void upload() {
@@ -107,7 +109,8 @@ TEST_F(RelayTest, LargeContentIsAskedForByTheMiB) {
   content_.resize(tuning::bulk_credit_bytes + (4 << 20), 'y');
   std::set<std::uint64_t> messages;
   hold = [&](const ReplicaFarm::Packet& p) {
-    if (p.to == 0 && p.is<Want>()) messages.insert(std::get<Want>(*decode(p.message)).items.front().id);
+    if (p.to == 0 && p.is<Want>())
+      messages.insert(std::get<Want>(*decode(p.message)).items.front().id);
     return false;
   };
   upload();

@@ -1,4 +1,5 @@
-// A directory renamed on one node is renamed on the others, with all that is in it, and as long as all of it is.
+// A directory renamed on one node is renamed on the others, with all that is in it, and as long as
+// all of it is.
 #include <gtest/gtest.h>
 
 #include "tests/unit/node/replica/farm.h"
@@ -80,7 +81,8 @@ TEST_F(RenameTest, ANameThatComesLateIsWaitedFor) {
   farm_.machines[0].disk->app_rename("old", "new");
   for (const char* name : {"", "/a", "/below", "/c"}) notice(name);
   Farm::Machine& m = farm_.machines[0];
-  const Observed late{1, m.folder->observe_moved("new/below/b", "old/below/b", m.index->get(1, "old/below/b")->disk->state)};
+  const Observed late{1, m.folder->observe_moved("new/below/b", "old/below/b",
+                                                 m.index->get(1, "old/below/b")->disk->state)};
   notice_end();
   farm_.run();
   farm_.advance(10);
@@ -91,7 +93,8 @@ TEST_F(RenameTest, ANameThatComesLateIsWaitedFor) {
   expect_equal();
 }
 
-// What is not on the disk yet is moved by files, which are marked anew (storage/folder/version_mark.h).
+// What is not on the disk yet is moved by files, which are marked anew
+// (storage/folder/version_mark.h).
 TEST_F(RenameTest, WhatHasJustComeMovesByItself) {
   farm_.upload(0, "old/c", "just now");
   farm_.now_ms += 50;
@@ -168,7 +171,8 @@ TEST_F(RenameTest, AfterAKillItIsFoundDone) {
   farm_.restart(1);
   farm_.machines[1].slow = false;
   farm_.machines[1].disk->app_write("new/a", "written since");
-  for (const std::string& name : kInside) farm_.observe(1, "new" + name), farm_.observe(1, "old" + name);
+  for (const std::string& name : kInside)
+    farm_.observe(1, "new" + name), farm_.observe(1, "old" + name);
   farm_.observe(1, "new"), farm_.observe(1, "old");
   farm_.feed(1, ScanFinished{1});
   farm_.link_all();

@@ -2,7 +2,8 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-// What `verify --repair` orders: bytes that rotted under unchanged stamps are brought again, and are nobody's version.
+// What `verify --repair` orders: bytes that rotted under unchanged stamps are brought again, and
+// are nobody's version.
 namespace syncline::testing {
 namespace {
 
@@ -17,7 +18,8 @@ class Repair : public ::testing::Test {
     farm_.observe(0, "a");
     farm_.run();
     EXPECT_EQ(farm_.shown(1, "a"), kGood);
-    const std::uint64_t now_ms = std::exchange(farm_.now_ms, written_ms);  // for the stamps to come out as they were
+    const std::uint64_t now_ms =
+        std::exchange(farm_.now_ms, written_ms);  // for the stamps to come out as they were
     farm_.machines[0].disk->app_write("a", kRotten);
     farm_.now_ms = now_ms + 10'000;
     known_ = farm_.machines[0].index->get(1, "a")->disk->state;
@@ -26,11 +28,14 @@ class Repair : public ::testing::Test {
     EXPECT_TRUE(farm_.machines[0].folder->is_unchanged("a", known_)) << "no stamp tells it";
   }
   Status repair() {
-    const Status done = farm_.machines[0].replica->repair(1, "a", known_, seen_.disk.content.hash, farm_.now());
+    const Status done =
+        farm_.machines[0].replica->repair(1, "a", known_, seen_.disk.content.hash, farm_.now());
     farm_.feed(0, Tick{});
     return done;
   }
-  std::size_t conflicts(std::size_t n) { return farm_.machines[n].index->conflicts(1, true, 10).size(); }
+  std::size_t conflicts(std::size_t n) {
+    return farm_.machines[n].index->conflicts(1, true, 10).size();
+  }
 
   const std::string kGood = std::string(5000, 'g'), kRotten = std::string(4999, 'g') + 'x';
   ReplicaFarm farm_;

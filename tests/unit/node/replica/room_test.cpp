@@ -29,7 +29,8 @@ class Room : public Ready {
   }
   std::size_t shown(std::size_t count) {
     std::size_t out = 0;
-    for (std::size_t i = 0; i < count; ++i) out += disk().app_stat("f" + std::to_string(i)).has_value();
+    for (std::size_t i = 0; i < count; ++i)
+      out += disk().app_stat("f" + std::to_string(i)).has_value();
     return out;
   }
   std::vector<std::string> staged() {

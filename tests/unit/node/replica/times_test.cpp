@@ -1,4 +1,5 @@
-// Directories get their mtime back after an apply in them, and what waits for its time costs nothing meanwhile.
+// Directories get their mtime back after an apply in them, and what waits for its time costs
+// nothing meanwhile.
 #include <gtest/gtest.h>
 
 #include "node/replica/due_times.h"
@@ -52,7 +53,8 @@ TEST_F(DirectoryTimesTest, AnApplyLeavesTheDirectorysTimeAsItWas) {
   EXPECT_EQ(mtime(1), before);
 }
 
-// Thousands of directories may wait for their own change while their entries are applied: an unpacked archive.
+// Thousands of directories may wait for their own change while their entries are applied: an
+// unpacked archive.
 TEST_F(DirectoryTimesTest, ADirectoryThatWaitsForItsOwnChangeKeepsTheNodeAsleep) {
   Farm::Machine& other = farm_.machines[1];
   farm_.upload(0, "d/f", "two");

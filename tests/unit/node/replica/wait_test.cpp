@@ -16,7 +16,8 @@ class WaitTest : public ::testing::Test {
     for (int i = 0; i < 5; ++i) farm_.advance(1000);
   }
   Result<std::uint64_t> start(const std::string& path) {
-    return machine().replica->start_wait(1, path, {.who = WaitGoal::Who::count, .count = 2}, farm_.now());
+    return machine().replica->start_wait(1, path, {.who = WaitGoal::Who::count, .count = 2},
+                                         farm_.now());
   }
   WaitView view(std::uint64_t id) { return machine().replica->wait_state(id); }
   Farm::Machine& machine() { return farm_.machines[0]; }
@@ -93,7 +94,8 @@ TEST_F(WaitTest, NothingIsDurableInAFolderThatHasStopped) {
   farm_.upload(0, "p", "one");
   farm_.run();
   farm_.held = [](const Farm::Packet& p) { return p.is<Probe>(); };
-  const auto id = machine().replica->start_wait(1, "p", {.who = WaitGoal::Who::count, .count = 2, .durable = true}, farm_.now());
+  const auto id = machine().replica->start_wait(
+      1, "p", {.who = WaitGoal::Who::count, .count = 2, .durable = true}, farm_.now());
   ASSERT_TRUE(id);
   farm_.feed(0, Tick{});
   farm_.run();
@@ -121,7 +123,8 @@ class UnsyncedTest : public WaitTest {
     farm_.upload(0, "p", text_);
     farm_.run();
     farm_.machines[n].replica->doubt(1, "p");
-    const auto id = machine().replica->start_wait(1, "p", {.who = WaitGoal::Who::count, .count = 2, .durable = true}, farm_.now());
+    const auto id = machine().replica->start_wait(
+        1, "p", {.who = WaitGoal::Who::count, .count = 2, .durable = true}, farm_.now());
     EXPECT_TRUE(id);
     for (int i = 0; i < 5; ++i) farm_.advance(1000);
     EXPECT_FALSE(view(*id).done);

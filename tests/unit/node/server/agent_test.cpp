@@ -30,12 +30,14 @@ class Agent : public ::testing::Test {
   std::string ask() const {
     const auto address = parse_address(server_->local_address());
     sockaddr_in to{};
-    to.sin_family = AF_INET, to.sin_port = htons(address->port), to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    to.sin_family = AF_INET, to.sin_port = htons(address->port),
+    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
     std::string out;
     if (::connect(fd, reinterpret_cast<sockaddr*>(&to), sizeof to) == 0) {
       char piece[256];
-      for (ssize_t n = 0; (n = ::read(fd, piece, sizeof piece)) > 0;) out.append(piece, static_cast<std::size_t>(n));
+      for (ssize_t n = 0; (n = ::read(fd, piece, sizeof piece)) > 0;)
+        out.append(piece, static_cast<std::size_t>(n));
     }
     ::close(fd);
     return out;

@@ -94,7 +94,8 @@ class ControlServerTest : public ::testing::Test {
   std::string path_;
   FakeNode node_{[](const ControlRequest& request) -> std::optional<Result<ControlReply>> {
     if (std::holds_alternative<WaitRequest>(request)) return std::nullopt;
-    if (std::holds_alternative<ReadyRequest>(request)) return ControlReply(ReadyReply{.ready = true, .reason = {}, .unhealthy = {}, .folders = {}});
+    if (std::holds_alternative<ReadyRequest>(request))
+      return ControlReply(ReadyReply{.ready = true, .reason = {}, .unhealthy = {}, .folders = {}});
     if (const auto* show = std::get_if<ConflictShowRequest>(&request))
       return fail(Error::Code::not_found, "no conflict " + show->id);
     StatusReply status;
@@ -123,10 +124,12 @@ TEST_F(ControlServerTest, the_socket_is_private) {
 TEST_F(ControlServerTest, requests_sent_ahead_are_answered_in_order) {
   Client client(path_);
   std::string many;
-  for (int i = 0; i < 50; ++i) many += encode_request(ConflictShowRequest{"id" + std::to_string(i)}) + "\n";
+  for (int i = 0; i < 50; ++i)
+    many += encode_request(ConflictShowRequest{"id" + std::to_string(i)}) + "\n";
   ASSERT_TRUE(client.send(many));
   client.end_of_requests();
-  for (int i = 0; i < 50; ++i) EXPECT_THAT(client.line(), HasSubstr("no conflict id" + std::to_string(i)));
+  for (int i = 0; i < 50; ++i)
+    EXPECT_THAT(client.line(), HasSubstr("no conflict id" + std::to_string(i)));
   EXPECT_EQ(client.line(), "");
 }
 

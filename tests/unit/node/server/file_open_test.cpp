@@ -1,5 +1,5 @@
-// What a reader may open of a folder, on a real disk: nothing outside, nothing of the node's own, nothing
-// that is not whole.
+// What a reader may open of a folder, on a real disk: nothing outside, nothing of the node's own,
+// nothing that is not whole.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -37,7 +37,8 @@ class FileOpenTest : public ::testing::Test {
     const FileOpener opener{*disk_,
                             [this](const std::string& p) -> std::optional<PathEntry> {
                               const auto it = entries_.find(p);
-                              return it == entries_.end() ? std::nullopt : std::optional(it->second);
+                              return it == entries_.end() ? std::nullopt
+                                                          : std::optional(it->second);
                             },
                             secret_};
     return opener.open(path);
@@ -84,8 +85,9 @@ TEST_F(FileOpenTest, files_known_or_not) {
 }
 
 TEST_F(FileOpenTest, never_outside_nor_the_nodes_own) {
-  for (const char* path : {"", ".", "..", "../outside", "a/../../outside", "/etc/passwd", "a//b", "a/", "./a",
-                           ".syncline", ".syncline/versions/kept", "a/../.syncline/versions/kept", "copy/.syncline/folder"})
+  for (const char* path : {"", ".", "..", "../outside", "a/../../outside", "/etc/passwd", "a//b",
+                           "a/", "./a", ".syncline", ".syncline/versions/kept",
+                           "a/../.syncline/versions/kept", "copy/.syncline/folder"})
     EXPECT_EQ(error(path), kRefused) << path;
 }
 
@@ -157,7 +159,7 @@ TEST_F(FileOpenTest, tags_stand_for_contents) {
   entries_["a"] = known("a"), entries_["b"] = known("b");
   const std::string tag = open(a)->etag;
   EXPECT_EQ(tag.size(), 34u);
-  EXPECT_EQ(open(b)->etag, tag);                   // on every node alike: neither inode nor time is in it
+  EXPECT_EQ(open(b)->etag, tag);  // on every node alike: neither inode nor time is in it
   EXPECT_EQ(tag.find("0707"), std::string::npos);  // nor is the content hash shown
   entries_["a"].disk->state.content.hash.bytes.fill(8);
   EXPECT_NE(open(a)->etag, tag);

@@ -74,8 +74,8 @@ class HttpFileTest : public ::testing::Test {
   void start(const std::string& listen) {
     if (server_) loop_.run([&] { server_.reset(); });
     auto server = HttpServer::start(
-        {listen, "s3cret-token-of-the-node"}, node_, [this](auto job) { loop_.post(std::move(job)); },
-        &source_);
+        {listen, "s3cret-token-of-the-node"}, node_,
+        [this](auto job) { loop_.post(std::move(job)); }, &source_);
     ASSERT_TRUE(server) << server.error().message;
     server_ = *std::move(server);
   }
@@ -90,7 +90,8 @@ class HttpFileTest : public ::testing::Test {
   }
 
   FakeNode node_{[](const ControlRequest& request) -> std::optional<Result<ControlReply>> {
-    if (std::holds_alternative<ReadyRequest>(request)) return ControlReply(ReadyReply{.ready = true, .reason = {}, .unhealthy = {}, .folders = {}});
+    if (std::holds_alternative<ReadyRequest>(request))
+      return ControlReply(ReadyReply{.ready = true, .reason = {}, .unhealthy = {}, .folders = {}});
     return ControlReply(StatusReply{});
   }};
   FakeSource source_;
@@ -126,7 +127,8 @@ TEST_F(HttpFileTest, a_file_of_another_folder) {
   source_.put("media:a b", "theirs");
   source_.put("a b", "ours");
   EXPECT_EQ(client().Get("/v1/folder/m%65dia/a%20b")->body, "theirs");
-  EXPECT_EQ(get("a%20b?folder=media")->body, "ours") << "a query that a balancer hands on names no folder";
+  EXPECT_EQ(get("a%20b?folder=media")->body, "ours")
+      << "a query that a balancer hands on names no folder";
   EXPECT_EQ(client().Get("/v1/folder/nobody/a%20b")->status, 404);
   for (const char* path : {"/v1/folder/", "/v1/folder/media", "/v1/folder/media/", "/v1/folder//a"})
     EXPECT_EQ(client().Get(path)->status, 400) << path;
@@ -141,7 +143,8 @@ TEST_F(HttpFileTest, an_empty_file) {
 
 TEST_F(HttpFileTest, a_large_file_in_pieces) {
   std::string bytes(5 * limits::http_piece_bytes + 17, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<char>(i * 2654435761u >> 13);
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    bytes[i] = static_cast<char>(i * 2654435761u >> 13);
   source_.put("large", bytes);
   EXPECT_TRUE(get("large")->body == bytes);
   const auto part = get("large", {{"Range", "bytes=262143-1000000"}});
@@ -179,10 +182,11 @@ TEST_F(HttpFileTest, several_ranges) {
   const std::string start = "multipart/byteranges; boundary=";
   ASSERT_TRUE(type.starts_with(start)) << type;
   const std::string line = "--" + type.substr(start.size());
-  EXPECT_EQ(r->body, "\r\n" + line +
-                         "\r\nContent-Type: text/plain\r\nContent-Range: bytes 0-1/10\r\n\r\n01\r\n" + line +
-                         "\r\nContent-Type: text/plain\r\nContent-Range: bytes 8-9/10\r\n\r\n89\r\n" + line +
-                         "--\r\n");
+  EXPECT_EQ(r->body,
+            "\r\n" + line +
+                "\r\nContent-Type: text/plain\r\nContent-Range: bytes 0-1/10\r\n\r\n01\r\n" + line +
+                "\r\nContent-Type: text/plain\r\nContent-Range: bytes 8-9/10\r\n\r\n89\r\n" + line +
+                "--\r\n");
   EXPECT_EQ(r->get_header_value("Content-Length"), std::to_string(r->body.size()));
 }
 
@@ -193,7 +197,8 @@ TEST_F(HttpFileTest, conditions) {
   EXPECT_EQ(same->body, "");
   EXPECT_FALSE(same->has_header("Content-Length"));
   EXPECT_EQ(same->get_header_value("ETag"), "\"tag\"");
-  EXPECT_EQ(get("a", {{"If-None-Match", "\"x\""}, {"If-Modified-Since", http::date(2'000'000'000)}})->status,
+  EXPECT_EQ(get("a", {{"If-None-Match", "\"x\""}, {"If-Modified-Since", http::date(2'000'000'000)}})
+                ->status,
             200);
   EXPECT_EQ(get("a", {{"If-Modified-Since", http::date(784'111'777)}})->status, 304);
   EXPECT_EQ(get("a", {{"If-Modified-Since", http::date(784'111'776)}})->status, 200);
@@ -233,7 +238,8 @@ TEST_F(HttpFileTest, what_is_never_served) {
        {"", "..", "../a", "a/../a", "%2e%2e/a", "..%2fa", ".%2e/%2e./etc/passwd", "/etc/passwd",
         "%2fetc%2fpasswd", "a/", "a%2f", "./a", ".syncline/folder", "%2esyncline/folder"})
     EXPECT_EQ(get(path)->status, 404) << path;
-  for (const char* path : {"%", "%zz", "a%00", "%u002e%u002e"}) EXPECT_EQ(get(path)->status, 400) << path;
+  for (const char* path : {"%", "%zz", "a%00", "%u002e%u002e"})
+    EXPECT_EQ(get(path)->status, 400) << path;
   EXPECT_EQ(get(std::string(limits::path_bytes + 1, 'a'))->status, 400);
   EXPECT_EQ(get(std::string(20'000, 'a'))->status, 414);
   EXPECT_EQ(client().Get("/v1/file")->status, 404);
@@ -312,8 +318,8 @@ TEST_F(HttpFileTest, requests_are_counted) {
   source_.put("a", "x");
   get("a"), get("a"), get("elsewhere"), get("nothing"), get("away"), get(".syncline/x");
   const std::string metrics = client().Get("/metrics")->body;
-  for (const char* line : {"{result=\"served\"} 2\n", "{result=\"fetched\"} 1\n", "{result=\"missed\"} 2\n",
-                           "{result=\"unavailable\"} 1\n"})
+  for (const char* line : {"{result=\"served\"} 2\n", "{result=\"fetched\"} 1\n",
+                           "{result=\"missed\"} 2\n", "{result=\"unavailable\"} 1\n"})
     EXPECT_THAT(metrics, HasSubstr(std::string("syncline_file_requests_total") + line));
 }
 

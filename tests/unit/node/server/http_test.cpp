@@ -57,10 +57,13 @@ class RawClient {
   RawClient& operator=(const RawClient&) = delete;
 
   // False: it was cut off.
-  bool say(std::string_view text) { return ::send(fd_, text.data(), text.size(), MSG_NOSIGNAL) >= 0; }
+  bool say(std::string_view text) {
+    return ::send(fd_, text.data(), text.size(), MSG_NOSIGNAL) >= 0;
+  }
   std::string hear() {
     std::string out(4096, '\0');
-    out.resize(static_cast<std::size_t>(std::max<ssize_t>(::recv(fd_, out.data(), out.size(), 0), 0)));
+    out.resize(
+        static_cast<std::size_t>(std::max<ssize_t>(::recv(fd_, out.data(), out.size(), 0), 0)));
     return out;
   }
   // True: the server has had enough before `most` times.
@@ -100,8 +103,19 @@ class HttpServerTest : public ::testing::Test {
   std::atomic<bool> ready_{false}, healthy_{true};
   FakeNode node_{[this](const ControlRequest& request) -> std::optional<Result<ControlReply>> {
     if (std::holds_alternative<ReadyRequest>(request))
-      return ControlReply(ready_ ? ReadyReply{true, "", NodeState::ready, healthy_, healthy_ ? "" : "the disk is full", 0, {}}
-                                 : ReadyReply{false, "catching up with web2", NodeState::catching_up, true, "", 7,
+      return ControlReply(ready_ ? ReadyReply{true,
+                                              "",
+                                              NodeState::ready,
+                                              healthy_,
+                                              healthy_ ? "" : "the disk is full",
+                                              0,
+                                              {}}
+                                 : ReadyReply{false,
+                                              "catching up with web2",
+                                              NodeState::catching_up,
+                                              true,
+                                              "",
+                                              7,
                                               {{"uploads", 12, 34}}});
     if (std::holds_alternative<ConflictsRequest>(request)) return ControlReply(ConflictsReply{});
     if (const auto* wait = std::get_if<WaitRequest>(&request)) {
@@ -125,7 +139,8 @@ TEST_F(HttpServerTest, health_and_readiness) {
   const auto not_ready = client().Get("/readyz");
   EXPECT_EQ(not_ready->status, 503);
   EXPECT_EQ(not_ready->body,
-            "not ready: catching up: catching up with web2\nuploads: 12 changes, 34 s behind\n7 changes not heard of yet\n");
+            "not ready: catching up: catching up with web2\nuploads: 12 changes, 34 s behind\n7 "
+            "changes not heard of yet\n");
   ready_ = true;
   EXPECT_EQ(client().Get("/readyz")->status, 200);
   EXPECT_THAT(client().Get("/readyz")->body, ::testing::StartsWith("ready\n"));
@@ -151,13 +166,16 @@ TEST_F(HttpServerTest, metrics_are_prometheus_text) {
   EXPECT_THAT(metrics->body, HasSubstr("syncline_ready 0\n"));
   EXPECT_THAT(metrics->body,
               HasSubstr("syncline_peer_linked{peer=\"we\\\"b\\n2\",id=\"0000000000000000\"} 1\n"));
-  EXPECT_THAT(metrics->body,
-              HasSubstr("syncline_peer_rtt_seconds{peer=\"we\\\"b\\n2\",id=\"0000000000000000\"} 0.0015\n"));
+  EXPECT_THAT(
+      metrics->body,
+      HasSubstr(
+          "syncline_peer_rtt_seconds{peer=\"we\\\"b\\n2\",id=\"0000000000000000\"} 0.0015\n"));
   EXPECT_THAT(metrics->body, HasSubstr("syncline_folder_conflicts{folder=\"uploads\"} 2\n"));
   std::istringstream lines(metrics->body);
   for (std::string line; std::getline(lines, line);) {  // every sample's family was introduced
     if (line.starts_with('#')) continue;
-    EXPECT_THAT(metrics->body, HasSubstr("# TYPE " + line.substr(0, line.find_first_of("{ ")) + " "));
+    EXPECT_THAT(metrics->body,
+                HasSubstr("# TYPE " + line.substr(0, line.find_first_of("{ ")) + " "));
   }
 }
 
@@ -173,7 +191,8 @@ TEST_F(HttpServerTest, wait_answers_as_the_design_says) {
   EXPECT_EQ(wait(R"({"path":"missing"})")->status, 404);
   EXPECT_EQ(wait(R"({"nodes":"all"})")->status, 400);
   EXPECT_EQ(wait("path=x")->status, 400);
-  EXPECT_EQ(wait("{\"path\":\"" + std::string(limits::control_request_bytes, 'x') + "\"}")->status, 413);
+  EXPECT_EQ(wait("{\"path\":\"" + std::string(limits::control_request_bytes, 'x') + "\"}")->status,
+            413);
 }
 
 TEST_F(HttpServerTest, what_is_not_offered_is_not_found) {
@@ -215,7 +234,7 @@ TEST_F(HttpServerTest, stopping_answers_those_who_wait) {
   stop();
   waiting.join();
   EXPECT_LT(std::chrono::steady_clock::now() - began,
-            std::chrono::seconds(60));                               // not the hour that was asked for
+            std::chrono::seconds(60));  // not the hour that was asked for
   loop_.run([&] { node_.answer_kept(ControlReply(WaitReply{})); });  // harmless
 }
 
@@ -268,10 +287,11 @@ TEST_F(HttpServerTest, a_failed_accept_is_not_the_end) {
 TEST_F(HttpServerTest, nobody_fills_the_memory) {
   start("0.0.0.0:0");
   const std::string piece(1 << 20, 'a');
-  for (const char* endless : {"GET /healthz HTTP/1.1\r\nX: ",
-                              "POST /healthz HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n7fffffff\r\n",
-                              "POST /healthz HTTP/1.1\r\nTransfer-Encoding: other\r\n\r\n",
-                              "POST /healthz HTTP/1.1\r\nContent-Length: 2000000000\r\n\r\n"}) {
+  for (const char* endless :
+       {"GET /healthz HTTP/1.1\r\nX: ",
+        "POST /healthz HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n7fffffff\r\n",
+        "POST /healthz HTTP/1.1\r\nTransfer-Encoding: other\r\n\r\n",
+        "POST /healthz HTTP/1.1\r\nContent-Length: 2000000000\r\n\r\n"}) {
     RawClient client(server_->local_address());
     client.say(endless);
     EXPECT_TRUE(client.repeat_until_cut(piece, 100)) << endless;
@@ -284,7 +304,8 @@ TEST_F(HttpServerTest, nobody_fills_the_memory) {
 TEST_F(HttpServerTest, ranges_multiply_nothing) {
   start("0.0.0.0:0");
   for (const char* path : {"/healthz", "/readyz", "/v1/status"}) {
-    const auto whole = client().Get(path), parts = client().Get(path, {{"Range", "bytes=0-,0-,0-"}});
+    const auto whole = client().Get(path),
+               parts = client().Get(path, {{"Range", "bytes=0-,0-,0-"}});
     EXPECT_EQ(parts->status, whole->status) << path;
     EXPECT_EQ(parts->body, whole->body) << path;
   }
@@ -302,7 +323,8 @@ TEST_F(HttpServerTest, a_trickle_does_not_keep_it_from_stopping) {
   RawClient client(server_->local_address());
   client.say("GET /healthz HTTP/1.1\r\nX: ");
   std::atomic<bool> cut{false};
-  std::thread trickle([&] { cut = client.repeat_until_cut("a", 1000, std::chrono::milliseconds(10)); });
+  std::thread trickle(
+      [&] { cut = client.repeat_until_cut("a", 1000, std::chrono::milliseconds(10)); });
   stop();
   trickle.join();
   EXPECT_TRUE(cut);
@@ -315,12 +337,15 @@ TEST_F(HttpServerTest, a_silent_loop_is_not_healthy) {
   // Has as long for all of its request: the same seconds serve both.
   RawClient slow(server_->local_address());
   slow.say("GET /healthz HTTP/1.1\r\nX: ");
-  std::thread trickle([&] { EXPECT_TRUE(slow.repeat_until_cut("a", 1000, std::chrono::milliseconds(10))); });
+  std::thread trickle(
+      [&] { EXPECT_TRUE(slow.repeat_until_cut("a", 1000, std::chrono::milliseconds(10))); });
   EXPECT_EQ(client().Get("/healthz")->status, 503);
   trickle.join();
 }
 
-std::ptrdiff_t threads() { return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}); }
+std::ptrdiff_t threads() {
+  return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
+}
 
 TEST(HttpPoolTest, what_a_burst_took_is_given_back) {
   const std::ptrdiff_t before = threads();

@@ -14,7 +14,8 @@ TEST(HttpWords, paths_are_decoded_once) {
 }
 
 TEST(HttpWords, bad_paths) {
-  for (const char* bad : {"%", "a%2", "%zz", "%u0041", "a%00b", "% 1"}) EXPECT_FALSE(decode_path(bad)) << bad;
+  for (const char* bad : {"%", "a%2", "%zz", "%u0041", "a%00b", "% 1"})
+    EXPECT_FALSE(decode_path(bad)) << bad;
   EXPECT_TRUE(decode_path(std::string(limits::path_bytes, 'a')));
   EXPECT_FALSE(decode_path(std::string(limits::path_bytes + 1, 'a')));
 }
@@ -25,10 +26,10 @@ TEST(HttpWords, dates) {
   EXPECT_EQ(date(1'709'164'800), "Thu, 29 Feb 2024 00:00:00 GMT");
   for (const std::int64_t t : {0ll, 784'111'777ll, 1'709'164'800ll, 253'402'300'799ll})
     EXPECT_EQ(parse_date(date(t)), t);
-  for (const char* bad :
-       {"", "Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994", "Mon, 06 Nov 1994 08:49:37 GMT",
-        "Sun, 06 Nov 1994 08:49:37 CET", "Fri, 30 Feb 2024 00:00:00 GMT", "Sun, 06 Nov 1994 25:49:37 GMT",
-        "Sun, 06 Nov 1994 -8:49:37 GMT"})
+  for (const char* bad : {"", "Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994",
+                          "Mon, 06 Nov 1994 08:49:37 GMT", "Sun, 06 Nov 1994 08:49:37 CET",
+                          "Fri, 30 Feb 2024 00:00:00 GMT", "Sun, 06 Nov 1994 25:49:37 GMT",
+                          "Sun, 06 Nov 1994 -8:49:37 GMT"})
     EXPECT_FALSE(parse_date(bad)) << bad;
 }
 
@@ -64,8 +65,9 @@ TEST(HttpWords, ranges) {
   EXPECT_EQ(choose({{-1, 30}}, 10).slices, (S{{0, 9}}));
   EXPECT_EQ(choose({{2, 1'000'000}}, 10).slices, (S{{2, 9}}));
   EXPECT_EQ(choose({{0, 0}, {20, 30}, {9, 9}}, 10).slices, (S{{0, 0}, {9, 9}}));
-  for (const auto& nothing : {choose({{10, -1}}, 10), choose({{-1, 0}}, 10), choose({{-1, -1}}, 10),
-                              choose({{0, -1}}, 0), choose({{-1, 5}}, 0), choose({{30, 40}, {50, -1}}, 10)})
+  for (const auto& nothing :
+       {choose({{10, -1}}, 10), choose({{-1, 0}}, 10), choose({{-1, -1}}, 10), choose({{0, -1}}, 0),
+        choose({{-1, 5}}, 0), choose({{30, 40}, {50, -1}}, 10)})
     EXPECT_EQ(nothing.what, Ranges::Do::refuse);
   EXPECT_EQ(choose({}, 10).what, Ranges::Do::whole);
   EXPECT_EQ(choose({{0, 9}, {0, 9}}, 10).what, Ranges::Do::whole);  // more bytes than the whole has

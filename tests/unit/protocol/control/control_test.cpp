@@ -49,7 +49,8 @@ TEST(ControlRequest, every_request_survives_the_wire) {
   round_trip(WaitRequest{"", "a\nb\"c", {WaitFor::What::count, 7}, false, 3'600'000});
 }
 
-// File names are bytes: what is not UTF-8 must arrive byte for byte, and still be shown as something.
+// File names are bytes: what is not UTF-8 must arrive byte for byte, and still be shown as
+// something.
 TEST(ControlRequest, a_path_that_is_not_utf8_arrives_exactly) {
   const std::string path = "caf\xe9/\xff\x80.jpg";
   round_trip(WaitRequest{"", path, {}, false, 1});
@@ -113,8 +114,10 @@ TEST(ControlReply, status_has_the_promised_shape) {
   s.id.bytes[0] = 0xab;
   s.peers.push_back({"web2", {}, "192.0.2.8:7440", true, true, 12, 350, 1000, 2000, 60});
   s.state = NodeState::cut_off, s.healthy = false, s.unhealthy = "full";
-  s.folders.push_back({"uploads", "/srv/uploads", FolderState::catching_up, "why", 3, 4096, 2, 1, 0, 9});
-  s.folders[0].mode = "receive-only", s.folders[0].rules = 2, s.folders[0].unpublished = 1, s.folders[0].held = {{"a\xff", true}};
+  s.folders.push_back(
+      {"uploads", "/srv/uploads", FolderState::catching_up, "why", 3, 4096, 2, 1, 0, 9});
+  s.folders[0].mode = "receive-only", s.folders[0].rules = 2, s.folders[0].unpublished = 1,
+  s.folders[0].held = {{"a\xff", true}};
   s.transfers.push_back({"uploads", "big.iso", 1000, 10, 5, "web2"});
   s.problems.push_back({"uploads", "bad\xff", "name is not UTF-8", {1}});
   const auto json = nlohmann::json::parse(json_text(s));
@@ -168,15 +171,24 @@ TEST(ControlReply, the_others_survive_the_wire) {
   EXPECT_EQ(*decode_reply<WaitReply>(encode_reply(ControlReply(wait))), wait);
   const InviteReply invite{"syncline-abc", {5000}, 2};
   EXPECT_EQ(*decode_reply<InviteReply>(encode_reply(ControlReply(invite))), invite);
-  MembersReply members{
-      {{"web1", {}, "joined", true, true, {"192.0.2.7:7440", "[2001:db8::7]:7440"}, "192.0.2.7:7441", ""}}};
-  members.members.resize(limits::known_members, members.members[0]);  // who has left stays on the list
+  MembersReply members{{{"web1",
+                         {},
+                         "joined",
+                         true,
+                         true,
+                         {"192.0.2.7:7440", "[2001:db8::7]:7440"},
+                         "192.0.2.7:7441",
+                         ""}}};
+  members.members.resize(limits::known_members,
+                         members.members[0]);  // who has left stays on the list
   EXPECT_EQ(*decode_reply<MembersReply>(encode_reply(ControlReply(members))), members);
-  const ReadyReply ready{false, "late", NodeState::catching_up, false, "full", 3, {{"uploads", 4, 5}}};
+  const ReadyReply ready{false,  "late", NodeState::catching_up, false,
+                         "full", 3,      {{"uploads", 4, 5}}};
   EXPECT_EQ(*decode_reply<ReadyReply>(encode_reply(ControlReply(ready))), ready);
   const DrainReply drain{true, NodeState::drained, {"a"}, {"b"}, {"c", "d"}};
   EXPECT_EQ(*decode_reply<DrainReply>(encode_reply(ControlReply(drain))), drain);
-  const VerifyReply verified{1, true, true, 2, 3, 4, 5, 6, 7, 8, 9, {"a"}, {"b"}, {"c"}, {"d"}, {"e"}};
+  const VerifyReply verified{1, true, true, 2,     3,     4,     5,     6,
+                             7, 8,    9,    {"a"}, {"b"}, {"c"}, {"d"}, {"e"}};
   EXPECT_EQ(*decode_reply<VerifyReply>(encode_reply(ControlReply(verified))), verified);
   const EvictReply evicted{"web3", {}};
   EXPECT_EQ(*decode_reply<EvictReply>(encode_reply(ControlReply(evicted))), evicted);
@@ -187,7 +199,8 @@ TEST(ControlReply, the_others_survive_the_wire) {
 TEST(ControlReply, an_error_keeps_its_code_and_its_one_line) {
   for (const auto code :
        {Error::Code::refused, Error::Code::not_found, Error::Code::timed_out, Error::Code::io}) {
-    const auto back = decode_reply<StatusReply>(encode_reply(fail(code, "no such\nthing \x1b[31m")));
+    const auto back =
+        decode_reply<StatusReply>(encode_reply(fail(code, "no such\nthing \x1b[31m")));
     ASSERT_FALSE(back);
     EXPECT_EQ(back.error().code, code);
     EXPECT_EQ(back.error().message, "no such\\x0athing \\x1b[31m");
@@ -216,7 +229,8 @@ TEST(ControlReply, one_too_long_to_send_becomes_an_error) {
 }
 
 TEST(ParseWait, reads_the_http_body_of_the_design) {
-  const auto wait = parse_wait(R"({"path": "a/b.jpg", "nodes": 2, "durable": true, "timeout_ms": 2000})");
+  const auto wait =
+      parse_wait(R"({"path": "a/b.jpg", "nodes": 2, "durable": true, "timeout_ms": 2000})");
   ASSERT_TRUE(wait);
   EXPECT_EQ(*wait, (WaitRequest{"", "a/b.jpg", {WaitFor::What::count, 2}, true, 2000}));
   EXPECT_EQ(parse_wait(R"({"path":"x","nodes":"majority"})")->nodes.what, WaitFor::What::majority);
@@ -246,20 +260,23 @@ TEST(Iso8601, is_exact_both_ways) {
   EXPECT_EQ(iso8601({951'782'399'999}), "2000-02-28T23:59:59.999Z");
   EXPECT_EQ(iso8601({951'782'400'000}), "2000-02-29T00:00:00.000Z");
   EXPECT_EQ(iso8601({~0ull}), "9999-12-31T23:59:59.999Z");
-  for (const std::uint64_t ms : {1ull, 1'777'898'096'789ull, 4'102'444'800'000ull, 253'402'300'799'999ull})
+  for (const std::uint64_t ms :
+       {1ull, 1'777'898'096'789ull, 4'102'444'800'000ull, 253'402'300'799'999ull})
     EXPECT_EQ(parse_iso8601(iso8601({ms})), WallTime{ms});
-  for (const char* bad : {"", "2026-05-04", "2026-05-04T12:34:56Z", "2026-02-30T00:00:00.000Z",
-                          "2026-05-04T24:00:00.000Z", "2026-05-04T12:60:00.000Z", "1969-12-31T23:59:59.999Z",
-                          "2026-05-04 12:34:56.789Z", "+026-05-04T12:34:56.789Z"})
+  for (const char* bad :
+       {"", "2026-05-04", "2026-05-04T12:34:56Z", "2026-02-30T00:00:00.000Z",
+        "2026-05-04T24:00:00.000Z", "2026-05-04T12:60:00.000Z", "1969-12-31T23:59:59.999Z",
+        "2026-05-04 12:34:56.789Z", "+026-05-04T12:34:56.789Z"})
     EXPECT_FALSE(parse_iso8601(bad)) << bad;
 }
 
 TEST(Utf8, knows_what_rfc_3629_allows) {
-  for (const char* good : {"", "a", "\xc3\xa9", "\xe2\x82\xac", "\xf0\x9f\x98\x80", "\xf4\x8f\xbf\xbf",
-                           "\xed\x9f\xbf", "\xee\x80\x80"})
+  for (const char* good : {"", "a", "\xc3\xa9", "\xe2\x82\xac", "\xf0\x9f\x98\x80",
+                           "\xf4\x8f\xbf\xbf", "\xed\x9f\xbf", "\xee\x80\x80"})
     EXPECT_TRUE(is_utf8(good)) << good;
-  for (const char* bad : {"\x80", "\xc3", "\xc0\xaf", "\xc1\xbf", "\xe0\x80\x80", "\xed\xa0\x80",
-                          "\xf0\x80\x80\x80", "\xf4\x90\x80\x80", "\xf5\x80\x80\x80", "\xff", "a\xe2\x82"})
+  for (const char* bad :
+       {"\x80", "\xc3", "\xc0\xaf", "\xc1\xbf", "\xe0\x80\x80", "\xed\xa0\x80", "\xf0\x80\x80\x80",
+        "\xf4\x90\x80\x80", "\xf5\x80\x80\x80", "\xff", "a\xe2\x82"})
     EXPECT_FALSE(is_utf8(bad));
 }
 
@@ -288,8 +305,9 @@ TEST(DefaultHome, follows_the_design) {
 
 TEST(Address, takes_names_and_both_families) {
   for (const char* good :
-       {"web1:7440", "192.0.2.7:7440", "[2001:db8::7]:7440", "[::]:1", "0.0.0.0:65535", "a.b-c.example:0",
-        "[::ffff:192.0.2.1]:9", "[fe80::1%eth0]:5", "[1:2:3:4:5:6:7:8]:5", "localhost:80", "my_host:5"}) {
+       {"web1:7440", "192.0.2.7:7440", "[2001:db8::7]:7440", "[::]:1", "0.0.0.0:65535",
+        "a.b-c.example:0", "[::ffff:192.0.2.1]:9", "[fe80::1%eth0]:5", "[1:2:3:4:5:6:7:8]:5",
+        "localhost:80", "my_host:5"}) {
     const auto address = parse_address(good);
     ASSERT_TRUE(address) << address.error().message;
     EXPECT_EQ(address->text(), good);

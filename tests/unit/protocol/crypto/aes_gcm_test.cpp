@@ -29,14 +29,15 @@ class AesGcmTest : public ::testing::Test {
 // Whatever library does it: members that were built with another one must read it.
 TEST_F(AesGcmTest, IsTheSameForEveryLengthAsLibsodiums) {
   for (std::size_t size = 0; size < 1500; size += size < 300 ? 1 : 13) {
-    const Buffer key_bytes = random_bytes(32), nonce = random_bytes(12), head = random_bytes(size % 40), plain = random_bytes(size);
+    const Buffer key_bytes = random_bytes(32), nonce = random_bytes(12),
+                 head = random_bytes(size % 40), plain = random_bytes(size);
     Key32 key;
     std::copy(key_bytes.begin(), key_bytes.end(), key.bytes.begin());
     const AesGcm::Nonce nonce_view(nonce.data(), 12);
 
     Buffer expected(size + 16);
-    crypto_aead_aes256gcm_encrypt(expected.data(), nullptr, plain.data(), size, head.data(), head.size(), nullptr, nonce.data(),
-                                  key_bytes.data());
+    crypto_aead_aes256gcm_encrypt(expected.data(), nullptr, plain.data(), size, head.data(),
+                                  head.size(), nullptr, nonce.data(), key_bytes.data());
     const AesGcm cipher(key);
     Buffer sealed = plain;
     sealed.resize(size + 16);

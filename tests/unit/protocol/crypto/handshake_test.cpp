@@ -58,7 +58,9 @@ struct Pair {
     if (!responder || !responder->read_payload(psk)) return std::nullopt;
     return responder->accept(0x0a0b0c0d, ciphers, true, key_pair(4));
   }
-  Refusal refusal(BytesView init) { return std::get<Refusal>(HandshakeResponder::open(answer, init)); }
+  Refusal refusal(BytesView init) {
+    return std::get<Refusal>(HandshakeResponder::open(answer, init));
+  }
 };
 
 class Handshake : public ::testing::Test {
@@ -66,8 +68,8 @@ class Handshake : public ::testing::Test {
   static void SetUpTestSuite() { ASSERT_GE(sodium_init(), 0); }
 };
 
-// The published vectors of the reference implementation "cacophony" for our two protocol names: whoever
-// implements Noise from its specification talks to us.
+// The published vectors of the reference implementation "cacophony" for our two protocol names:
+// whoever implements Noise from its specification talks to us.
 struct Vector {
   noise::PskAfter after;
   const char* first;
@@ -76,25 +78,33 @@ struct Vector {
 };
 const Vector kVectors[] = {
     {noise::PskAfter::first,
-     "ca35def5ae56cec33dc2036731ab14896bc4c75dbb07a61f879f8e3afa4c7944902b84cee06d6795dc5f2501c05ba76688c6ce7"
+     "ca35def5ae56cec33dc2036731ab14896bc4c75dbb07a61f879f8e3afa4c7944902b84cee06d6795dc5f2501c05ba"
+     "76688c6ce7"
      "d2ab36d91"
-     "ce6d3211721f3280f6264f7c2ea2e6b13d78afb983ae1ffb05f1f4e9fa55356622301ebaff6e9f21c1f43208cbd63fb9b408215"
+     "ce6d3211721f3280f6264f7c2ea2e6b13d78afb983ae1ffb05f1f4e9fa55356622301ebaff6e9f21c1f43208cbd63"
+     "fb9b408215"
      "9b8fc5bb3",
-     "95ebc60d2b1fa672c1f46a8aa265ef51bfe38e7ccb39ec5be34069f1448088430b230ee9def0e1e7c053a14848bbfb1458026c9"
+     "95ebc60d2b1fa672c1f46a8aa265ef51bfe38e7ccb39ec5be34069f1448088430b230ee9def0e1e7c053a14848bbf"
+     "b1458026c9"
      "aa2bbbd4b"
      "237cb92491392b",
-     "186371bec588c76e8deb325921814d59591519641d70e37cde7ab4bc8b17600e3d9062228a6132e257baf34bc156927e5d85a7d"
+     "186371bec588c76e8deb325921814d59591519641d70e37cde7ab4bc8b17600e3d9062228a6132e257baf34bc1569"
+     "27e5d85a7d"
      "3ea93f752"
      "4caf13710b226b3b"},
     {noise::PskAfter::second,
-     "ca35def5ae56cec33dc2036731ab14896bc4c75dbb07a61f879f8e3afa4c7944b6fe0240b839afac809de1630eaf99d8f9b9413"
+     "ca35def5ae56cec33dc2036731ab14896bc4c75dbb07a61f879f8e3afa4c7944b6fe0240b839afac809de1630eaf9"
+     "9d8f9b9413"
      "94f0512c0"
-     "554633bbb021d15176135c0a20e7fdb9a9ed066f22f054b47625b1d5061cb27d6a17f053273db7c25216a5addc506ee321bc061"
+     "554633bbb021d15176135c0a20e7fdb9a9ed066f22f054b47625b1d5061cb27d6a17f053273db7c25216a5addc506"
+     "ee321bc061"
      "8feb5849d",
-     "95ebc60d2b1fa672c1f46a8aa265ef51bfe38e7ccb39ec5be34069f1448088438f627e69fc120006f746b9d420bf4056cf8481a"
+     "95ebc60d2b1fa672c1f46a8aa265ef51bfe38e7ccb39ec5be34069f1448088438f627e69fc120006f746b9d420bf4"
+     "056cf8481a"
      "b32d9e904"
      "ffaeeaa56a5290",
-     "ed837c9084f2f0333a7ec60b9bcacd9921394858de8ced118b5966d1147ba390084dab42326c565a309c29317a6079be30aa1d7"
+     "ed837c9084f2f0333a7ec60b9bcacd9921394858de8ced118b5966d1147ba390084dab42326c565a309c29317a607"
+     "9be30aa1d7"
      "90d25a517"
      "b43287426cb1d36a"},
 };
@@ -184,7 +194,8 @@ TEST_F(Handshake, AnotherClusterSecretIsNamed) {
   ASSERT_TRUE(accepted);
   const auto outcome = initiator.receive(accepted->response);
   ASSERT_TRUE(std::holds_alternative<HandshakeInitiator::Refused>(outcome));
-  EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("secret"), std::string::npos);
+  EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("secret"),
+            std::string::npos);
 }
 
 TEST_F(Handshake, AWrongTokenSecretIsNoticedByTheResponder) {
@@ -210,7 +221,8 @@ TEST_F(Handshake, AnotherClusterIsNamed) {
   auto initiator = pair.start();
   EXPECT_EQ(pair.refusal(initiator.message()), Refusal::cannot_read);
   const auto outcome = initiator.receive(refusal_reply(initiator.message(), Refusal::cannot_read));
-  EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("cluster"), std::string::npos);
+  EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("cluster"),
+            std::string::npos);
 }
 
 TEST_F(Handshake, AnotherVersionIsNamed) {
@@ -222,7 +234,8 @@ TEST_F(Handshake, AnotherVersionIsNamed) {
   Bytes refusal = refusal_reply(initiator.message(), Refusal::version);
   refusal[wire::version_at] = 9;
   const auto outcome = initiator.receive(refusal);
-  EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("version 9"), std::string::npos);
+  EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("version 9"),
+            std::string::npos);
 }
 
 TEST_F(Handshake, ARefusalCountsOnlyForTheInitItQuotes) {
@@ -232,7 +245,8 @@ TEST_F(Handshake, ARefusalCountsOnlyForTheInitItQuotes) {
   for (std::size_t at = 4; at < refusal.size(); ++at) {
     Bytes forged = refusal;
     forged[at] = static_cast<char>(forged[at] ^ 1);
-    EXPECT_TRUE(std::holds_alternative<HandshakeInitiator::Ignored>(initiator.receive(forged))) << at;
+    EXPECT_TRUE(std::holds_alternative<HandshakeInitiator::Ignored>(initiator.receive(forged)))
+        << at;
   }
 }
 
@@ -243,7 +257,8 @@ TEST_F(Handshake, NoByteOfAnInitCanBeChanged) {
     for (std::size_t at = 0; at < init.size() - wire::mac_bytes; ++at) {
       Bytes forged = init.substr(0, init.size() - 2 * wire::mac_bytes);
       if (at < forged.size()) forged[at] = static_cast<char>(forged[at] ^ 0x40);
-      append_macs(forged, pair.responder.public_key, {});  // mac1 needs no secret: a forger can make it
+      append_macs(forged, pair.responder.public_key,
+                  {});  // mac1 needs no secret: a forger can make it
       if (at >= wire::init_mac1_at) forged[at] = static_cast<char>(forged[at] ^ 0x40);
       EXPECT_FALSE(pair.respond(forged)) << at;
     }
@@ -263,8 +278,8 @@ TEST_F(Handshake, NoByteOfAResponseCanBeChangedAndTheTrueOneStillCounts) {
     EXPECT_FALSE(std::holds_alternative<HandshakeDone>(initiator.receive(forged))) << at;
   }
   for (std::size_t size = 0; size < response.size(); ++size)
-    EXPECT_FALSE(
-        std::holds_alternative<HandshakeDone>(initiator.receive(BytesView(response).substr(0, size))));
+    EXPECT_FALSE(std::holds_alternative<HandshakeDone>(
+        initiator.receive(BytesView(response).substr(0, size))));
   EXPECT_TRUE(std::holds_alternative<HandshakeDone>(initiator.receive(response)));
 }
 
@@ -289,7 +304,8 @@ TEST_F(Handshake, KeysThatAreNoPointsAreRefused) {
 }
 
 FillRandom counting_random() {
-  return [n = std::uint8_t{0}](void* out, std::size_t size) mutable { std::memset(out, ++n, size); };
+  return
+      [n = std::uint8_t{0}](void* out, std::size_t size) mutable { std::memset(out, ++n, size); };
 }
 
 TEST_F(Handshake, ACookieProvesTheAddressItWasSentTo) {
@@ -306,7 +322,8 @@ TEST_F(Handshake, ACookieProvesTheAddressItWasSentTo) {
   const Bytes again = pair.start(std::get<Mac>(outcome)).message();
   EXPECT_TRUE(jar.mac2_ok(again, "1.2.3.4:5", 20));
   EXPECT_FALSE(jar.mac2_ok(again, "1.2.3.4:6", 20));
-  EXPECT_TRUE(jar.mac2_ok(again, "1.2.3.4:5", 130'000)) << "the secret before the present one counts";
+  EXPECT_TRUE(jar.mac2_ok(again, "1.2.3.4:5", 130'000))
+      << "the secret before the present one counts";
   EXPECT_FALSE(jar.mac2_ok(again, "1.2.3.4:5", 260'000));
 }
 
@@ -318,7 +335,8 @@ TEST_F(Handshake, AForgedCookieIsIgnored) {
   for (std::size_t at = 4; at < reply.size(); ++at) {
     Bytes forged = reply;
     forged[at] = static_cast<char>(forged[at] ^ 1);
-    EXPECT_TRUE(std::holds_alternative<HandshakeInitiator::Ignored>(initiator.receive(forged))) << at;
+    EXPECT_TRUE(std::holds_alternative<HandshakeInitiator::Ignored>(initiator.receive(forged)))
+        << at;
   }
 }
 
@@ -348,7 +366,8 @@ TEST(HandshakeGate, AProvenSourceGetsThroughAFloodButHasARateOfItsOwn) {
   std::size_t flood = 0;
   for (int i = 0; i < 1000; ++i) gate.admit(false, "spoofed", 1);
   EXPECT_EQ(gate.admit(true, "honest", 1), HandshakeGate::Verdict::answer);
-  for (int i = 0; i < 1000; ++i) flood += gate.admit(true, "greedy", 1) == HandshakeGate::Verdict::answer;
+  for (int i = 0; i < 1000; ++i)
+    flood += gate.admit(true, "greedy", 1) == HandshakeGate::Verdict::answer;
   EXPECT_LE(flood, 10u);
   EXPECT_EQ(gate.admit(true, "honest", 1), HandshakeGate::Verdict::answer);
 }

@@ -106,7 +106,8 @@ TEST_P(Channel, NewKeysLeaveNoGap) {
   EXPECT_EQ(caller_.indices(), (std::vector<std::uint32_t>{21}));
 }
 
-INSTANTIATE_TEST_SUITE_P(Ciphers, Channel, ::testing::Values(Cipher::chacha20_poly1305, Cipher::aes256_gcm),
+INSTANTIATE_TEST_SUITE_P(Ciphers, Channel,
+                         ::testing::Values(Cipher::chacha20_poly1305, Cipher::aes256_gcm),
                          [](const auto& info) {
                            return info.param == Cipher::aes256_gcm ? "aes" : "chacha";
                          });

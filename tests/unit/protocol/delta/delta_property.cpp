@@ -6,7 +6,8 @@
 namespace syncline::delta_test {
 namespace {
 
-constexpr std::uint32_t kBlock = limits::delta_block_bytes_min;  // small blocks: more of them in a small case
+constexpr std::uint32_t kBlock =
+    limits::delta_block_bytes_min;  // small blocks: more of them in a small case
 
 enum class Filling { random, zeros, repeated, text };
 
@@ -38,8 +39,8 @@ struct Edit {
   std::uint64_t seed;
 };
 void showValue(const Edit& edit, std::ostream& os) {
-  os << "edit " << static_cast<int>(edit.kind) << " at " << edit.at << " bytes " << edit.bytes << " to "
-     << edit.to << " seed " << edit.seed;
+  os << "edit " << static_cast<int>(edit.kind) << " at " << edit.at << " bytes " << edit.bytes
+     << " to " << edit.to << " seed " << edit.seed;
 }
 
 // Returns how many bytes of new content the edit brought.
@@ -77,16 +78,17 @@ std::size_t apply(const Edit& edit, Filling filling, Bytes& content) {
 }
 
 rc::Gen<Edit> any_edit() {
-  const auto length =
-      rc::gen::oneOf(rc::gen::inRange<std::size_t>(0, 20), rc::gen::inRange<std::size_t>(0, 5 * kBlock),
-                     rc::gen::just<std::size_t>(kBlock));
-  const auto position = rc::gen::oneOf(
-      rc::gen::inRange<std::size_t>(0, 60'000),
-      rc::gen::map(rc::gen::inRange<std::size_t>(0, 100), [](std::size_t n) { return n * kBlock; }));
+  const auto length = rc::gen::oneOf(rc::gen::inRange<std::size_t>(0, 20),
+                                     rc::gen::inRange<std::size_t>(0, 5 * kBlock),
+                                     rc::gen::just<std::size_t>(kBlock));
+  const auto position = rc::gen::oneOf(rc::gen::inRange<std::size_t>(0, 60'000),
+                                       rc::gen::map(rc::gen::inRange<std::size_t>(0, 100),
+                                                    [](std::size_t n) { return n * kBlock; }));
   return rc::gen::build<Edit>(
-      rc::gen::set(&Edit::kind, rc::gen::element(Edit::Kind::insert, Edit::Kind::erase, Edit::Kind::replace,
-                                                 Edit::Kind::move, Edit::Kind::append, Edit::Kind::truncate,
-                                                 Edit::Kind::repeat)),
+      rc::gen::set(&Edit::kind,
+                   rc::gen::element(Edit::Kind::insert, Edit::Kind::erase, Edit::Kind::replace,
+                                    Edit::Kind::move, Edit::Kind::append, Edit::Kind::truncate,
+                                    Edit::Kind::repeat)),
       rc::gen::set(&Edit::at, position), rc::gen::set(&Edit::bytes, length),
       rc::gen::set(&Edit::to, position),
       rc::gen::set(&Edit::seed, rc::gen::inRange<std::uint64_t>(0, 1'000'000)));
@@ -100,9 +102,9 @@ struct Case {
 
 Case any_case(bool any_filling) {
   Case c;
-  c.filling = any_filling
-                  ? *rc::gen::element(Filling::random, Filling::zeros, Filling::repeated, Filling::text)
-                  : Filling::random;
+  c.filling = any_filling ? *rc::gen::element(Filling::random, Filling::zeros, Filling::repeated,
+                                              Filling::text)
+                          : Filling::random;
   const auto size = *rc::gen::inRange<std::size_t>(0, 60 * kBlock);
   c.base = filled(c.filling, *rc::gen::inRange<std::uint64_t>(0, 1'000'000), size);
   c.target = c.base;
@@ -115,19 +117,21 @@ Case any_case(bool any_filling) {
 
 RC_GTEST_PROP(DeltaProperty, PatchedIsTheTarget, ()) {
   const Case c = any_case(true);
-  const Signature signature = decode_signature(encode_signature(signature_of(c.base, kBlock))).value();
+  const Signature signature =
+      decode_signature(encode_signature(signature_of(c.base, kBlock))).value();
   DeltaOptions options;
   options.lanes = *rc::gen::inRange<std::size_t>(1, 5);
   options.segment_bytes = *rc::gen::inRange<std::uint64_t>(1, 12) * kBlock;
   options.compress = *rc::gen::arbitrary<bool>();
   if (options.lanes == 4) options.run = run_on_threads;
   const bool mapped = *rc::gen::arbitrary<bool>();
-  const DeltaSource source =
-      mapped ? DeltaSource::of(c.target) : DeltaSource::from(c.target.size(), reader_of(c.target, 777));
+  const DeltaSource source = mapped ? DeltaSource::of(c.target)
+                                    : DeltaSource::from(c.target.size(), reader_of(c.target, 777));
 
   const Made in_segments = make(signature, c.target, source, options);
   const Made at_once = make(signature, c.target, DeltaSource::of(c.target));
-  RC_ASSERT(patch(in_segments, c.base, *rc::gen::inRange<std::size_t>(1, 5000)).value() == c.target);
+  RC_ASSERT(patch(in_segments, c.base, *rc::gen::inRange<std::size_t>(1, 5000)).value() ==
+            c.target);
   RC_ASSERT(patch(at_once, c.base).value() == c.target);
   for (const Made* made : {&in_segments, &at_once}) {
     RC_ASSERT(made->stats.delta_bytes == made->delta.size());
@@ -135,8 +139,8 @@ RC_GTEST_PROP(DeltaProperty, PatchedIsTheTarget, ()) {
   }
 }
 
-// Cost follows change: a run of the base that outlived the edits loses less than a block at either end. An
-// edit cuts content in at most three more runs (a move: out, in, and what it closes).
+// Cost follows change: a run of the base that outlived the edits loses less than a block at either
+// end. An edit cuts content in at most three more runs (a move: out, in, and what it closes).
 RC_GTEST_PROP(DeltaProperty, LiteralsAreTheChangeAndItsEdges, ()) {
   const Case c = any_case(false);
   const Made made = make(signature_of(c.base, kBlock), c.target, DeltaSource::of(c.target));

@@ -23,15 +23,18 @@ inline Bytes random_bytes(std::uint64_t seed, std::size_t size) {
   return out;
 }
 
-// Lines that can be packed to half their length; the same for a seed, but for what each begins with.
+// Lines that can be packed to half their length; the same for a seed, but for what each begins
+// with.
 inline Bytes text(std::uint64_t seed, std::size_t size, const Bytes& indent = "") {
   std::mt19937_64 random(seed);
   Bytes out;
-  while (out.size() < size) out += indent + std::to_string(random()) + std::to_string(random()) + "\n";
+  while (out.size() < size)
+    out += indent + std::to_string(random()) + std::to_string(random()) + "\n";
   return out;
 }
 
-inline Signature signature_of(BytesView content, std::uint32_t block_bytes = limits::delta_block_bytes) {
+inline Signature signature_of(BytesView content,
+                              std::uint32_t block_bytes = limits::delta_block_bytes) {
   SignatureBuilder builder(key(), block_bytes);
   builder.update(content);
   return builder.finish().value();
@@ -77,8 +80,8 @@ inline Result<Bytes> patch(const Made& made, BytesView base, std::size_t piece_b
                            const HashKey* check = &key(), BytesView reference = {}) {
   Bytes out;
   DeltaPatcher patcher(
-      made.header, reader_of(base, 1000), [&out](BytesView piece) { return out.append(piece), Status{}; },
-      check, reference);
+      made.header, reader_of(base, 1000),
+      [&out](BytesView piece) { return out.append(piece), Status{}; }, check, reference);
   Status status;
   for (BytesView left = made.delta; !left.empty() && status;
        left.remove_prefix(std::min(piece_bytes, left.size()))) {

@@ -15,7 +15,8 @@ constexpr std::size_t kMiB = 1024 * 1024;
 
 // One page in `every` gets new content.
 Bytes with_pages_rewritten(Bytes content, std::size_t every) {
-  for (std::size_t at = kPage * (every / 2), seed = 1000; at < content.size(); at += kPage * every, ++seed) {
+  for (std::size_t at = kPage * (every / 2), seed = 1000; at < content.size();
+       at += kPage * every, ++seed) {
     content.replace(at, kPage, random_bytes(seed, kPage));
   }
   return content;
@@ -47,7 +48,8 @@ TEST(WeakSum, RollsToTheSumOfTheNextWindow) {
   std::fill_n(content.begin(), 100, '\xff');
   WeakSum sum = WeakSum::of(BytesView(content).substr(0, kPage));
   for (std::size_t i = 0; i + kPage < content.size(); ++i) {
-    sum.roll(static_cast<std::uint8_t>(content[i]), static_cast<std::uint8_t>(content[i + kPage]), kPage);
+    sum.roll(static_cast<std::uint8_t>(content[i]), static_cast<std::uint8_t>(content[i + kPage]),
+             kPage);
     if (i % 97 == 0) {
       ASSERT_EQ(sum.value(), weak_sum(BytesView(content).substr(i + 1, kPage)));
     }
@@ -99,7 +101,8 @@ TEST(Signature, IsTheSameHoweverTheContentArrives) {
 }
 
 TEST(Signature, SurvivesStorageAndRefusesAnythingElse) {
-  for (const std::size_t size : {std::size_t{0}, std::size_t{1}, kPage - 1, kPage, kPage + 1, 5 * kPage}) {
+  for (const std::size_t size :
+       {std::size_t{0}, std::size_t{1}, kPage - 1, kPage, kPage + 1, 5 * kPage}) {
     const Signature signature = signature_of(random_bytes(4, size));
     const Bytes encoded = encode_signature(signature);
     EXPECT_LE(encoded.size(), 20 * signature.blocks() + 34);
@@ -172,7 +175,8 @@ TEST(Delta, FindsWhatWasInsertedDeletedMovedAppendedAndCut) {
     Bytes target;
     std::size_t literal_bytes_max;
   } cases[] = {
-      {"inserted", Bytes(view.substr(0, 700'000)).append("new").append(view.substr(700'000)), 2 * kPage},
+      {"inserted", Bytes(view.substr(0, 700'000)).append("new").append(view.substr(700'000)),
+       2 * kPage},
       {"deleted", Bytes(view.substr(0, 700'000)).append(view.substr(700'003)), 2 * kPage},
       {"halves swapped", Bytes(view.substr(kMiB)).append(view.substr(0, kMiB)), 2 * kPage},
       {"appended", base + random_bytes(10, 5000), 5000},
@@ -214,7 +218,8 @@ TEST(Delta, OfForeignContentCostsHardlyMoreThanTheContent) {
 
 TEST(Delta, PacksLiteralsWhereItPays) {
   Bytes text;
-  for (int line = 0; text.size() < kMiB; ++line) text += "line " + std::to_string(line) + " of a log\n";
+  for (int line = 0; text.size() < kMiB; ++line)
+    text += "line " + std::to_string(line) + " of a log\n";
   DeltaOptions plain;
   plain.compress = false;
   const Made packed = make("", text), raw = make("", text, plain);
@@ -227,7 +232,8 @@ TEST(Delta, PacksLiteralsWhereItPays) {
 TEST(Delta, SendsTheSameNewTextOnceHoweverFarApart) {
   Bytes text;  // of a hundred lines each like no other
   std::mt19937_64 random(1);
-  while (text.size() < kMiB / 4) text += "line " + std::to_string(random()) + " of the new version\n";
+  while (text.size() < kMiB / 4)
+    text += "line " + std::to_string(random()) + " of the new version\n";
   const Bytes between = random_bytes(2, 4 * kMiB);
   const Bytes target = text + between + text;
   const Made made = make(between, target), once = make(between, text + between);
@@ -241,8 +247,8 @@ TEST(Delta, StopsAtItsBound) {
   const DeltaSink sink = [&got](BytesView piece) { return got.append(piece), Status{}; };
   DeltaOptions options;
   options.max_delta_bytes = 300'000;
-  const auto made =
-      make_delta(signature_of(""), key(), DeltaSource::of(target), key().hash(target), sink, options);
+  const auto made = make_delta(signature_of(""), key(), DeltaSource::of(target), key().hash(target),
+                               sink, options);
   ASSERT_FALSE(made);
   EXPECT_EQ(made.error().code, Error::Code::full);
   EXPECT_LE(got.size(), 300'000u);
@@ -252,7 +258,8 @@ TEST(Delta, ReadsInBoundedPiecesAndGivesTheSameBytesAsFromMemory) {
   const Bytes base = random_bytes(15, 8 * kMiB + 5);
   const Bytes target = "ab" + with_pages_rewritten(base, 9);
   std::size_t most = 0, total = 0;
-  const ReadAt read = [&, inner = reader_of(target, 100'000)](std::uint64_t offset, std::span<char> into) {
+  const ReadAt read = [&, inner = reader_of(target, 100'000)](std::uint64_t offset,
+                                                              std::span<char> into) {
     most = std::max(most, into.size());
     const Result<std::size_t> got = inner(offset, into);
     total += got.value();
@@ -274,17 +281,20 @@ TEST(Delta, EndsWithTheErrorOfItsSourceOrSink) {
     return make_delta(signature, key(), source, Hash128{}, sink, options).error().code;
   };
   const DeltaSink swallow = [](BytesView) { return Status{}; };
-  const DeltaSink refuse = [](BytesView) -> Status { return fail(Error::Code::timed_out, "link gone"); };
+  const DeltaSink refuse = [](BytesView) -> Status {
+    return fail(Error::Code::timed_out, "link gone");
+  };
   const ReadAt broken = [](std::uint64_t, std::span<char>) -> Result<std::size_t> {
     return fail(Error::Code::io, "EIO");
   };
   EXPECT_EQ(error_of(DeltaSource::of(base), refuse), Error::Code::timed_out);
   EXPECT_EQ(error_of(DeltaSource::from(base.size(), broken), swallow), Error::Code::io);
-  EXPECT_EQ(error_of(DeltaSource::from(base.size() + 1, reader_of(base)), swallow), Error::Code::busy);
+  EXPECT_EQ(error_of(DeltaSource::from(base.size() + 1, reader_of(base)), swallow),
+            Error::Code::busy);
 }
 
-// A block whose weak sum is that of `kPage` fives, for every `i` and `by`: +1 -2 +1 leaves both sums as they
-// were.
+// A block whose weak sum is that of `kPage` fives, for every `i` and `by`: +1 -2 +1 leaves both
+// sums as they were.
 Bytes colliding_block(std::size_t i, char by = 1) {
   Bytes block(kPage, '\5');
   for (const int part : {0, 1, 2}) {
@@ -321,8 +331,8 @@ TEST(BlockIndex, CountsEqualBlocksOnce) {
   EXPECT_EQ(index.find(signature.weak[0], Hash128{}), std::nullopt);
 }
 
-// Nearly all pages have an equal elsewhere, as in a disk image: what goes on after a gap is the base's own
-// course.
+// Nearly all pages have an equal elsewhere, as in a disk image: what goes on after a gap is the
+// base's own course.
 TEST(Delta, StaysOnCourseAmongEqualPages) {
   std::mt19937_64 random(31);
   const Bytes kinds[] = {Bytes(kPage, '\0'), random_bytes(32, kPage), random_bytes(33, kPage)};
@@ -353,7 +363,8 @@ Made small_delta(Bytes& base, Bytes& target) {
 TEST(DeltaPatch, TakesPiecesOfAnySize) {
   Bytes base, target;
   const Made made = small_delta(base, target);
-  for (std::size_t piece = 1; piece < 40; ++piece) EXPECT_TRUE(patch(made, base, piece).value() == target);
+  for (std::size_t piece = 1; piece < 40; ++piece)
+    EXPECT_TRUE(patch(made, base, piece).value() == target);
 }
 
 TEST(DeltaPatch, RefusesADeltaCutShortAnywhere) {
@@ -403,7 +414,8 @@ struct Forged {
   DeltaHeader header{{}, 1000, {}, 500'000};
 
   Forged() {
-    w.raw(kDeltaMagic), w.id(header.base_hash), w.varint(1000), w.id(header.target_hash), w.varint(500'000);
+    w.raw(kDeltaMagic), w.id(header.base_hash), w.varint(1000), w.id(header.target_hash),
+        w.varint(500'000);
   }
   Forged& op(DeltaCode code, std::uint64_t bytes) {
     w.varint(bytes << 2 | static_cast<std::uint64_t>(code));
@@ -438,7 +450,8 @@ TEST(DeltaPatch, ChecksEveryLengthAndOffset) {
   EXPECT_EQ(Forged().copy(1001, 0).error(), "malformed delta: copy from outside the base");
   EXPECT_EQ(Forged().copy(0, 0).error(), "malformed delta: longer than the target");
   EXPECT_EQ(Forged().copy(500'001, 0).error(), "malformed delta: longer than the target");
-  EXPECT_EQ(Forged().op(DeltaCode::literal, 500'001).error(), "malformed delta: longer than the target");
+  EXPECT_EQ(Forged().op(DeltaCode::literal, 500'001).error(),
+            "malformed delta: longer than the target");
   EXPECT_EQ(Forged().op(DeltaCode::literal, UINT64_MAX >> 2).error(),
             "malformed delta: longer than the target");
   EXPECT_EQ(Forged().op(DeltaCode::literal, limits::delta_chunk_bytes + 1).error(),

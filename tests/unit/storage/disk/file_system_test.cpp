@@ -1,4 +1,5 @@
-// The contract of the seam (storage/disk/file_system.h), on a real disk and on the twin: they must not differ.
+// The contract of the seam (storage/disk/file_system.h), on a real disk and on the twin: they must
+// not differ.
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
@@ -27,14 +28,16 @@ class FileSystemTest : public ::testing::TestWithParam<Backend> {
  protected:
   FileSystemTest() {
     if (GetParam() == Backend::memory) {
-      fs_ = std::make_unique<MemoryFileSystem>([] { return std::int64_t{1'700'000'000'000'000'000}; });
+      fs_ = std::make_unique<MemoryFileSystem>(
+          [] { return std::int64_t{1'700'000'000'000'000'000}; });
       return;
     }
     std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
     root_ = ::mkdtemp(root.data());
     std::filesystem::create_directory(root_ + "/inside");
-    auto opened = GetParam() == Backend::openat2 ? open_file_system(root_ + "/inside")
-                                                 : posix::open_file_system_stepwise(root_ + "/inside");
+    auto opened = GetParam() == Backend::openat2
+                      ? open_file_system(root_ + "/inside")
+                      : posix::open_file_system_stepwise(root_ + "/inside");
     fs_ = std::move(opened.value());
   }
   ~FileSystemTest() override {
@@ -70,7 +73,8 @@ std::string backend_name(const ::testing::TestParamInfo<Backend>& info) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, FileSystemTest,
-                         ::testing::Values(Backend::openat2, Backend::stepwise, Backend::memory), backend_name);
+                         ::testing::Values(Backend::openat2, Backend::stepwise, Backend::memory),
+                         backend_name);
 
 TEST_P(FileSystemTest, SaysWhatIsMissingAndWhatIsInTheWay) {
   write("a", "1");
@@ -195,7 +199,8 @@ TEST_P(FileSystemTest, NothingFollowsSymlinks) {
   EXPECT_EQ(code(fs_->list("link")), Code::not_found);
   EXPECT_EQ(code(fs_->open_write("link")), Code::not_found);
   auto items = fs_->list("").value();
-  std::sort(items.begin(), items.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  std::sort(items.begin(), items.end(),
+            [](const auto& a, const auto& b) { return a.name < b.name; });
   ASSERT_EQ(items.size(), 3u);
   EXPECT_EQ(items[0].type, FileType::directory);
   EXPECT_EQ(items[1].type, FileType::symlink);
@@ -224,8 +229,8 @@ TEST_P(FileSystemTest, UnlinkedFilesLiveUntilTheyAreClosed) {
   EXPECT_EQ(file->stat()->links, 0u);
 }
 
-// The real kernel: an application that comes to write is held in open() until the guard ends, and the signal
-// does no harm.
+// The real kernel: an application that comes to write is held in open() until the guard ends, and
+// the signal does no harm.
 TEST(PosixFile, AGuardHoldsWritersBack) {
   std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
   root = ::mkdtemp(root.data());
@@ -309,7 +314,8 @@ TEST(PosixFileSystem, ATimeBeyondWhatItCanTellStaysAsItIs) {
     if (seconds() != year_2300) GTEST_SKIP() << "this file system has no such times";
     const std::int64_t told = fs->stat(name)->print.mtime_ns;
     EXPECT_EQ(told, INT64_MAX) << name;
-    EXPECT_TRUE(name == "file" ? (*fs->open(name))->set_attributes(0700, told) : fs->set_attributes(name, 0700, told));
+    EXPECT_TRUE(name == "file" ? (*fs->open(name))->set_attributes(0700, told)
+                               : fs->set_attributes(name, 0700, told));
     EXPECT_EQ(seconds(), year_2300) << name;
   }
   ASSERT_TRUE(fs->open_write("copy"));
@@ -326,22 +332,29 @@ int count_wrong_where_something_is_mounted(const std::string& root, const std::s
   std::ofstream("/proc/self/uid_map") << "0 " + user + " 1";
   std::ofstream("/proc/self/gid_map") << "0 " + group + " 1";
   if (::mount("tmpfs", (root + "/disk").c_str(), "tmpfs", 0, nullptr) != 0) return -1;
-  if (::mount(outside.c_str(), (root + "/bound").c_str(), nullptr, MS_BIND, nullptr) != 0) return -1;
+  if (::mount(outside.c_str(), (root + "/bound").c_str(), nullptr, MS_BIND, nullptr) != 0)
+    return -1;
   std::ofstream(root + "/disk/file") << "x";
   int wrong = 0;
-  const auto is_elsewhere = [&](const auto& result) { wrong += result.has_value() || result.error().code != Code::unsupported; };
+  const auto is_elsewhere = [&](const auto& result) {
+    wrong += result.has_value() || result.error().code != Code::unsupported;
+  };
   for (auto* open : {&open_file_system, &posix::open_file_system_stepwise}) {
     const auto fs = std::move((*open)(root).value());
     is_elsewhere(fs->stat("disk"));
     is_elsewhere(fs->stat_many("", std::vector<DirectoryItem>{{"disk", FileType::directory}})[0]);
     is_elsewhere(fs->list("disk"));
-    for (const char* path : {"disk/file", "disk/none"}) is_elsewhere(fs->stat(path)), is_elsewhere(fs->open(path));
-    if (open == &open_file_system) is_elsewhere(fs->list("bound")), is_elsewhere(fs->stat("bound/none"));
+    for (const char* path : {"disk/file", "disk/none"})
+      is_elsewhere(fs->stat(path)), is_elsewhere(fs->open(path));
+    if (open == &open_file_system)
+      is_elsewhere(fs->list("bound")), is_elsewhere(fs->stat("bound/none"));
     wrong += !fs->stat("plain/file") || !fs->open("plain/file");
   }
   const auto watcher = std::move(open_watcher(root).value());
-  for (int turns = 0; !watcher->settled() && turns < 1000; ++turns) watcher->drain([](WatchEvent&&) {}, 100);
-  wrong += watcher->health().unwatched != 0 || watcher->health().directories != 3;  // all but "disk"
+  for (int turns = 0; !watcher->settled() && turns < 1000; ++turns)
+    watcher->drain([](WatchEvent&&) {}, 100);
+  wrong +=
+      watcher->health().unwatched != 0 || watcher->health().directories != 3;  // all but "disk"
   return wrong;
 }
 
@@ -350,7 +363,8 @@ TEST(PosixFileSystem, WhatIsMountedInTheFolderIsNeitherHereNorAbsent) {
   root = ::mkdtemp(root.data());
   const std::string folder = root + "/folder", outside = root + "/outside";
   std::filesystem::create_directory(outside);
-  for (const char* name : {"/disk", "/plain", "/bound"}) std::filesystem::create_directories(folder + name);
+  for (const char* name : {"/disk", "/plain", "/bound"})
+    std::filesystem::create_directories(folder + name);
   std::ofstream(folder + "/plain/file") << "x";
   const pid_t child = ::fork();
   if (child == 0) ::_exit(count_wrong_where_something_is_mounted(folder, outside));
@@ -392,7 +406,8 @@ TEST(MemoryFileSystem, AnInodeNumberIsUsedAgain) {
   const std::uint64_t inode = fs.stat("a")->print.inode;
   fs.app_remove("a");
   fs.app_write("b", "1");
-  EXPECT_EQ(fs.stat("b")->print.inode, inode) << "as ext4 does: a fingerprint must not rest on it alone";
+  EXPECT_EQ(fs.stat("b")->print.inode, inode)
+      << "as ext4 does: a fingerprint must not rest on it alone";
 }
 
 }  // namespace

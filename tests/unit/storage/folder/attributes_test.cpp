@@ -12,7 +12,9 @@ class FolderAttributesTest : public ::testing::TestWithParam<Disk>, public Bench
 };
 
 INSTANTIATE_TEST_SUITE_P(Disks, FolderAttributesTest,
-                         ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange, Disk::memory_without_leases), disk_name);
+                         ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange,
+                                           Disk::memory_without_leases),
+                         disk_name);
 
 TEST_P(FolderAttributesTest, OnlyAttributesChange) {
   world->write("a", "same");
@@ -36,7 +38,8 @@ TEST_P(FolderAttributesTest, TheRightToRunAsItsOwnerStaysWhereAFileIs) {
   EXPECT_EQ(folder->observe("a", seen).state, State::unchanged) << "not told anew for ever";
 
   ApplyRequest program;
-  program.path = "b", program.content = file("program", 06755), program.bytes = SharedBytes("program");
+  program.path = "b", program.content = file("program", 06755),
+  program.bytes = SharedBytes("program");
   const ApplyResult made = folder->apply(program);
   ASSERT_EQ(made.outcome, Outcome::applied) << made.problem;
   EXPECT_EQ(made.disk.content.mode, 0755u);

@@ -99,10 +99,16 @@ class MemoryWorld : public World {
  public:
   MemoryWorld() : fs_([this] { return now_ns_.load(); }) {}
   FileSystem& fs() override { return fs_; }
-  void write(const std::string& path, const std::string& bytes) override { fs_.app_write(path, bytes); }
-  void replace(const std::string& path, const std::string& bytes) override { fs_.app_replace(path, bytes); }
+  void write(const std::string& path, const std::string& bytes) override {
+    fs_.app_write(path, bytes);
+  }
+  void replace(const std::string& path, const std::string& bytes) override {
+    fs_.app_replace(path, bytes);
+  }
   void make_directory(const std::string& path) override { fs_.app_make_directory(path); }
-  void symlink(const std::string& path, const std::string& target) override { fs_.app_symlink(path, target); }
+  void symlink(const std::string& path, const std::string& target) override {
+    fs_.app_symlink(path, target);
+  }
   void link(const std::string& from, const std::string& to) override { fs_.app_link(from, to); }
   void remove(const std::string& path) override { fs_.app_remove(path); }
   void chmod(const std::string& path, std::uint32_t mode) override { fs_.app_chmod(path, mode); }
@@ -202,7 +208,8 @@ std::vector<std::string> Bench::staging() {
   const std::string top = ".syncline/staging";
   const auto items = world->fs().list(top);
   for (const DirectoryItem& item : *items) {
-    if (item.type != FileType::directory && !item.name.ends_with(".late")) names.push_back(item.name);
+    if (item.type != FileType::directory && !item.name.ends_with(".late"))
+      names.push_back(item.name);
     if (item.type != FileType::directory) continue;
     const auto below = world->fs().list(top + '/' + item.name);
     for (const DirectoryItem& inner : *below) names.push_back(item.name + '/' + inner.name);

@@ -34,7 +34,8 @@ INSTANTIATE_TEST_SUITE_P(Disks, FolderLeaseTest,
                          ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange),
                          disk_name);
 class FolderBlindTest : public FolderTest {};
-INSTANTIATE_TEST_SUITE_P(Disks, FolderBlindTest, ::testing::Values(Disk::memory_without_leases), disk_name);
+INSTANTIATE_TEST_SUITE_P(Disks, FolderBlindTest, ::testing::Values(Disk::memory_without_leases),
+                         disk_name);
 // Where faults can be made.
 class FolderFaultTest : public FolderTest {};
 INSTANTIATE_TEST_SUITE_P(Disks, FolderFaultTest,
@@ -119,7 +120,8 @@ TEST_P(FolderTest, OwnDirectoryAndImpossibleNamesAreRefused) {
     EXPECT_EQ(folder->observe(path, {}).state, State::unsupported) << path;
     EXPECT_EQ(put(path, "x").outcome, Outcome::unsupported) << path;
   }
-  EXPECT_EQ(put("bytes \xff\x01\n", "x").outcome, Outcome::applied) << "any bytes that a name may have";
+  EXPECT_EQ(put("bytes \xff\x01\n", "x").outcome, Outcome::applied)
+      << "any bytes that a name may have";
   EXPECT_EQ(folder->observe("bytes \xff\x01\n", {}).state, State::present);
 }
 
@@ -164,8 +166,8 @@ TEST_P(FolderTest, AFreshFileIsReplacedOnlyIfItsBytesAreThoseExpected) {
   world->write("a", "old");
   DiskState expect = folder->observe("a", {}).disk;
   ASSERT_EQ(expect.print.ctime_ns, 0);
-  expect.content =
-      file("odd", 0644, expect.content.mtime_ns);  // as if it had been written again in the same tick
+  expect.content = file(
+      "odd", 0644, expect.content.mtime_ns);  // as if it had been written again in the same tick
   const ApplyResult changed = put("a", "new", expect);
   ASSERT_EQ(changed.outcome, Outcome::applied) << changed.problem;
   ASSERT_TRUE(changed.displaced);
@@ -238,7 +240,8 @@ TEST_P(FolderTest, KindsReplaceEachOther) {
         expect = made.disk;
       }
       const std::string wanted = to.hash == key.hash("one") ? "one" : "two";
-      const ApplyResult changed = to.kind == Kind::file ? put("p", wanted, expect) : put("p", to, expect);
+      const ApplyResult changed =
+          to.kind == Kind::file ? put("p", wanted, expect) : put("p", to, expect);
       ASSERT_EQ(changed.outcome, Outcome::applied)
           << int(from.kind) << " to " << int(to.kind) << changed.problem;
       EXPECT_FALSE(changed.displaced);
@@ -312,12 +315,21 @@ TEST_P(FolderTest, StagedContentIsTakenOnce) {
   const Content content = file("staged");
   ASSERT_TRUE(folder->stage_write(content.hash, 0, "staged"));
   ASSERT_TRUE(folder->stage_finish(content.hash, 6));
-  EXPECT_EQ(folder->apply({.path = "a", .content = content, .expect = {}, .bytes = std::nullopt, .keep_staged = true}).outcome, Outcome::applied) << "kept";
+  EXPECT_EQ(folder
+                ->apply({.path = "a",
+                         .content = content,
+                         .expect = {},
+                         .bytes = std::nullopt,
+                         .keep_staged = true})
+                .outcome,
+            Outcome::applied)
+      << "kept";
   EXPECT_EQ(put("b", content).outcome, Outcome::applied) << "taken";
   EXPECT_EQ(put("c", content).outcome, Outcome::no_content);
   ASSERT_TRUE(folder->stage_copy(content.hash, 6, "b"));
   EXPECT_EQ(put("c", content).outcome, Outcome::applied);
-  for (const char* path : {"a", "b", "c"}) EXPECT_EQ(folder->observe(path, {}).disk.content, content);
+  for (const char* path : {"a", "b", "c"})
+    EXPECT_EQ(folder->observe(path, {}).disk.content, content);
 }
 
 TEST_P(FolderTest, StagedContentSurvivesAFailedApply) {
@@ -345,11 +357,13 @@ TEST_P(FolderTest, PiecesMayComeInAnyOrder) {
   ASSERT_TRUE(put_piece(1));
   EXPECT_EQ(folder->stage_progress(hash).have_bytes, 2 * limits::range_bytes);
   reopen();
-  EXPECT_EQ(folder->stage_progress(hash).have_bytes, limits::range_bytes) << "the hole is remembered, as it was first";
+  EXPECT_EQ(folder->stage_progress(hash).have_bytes, limits::range_bytes)
+      << "the hole is remembered, as it was first";
   ASSERT_TRUE(put_piece(1) && put_piece(2));
   reopen();
   EXPECT_EQ(folder->stage_progress(hash).have_bytes, 3 * limits::range_bytes);
-  EXPECT_EQ(folder->stage_finish(hash, whole.size()).error().code, Error::Code::invalid) << "incomplete";
+  EXPECT_EQ(folder->stage_finish(hash, whole.size()).error().code, Error::Code::invalid)
+      << "incomplete";
   EXPECT_EQ(folder->stage_progress(hash).have_bytes, 0u);
   for (const std::size_t i : {3u, 2u, 1u, 0u}) ASSERT_TRUE(put_piece(i));
   ASSERT_TRUE(folder->stage_finish(hash, whole.size()));
@@ -362,7 +376,9 @@ TEST_P(FolderTest, PiecesMayComeInAnyOrder) {
 TEST_P(FolderTest, WhatCameLongAfterAGapNeedNotComeAgain) {
   const std::string piece(limits::range_bytes, 'x');
   const Hash128 hash = key.hash("never complete");
-  const auto put_piece = [&](std::uint64_t i) { return folder->stage_write(hash, i * piece.size(), piece).has_value(); };
+  const auto put_piece = [&](std::uint64_t i) {
+    return folder->stage_write(hash, i * piece.size(), piece).has_value();
+  };
   ASSERT_TRUE(put_piece(1) && put_piece(0));
   constexpr std::uint64_t pieces = 200;
   for (std::uint64_t i = 2; i < pieces; ++i) ASSERT_TRUE(put_piece(i));
@@ -378,8 +394,10 @@ TEST_P(FolderTest, AFinishedContentIsVerifiedAgainAfterARestart) {
   ASSERT_TRUE(folder->stage_write(content.hash, 0, std::string(limits::range_bytes, 'x')));
   ASSERT_TRUE(folder->stage_finish(content.hash, content.size));
   reopen();
-  EXPECT_EQ(put("a", content).outcome, Outcome::no_content) << "its bytes may have been lost with the power";
-  EXPECT_EQ(folder->stage_progress(content.hash).have_bytes, content.size) << "but need not come again";
+  EXPECT_EQ(put("a", content).outcome, Outcome::no_content)
+      << "its bytes may have been lost with the power";
+  EXPECT_EQ(folder->stage_progress(content.hash).have_bytes, content.size)
+      << "but need not come again";
   ASSERT_TRUE(folder->stage_finish(content.hash, content.size));
   EXPECT_EQ(put("a", content).outcome, Outcome::applied);
 }
@@ -406,8 +424,8 @@ TEST_P(FolderTest, ContentComesOutOfVersionsAndDeltas) {
   const Observation base = folder->observe("a", {});
   world->write("b", changed);
   const DiskState b = known("b");
-  const auto delta =
-      folder->make_delta("b", b.print, *base.signature, nullptr, base.disk.content.hash, b.content.hash, 1 << 20);
+  const auto delta = folder->make_delta("b", b.print, *base.signature, nullptr,
+                                        base.disk.content.hash, b.content.hash, 1 << 20);
   ASSERT_TRUE(delta) << delta.error().message;
   EXPECT_LT(delta->size(), 20'000u);
   ASSERT_TRUE(folder->stage_delta(b.content.hash, changed.size(), "a", *delta));
@@ -445,7 +463,8 @@ TEST_P(FolderTest, CleaningKeepsWhatIsWanted) {
 TEST_P(FolderFaultTest, AFullDiskIsSaidAndLeavesNothing) {
   memory().space_left(3);
   EXPECT_EQ(put("a", "more than that").outcome, Outcome::full);
-  EXPECT_EQ(folder->stage_write(key.hash("b"), 0, "more than that").error().code, Error::Code::full);
+  EXPECT_EQ(folder->stage_write(key.hash("b"), 0, "more than that").error().code,
+            Error::Code::full);
   folder->stage_drop(key.hash("b"));
   EXPECT_TRUE(world->paths().empty());
 }

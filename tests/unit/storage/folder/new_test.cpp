@@ -1,4 +1,5 @@
-// A new directory appears with all that is known to be in it, and takes nothing away from what is there.
+// A new directory appears with all that is known to be in it, and takes nothing away from what is
+// there.
 #include "tests/unit/storage/folder/folder_support.h"
 
 namespace syncline::testing {
@@ -11,13 +12,16 @@ class FolderNewTest : public ::testing::TestWithParam<Disk>, public Bench {
   FolderNewTest() : Bench(GetParam()) { add("d", directory(0750)); }
   void TearDown() override { EXPECT_TRUE(staging().empty()) << staging().front(); }
 
-  void add(const std::string& path, const Content& content, const std::optional<std::string>& bytes = {}) {
+  void add(const std::string& path, const Content& content,
+           const std::optional<std::string>& bytes = {}) {
     ApplyRequest& r = requests_.emplace_back();
     r.path = path;
     r.content = content;
     if (bytes) r.bytes = SharedBytes(*bytes);
   }
-  void add_file(const std::string& path, const std::string& bytes) { add(path, file(bytes), bytes); }
+  void add_file(const std::string& path, const std::string& bytes) {
+    add(path, file(bytes), bytes);
+  }
   std::vector<ApplyResult> apply() {
     std::vector<const ApplyRequest*> together;
     for (const ApplyRequest& r : requests_) together.push_back(&r);
@@ -32,7 +36,9 @@ class FolderNewTest : public ::testing::TestWithParam<Disk>, public Bench {
   std::vector<ApplyRequest> requests_;
 };
 
-INSTANTIATE_TEST_SUITE_P(Disks, FolderNewTest, ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange), disk_name);
+INSTANTIATE_TEST_SUITE_P(Disks, FolderNewTest,
+                         ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange),
+                         disk_name);
 
 TEST_P(FolderNewTest, AllOfItIsThereAndKnown) {
   add_file("d/a", "one");
@@ -41,9 +47,12 @@ TEST_P(FolderNewTest, AllOfItIsThereAndKnown) {
   const auto results = apply();
   ASSERT_EQ(results.size(), requests_.size());
   for (std::size_t i = 0; i < results.size(); ++i) {
-    ASSERT_EQ(results[i].outcome, Outcome::applied) << requests_[i].path << ": " << results[i].problem;
+    ASSERT_EQ(results[i].outcome, Outcome::applied)
+        << requests_[i].path << ": " << results[i].problem;
     EXPECT_EQ(results[i].disk.content, requests_[i].content) << requests_[i].path;
-    EXPECT_EQ(folder->observe(requests_[i].path, results[i].disk).state, Observation::State::unchanged) << requests_[i].path;
+    EXPECT_EQ(folder->observe(requests_[i].path, results[i].disk).state,
+              Observation::State::unchanged)
+        << requests_[i].path;
   }
   EXPECT_EQ(world->read("d/a"), "one");
   const auto made = world->fs().stat("d");
@@ -70,7 +79,8 @@ TEST_P(FolderNewTest, WhatIsAboveIsMade) {
 }
 
 TEST_P(FolderNewTest, WhatWasMadeAboveIsSaidThoughAnApplicationWasQuicker) {
-  if (GetParam() == Disk::real) GTEST_SKIP() << "only the disk in memory lets an application in between";
+  if (GetParam() == Disk::real)
+    GTEST_SKIP() << "only the disk in memory lets an application in between";
   auto& disk = dynamic_cast<MemoryFileSystem&>(world->fs());
   requests_[0].path = "up/d";
   add_file("up/d/a", "one");
@@ -93,7 +103,8 @@ TEST_P(FolderNewTest, WhatCannotBeMadeHoldsNothingElseUp) {
   add("d/a", file("one"), "other bytes");
   add_file("d/" + std::string(300, 'n'), "two");
   add_file("d/b", "three");
-  EXPECT_EQ(outcomes(), (std::vector{Outcome::applied, Outcome::no_content, Outcome::unsupported, Outcome::applied}));
+  EXPECT_EQ(outcomes(), (std::vector{Outcome::applied, Outcome::no_content, Outcome::unsupported,
+                                     Outcome::applied}));
   EXPECT_EQ(world->paths(), (std::vector<std::string>{"d", "d/b"}));
 }
 
@@ -130,16 +141,19 @@ TEST_P(FolderNewTest, WhatComesMeanwhileAppearsWithTheRest) {
   const auto next = [&] {
     EXPECT_TRUE(world->paths().empty());
     std::vector<const ApplyRequest*> out;
-    for (const std::size_t end = std::min(given + 1, requests_.size()); out.size() < 2 && given < end; ++given) out.push_back(&requests_[given]);
+    for (const std::size_t end = std::min(given + 1, requests_.size());
+         out.size() < 2 && given < end; ++given)
+      out.push_back(&requests_[given]);
     if (given == 2) out.insert(out.begin(), &requests_[0]);
     return out;
   };
   std::string watched;
-  const auto results = folder->apply_new(next, [&](const std::string& directory, const std::string& path) {
-    EXPECT_TRUE(world->paths().empty());
-    EXPECT_EQ(world->fs().list(directory)->size(), 3U) << "complete";
-    watched = path;
-  });
+  const auto results =
+      folder->apply_new(next, [&](const std::string& directory, const std::string& path) {
+        EXPECT_TRUE(world->paths().empty());
+        EXPECT_EQ(world->fs().list(directory)->size(), 3U) << "complete";
+        watched = path;
+      });
   EXPECT_EQ(results.size(), 4U);
   EXPECT_EQ(world->paths(), (std::vector<std::string>{"d", "d/a", "d/b", "d/c"}));
   EXPECT_EQ(watched, "d");

@@ -24,7 +24,9 @@ TEST_P(PiecePipelineTest, HandsOverEqualPiecesInOrderHoweverTheyCome) {
   const Bytes given = content();
   Bytes taken;
   std::vector<std::size_t> sizes;
-  PiecePipeline pieces(given.size(), [&](BytesView piece) { return taken += piece, sizes.push_back(piece.size()), Status{}; });
+  PiecePipeline pieces(given.size(), [&](BytesView piece) {
+    return taken += piece, sizes.push_back(piece.size()), Status{};
+  });
   std::size_t step = 1;
   for (BytesView rest = given; !rest.empty(); step = step * 7 % 700'001) {
     const BytesView part = rest.substr(0, step);
@@ -42,7 +44,8 @@ TEST_P(PiecePipelineTest, HandsOverEqualPiecesInOrderHoweverTheyCome) {
   ASSERT_TRUE(pieces.end());
   EXPECT_TRUE(taken == given);
   EXPECT_EQ(sizes.size(), (given.size() + limits::range_bytes - 1) / limits::range_bytes);
-  EXPECT_TRUE(std::all_of(sizes.begin(), sizes.end() - 1, [](std::size_t bytes) { return bytes == limits::range_bytes; }));
+  EXPECT_TRUE(std::all_of(sizes.begin(), sizes.end() - 1,
+                          [](std::size_t bytes) { return bytes == limits::range_bytes; }));
 }
 
 TEST_P(PiecePipelineTest, GivesNothingAfterAnErrorAndTellsIt) {
@@ -58,7 +61,8 @@ TEST_P(PiecePipelineTest, GivesNothingAfterAnErrorAndTellsIt) {
   EXPECT_EQ(calls, 3);
 }
 
-INSTANTIATE_TEST_SUITE_P(Sizes, PiecePipelineTest, ::testing::Values(3 * limits::range_bytes + 1, (17 << 20) + 5));
+INSTANTIATE_TEST_SUITE_P(Sizes, PiecePipelineTest,
+                         ::testing::Values(3 * limits::range_bytes + 1, (17 << 20) + 5));
 
 TEST(PiecePipeline, AFullSlotIsNoPieceOfItsOwnAtTheEnd) {
   constexpr std::uint64_t enough_for_a_thread = 16 << 20, slots = 8;

@@ -13,7 +13,8 @@ namespace {
 
 // Each keeps some pieces at a time, and lets the oldest go.
 TEST(PieceRoom, BelongsToOnePieceAtATime) {
-  constexpr std::size_t in_use = 5, sizes[] = {limits::range_bytes, limits::range_bytes / 2, 100, limits::range_bytes + 1, limits::message_bytes + 1};
+  constexpr std::size_t in_use = 5, sizes[] = {limits::range_bytes, limits::range_bytes / 2, 100,
+                                               limits::range_bytes + 1, limits::message_bytes + 1};
   std::vector<std::thread> threads;
   for (int thread = 0; thread < 4; ++thread) {
     threads.emplace_back([&, thread] {
@@ -30,7 +31,8 @@ TEST(PieceRoom, BelongsToOnePieceAtATime) {
         std::memset(pieces.back().room.get(), mark, bytes);
         if (pieces.size() <= in_use) continue;
         const Piece& oldest = pieces.front();
-        ASSERT_EQ(std::count(oldest.room.get(), oldest.room.get() + oldest.bytes, oldest.mark), static_cast<long>(oldest.bytes));
+        ASSERT_EQ(std::count(oldest.room.get(), oldest.room.get() + oldest.bytes, oldest.mark),
+                  static_cast<long>(oldest.bytes));
         pieces.erase(pieces.begin());
       }
     });

@@ -20,13 +20,16 @@ class FolderPowerTest : public ::testing::TestWithParam<Disk>, public Bench {
     request.dot = dot_, request.hlc = {99};
     return folder->apply(request);
   }
-  std::optional<VersionMark> mark(const std::string& path) { return folder->observe(path, {}, true, true).mark; }
+  std::optional<VersionMark> mark(const std::string& path) {
+    return folder->observe(path, {}, true, true).mark;
+  }
   bool keeps_marks() { return folder->observe("a", {}, true, true).marks; }
 
   Dot dot_{{}, 7};
 };
 
-INSTANTIATE_TEST_SUITE_P(Disks, FolderPowerTest, ::testing::Values(Disk::real, Disk::memory), disk_name);
+INSTANTIATE_TEST_SUITE_P(Disks, FolderPowerTest, ::testing::Values(Disk::real, Disk::memory),
+                         disk_name);
 
 TEST_P(FolderPowerTest, AnApplyMarksWhatItMakes) {
   ASSERT_EQ(make("a", file("x"), "x").outcome, ApplyResult::Outcome::applied);
@@ -50,7 +53,8 @@ TEST_P(FolderPowerTest, AMarkTellsWhoHasWrittenSince) {
   ASSERT_TRUE(mark("a"));
   EXPECT_FALSE(mark("a")->untouched || mark("a")->whole);
   ASSERT_TRUE(world->fs().set_attributes("a", 0644, file("").mtime_ns));
-  EXPECT_TRUE(mark("a")->untouched && !mark("a")->whole) << "so looks a file whose bytes never came to the disk";
+  EXPECT_TRUE(mark("a")->untouched && !mark("a")->whole)
+      << "so looks a file whose bytes never came to the disk";
   EXPECT_TRUE(mark("a")->as_long);
   world->write("a", "tor");
   EXPECT_FALSE(mark("a")->as_long);
@@ -71,8 +75,16 @@ TEST_P(FolderPowerTest, AKeptVersionSaysWhatItWas) {
   const ApplyResult old = make("a", file("lost"), "lost");
   if (!keeps_marks()) GTEST_SKIP() << "this file system keeps no marks";
   Record loser{.folder = 1, .path = "a", .content = file("lost"), .dot = dot_, .hlc = {99}};
-  const auto apply = [&](const std::string& path, const DiskState& expect, std::optional<Record> record) {
-    return folder->apply({.path = path, .content = file("won"), .expect = expect, .bytes = SharedBytes("won"), .keep_displaced = true, .loser = record}).outcome;
+  const auto apply = [&](const std::string& path, const DiskState& expect,
+                         std::optional<Record> record) {
+    return folder
+        ->apply({.path = path,
+                 .content = file("won"),
+                 .expect = expect,
+                 .bytes = SharedBytes("won"),
+                 .keep_displaced = true,
+                 .loser = record})
+        .outcome;
   };
   ASSERT_EQ(apply("a", old.disk, loser), ApplyResult::Outcome::applied);
   EXPECT_EQ(folder->loser(file("lost").hash), loser);
@@ -82,7 +94,8 @@ TEST_P(FolderPowerTest, AKeptVersionSaysWhatItWas) {
   EXPECT_FALSE(folder->loser(file("nameless").hash)) << "its mark is that of an apply";
 }
 
-// An application's rename in the midst of an apply, and the node dies before it has told of what came out.
+// An application's rename in the midst of an apply, and the node dies before it has told of what
+// came out.
 TEST(FolderKilledTest, ADisplacedVersionIsKnownByItsPathAfterwards) {
   Bench b(Disk::memory);
   auto& fs = dynamic_cast<MemoryFileSystem&>(b.world->fs());

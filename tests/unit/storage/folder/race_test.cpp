@@ -1,5 +1,5 @@
-// An application does something between any two operations of Folder::apply(): no byte it wrote may be lost,
-// and no reader may see anything but a whole version (DESIGN.md, invariants 2, 3 and 5).
+// An application does something between any two operations of Folder::apply(): no byte it wrote may
+// be lost, and no reader may see anything but a whole version (DESIGN.md, invariants 2, 3 and 5).
 #include <algorithm>
 #include <random>
 #include <set>
@@ -37,7 +37,8 @@ class Attempt : public Bench {
       : Bench(race.disk), race_(race), fs_(dynamic_cast<MemoryFileSystem&>(world->fs())) {
     world->make_directory("dir");
     world->write(kPath, kOld);
-    request_ = {kPath, wanted(), race.fresh ? folder->observe(kPath, {}).disk : known(kPath), std::nullopt, false};
+    request_ = {kPath, wanted(), race.fresh ? folder->observe(kPath, {}).disk : known(kPath),
+                std::nullopt, false};
     if (request_.content.kind == Kind::file) request_.bytes = SharedBytes(kNew);
     request_.keep_displaced = race.wanted == Wanted::file_kept;
     request_.yields = race.yields;
@@ -96,11 +97,13 @@ class Attempt : public Bench {
 
   void check_tree() {
     const std::set<std::string> allowed{"dir", "dir/p", "dir/away", "dir/p/child"};
-    for (const std::string& path : world->paths()) EXPECT_TRUE(allowed.contains(path)) << "stray " << path;
+    for (const std::string& path : world->paths())
+      EXPECT_TRUE(allowed.contains(path)) << "stray " << path;
     if (result_.outcome != Outcome::applied || request_.content.kind != Kind::file) return;
     const Observation seen = folder->observe(kPath, result_.disk);
     if (seen.state == Observation::State::unchanged) {
-      EXPECT_EQ(world->read(kPath), BytesView(request_.bytes ? *request_.bytes : SharedBytes(kOld)));
+      EXPECT_EQ(world->read(kPath),
+                BytesView(request_.bytes ? *request_.bytes : SharedBytes(kOld)));
     }
   }
 
@@ -160,7 +163,8 @@ class Attempt : public Bench {
     const bool may_be_absent = acted_ || request_.content.kind != Kind::file;
     if (!seen && !may_be_absent) ADD_FAILURE() << "nothing there before " << access.operation;
     std::set<std::string> whole{kOld, kNew, kApp, kOld + kApp};
-    if (acted_ && race_.act == Act::append_late) whole.insert("");  // a new file that it is going to write
+    if (acted_ && race_.act == Act::append_late)
+      whole.insert("");  // a new file that it is going to write
     EXPECT_TRUE(!seen || whole.contains(*seen)) << *seen;
   }
 
@@ -176,10 +180,12 @@ class Attempt : public Bench {
 
 std::vector<Race> all_races() {
   std::vector<Race> races;
-  for (const Disk disk : {Disk::memory, Disk::memory_without_exchange, Disk::memory_without_leases}) {
+  for (const Disk disk :
+       {Disk::memory, Disk::memory_without_exchange, Disk::memory_without_leases}) {
     for (int act = int(Act::none); act <= int(Act::make_directory); ++act) {
       for (int wanted = int(Wanted::file); wanted <= int(Wanted::nothing); ++wanted) {
-        for (const bool fresh : {false, true}) races.push_back({disk, Act(act), Wanted(wanted), fresh});
+        for (const bool fresh : {false, true})
+          races.push_back({disk, Act(act), Wanted(wanted), fresh});
       }
     }
   }
@@ -214,14 +220,15 @@ TEST(FolderRace, NothingAnApplicationDoesIsLost) {
       run.go(k);
       run.settle();
       run.check_tree();
-      // After a deletion there is nothing to chmod or to move; a directory or a link there is no file to
-      // write to.
-      const bool possible = race.wanted <= Wanted::attributes || run.result().outcome != Outcome::applied;
+      // After a deletion there is nothing to chmod or to move; a directory or a link there is no
+      // file to write to.
+      const bool possible =
+          race.wanted <= Wanted::attributes || run.result().outcome != Outcome::applied;
       if (possible && !effect_is_held(run, race.act)) ++lost;
     }
-    // Without exchange there is one place, between the last look and the rename, where an application that
-    // renames goes unseen. A mode set between our last look and our own fchmod() is overwritten, as between
-    // any two who set modes.
+    // Without exchange there is one place, between the last look and the rename, where an
+    // application that renames goes unseen. A mode set between our last look and our own fchmod()
+    // is overwritten, as between any two who set modes.
     const bool modes_meet = race.act == Act::chmod && race.wanted == Wanted::attributes;
     const unsigned unavoidable = race.disk == Disk::memory_without_exchange || modes_meet ? 1 : 0;
     EXPECT_LE(lost, unavoidable) << race.name();
@@ -254,7 +261,8 @@ TEST(FolderRace, NothingIsLostWhenTheNodeIsKilledAsWell) {
     for (std::uint64_t killed = 0; killed <= operations; ++killed) {
       unsigned lost = 0;
       for (std::uint64_t k = 0; k <= killed; ++k) {
-        SCOPED_TRACE(race.name() + " at " + std::to_string(k) + " killed at " + std::to_string(killed));
+        SCOPED_TRACE(race.name() + " at " + std::to_string(k) + " killed at " +
+                     std::to_string(killed));
         Attempt run(race);
         run.go(k, killed);
         run.restart();
@@ -270,8 +278,9 @@ TEST(FolderRace, NothingIsLostWhenTheNodeIsKilledAsWell) {
         }
         // What was displaced and then forgotten by the dead node is still among the versions.
         const auto kept = run.folder->versions().value();
-        const bool found = std::any_of(
-            kept.begin(), kept.end(), [&](const Hash128& hash) { return run.version(hash).ends_with(kApp); });
+        const bool found = std::any_of(kept.begin(), kept.end(), [&](const Hash128& hash) {
+          return run.version(hash).ends_with(kApp);
+        });
         const bool writes =
             race.act == Act::write || race.act == Act::replace || race.act == Act::append_late;
         if (writes && is_file && !found && !run.holds(kApp)) ++lost;
@@ -282,13 +291,15 @@ TEST(FolderRace, NothingIsLostWhenTheNodeIsKilledAsWell) {
   }
 }
 
-// Power loss: what was synced is never harmed. What was not may be torn (visible at once, durable in groups:
-// the index verifies the tail), but then it is the new version, and after sync() it is whole.
+// Power loss: what was synced is never harmed. What was not may be torn (visible at once, durable
+// in groups: the index verifies the tail), but then it is the new version, and after sync() it is
+// whole.
 TEST(FolderRace, PowerLossTakesOnlyWhatWasNotSynced) {
   std::mt19937_64 random(1);
   for (int seed = 0; seed < 500; ++seed) {
     for (const bool synced : {false, true}) {
-      Attempt run(Race{Disk::memory, Act::none, seed % 2 == 0 ? Wanted::file : Wanted::file_kept, false});
+      Attempt run(
+          Race{Disk::memory, Act::none, seed % 2 == 0 ? Wanted::file : Wanted::file_kept, false});
       auto& fs = dynamic_cast<MemoryFileSystem&>(run.world->fs());
       ASSERT_TRUE(run.folder->sync());
       const auto before = fs.stat(kPath);
@@ -320,7 +331,8 @@ TEST(FolderRace, ADirectoryThatChangesWhileItsTimeIsSetBackIsLookedAtAgain) {
     if (set && access.operation == "stat") fs.app_write("dir/entry", "x");
     set = access.operation == "set_attributes";
   });
-  const DiskState known{directory(), bench.folder->restore_directory_time("dir", directory().mtime_ns).value()};
+  const DiskState known{directory(),
+                        bench.folder->restore_directory_time("dir", directory().mtime_ns).value()};
   fs.before_each({});
   bench.world->let_stamps_age();
   const Observation seen = bench.folder->observe("dir", known);
@@ -333,7 +345,9 @@ TEST(FolderRace, WhetherATimeMayNotBeSetIsToldFromADirectoryThatCannotBeRead) {
   Bench bench(Disk::memory);
   auto& fs = dynamic_cast<MemoryFileSystem&>(bench.world->fs());
   bench.world->make_directory("dir");
-  for (const auto& [operation, code] : {std::pair{0U, Error::Code::io}, std::pair{1U, Error::Code::refused}}) {  // stat, set_attributes
+  for (const auto& [operation, code] :
+       {std::pair{0U, Error::Code::io},
+        std::pair{1U, Error::Code::refused}}) {  // stat, set_attributes
     fs.heal().fail_at(fs.operations() + operation);
     const auto restored = bench.folder->restore_directory_time("dir", 1);
     ASSERT_FALSE(restored);

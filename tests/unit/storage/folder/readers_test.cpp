@@ -1,5 +1,5 @@
-// On the real disk, with threads: readers see whole versions only, while versions are applied and an
-// application writes too.
+// On the real disk, with threads: readers see whole versions only, while versions are applied and
+// an application writes too.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -17,7 +17,9 @@ constexpr std::size_t kBytes = 40'000;
 
 // One letter, so that a mixture of two versions shows.
 std::string version_of(int i) { return std::string(kBytes, static_cast<char>('a' + i % 26)); }
-std::string application_version(int i) { return std::string(kBytes + 1, static_cast<char>('A' + i % 26)); }
+std::string application_version(int i) {
+  return std::string(kBytes + 1, static_cast<char>('A' + i % 26));
+}
 
 bool is_whole(const std::string& seen) {
   const bool lower = seen.size() == kBytes && seen[0] >= 'a' && seen[0] <= 'z';
@@ -83,8 +85,8 @@ TEST(FolderReaders, SeeOldOrNewNeverHalf) {
   }
 }
 
-// The application renames its versions over ours; each of them is live at some time, or reported and kept,
-// and none is lost.
+// The application renames its versions over ours; each of them is live at some time, or reported
+// and kept, and none is lost.
 TEST(FolderReaders, AnApplicationsVersionsAreAllFound) {
   Bench bench(Disk::real);
   constexpr int versions = 26;
@@ -95,7 +97,8 @@ TEST(FolderReaders, AnApplicationsVersionsAreAllFound) {
   std::thread application([&] {
     for (int i = 0; i < versions; ++i) {
       bench.world->replace("p", application_version(i));
-      while (seen_by_folder < i) std::this_thread::yield();  // so that it does not overwrite its own
+      while (seen_by_folder < i)
+        std::this_thread::yield();  // so that it does not overwrite its own
     }
   });
   const std::set<Hash128> wanted = [&] {

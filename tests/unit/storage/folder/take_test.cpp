@@ -33,7 +33,9 @@ class FolderTakeTest : public ::testing::TestWithParam<Disk>, public Bench {
   DiskState was_;
 };
 
-INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeTest, ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange), disk_name);
+INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeTest,
+                         ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange),
+                         disk_name);
 
 TEST_P(FolderTakeTest, TheFileItselfMoves) {
   const ApplyResult result = take("made/new");
@@ -92,14 +94,16 @@ class FolderTakeDirectoryTest : public ::testing::TestWithParam<Disk>, public Be
   std::vector<KnownFile> inside_;
 };
 
-INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeDirectoryTest, ::testing::Values(Disk::real, Disk::memory), disk_name);
+INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeDirectoryTest,
+                         ::testing::Values(Disk::real, Disk::memory), disk_name);
 
 TEST_P(FolderTakeDirectoryTest, ItMovesWithAllThatIsInIt) {
   const ApplyResult result = take();
   ASSERT_EQ(result.outcome, Outcome::applied) << result.problem;
   EXPECT_EQ(world->paths(), (std::vector<std::string>{"new", "new/below", "new/below/file"}));
   EXPECT_TRUE(folder->is_unchanged("new", result.disk));
-  EXPECT_TRUE(folder->is_unchanged("new/below/file", inside_.back().disk)) << "no stamp of its files has changed";
+  EXPECT_TRUE(folder->is_unchanged("new/below/file", inside_.back().disk))
+      << "no stamp of its files has changed";
 }
 
 TEST_P(FolderTakeDirectoryTest, SomethingElseInItKeepsIt) {
@@ -124,16 +128,20 @@ TEST_P(FolderTakeDirectoryTest, ItStaysWhereItsPlaceIsTaken) {
   EXPECT_TRUE(world->read("old/below/file"));
 }
 
-TEST_P(FolderTakeDirectoryTest, ItStaysWhereThereIsNoDirectoryForIt) { expect_left_alone(take("none/new")); }
+TEST_P(FolderTakeDirectoryTest, ItStaysWhereThereIsNoDirectoryForIt) {
+  expect_left_alone(take("none/new"));
+}
 
 class FolderTakeBlindTest : public FolderTakeTest {};
-INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeBlindTest, ::testing::Values(Disk::memory_without_leases), disk_name);
+INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeBlindTest, ::testing::Values(Disk::memory_without_leases),
+                         disk_name);
 
 TEST_P(FolderTakeBlindTest, WhereNobodyKnowsWhoWritesItIsCopied) { expect_left_alone(take("new")); }
 
 TEST_P(FolderTakeTest, ARenamedFileIsNotRead) {
   world->fs().rename_new("old", "new");
-  const Observation racy = folder->observe_moved("new", "old", was_);  // the rename has changed its ctime
+  const Observation racy =
+      folder->observe_moved("new", "old", was_);  // the rename has changed its ctime
   EXPECT_EQ(racy.state, Observation::State::present);
   EXPECT_TRUE(racy.content);
   EXPECT_EQ(racy.vacated, "old");

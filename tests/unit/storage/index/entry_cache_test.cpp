@@ -20,10 +20,12 @@ std::string path_in_tree(Rng& rng) {
 }
 
 bool has_below(const std::set<std::string>& there, const std::string& directory) {
-  return std::ranges::any_of(there, [&](const std::string& path) { return path.starts_with(directory + "/"); });
+  return std::ranges::any_of(
+      there, [&](const std::string& path) { return path.starts_with(directory + "/"); });
 }
 
-// An index answers from the cache alone: what that says of a path must be so, whatever it has had to forget meanwhile.
+// An index answers from the cache alone: what that says of a path must be so, whatever it has had
+// to forget meanwhile.
 TEST(EntryCache, WhatItSaysIsSo) {
   constexpr FolderId folder = 1;
   Rng rng(7);
@@ -34,7 +36,8 @@ TEST(EntryCache, WhatItSaysIsSo) {
     for (int step = 0; step < 300; ++step) {
       const std::string path = path_in_tree(rng);
       if (rng() % 200 == 0) {
-        for (int other = 0; other < 5000; ++other) cache.put(folder + 1, fmt::format("{}", other), std::nullopt);
+        for (int other = 0; other < 5000; ++other)
+          cache.put(folder + 1, fmt::format("{}", other), std::nullopt);
       } else if (rng() % 4 == 0) {
         there.erase(path);
         cache.put(folder, path, std::nullopt);

@@ -29,7 +29,8 @@ inline std::unique_ptr<Index> must_open(Kv& kv) {
   return index ? std::move(*index) : nullptr;
 }
 
-// Names on both sides of '/' (0x2f) in byte order, so that sorting whole paths bytewise would be wrong.
+// Names on both sides of '/' (0x2f) in byte order, so that sorting whole paths bytewise would be
+// wrong.
 inline std::string random_path(Rng& rng) {
   static const std::vector<std::string> names{"a", "a!", "a.b", "b", "\x01", "z\xff", "deep", "0"};
   std::string path;
@@ -49,7 +50,12 @@ inline Content random_content(Rng& rng) {
     case 0:
       break;
     case 1:
-      c = {.kind = Kind::directory, .hash = {}, .size = 0, .mode = 0755, .mtime_ns = 5, .target = {}};
+      c = {.kind = Kind::directory,
+           .hash = {},
+           .size = 0,
+           .mode = 0755,
+           .mtime_ns = 5,
+           .target = {}};
       break;
     case 2:
       c = {.kind = Kind::symlink, .hash = {}, .size = 0, .mode = 0, .mtime_ns = -3, .target = "to"};
@@ -111,7 +117,8 @@ inline PathEntry random_entry(Rng& rng, Dots& dots, FolderId folder, const std::
   PathEntry e;
   if (rng() % 8 != 0) e.live = random_record(rng, dots, folder, path);
   if (folder != kClusterFolder && rng() % 3 != 0) e.disk = random_disk(rng, dots, e.live);
-  if (folder != kClusterFolder && (e.live || e.disk) && rng() % 4 == 0) e.held = static_cast<Held>(1 + rng() % 3);
+  if (folder != kClusterFolder && (e.live || e.disk) && rng() % 4 == 0)
+    e.held = static_cast<Held>(1 + rng() % 3);
   return e;
 }
 

@@ -31,7 +31,8 @@ TEST(Index, PreorderIsTheOrderOfAWalkThatSortsNames) {
 
 TEST(Index, OnlyATreeThatDoesNotShowTheLiveVersionIsPending) {
   Record file;
-  file.folder = 1, file.path = "f", file.content.kind = Kind::file, file.dot = {id_of<ActorId>(1), 5};
+  file.folder = 1, file.path = "f", file.content.kind = Kind::file,
+  file.dot = {id_of<ActorId>(1), 5};
   OnDisk shown{{file.content, {}}, file.dot, {}, {}};
   OnDisk older = shown, absent = shown;
   older.dot.seq = 4;
@@ -62,7 +63,8 @@ TEST(Index, ALongPathAndAShortOneNeverShareAKey) {
     std::string path(size, 'p');
     path[200] = path[400] = '/';
     EXPECT_EQ(path_of(path_key(path), path_in_value(path)), path);
-    EXPECT_LE(conflict_key(Table::open_conflict, UINT32_MAX, path, Dot{}).size(), limits::kv_key_bytes);
+    EXPECT_LE(conflict_key(Table::open_conflict, UINT32_MAX, path, Dot{}).size(),
+              limits::kv_key_bytes);
   }
 }
 
@@ -74,7 +76,8 @@ TEST(Index, DecodingDamagedEntriesFailsOrGivesAnEntry) {
     const Bytes key = path_key(path), good = encode_entry(path, random_entry(rng, dots, 1, path));
     ASSERT_TRUE(decode_entry(1, key, good));
     for (std::size_t size = 0; size < good.size(); ++size) {
-      ASSERT_FALSE(decode_entry(1, key, BytesView(good).substr(0, size))) << "cut short at " << size;
+      ASSERT_FALSE(decode_entry(1, key, BytesView(good).substr(0, size)))
+          << "cut short at " << size;
     }
     Bytes bad = good;
     for (int flips = 1 + static_cast<int>(rng() % 3); flips > 0; --flips)
@@ -96,18 +99,19 @@ TEST(Index, AFileTakesFewBytes) {
                      .mode = 0644,
                      .mtime_ns = 1'718'000'000'123'456'789,
                      .target = {}};
-  e.disk =
-      OnDisk{{e.live->content, {5'000'000, 123'456, 1'718'000'000'123'456'789, 1'718'000'000'124'000'000}},
-             e.live->dot,
-             {},
-             e.live->hlc};
+  e.disk = OnDisk{
+      {e.live->content, {5'000'000, 123'456, 1'718'000'000'123'456'789, 1'718'000'000'124'000'000}},
+      e.live->dot,
+      {},
+      e.live->hlc};
   const std::size_t bytes = entry_key(Table::live, 1, path).size() + encode_entry(path, e).size();
   RecordProperty("bytes", static_cast<int>(bytes));
   EXPECT_LE(bytes, 120u);
   e.live->context.raise(id_of<ActorId>(2), 1'000'000);
   e.disk->context = e.live->context;
   e.live->base = id_of<Hash128>(4);
-  EXPECT_LE(entry_key(Table::live, 1, path).size() + encode_entry(path, e).size(), 160u) << "edited once";
+  EXPECT_LE(entry_key(Table::live, 1, path).size() + encode_entry(path, e).size(), 160u)
+      << "edited once";
 }
 
 TEST(Index, SignaturesAreKeptUntilDropped) {
@@ -152,7 +156,8 @@ TEST(Index, AfterPowerLossWhatWasNotDurableIsDistrusted) {
   kv->crash(kept);
   index = must_open(*kv);
   for (int i = 0; i < 2; ++i) {
-    EXPECT_EQ(index->distrusted(1, "", 10), (std::vector<std::string>{"d/tail", long_path, "gone"}));
+    EXPECT_EQ(index->distrusted(1, "", 10),
+              (std::vector<std::string>{"d/tail", long_path, "gone"}));
     EXPECT_TRUE(index->is_distrusted(1, long_path));
     EXPECT_FALSE(index->is_distrusted(1, "durable"));
     EXPECT_EQ(index->get(1, "durable")->disk->state.print.ctime_ns, 77);
@@ -202,7 +207,8 @@ TEST(Index, OneOfSchema1IsReadAndBecomesThisOne) {
   auto kv = make_memory_kv();
   must_open(*kv);
   const Bytes counts("\x05\x64\x01\x00\x02\x03\x01", 7);
-  ASSERT_TRUE(kv->apply({{name_key(Table::schema, ""), Bytes("\x01\0\0\0", 4)}, {folder_key(Table::counts, 1), counts}}));
+  ASSERT_TRUE(kv->apply({{name_key(Table::schema, ""), Bytes("\x01\0\0\0", 4)},
+                         {folder_key(Table::counts, 1), counts}}));
   const auto index = must_open(*kv);
   EXPECT_EQ(index->counts(1).files, 5u);
   EXPECT_EQ(index->counts(1).open_conflicts, 1u);
@@ -224,7 +230,9 @@ TEST(Index, TheOldBatchStaysOpenWhenTheDiskRefusesIt) {
   class FullOnce final : public Kv {
    public:
     std::optional<Bytes> get(BytesView key) override { return inner->get(key); }
-    KvItems range(BytesView a, BytesView b, std::size_t n) override { return inner->range(a, b, n); }
+    KvItems range(BytesView a, BytesView b, std::size_t n) override {
+      return inner->range(a, b, n);
+    }
     Status apply(KvBatch batch) override {
       if (std::exchange(full, false)) return fail(Error::Code::full, "no space");
       return inner->apply(std::move(batch));

@@ -80,7 +80,8 @@ void expect_folder(const Index& index, const Model& model, FolderId folder, Rng&
   ASSERT_EQ(sorted(pending), model.paths(folder, [](auto&, auto& e) { return e.pending(); }));
   if (!pending.empty()) {
     const std::size_t at = rng() % pending.size();
-    const std::vector<std::string> rest(pending.begin() + static_cast<std::ptrdiff_t>(at) + 1, pending.end());
+    const std::vector<std::string> rest(pending.begin() + static_cast<std::ptrdiff_t>(at) + 1,
+                                        pending.end());
     ASSERT_EQ(index.pending(folder, pending[at], SIZE_MAX), rest);
   }
   ASSERT_EQ(sorted(index.held(folder, "", SIZE_MAX)), model.paths(folder, [](auto&, auto& e) {
@@ -115,7 +116,8 @@ void expect_below(const Index& index, const Model& model, FolderId folder, Rng& 
     if (part.size() < limit) break;
     after = found.back();
   }
-  auto expected = model.paths(folder, [&](const std::string& p, auto&) { return below(p, directory); });
+  auto expected =
+      model.paths(folder, [&](const std::string& p, auto&) { return below(p, directory); });
   std::sort(expected.begin(), expected.end(), preorder_less);
   ASSERT_EQ(sorted(found), sorted(expected)) << "below '" << directory << "'";
   const auto is_long = [](const std::string& p) { return p.size() >= kPathHeadBytes; };
@@ -144,10 +146,11 @@ void expect_conflicts(const Index& index, const Model& model) {
     ASSERT_EQ(index.conflicts(folder, true, 1).size(), std::min<std::size_t>(all, 1));
   }
   for (std::uint64_t n = 1; n < 6; ++n) {
-    const auto needed = std::any_of(model.conflicts.begin(), model.conflicts.end(), [&](const auto& c) {
-      return !c.second.resolved && c.second.loser.content.kind == Kind::file &&
-             c.second.loser.content.hash == id_of<Hash128>(n);
-    });
+    const auto needed =
+        std::any_of(model.conflicts.begin(), model.conflicts.end(), [&](const auto& c) {
+          return !c.second.resolved && c.second.loser.content.kind == Kind::file &&
+                 c.second.loser.content.hash == id_of<Hash128>(n);
+        });
     ASSERT_EQ(index.conflict_needs(id_of<Hash128>(n)), needed);
   }
 }
@@ -173,7 +176,8 @@ void random_step(Index& index, Model& model, Rng& rng, Dots& dots) {
   if (rng() % 10 == 0) {
     Conflict c;
     c.loser = random_record(rng, dots, folder, path);
-    c.winner = dots.next(rng), c.detected.value = rng(), c.resolved = rng() % 4 == 0, c.dot = dots.next(rng);
+    c.winner = dots.next(rng), c.detected.value = rng(), c.resolved = rng() % 4 == 0,
+    c.dot = dots.next(rng);
     if (!model.conflicts.empty() && rng() % 2 == 0) c.loser = model.conflicts.begin()->second.loser;
     index.put_conflict(c);
     model.conflicts[c.loser.dot] = c;

@@ -69,9 +69,11 @@ TEST(KvLmdb, ALossOfPowerIsToldUntilABatchIsAppliedUponIt) {
   ASSERT_TRUE(kv->flush_wait());
   const std::string after = killed(temp, "after");
   for (int i = 0; i < 2; ++i)
-    EXPECT_TRUE(must_open(in_boot("boot-2", options_for(after)))->recovery().power_loss) << "also where the first start after it has failed";
+    EXPECT_TRUE(must_open(in_boot("boot-2", options_for(after)))->recovery().power_loss)
+        << "also where the first start after it has failed";
   ASSERT_TRUE(must_open(in_boot("boot-2", log_only(after)))->apply({{"mark", "1"}}));
-  EXPECT_TRUE(must_open(in_boot("boot-3", log_only(after)))->recovery().power_loss) << "the mark was not durable yet";
+  EXPECT_TRUE(must_open(in_boot("boot-3", log_only(after)))->recovery().power_loss)
+      << "the mark was not durable yet";
   kv = must_open(in_boot("boot-2", log_only(after)));
   EXPECT_FALSE(kv->recovery().power_loss);
   EXPECT_EQ(kv->get("mark"), "1");
@@ -154,7 +156,8 @@ TEST(KvLmdb, ATornLogGivesWholeBatchesFromTheBeginning) {
     const std::string copy = temp / "copy";
     fs::remove_all(copy);
     fs::copy(temp / "index", copy);
-    write_whole(copy + "/" + fs::path(files.back()).filename().string(), BytesView(log).substr(0, size));
+    write_whole(copy + "/" + fs::path(files.back()).filename().string(),
+                BytesView(log).substr(0, size));
     auto kv = must_open(log_only(copy));
     ASSERT_EQ(all_of(*kv), states[kv->applied()]) << "cut at " << size;
     ASSERT_GE(kv->applied(), best) << "cut at " << size;
@@ -196,7 +199,11 @@ TEST(KvLmdb, AFlippedByteInTheLogEndsIt) {
 // Such as a signature: they are not copied on their way into the log.
 TEST(KvLmdb, LongValuesComeBackFromTheLogWithTheirWholeBatchOrNotAtAll) {
   TempDirectory temp;
-  const KvBatch batch{{"a", "short"}, {"b", Bytes(300'000, 'b')}, {"c", std::nullopt}, {"d", Bytes(64 << 10, 'd')}, {"e", ""}};
+  const KvBatch batch{{"a", "short"},
+                      {"b", Bytes(300'000, 'b')},
+                      {"c", std::nullopt},
+                      {"d", Bytes(64 << 10, 'd')},
+                      {"e", ""}};
   Model before{{"c", "1"}}, after = before;
   apply_to(after, batch);
   {
@@ -211,7 +218,8 @@ TEST(KvLmdb, LongValuesComeBackFromTheLogWithTheirWholeBatchOrNotAtAll) {
     const std::string copy = temp / "copy";
     fs::remove_all(copy);
     fs::copy(temp / "index", copy);
-    write_whole(copy + "/" + fs::path(file).filename().string(), BytesView(log).substr(0, log.size() - lost));
+    write_whole(copy + "/" + fs::path(file).filename().string(),
+                BytesView(log).substr(0, log.size() - lost));
     EXPECT_EQ(all_of(*must_open(log_only(copy))), before) << lost << " bytes are missing";
   }
 }
@@ -257,7 +265,8 @@ TEST(KvLmdb, ALostLogFileHidesTheLaterOnesForGood) {
     for (const char* key : {"x", "y", "z"}) ASSERT_TRUE(kv->apply({{key, "1"}}));
   }
   // The numbers 2 and 3 have been given again; 4 and 5 of the lost row would fit behind them.
-  EXPECT_EQ(all_of(*must_open(options_for(temp / "index"))), (Model{{"x", "1"}, {"y", "1"}, {"z", "1"}}));
+  EXPECT_EQ(all_of(*must_open(options_for(temp / "index"))),
+            (Model{{"x", "1"}, {"y", "1"}, {"z", "1"}}));
 }
 
 TEST(KvLmdb, CommittedGroupsLeaveNoLogBehind) {
@@ -271,7 +280,8 @@ TEST(KvLmdb, CommittedGroupsLeaveNoLogBehind) {
   EXPECT_TRUE(log_files(temp / "index").empty());
 }
 
-// The child of the kill test: applies batch after batch and reports each number that apply() returned for.
+// The child of the kill test: applies batch after batch and reports each number that apply()
+// returned for.
 [[noreturn]] void apply_until_killed(const std::string& directory, int pipe) {
   KvOptions options = options_for(directory);
   options.group_ms_max = 2;
@@ -279,7 +289,8 @@ TEST(KvLmdb, CommittedGroupsLeaveNoLogBehind) {
   if (!kv) ::_exit(3);
   for (std::uint64_t i = (*kv)->applied() + 1;; ++i) {
     const Bytes value = fmt::format("{}", i);
-    if (!(*kv)->apply({{"first", value}, {fmt::format("k{}", i % 50), value}, {"last", value}})) ::_exit(4);
+    if (!(*kv)->apply({{"first", value}, {fmt::format("k{}", i % 50), value}, {"last", value}}))
+      ::_exit(4);
     if (::write(pipe, &i, sizeof i) != sizeof i) ::_exit(5);
   }
 }
@@ -306,7 +317,8 @@ TEST(KvLmdb, KilledAtAnyMomentItKeepsWhatItAcknowledged) {
     int status = 0;
     ::waitpid(child, &status, 0);
     ASSERT_TRUE(WIFSIGNALED(status));
-    for (std::uint64_t more = 0; ::read(ends[0], &more, sizeof more) == static_cast<::ssize_t>(sizeof more);)
+    for (std::uint64_t more = 0;
+         ::read(ends[0], &more, sizeof more) == static_cast<::ssize_t>(sizeof more);)
       acknowledged = more;
     ::close(ends[0]);
 

@@ -101,14 +101,16 @@ TEST(KvLmdb, AValueDamagedAtRunTimeStopsTheIndexForGood) {
   EXPECT_EQ(kv.error().code, Error::Code::invalid);
 }
 
-// LMDB writes its meta pages by way of a descriptor of their own. While this lives, every such write fails.
+// LMDB writes its meta pages by way of a descriptor of their own. While this lives, every such
+// write fails.
 class NoMetaPages {
  public:
   explicit NoMetaPages(const std::string& database) {
     for (const auto& item : fs::directory_iterator("/proc/self/fd")) {
       const int fd = std::stoi(item.path().filename());
       std::error_code ec;
-      if (fs::read_symlink(item.path(), ec) == database && (::fcntl(fd, F_GETFL) & O_DSYNC) != 0) fd_ = fd;
+      if (fs::read_symlink(item.path(), ec) == database && (::fcntl(fd, F_GETFL) & O_DSYNC) != 0)
+        fd_ = fd;
     }
     EXPECT_GE(fd_, 0);
     real_ = ::dup(fd_);
@@ -198,10 +200,12 @@ void store(Bytes& data, std::size_t offset, T value) {
 }
 
 // Offsets of the leaf pages (current ones and old) whose first key `wanted` likes.
-std::vector<std::size_t> leaf_pages(const Bytes& data, const std::function<bool(BytesView)>& wanted) {
+std::vector<std::size_t> leaf_pages(const Bytes& data,
+                                    const std::function<bool(BytesView)>& wanted) {
   std::vector<std::size_t> out;
   for (std::size_t page = 2 * kPage; page + kPage <= data.size(); page += kPage) {
-    if (load<std::uint16_t>(data, page + 10) != 2 || load<std::uint16_t>(data, page + 12) < kPageHead + 4)
+    if (load<std::uint16_t>(data, page + 10) != 2 ||
+        load<std::uint16_t>(data, page + 12) < kPageHead + 4)
       continue;
     const std::size_t node = page + load<std::uint16_t>(data, page + kPageHead);
     if (wanted(BytesView(data).substr(node + kNodeHead, load<std::uint16_t>(data, node + 6))))
@@ -268,9 +272,11 @@ TEST(KvLmdb, AHealthyDatabaseOfAnyShapePassesTheCheck) {
       KvBatch batch;
       const std::size_t space = std::size_t{1} << (rng() % 12);
       for (std::size_t n = rng() % 400; n > 0; --n) {
-        Bytes key = fmt::format("{}", rng() % space) + Bytes(rng() % 30 == 0 ? rng() % 500 : 0, 'K');
+        Bytes key =
+            fmt::format("{}", rng() % space) + Bytes(rng() % 30 == 0 ? rng() % 500 : 0, 'K');
         const std::size_t size = rng() % 60 == 0 ? rng() % 40'000 : rng() % 150;
-        batch.emplace_back(std::move(key), rng() % 3 == 0 ? std::nullopt : std::optional(Bytes(size, 'v')));
+        batch.emplace_back(std::move(key),
+                           rng() % 3 == 0 ? std::nullopt : std::optional(Bytes(size, 'v')));
       }
       if (rng() % 12 == 0) {  // nearly everything goes: trees shrink, pages become free
         for (const auto& item : model) batch.emplace_back(item.first, std::nullopt);

@@ -98,8 +98,9 @@ inline std::vector<Model> five_in_the_log(const std::string& directory) {
   std::vector<Model> states{{}};
   auto kv = must_open(log_only(directory));
   for (int i = 1; i <= 5; ++i) {
-    const KvBatch batch{
-        {fmt::format("key{}", i), Bytes(5, 'v')}, {"last", fmt::format("{}", i)}, {"key1", std::nullopt}};
+    const KvBatch batch{{fmt::format("key{}", i), Bytes(5, 'v')},
+                        {"last", fmt::format("{}", i)},
+                        {"key1", std::nullopt}};
     EXPECT_TRUE(kv->apply(batch));
     states.push_back(states.back());
     apply_to(states.back(), batch);

@@ -14,7 +14,8 @@ namespace {
 
 using namespace kv_test;
 
-// Both implementations under one body; reopen() is a close and an open where there is something to open.
+// Both implementations under one body; reopen() is a close and an open where there is something to
+// open.
 struct OnLmdb {
   TempDirectory directory;
   std::unique_ptr<Kv> kv = must_open(options_for(directory / "index"));
@@ -53,7 +54,8 @@ KvBatch random_batch(std::mt19937_64& rng) {
   KvBatch batch;
   for (std::size_t i = 0, n = 1 + rng() % 5; i < n; ++i) {
     const bool big = rng() % 40 == 0;
-    auto value = rng() % 3 == 0 ? std::nullopt : std::optional(Bytes(rng() % (big ? 20000 : 20), 'v'));
+    auto value =
+        rng() % 3 == 0 ? std::nullopt : std::optional(Bytes(rng() % (big ? 20000 : 20), 'v'));
     batch.emplace_back(random_key(rng), std::move(value));
   }
   return batch;
@@ -63,7 +65,8 @@ KvBatch random_batch(std::mt19937_64& rng) {
 KvOverlay as_overlay(const KvBatch& batch, const Model& model) {
   KvOverlay changes;
   for (const auto& [key, value] : batch)
-    lay_over(changes, key, KvChange(value, value && !model.contains(key) && !changes.contains(key)));
+    lay_over(changes, key,
+             KvChange(value, value && !model.contains(key) && !changes.contains(key)));
   return changes;
 }
 
@@ -96,7 +99,8 @@ TYPED_TEST(KvTest, EqualsAMapUnderRandomOperations) {
       apply_to(model, batch);
       const bool is_laid = rng() % 2 == 0;
       number += is_laid && changes.empty() ? 0 : 1;
-      ASSERT_TRUE(is_laid ? this->world.kv->apply_overlay(changes) : this->world.kv->apply(std::move(batch)));
+      ASSERT_TRUE(is_laid ? this->world.kv->apply_overlay(changes)
+                          : this->world.kv->apply(std::move(batch)));
       ASSERT_EQ(this->world.kv->applied(), number);
       expect_same_reads(*this->world.kv, model, rng);
       if (rng() % 60 == 0) {
@@ -122,7 +126,8 @@ TYPED_TEST(KvTest, FlushMakesEverythingDurable) {
 
 TYPED_TEST(KvTest, TheLastChangeOfAKeyInABatchStands) {
   Kv& kv = *this->world.kv;
-  ASSERT_TRUE(kv.apply({{"k", "1"}, {"k", std::nullopt}, {"k", "2"}, {"gone", "x"}, {"gone", std::nullopt}}));
+  ASSERT_TRUE(kv.apply(
+      {{"k", "1"}, {"k", std::nullopt}, {"k", "2"}, {"gone", "x"}, {"gone", std::nullopt}}));
   EXPECT_EQ(all_of(kv), (Model{{"k", "2"}}));
 }
 
@@ -174,7 +179,8 @@ TEST(KvLmdb, DirectoryAndFilesArePrivate) {
   EXPECT_EQ(fs::status(temp / "index").permissions(), fs::perms::owner_all);
   std::size_t files = 0;
   for (const auto& item : fs::directory_iterator(temp / "index")) {
-    EXPECT_EQ(item.status().permissions(), fs::perms::owner_read | fs::perms::owner_write) << item.path();
+    EXPECT_EQ(item.status().permissions(), fs::perms::owner_read | fs::perms::owner_write)
+        << item.path();
     ++files;
   }
   EXPECT_EQ(files, 4u);  // lock, data.mdb, lock.mdb, a log file
@@ -248,7 +254,8 @@ TEST(KvLmdb, NobodyWaitsForASlowSync) {
   options.pending_bytes_max = 4096;
   auto kv = must_open(options);
   Status status;
-  for (int i = 0; i < 200 && status; ++i) status = kv->apply({{fmt::format("{:04}", i), Bytes(100, 'v')}});
+  for (int i = 0; i < 200 && status; ++i)
+    status = kv->apply({{fmt::format("{:04}", i), Bytes(100, 'v')}});
   ASSERT_FALSE(status);
   EXPECT_EQ(status.error().code, Error::Code::busy);
   go.set_value();
@@ -269,8 +276,8 @@ TEST(KvLmdb, AFailedGroupIsTriedAgainWithoutBeingAsked) {
   EXPECT_EQ(attempts, 3);
 }
 
-// A soft limit on the size of any file stands for a full disk: the kernel then answers EFBIG, or writes
-// short.
+// A soft limit on the size of any file stands for a full disk: the kernel then answers EFBIG, or
+// writes short.
 class FileSizeLimit {
  public:
   FileSizeLimit() {
@@ -354,7 +361,8 @@ TEST(KvLmdb, ReadersSeeWholeBatchesWhileOthersAreWrittenAndCommitted) {
   auto kv = must_open(options);
   const auto put = [&](int i) {
     const Bytes value = fmt::format("{}", i);
-    return kv->apply({{"a", value}, {"m", value}, {"z", value}, {fmt::format("n{}", i % 100), value}});
+    return kv->apply(
+        {{"a", value}, {"m", value}, {"z", value}, {fmt::format("n{}", i % 100), value}});
   };
   ASSERT_TRUE(put(0));
   std::atomic<bool> done = false;

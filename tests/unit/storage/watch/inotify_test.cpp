@@ -13,7 +13,8 @@ namespace {
 
 constexpr int kChanges = 20'000;
 
-// Every look at a directory adds its watch again, to learn whether it is still the directory that is watched.
+// Every look at a directory adds its watch again, to learn whether it is still the directory that
+// is watched.
 TEST(Inotify, AddingAWatchAgainLosesNoEvent) {
   TemporaryDirectory place;
   const auto calls = *make_inotify();

@@ -22,7 +22,9 @@ using TimePoint = Intake::TimePoint;
 constexpr TimePoint kStart{1000s};
 constexpr std::size_t kAll = 1'000'000;
 
-WatchEvent file(EventKind kind, std::string path) { return {kind, std::move(path), {}, false, false, {}}; }
+WatchEvent file(EventKind kind, std::string path) {
+  return {kind, std::move(path), {}, false, false, {}};
+}
 WatchEvent directory(EventKind kind, std::string path) {
   return {kind, std::move(path), {}, true, false, {}};
 }
@@ -43,11 +45,16 @@ TEST(Intake, WhenAnEventLeadsToALook) {
     bool force;
   };
   const Case cases[] = {
-      {file(EventKind::closed_write, "f"), 0ms, true},       {file(EventKind::arrived, "f"), 0ms, false},
-      {file(EventKind::vanished, "f"), 0ms, false},          {file(EventKind::created, "f"), 50ms, false},
-      {file(EventKind::attributes, "f"), 20ms, false},       {directory(EventKind::created, "f"), 0ms, false},
-      {directory(EventKind::vanished, "f"), 0ms, false},     {directory(EventKind::arrived, "f"), 0ms, false},
-      {directory(EventKind::attributes, "f"), 500ms, false}, {directory(EventKind::rescan, "f"), 0ms, false},
+      {file(EventKind::closed_write, "f"), 0ms, true},
+      {file(EventKind::arrived, "f"), 0ms, false},
+      {file(EventKind::vanished, "f"), 0ms, false},
+      {file(EventKind::created, "f"), 50ms, false},
+      {file(EventKind::attributes, "f"), 20ms, false},
+      {directory(EventKind::created, "f"), 0ms, false},
+      {directory(EventKind::vanished, "f"), 0ms, false},
+      {directory(EventKind::arrived, "f"), 0ms, false},
+      {directory(EventKind::attributes, "f"), 500ms, false},
+      {directory(EventKind::rescan, "f"), 0ms, false},
   };
   for (const Case& c : cases) {
     SCOPED_TRACE(static_cast<int>(c.event.kind));
@@ -61,10 +68,12 @@ TEST(Intake, WhenAnEventLeadsToALook) {
     EXPECT_EQ(looks[0].force, c.force);
     EXPECT_EQ(looks[0].directory, c.event.directory);
     EXPECT_EQ(looks[0].subtree, c.event.kind == EventKind::rescan);
-    const bool entries_changed = c.event.kind == EventKind::created || c.event.kind == EventKind::arrived ||
+    const bool entries_changed = c.event.kind == EventKind::created ||
+                                 c.event.kind == EventKind::arrived ||
                                  c.event.kind == EventKind::vanished;
     const std::vector<std::string> later = {std::string(kRootPath)};
-    EXPECT_EQ(paths(intake.take(kStart + 10s, kAll)), entries_changed ? later : std::vector<std::string>());
+    EXPECT_EQ(paths(intake.take(kStart + 10s, kAll)),
+              entries_changed ? later : std::vector<std::string>());
   }
 }
 
@@ -97,7 +106,8 @@ TEST(Intake, APathThatVanishedAndCameBackIsOneLook) {
 
 TEST(Intake, LooksComeInTheOrderOfTheirEventsAndInPortions) {
   Intake intake;
-  for (const char* path : {"c", "a", "b"}) intake.on_event(file(EventKind::closed_write, path), kStart);
+  for (const char* path : {"c", "a", "b"})
+    intake.on_event(file(EventKind::closed_write, path), kStart);
   EXPECT_THAT(paths(intake.take(kStart, 2)), ElementsAre("c", "a"));
   EXPECT_EQ(intake.next_deadline(), kStart);
   EXPECT_THAT(paths(intake.take(kStart, 2)), ElementsAre("b"));
@@ -211,7 +221,8 @@ TEST(Intake, BusyFilesComeBackLaterAndLater) {
     ASSERT_EQ(looks.size(), 1u);
     EXPECT_TRUE(looks[0].force) << "its close must not be forgotten";
     intake.again(looks[0], now);
-    waits.push_back(std::chrono::duration_cast<std::chrono::milliseconds>(*intake.next_deadline() - now));
+    waits.push_back(
+        std::chrono::duration_cast<std::chrono::milliseconds>(*intake.next_deadline() - now));
     now = *intake.next_deadline();
   }
   EXPECT_THAT(waits, ElementsAre(200ms, 400ms, 800ms, 1600ms, 3200ms, 5000ms, 5000ms));
@@ -236,8 +247,9 @@ TEST(Intake, ABusyFileComesBackAtItsClose) {
 TEST(Intake, TooManyPathsBecomeOneScanOfWhatTheyHaveInCommon) {
   Intake intake({}, 100);
   for (int i = 0; i < 200; ++i) {
-    intake.on_event(file(EventKind::closed_write, "a/b/" + std::to_string(i % 7) + "/" + std::to_string(i)),
-                    kStart);
+    intake.on_event(
+        file(EventKind::closed_write, "a/b/" + std::to_string(i % 7) + "/" + std::to_string(i)),
+        kStart);
   }
   EXPECT_LE(intake.waiting(), 100u);
   intake.on_event(file(EventKind::closed_write, "a/bc"), kStart);
@@ -271,14 +283,15 @@ TEST(Intake, ALostRootEmptiesIt) {
   EXPECT_EQ(intake.waiting(), 0u);
 }
 
-// Whatever is going on, each event is followed by a look at its path (or at a subtree that holds it) not
-// before the event and not more than the longest delay after it; and the number of waiting paths stays below
-// the bound.
+// Whatever is going on, each event is followed by a look at its path (or at a subtree that holds
+// it) not before the event and not more than the longest delay after it; and the number of waiting
+// paths stays below the bound.
 TEST(Intake, EveryEventIsFollowedByALookInTime) {
   for (unsigned seed = 1; seed <= 100; ++seed) {
     std::mt19937 random(seed);
     Intake intake({}, 12);
-    std::map<std::string, TimePoint> open;  // the latest event of a path that was not looked at since
+    std::map<std::string, TimePoint>
+        open;  // the latest event of a path that was not looked at since
     TimePoint now = kStart;
     const auto name = [&] {
       std::string out(1, static_cast<char>('a' + random() % 3));

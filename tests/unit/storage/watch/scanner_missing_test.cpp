@@ -47,7 +47,8 @@ TEST(Scanner, TombstonesAndWhatIsStillToComeAreNotMissing) {
 
 TEST(Scanner, NothingIsConcludedOfWhatCannotBeRead) {
   World world;
-  for (const char* file : {"locked/deep/1", "locked/2", "locked.txt", "broken/3", "gone"}) world.write(file);
+  for (const char* file : {"locked/deep/1", "locked/2", "locked.txt", "broken/3", "gone"})
+    world.write(file);
   world.learn_all();
   for (const char* path : {"locked/deep/1", "locked/deep", "locked/2", "locked.txt", "gone"})
     world.fs.app_remove(path);
@@ -121,15 +122,19 @@ TEST(Scanner, WhatWasToGoMayBeMissing) {
 // More is missing than is held back: it is counted to the end before any of it is said.
 TEST(Scanner, AMassDeleteLargerThanWhatIsHeldBackIsNotBelieved) {
   World world;
-  for (std::size_t i = 0; i < limits::scan_held_absences + 10; ++i) world.write("a" + std::to_string(i));
-  for (std::size_t i = 0; i < limits::scan_held_absences + 20; ++i) world.write("b" + std::to_string(i));
+  for (std::size_t i = 0; i < limits::scan_held_absences + 10; ++i)
+    world.write("a" + std::to_string(i));
+  for (std::size_t i = 0; i < limits::scan_held_absences + 20; ++i)
+    world.write("b" + std::to_string(i));
   world.learn_all();
-  for (std::size_t i = 0; i < limits::scan_held_absences + 10; ++i) world.fs.app_remove("a" + std::to_string(i));
+  for (std::size_t i = 0; i < limits::scan_held_absences + 10; ++i)
+    world.fs.app_remove("a" + std::to_string(i));
   world.write("new");
   const Found found = world.scan();
   EXPECT_EQ(found.state, State::done);
   EXPECT_THAT(found.absent, SizeIs(limits::scan_held_absences + 10));
-  EXPECT_THAT(found.looks, SizeIs(limits::scan_held_absences + 11)) << "once, however often the walk began";
+  EXPECT_THAT(found.looks, SizeIs(limits::scan_held_absences + 11))
+      << "once, however often the walk began";
   for (std::size_t i = 0; i < 20; ++i) world.fs.app_remove("b" + std::to_string(i));
   const Found refused = world.scan();
   EXPECT_EQ(refused.state, State::missing);

@@ -20,11 +20,13 @@ constexpr FolderId kFolder = 1;
 // A disk on which some directories cannot be listed.
 class Disk : public MemoryFileSystem {
  public:
-  explicit Disk(std::int64_t& now_ns) : MemoryFileSystem([&now_ns] { return now_ns += 1'000'000; }) {}
+  explicit Disk(std::int64_t& now_ns)
+      : MemoryFileSystem([&now_ns] { return now_ns += 1'000'000; }) {}
   Result<std::vector<DirectoryItem>> list(std::string_view directory) override {
     if (locked.contains(std::string(directory)))
       return fail(Error::Code::io, "cannot list: Permission denied");
-    if (mounted.contains(std::string(directory))) return fail(Error::Code::unsupported, "another file system");
+    if (mounted.contains(std::string(directory)))
+      return fail(Error::Code::unsupported, "another file system");
     return MemoryFileSystem::list(directory);
   }
   std::set<std::string> locked, mounted;
@@ -95,7 +97,8 @@ class World {
   }
   std::vector<std::string> paths() {
     std::vector<std::string> out = fs.app_paths();
-    std::erase_if(out, [](const std::string& path) { return path.empty() || path.starts_with(".syncline"); });
+    std::erase_if(
+        out, [](const std::string& path) { return path.empty() || path.starts_with(".syncline"); });
     return out;
   }
 

@@ -27,9 +27,9 @@ TEST(Scanner, WhatIsEqualCostsOneStatAndOneListingPerDirectory) {
   EXPECT_EQ(found.state, State::done);
   EXPECT_THAT(found.looks, IsEmpty());
   EXPECT_EQ(found.totals.entries, 8u);
-  EXPECT_THAT(
-      log, UnorderedElementsAre("list ", "list a", "list a/b", "list c", "stat a", "stat a.txt", "stat a/b",
-                                "stat a/b/1", "stat a/b/2", "stat c", "stat c/3", "stat link"));
+  EXPECT_THAT(log, UnorderedElementsAre("list ", "list a", "list a/b", "list c", "stat a",
+                                        "stat a.txt", "stat a/b", "stat a/b/1", "stat a/b/2",
+                                        "stat c", "stat c/3", "stat link"));
   EXPECT_EQ(world.marker_checks, 0);
 }
 
@@ -56,15 +56,16 @@ TEST(Scanner, DifferencesAreFound) {
   world.put("racy", racy);
   const Found found = world.scan();
   EXPECT_EQ(found.state, State::done);
-  EXPECT_THAT(found.changed, ElementsAre("chmodded", "dir", "dir2", "link", "new", "new/file", "racy",
-                                         "retyped", "written"));
+  EXPECT_THAT(found.changed, ElementsAre("chmodded", "dir", "dir2", "link", "new", "new/file",
+                                         "racy", "retyped", "written"));
   EXPECT_THAT(found.absent, ElementsAre("gone/2", "gone/1", "gone")) << "children first";
   EXPECT_EQ(found.totals.absent, 3u);
 }
 
 TEST(Scanner, IgnoredPathsAreNeitherEnteredNorMissed) {
   World world;
-  for (const char* file : {"cache/a", "cache/b/c", "d/x.tmp", "d/x.jpg", "gone.tmp", "gone.jpg"}) world.write(file);
+  for (const char* file : {"cache/a", "cache/b/c", "d/x.tmp", "d/x.jpg", "gone.tmp", "gone.jpg"})
+    world.write(file);
   world.learn_all();
   for (const char* path : {"cache/a", "gone.tmp", "gone.jpg"}) world.fs.app_remove(path);
   for (const char* path : {"cache/new", "d/new.tmp", "d/new.jpg"}) world.write(path);
@@ -81,7 +82,8 @@ TEST(Scanner, IgnoredPathsAreNeitherEnteredNorMissed) {
 
 TEST(Scanner, WhatNodesKeepForThemselvesIsNotLookedAtAnywhere) {
   World world;
-  for (const char* file : {"copy/a", "copy/.syncline/folder", "copy/.syncline/versions/x"}) world.write(file);
+  for (const char* file : {"copy/a", "copy/.syncline/folder", "copy/.syncline/versions/x"})
+    world.write(file);
   EXPECT_THAT(world.scan().changed, ElementsAre("copy", "copy/a"));
 }
 
@@ -196,7 +198,8 @@ TEST(Scanner, ManyAbsencesAreNotAllHeldBack) {
   options.accept_deletions = true;
   const Found found = world.scan(options, 1000);
   EXPECT_EQ(found.absent.size(), many);
-  EXPECT_TRUE(std::is_sorted(found.absent.rend() - limits::scan_held_absences, found.absent.rend()));
+  EXPECT_TRUE(
+      std::is_sorted(found.absent.rend() - limits::scan_held_absences, found.absent.rend()));
 }
 
 TEST(Scanner, WhatCannotBeSyncedIsReported) {
@@ -217,8 +220,8 @@ TEST(Scanner, WhatCannotBeSyncedIsReported) {
   std::filesystem::remove_all(root);
 }
 
-// The scanner against the difference of two sets, on random trees with names on both sides of '/' in byte
-// order, and with paths beyond the length of a key of the index.
+// The scanner against the difference of two sets, on random trees with names on both sides of '/'
+// in byte order, and with paths beyond the length of a key of the index.
 class ScannerModel : public ::testing::TestWithParam<unsigned> {
  protected:
   std::string name() {

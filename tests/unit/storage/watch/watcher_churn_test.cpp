@@ -9,9 +9,9 @@
 
 #include "tests/unit/storage/watch/watcher_support.h"
 
-// Random changes of a tree by another thread while the watcher follows. What must hold at the end, whatever
-// was interleaved: every directory is watched under its right path, and looking where the events said was
-// enough to know the tree.
+// Random changes of a tree by another thread while the watcher follows. What must hold at the end,
+// whatever was interleaved: every directory is watched under its right path, and looking where the
+// events said was enough to know the tree.
 namespace syncline {
 namespace {
 
@@ -57,7 +57,8 @@ class Churn {
   // One of few names at each depth, so that places collide.
   std::string place() {
     std::string out = folder_.path(names_[random_() % 4]);
-    for (auto depth = random_() % 4; depth > 0; --depth) out += "/" + std::string(names_[random_() % 4]);
+    for (auto depth = random_() % 4; depth > 0; --depth)
+      out += "/" + std::string(names_[random_() % 4]);
     return out;
   }
   static void write(const std::string& file) {
@@ -80,7 +81,8 @@ class Believer {
     for (const WatchEvent& event : events) {
       for (const std::string& path : {event.path, event.from}) {
         if (!path.empty()) look(path);
-        if (event.kind == WatchEvent::Kind::rescan || (event.subtree && !path.empty())) look_below(path);
+        if (event.kind == WatchEvent::Kind::rescan || (event.subtree && !path.empty()))
+          look_below(path);
       }
       if (event.kind == WatchEvent::Kind::arrived && event.directory) look_again_below(event.path);
     }
@@ -162,7 +164,8 @@ TEST_P(WatcherChurn, WhoeverLooksWhereTheEventsSayKnowsTheTreeInTheEnd) {
     EXPECT_TRUE(believer.known().contains(path)) << path << " was not mentioned";
   for (const auto& [path, inode] : believer.known()) {
     const auto now = tree.find(path);
-    EXPECT_TRUE(now != tree.end() && now->second == inode) << path << " was not mentioned when it went";
+    EXPECT_TRUE(now != tree.end() && now->second == inode)
+        << path << " was not mentioned when it went";
   }
   folder.expect_all_watched();
 }

@@ -25,7 +25,8 @@ namespace syncline {
 class TemporaryDirectory {
  public:
   TemporaryDirectory() {
-    std::string pattern = (std::filesystem::temp_directory_path() / "syncline-watch-XXXXXX").string();
+    std::string pattern =
+        (std::filesystem::temp_directory_path() / "syncline-watch-XXXXXX").string();
     path_ = mkdtemp(pattern.data());
   }
   ~TemporaryDirectory() {
@@ -44,7 +45,9 @@ class WatchedFolder {
   using Kind = WatchEvent::Kind;
   WatchedFolder() { make(".syncline"); }
 
-  std::string path(const std::string& relative) const { return place_.path() + "/folder/" + relative; }
+  std::string path(const std::string& relative) const {
+    return place_.path() + "/folder/" + relative;
+  }
   std::string outside(const std::string& name) const { return place_.path() + "/" + name; }
   void make(const std::string& directory) { std::filesystem::create_directories(path(directory)); }
   void write(const std::string& file) const { write_at(path(file)); }
@@ -66,7 +69,8 @@ class WatchedFolder {
   }
 
   bool drain() {
-    return watcher->drain([this](WatchEvent&& event) { events.push_back(std::move(event)); }, budget);
+    return watcher->drain([this](WatchEvent&& event) { events.push_back(std::move(event)); },
+                          budget);
   }
   // Drains as events come until `done`, at most 20 s.
   bool pump_until(const std::function<bool()>& done) {
@@ -114,7 +118,8 @@ class WatchedFolder {
     pump();
     events.clear();
     std::vector<std::string> wanted{"probe"};
-    for (auto at = std::filesystem::recursive_directory_iterator(path("")); at != decltype(at){}; ++at) {
+    for (auto at = std::filesystem::recursive_directory_iterator(path("")); at != decltype(at){};
+         ++at) {
       const std::string relative = at->path().string().substr(path("").size());
       if (relative == ".syncline") {
         at.disable_recursion_pending();

@@ -156,16 +156,19 @@ TEST(Watcher, WhatNodesKeepForThemselvesIsNotWatchedAnywhere) {
   folder.make("after/.syncline/staging");
   folder.pump();
   EXPECT_EQ(folder.watcher->health().directories, 3u) << "the root, before and after";
-  for (const char* path : {"before/.syncline/staging/file", "after/.syncline/file", "after/file"}) folder.write(path);
+  for (const char* path : {"before/.syncline/staging/file", "after/.syncline/file", "after/file"})
+    folder.write(path);
   folder.pump();
-  for (const WatchEvent& e : folder.events) EXPECT_EQ(e.path.find("/.syncline"), std::string::npos) << e.path;
+  for (const WatchEvent& e : folder.events)
+    EXPECT_EQ(e.path.find("/.syncline"), std::string::npos) << e.path;
   EXPECT_TRUE(folder.has(EventKind::closed_write, "after/file"));
 }
 
 TEST(Watcher, EverythingInADirectoryMovedInArrives) {
   WatchedFolder folder;
   fs::create_directories(folder.outside("in/a/b"));
-  for (const char* file : {"in/1", "in/a/2", "in/a/b/3"}) WatchedFolder::write_at(folder.outside(file));
+  for (const char* file : {"in/1", "in/a/2", "in/a/b/3"})
+    WatchedFolder::write_at(folder.outside(file));
   folder.open();
   fs::rename(folder.outside("in"), folder.path("in"));
   folder.pump();
@@ -180,8 +183,8 @@ TEST(Watcher, ExchangedDirectoriesAreWatchedUnderTheirNewNames) {
   folder.make("a/in_a/x");
   folder.make("b/in_b");
   folder.open();
-  ASSERT_EQ(syscall(SYS_renameat2, AT_FDCWD, folder.path("a").c_str(), AT_FDCWD, folder.path("b").c_str(),
-                    RENAME_EXCHANGE),
+  ASSERT_EQ(syscall(SYS_renameat2, AT_FDCWD, folder.path("a").c_str(), AT_FDCWD,
+                    folder.path("b").c_str(), RENAME_EXCHANGE),
             0);
   folder.pump();
   EXPECT_TRUE(folder.mentions("a/in_b") && folder.mentions("b/in_a/x"));
@@ -260,7 +263,8 @@ std::size_t queue_limit() {
 }
 
 TEST(Watcher, AQueueThatOverflowedLeadsToARescanAndToCompleteWatches) {
-  if (queue_limit() == 0 || queue_limit() > 40'000) GTEST_SKIP() << "too many events to fill the queue with";
+  if (queue_limit() == 0 || queue_limit() > 40'000)
+    GTEST_SKIP() << "too many events to fill the queue with";
   WatchedFolder folder;
   folder.make("stays/too");
   folder.make("goes/too");
@@ -274,10 +278,12 @@ TEST(Watcher, AQueueThatOverflowedLeadsToARescanAndToCompleteWatches) {
   folder.make("unheard/of");
   folder.write("unheard/of/file");
   fs::rename(folder.path("goes"), folder.path("stays/went"));
-  ASSERT_TRUE(
-      folder.pump_until([&] { return folder.count(EventKind::rescan) > 0 && folder.watcher->settled(); }));
-  EXPECT_NE(folder.find(EventKind::rescan, "")->reason.find("max_queued_events"), std::string::npos);
-  EXPECT_TRUE(folder.has(EventKind::arrived, "unheard/of/file")) << "a directory that is new is listed";
+  ASSERT_TRUE(folder.pump_until(
+      [&] { return folder.count(EventKind::rescan) > 0 && folder.watcher->settled(); }));
+  EXPECT_NE(folder.find(EventKind::rescan, "")->reason.find("max_queued_events"),
+            std::string::npos);
+  EXPECT_TRUE(folder.has(EventKind::arrived, "unheard/of/file"))
+      << "a directory that is new is listed";
   folder.expect_all_watched();
 }
 
@@ -353,7 +359,8 @@ TEST(Watcher, ADirectoryMadeWhileNoFileCouldBeOpenedIsWatchedAfterwards) {
     fs::create_directory(folder.path("old/made"));
     while (folder.drain()) continue;
     EXPECT_FALSE(folder.watcher->settled());
-    EXPECT_NE(folder.watcher->health().problem.find("Too many open files"), std::string::npos) << folder.watcher->health().problem;
+    EXPECT_NE(folder.watcher->health().problem.find("Too many open files"), std::string::npos)
+        << folder.watcher->health().problem;
   }
   ASSERT_TRUE(folder.pump_until([&] { return folder.watcher->settled(); }));
   EXPECT_TRUE(folder.has(EventKind::arrived, "new/deep/file"));
