@@ -166,8 +166,8 @@ void get(Reader& r, Probe& m) {
 void put(Writer& w, const ProbeAnswer& m) { w.varint(m.id), w.u8(m.never ? 1 : 0); }
 void get(Reader& r, ProbeAnswer& m) { m.id = r.varint(), m.never = r.u8() != 0; }
 
-void put(Writer& w, const Refusal& m) { w.id(m.actor), w.varint(m.ahead_ms); }
-void get(Reader& r, Refusal& m) {
+void put(Writer& w, const ClockRefusal& m) { w.id(m.actor), w.varint(m.ahead_ms); }
+void get(Reader& r, ClockRefusal& m) {
   m.actor = r.id<ActorId>();
   m.ahead_ms = r.varint();
 }
@@ -208,7 +208,7 @@ void get(Reader& r, Settled& m) { m.id = r.varint(); }
 
 constexpr const char* kNames[] = {"Hello",       "Announce",     "Digest",      "AskVector",
                                   "Need",        "Entries",      "Want",        "Piece",
-                                  "Unavailable", "Probe",        "ProbeAnswer", "Refusal",
+                                  "Unavailable", "Probe",        "ProbeAnswer", "ClockRefusal",
                                   "Lookup",      "LookupAnswer", "Settle",      "Settled"};
 static_assert(std::size(kNames) == std::variant_size_v<Message>);
 

@@ -152,10 +152,10 @@ struct LookupAnswer {
 };
 
 // "I do not take what you wrote": the origin's clock is too far ahead of the sender's.
-struct Refusal {
+struct ClockRefusal {
   ActorId actor;
   std::uint64_t ahead_ms = 0;
-  bool operator==(const Refusal&) const = default;
+  bool operator==(const ClockRefusal&) const = default;
 };
 
 // "Tell me once all that my last Announce named is on your disk, contents included": asked before a
@@ -173,7 +173,7 @@ struct Settled {
 
 using Message =
     std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece, Unavailable, Probe,
-                 ProbeAnswer, Refusal, Lookup, LookupAnswer, Settle, Settled>;
+                 ProbeAnswer, ClockRefusal, Lookup, LookupAnswer, Settle, Settled>;
 
 Bytes encode(const Message& message);
 SharedParts encode_shared(

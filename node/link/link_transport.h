@@ -141,7 +141,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   void count_replaced(Rivals& rivals, const Endpoint& old, const Endpoint& by) const;
   bool are_two(const Rivals& rivals) const;
   void send_second_away(Rivals& rivals, const DatagramSocket::Received& datagram);
-  void refuse(const DatagramSocket::Received& datagram, Refusal why);
+  void refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why);
   void reply(const Endpoint& to, BytesView datagram);
   bool has_room_for_newcomer();
 

@@ -27,19 +27,19 @@ noise::DhKeys new_ephemeral() {
   return noise::dh_keys(secret);
 }
 
-const char* describe(Refusal why) {
+const char* describe(HandshakeRefusal why) {
   switch (why) {
-    case Refusal::version:
+    case HandshakeRefusal::version:
       return "speaks another link version";
-    case Refusal::cannot_read:
+    case HandshakeRefusal::cannot_read:
       return "belongs to another cluster";
-    case Refusal::not_member:
+    case HandshakeRefusal::not_member:
       return "is not on the member list";
-    case Refusal::token:
+    case HandshakeRefusal::token:
       return "has no valid token";
-    case Refusal::stale:
+    case HandshakeRefusal::stale:
       return "has a clock that went backwards, or somebody replays its calls";
-    case Refusal::second:
+    case HandshakeRefusal::second:
       return "runs with the keys of a node that is linked already";
   }
   return "was refused";
@@ -66,7 +66,7 @@ void LinkTransport::answer(const DatagramSocket::Received& datagram) {
       break;
   }
   auto opened = HandshakeResponder::open({own_, options_.cluster}, datagram.bytes);
-  if (const Refusal* why = std::get_if<Refusal>(&opened)) return refuse(datagram, *why);
+  if (const HandshakeRefusal* why = std::get_if<HandshakeRefusal>(&opened)) return refuse(datagram, *why);
   auto& responder = std::get<HandshakeResponder>(opened);
   if (responder.kind() == HandshakeKind::member)
     answer_member(responder, datagram);
@@ -77,10 +77,10 @@ void LinkTransport::answer(const DatagramSocket::Received& datagram) {
 void LinkTransport::answer_member(HandshakeResponder& responder,
                                   const DatagramSocket::Received& datagram) {
   const auto node = node_of_key_.find(responder.caller());
-  if (node == node_of_key_.end()) return refuse(datagram, Refusal::not_member);
+  if (node == node_of_key_.end()) return refuse(datagram, HandshakeRefusal::not_member);
   if (!responder.read_payload(options_.cluster_psk)) return;
   Peer& peer = peers_.at(node->second);
-  if (responder.timestamp() <= peer.last_stamp) return refuse(datagram, Refusal::stale);
+  if (responder.timestamp() <= peer.last_stamp) return refuse(datagram, HandshakeRefusal::stale);
   peer.last_stamp = responder.timestamp();
 
   LinkConnection* link = live(peer.link);
@@ -148,15 +148,15 @@ void LinkTransport::send_second_away(Rivals& rivals, const DatagramSocket::Recei
   rivals.seen = now_;
   rivals.other = datagram.from;
   if (now_ - rivals.told < kTellRivals)
-    return reply(datagram.from, refusal_reply(datagram.bytes, Refusal::second));
+    return reply(datagram.from, refusal_reply(datagram.bytes, HandshakeRefusal::second));
   rivals.told = now_;
-  refuse(datagram, Refusal::second);
+  refuse(datagram, HandshakeRefusal::second);
 }
 
 void LinkTransport::answer_newcomer(HandshakeResponder& responder,
                                     const DatagramSocket::Received& datagram) {
   const std::optional<Key32> secret = handler_.token_secret(responder.token_id());
-  if (!secret || !responder.read_payload(*secret)) return refuse(datagram, Refusal::token);
+  if (!secret || !responder.read_payload(*secret)) return refuse(datagram, HandshakeRefusal::token);
   if (!has_room_for_newcomer()) return;
   auto accepted = responder.accept(new_index(), ciphers_, true, new_ephemeral());
   if (!accepted) return;
@@ -183,7 +183,7 @@ bool LinkTransport::has_room_for_newcomer() {
   return oldest != nullptr;
 }
 
-void LinkTransport::refuse(const DatagramSocket::Received& datagram, Refusal why) {
+void LinkTransport::refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why) {
   reply(datagram.from, refusal_reply(datagram.bytes, why));
   const auto ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count();

@@ -394,7 +394,7 @@ bool Replica::Impl::clock_acceptable(Peer& peer, const Entries& m) {
     gaps.erase(m.actor), streams.erase(m.actor);
     problem(fmt::format("what {} writes is refused: its clock is {} s ahead of this node's",
                         peer.name, ahead / 1000));
-    send(peer.node, Lane::control, Refusal{m.actor, ahead});
+    send(peer.node, Lane::control, ClockRefusal{m.actor, ahead});
     return false;
   }
   if (!m.items.empty()) refused_until.erase(m.actor);
@@ -432,7 +432,7 @@ void Replica::Impl::on(Peer& peer, Entries& m) {
     need(peer, m.actor);  // the stream was cut: on with it
 }
 
-void Replica::Impl::on(Peer& peer, Refusal& m) {
+void Replica::Impl::on(Peer& peer, ClockRefusal& m) {
   if (m.actor != options.actor) return;
   problem(
       fmt::format("this node's clock is {} s ahead of {}'s, which refuses what it writes; set the "

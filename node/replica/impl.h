@@ -218,7 +218,7 @@ struct Replica::Impl {
   void on(Peer& peer, AskVector& m);
   void on(Peer& peer, Need& m);
   void on(Peer& peer, Entries& m);
-  void on(Peer& peer, Refusal& m);
+  void on(Peer& peer, ClockRefusal& m);
   void send(const NodeId& node, Lane lane, const Message& message);
   void flush_push();
   void announce(Peer& peer, bool everything);

@@ -61,19 +61,19 @@ Bytes init_payload(const HandshakeInitiator::Options& o) {
 
 // What a refusal means, as one line about the peer.
 std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version) {
-  switch (static_cast<Refusal>(code)) {
-    case Refusal::version:
+  switch (static_cast<HandshakeRefusal>(code)) {
+    case HandshakeRefusal::version:
       return fmt::format("the other side speaks link version {}, this one {}: upgrade the older",
                          peer_version, kLinkVersion);
-    case Refusal::cannot_read:
+    case HandshakeRefusal::cannot_read:
       return "the other side belongs to another cluster";
-    case Refusal::not_member:
+    case HandshakeRefusal::not_member:
       return "this node's key is not on the other side's member list";
-    case Refusal::token:
+    case HandshakeRefusal::token:
       return "the token is unknown there, expired, used or mistyped";
-    case Refusal::stale:
+    case HandshakeRefusal::stale:
       return "this node's clock is behind what the other side has seen of it";
-    case Refusal::second:
+    case HandshakeRefusal::second:
       return "a second node with this node's keys is linked there: the copy must be stopped, and "
              "join with a new home";
   }
@@ -82,7 +82,7 @@ std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version
 
 }  // namespace
 
-Bytes refusal_reply(BytesView init, Refusal why) {
+Bytes refusal_reply(BytesView init, HandshakeRefusal why) {
   Bytes out(wire::refusal_bytes, '\0');
   out[wire::type_at] = static_cast<char>(DatagramType::refusal);
   out[wire::version_at] = static_cast<char>(kLinkVersion);
@@ -174,9 +174,9 @@ HandshakeInitiator::Outcome HandshakeInitiator::receive_response(BytesView datag
 HandshakeResponder::HandshakeResponder(HandshakeKind kind, BytesView init, noise::Responder state)
     : kind_(kind), init_(init), state_(std::move(state)) {}
 
-std::variant<HandshakeResponder, Refusal> HandshakeResponder::open(const Options& options,
+std::variant<HandshakeResponder, HandshakeRefusal> HandshakeResponder::open(const Options& options,
                                                                    BytesView init) {
-  if (byte_at(init, wire::version_at) != kLinkVersion) return Refusal::version;
+  if (byte_at(init, wire::version_at) != kLinkVersion) return HandshakeRefusal::version;
   const HandshakeKind kind =
       byte_at(init, wire::type_at) == static_cast<std::uint8_t>(DatagramType::join_init)
           ? HandshakeKind::join
@@ -187,7 +187,7 @@ std::variant<HandshakeResponder, Refusal> HandshakeResponder::open(const Options
       noise::Responder(psk_after(kind), prologue(kind, options.cluster, header), options.own));
   const BytesView noise = init.substr(kNoiseAt, wire::init_mac1_at - kNoiseAt);
   const std::optional<Key32> caller = self.state_.read_static(noise);
-  if (!caller) return Refusal::cannot_read;
+  if (!caller) return HandshakeRefusal::cannot_read;
   self.caller_ = *caller;
   for (std::size_t i = 0; i < self.token_id_.size(); ++i) self.token_id_[i] = byte_at(init, 8 + i);
   return self;

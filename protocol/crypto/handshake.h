@@ -17,7 +17,7 @@ using TokenId = std::array<std::uint8_t, wire::token_id_bytes>;
 
 // Why a responder sends an init away. Only whoever knows the responder's public key gets one
 // (mac1).
-enum class Refusal : std::uint8_t {
+enum class HandshakeRefusal : std::uint8_t {
   version = 1,      // speaks another version
   cannot_read = 2,  // made for another cluster
   not_member = 3,   // the caller's key is not on the member list
@@ -27,7 +27,7 @@ enum class Refusal : std::uint8_t {
 };
 // The 24 bytes that say so, in answer to `init` (wire::init_bytes long or, of another version, at
 // least that long).
-Bytes refusal_reply(BytesView init, Refusal why);
+Bytes refusal_reply(BytesView init, HandshakeRefusal why);
 
 // Keys of a new channel, and whether the responder took the init as a new link (fresh) or as new
 // keys of the session named in it. `session` names the link that began with this handshake, should
@@ -88,7 +88,7 @@ class HandshakeResponder {
     ClusterId cluster;
   };
   // `init` has passed Mac1Check. Two X25519 operations, some 100 us: rate-limit before.
-  static std::variant<HandshakeResponder, Refusal> open(const Options& options, BytesView init);
+  static std::variant<HandshakeResponder, HandshakeRefusal> open(const Options& options, BytesView init);
 
   HandshakeKind kind() const { return kind_; }
   const Key32& caller() const { return caller_; }  // authentic once read_payload() has succeeded

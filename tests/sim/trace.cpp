@@ -66,8 +66,8 @@ struct MessageText {
   std::string operator()(const Unavailable& m) const {
     return fmt::format("Unavailable #{}", m.id);
   }
-  std::string operator()(const Refusal& m) const {
-    return fmt::format("Refusal, ahead {} ms", m.ahead_ms);
+  std::string operator()(const ClockRefusal& m) const {
+    return fmt::format("ClockRefusal, ahead {} ms", m.ahead_ms);
   }
   template <class M>
   std::string operator()(const M&) const {

@@ -58,8 +58,8 @@ struct Pair {
     if (!responder || !responder->read_payload(psk)) return std::nullopt;
     return responder->accept(0x0a0b0c0d, ciphers, true, key_pair(4));
   }
-  Refusal refusal(BytesView init) {
-    return std::get<Refusal>(HandshakeResponder::open(answer, init));
+  HandshakeRefusal refusal(BytesView init) {
+    return std::get<HandshakeRefusal>(HandshakeResponder::open(answer, init));
   }
 };
 
@@ -205,7 +205,7 @@ TEST_F(Handshake, AWrongTokenSecretIsNoticedByTheResponder) {
   auto& responder = std::get<HandshakeResponder>(opened);
   EXPECT_EQ(responder.token_id(), pair.call.token_id);
   EXPECT_FALSE(responder.read_payload(key_of(8)));
-  const auto outcome = initiator.receive(refusal_reply(initiator.message(), Refusal::token));
+  const auto outcome = initiator.receive(refusal_reply(initiator.message(), HandshakeRefusal::token));
   EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("token"), std::string::npos);
 }
 
@@ -219,8 +219,8 @@ TEST_F(Handshake, AnotherClusterIsNamed) {
   Pair pair;
   pair.call.cluster = cluster_of(8);
   auto initiator = pair.start();
-  EXPECT_EQ(pair.refusal(initiator.message()), Refusal::cannot_read);
-  const auto outcome = initiator.receive(refusal_reply(initiator.message(), Refusal::cannot_read));
+  EXPECT_EQ(pair.refusal(initiator.message()), HandshakeRefusal::cannot_read);
+  const auto outcome = initiator.receive(refusal_reply(initiator.message(), HandshakeRefusal::cannot_read));
   EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("cluster"),
             std::string::npos);
 }
@@ -230,8 +230,8 @@ TEST_F(Handshake, AnotherVersionIsNamed) {
   auto initiator = pair.start();
   Bytes newer = initiator.message();
   newer[wire::version_at] = kLinkVersion + 1;
-  EXPECT_EQ(pair.refusal(newer), Refusal::version);
-  Bytes refusal = refusal_reply(initiator.message(), Refusal::version);
+  EXPECT_EQ(pair.refusal(newer), HandshakeRefusal::version);
+  Bytes refusal = refusal_reply(initiator.message(), HandshakeRefusal::version);
   refusal[wire::version_at] = 9;
   const auto outcome = initiator.receive(refusal);
   EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("version 9"),
@@ -241,7 +241,7 @@ TEST_F(Handshake, AnotherVersionIsNamed) {
 TEST_F(Handshake, ARefusalCountsOnlyForTheInitItQuotes) {
   Pair pair;
   auto initiator = pair.start();
-  Bytes refusal = refusal_reply(initiator.message(), Refusal::not_member);
+  Bytes refusal = refusal_reply(initiator.message(), HandshakeRefusal::not_member);
   for (std::size_t at = 4; at < refusal.size(); ++at) {
     Bytes forged = refusal;
     forged[at] = static_cast<char>(forged[at] ^ 1);
