@@ -43,4 +43,6 @@ class Table {
   std::vector<std::vector<std::string>> rows_;
 };
 
+inline constexpr auto kLeft = Table::Align::left, kRight = Table::Align::right;
+
 }  // namespace syncline

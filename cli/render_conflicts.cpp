@@ -6,8 +6,6 @@
 namespace syncline {
 namespace {
 
-constexpr auto kLeft = Table::Align::left, kRight = Table::Align::right;
-
 std::string size_of(const ConflictSide& side) {
   return side.kind == Kind::file ? human_size(side.size) : std::string(kind_name(side.kind));
 }

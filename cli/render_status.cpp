@@ -8,8 +8,6 @@
 namespace syncline {
 namespace {
 
-constexpr auto kLeft = Table::Align::left, kRight = Table::Align::right;
-
 std::string folders(const StatusReply& s) {
   Table table({{"folder", kLeft},
                {"state", kLeft},

@@ -60,4 +60,10 @@ inline Bytes join(const SharedParts& parts) {
   return whole;
 }
 
+// Returns the bytes as C libraries take them.
+inline const unsigned char* raw(BytesView v) {
+  return reinterpret_cast<const unsigned char*>(v.data());
+}
+inline unsigned char* raw(Bytes& v) { return reinterpret_cast<unsigned char*>(v.data()); }
+
 }  // namespace syncline

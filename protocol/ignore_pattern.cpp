@@ -26,7 +26,7 @@ constexpr std::array<std::pair<std::string_view, int (*)(int)>, 12> kClasses{
      {"upper", std::isupper},
      {"xdigit", std::isxdigit}}};
 
-tl::unexpected<Error> malformed(const char* why) { return fail(Error::Code::invalid, why); }
+tl::unexpected<Error> bad_pattern(const char* why) { return fail(Error::Code::invalid, why); }
 
 // A path has no such names, so that the pattern would match nothing.
 bool has_impossible_name(std::string_view text) {
@@ -66,10 +66,10 @@ Result<IgnorePattern> IgnorePattern::parse(std::string_view text) {
   out.below_too_ = text.ends_with("***");
   out.directory_only_ = text.size() > 1 && text.ends_with('/');
   if (out.directory_only_) text.remove_suffix(1);
-  if (text.empty() || text == "/") return malformed("names nothing");
-  if (text.find('\0') != text.npos) return malformed("has a zero byte");
+  if (text.empty() || text == "/") return bad_pattern("names nothing");
+  if (text.find('\0') != text.npos) return bad_pattern("has a zero byte");
   if (has_impossible_name(text))
-    return malformed("has an empty name, \".\" or \"..\" between slashes");
+    return bad_pattern("has an empty name, \".\" or \"..\" between slashes");
   const auto slashes = static_cast<std::size_t>(std::ranges::count(text, '/'));
   if (text.front() == '/') {
     out.where_ = Where::root;
@@ -101,7 +101,7 @@ Status IgnorePattern::compile(std::string_view text) {
       if (const Status set = compile_set(text, at); !set) return set;
     } else {
       if (wild && c == '\\') {
-        if (at + 1 == text.size()) return malformed("ends with a \\ that nothing follows");
+        if (at + 1 == text.size()) return bad_pattern("ends with a \\ that nothing follows");
         c = text[++at];
       }
       tokens_.push_back({Kind::literal, c});
@@ -120,12 +120,12 @@ Status IgnorePattern::compile_set(std::string_view text, std::size_t& at) {
   if (inverted) c = next();
   char before = 0;  // the start of a range, if '-' comes now
   do {
-    if (c == 0) return malformed(kOpen);
+    if (c == 0) return bad_pattern(kOpen);
     const bool ranges = c == '-' && before != 0 && at + 2 < text.size() && text[at + 1] != ']';
     if (ranges) {
       char last = next();
       if (last == '\\') last = next();
-      if (last == 0) return malformed(kOpen);
+      if (last == 0) return bad_pattern(kOpen);
       for (std::size_t i = index_of(before); i <= index_of(last); ++i) set.set(i);
       before = 0;
     } else if (c == '[' && begins_class(text, at)) {
@@ -133,7 +133,7 @@ Status IgnorePattern::compile_set(std::string_view text, std::size_t& at) {
       before = 0;
     } else {
       if (c == '\\') c = next();
-      if (c == 0) return malformed(kOpen);
+      if (c == 0) return bad_pattern(kOpen);
       set.set(index_of(c));
       before = c;
     }
@@ -152,7 +152,7 @@ Status IgnorePattern::compile_class(std::string_view text, std::size_t& at, Set&
   const std::string_view name = text.substr(at + 2, end - at - 2);
   const auto known = std::ranges::find(kClasses, name, [](const auto& c) { return c.first; });
   if (known == kClasses.end())
-    return malformed("has a class like [:digit:] whose name is not known");
+    return bad_pattern("has a class like [:digit:] whose name is not known");
   for (int c = 0; c < 128; ++c)
     if (known->second(c) != 0) set.set(static_cast<std::size_t>(c));
   at = end + 1;

@@ -19,8 +19,6 @@ constexpr std::uint8_t kFormat = 1;  // first byte of every value here
 constexpr std::uint8_t kFormatHttp =
     2;  // of a member that tells its HTTP address; others stay readable for old nodes
 
-const unsigned char* raw(BytesView v) { return reinterpret_cast<const unsigned char*>(v.data()); }
-
 // What is signed: a label that no other signature of ours has, the cluster, the thing. All of fixed
 // length but the label, and no label is the start of another, so that no two of them are ever the
 // same bytes.

@@ -39,9 +39,9 @@ std::vector<std::string> items(std::string_view text) {
   return out;
 }
 
-class Reader {
+class ConfReader {
  public:
-  explicit Reader(const std::string& file) : file_(file) {}
+  explicit ConfReader(const std::string& file) : file_(file) {}
 
   void line(std::string_view text, std::size_t number) {
     number_ = number;
@@ -133,7 +133,7 @@ class Reader {
 }  // namespace
 
 ImportConf read_conf(std::string_view text, const std::string& file) {
-  Reader reader(file);
+  ConfReader reader(file);
   std::size_t number = 0;
   std::string joined;  // of lines that end with a backslash
   while (!text.empty()) {

@@ -6,7 +6,6 @@
 namespace syncline {
 namespace {
 
-constexpr auto kTaken = Verdict::taken, kNot = Verdict::not_needed, kNo = Verdict::unsupported;
 constexpr const char* kRules = "a rule of .synclineignore in the folder, which all servers share";
 constexpr const char* kRuleFile =
     "its lines are rules of .synclineignore as they are: append them. The file was not read";

@@ -6,9 +6,9 @@
 namespace syncline {
 namespace {
 
-constexpr auto kTaken = Verdict::taken, kNot = Verdict::not_needed, kNo = Verdict::unsupported;
 using enum ConfEffect;
-constexpr const char* kRules = "rules of .synclineignore in the folder, which all servers share";
+constexpr const char* kIgnoreRules =
+    "rules of .synclineignore in the folder, which all servers share";
 constexpr const char* kUnit = "the unit synclined.service says what the node may do";
 constexpr const char* kJournal = "the log goes to the journal: journalctl -u synclined";
 constexpr const char* kMembers =
@@ -16,7 +16,7 @@ constexpr const char* kMembers =
 constexpr const char* kModes = "modes travel as they are: set the umask of the application instead";
 constexpr const char* kScripts =
     "nothing is run for a change; syncline wait tells an application when every server has a file";
-constexpr const char* kLinks = "UDP links of its own";
+constexpr const char* kOwnLinks = "UDP links of its own";
 
 // name, shows its value, verdict, effect, text
 constexpr std::array kParameters = std::to_array<ConfParameter>({
@@ -27,14 +27,14 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"hosts deny", true, kNot, none, kMembers},
     {"address", true, kTaken, address, "listen in config.toml"},
     {"port", true, kNot, none, "UDP port 7440 instead; close the old one when the job is gone"},
-    {"exclude", true, kTaken, none, kRules},
+    {"exclude", true, kTaken, none, kIgnoreRules},
     {"exclude from", true, kTaken, none,
      "its lines are rules of .synclineignore as they are: append them. The file was not read"},
-    {"include", true, kTaken, none, kRules},
+    {"include", true, kTaken, none, kIgnoreRules},
     {"include from", true, kTaken, none,
      "its lines are rules of .synclineignore with \"+ \" in front: append them so. The file was "
      "not read"},
-    {"filter", true, kTaken, none, kRules},
+    {"filter", true, kTaken, none, kIgnoreRules},
     {"comment", true, kNot, none, "for people only"},
     {"read only", true, kNo, none,
      "every member reads and writes; for one that only sends: mode in config.toml, [folder]"},
@@ -82,12 +82,12 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"syslog tag", true, kNot, none, kJournal},
     {"motd file", true, kNot, none, "nobody logs in"},
     {"pid file", true, kNot, none, "systemd knows the process"},
-    {"socket options", true, kNot, none, kLinks},
-    {"listen backlog", true, kNot, none, kLinks},
-    {"proxy protocol", true, kNot, none, kLinks},
+    {"socket options", true, kNot, none, kOwnLinks},
+    {"listen backlog", true, kNot, none, kOwnLinks},
+    {"proxy protocol", true, kNot, none, kOwnLinks},
     {"forward lookup", true, kNot, none, kMembers},
     {"reverse lookup", true, kNot, none, kMembers},
-    {"haproxy protocol", true, kNot, none, kLinks},
+    {"haproxy protocol", true, kNot, none, kOwnLinks},
     {"early exec", false, kNo, none, kScripts},
     {"pre-xfer exec", false, kNo, none, kScripts},
     {"post-xfer exec", false, kNo, none, kScripts},

@@ -72,4 +72,8 @@ struct ImportConf {
 };
 ImportConf read_conf(std::string_view text, const std::string& file);
 
+// Short names for the rows of both tables.
+inline constexpr auto kTaken = Verdict::taken, kNot = Verdict::not_needed,
+                      kNo = Verdict::unsupported;
+
 }  // namespace syncline

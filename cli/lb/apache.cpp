@@ -6,7 +6,7 @@
 namespace syncline {
 namespace {
 
-constexpr std::string_view kBalancer = R"(?port Listen @{port}
+constexpr std::string_view kApacheBalancer = R"(?port Listen @{port}
 Listen 127.0.0.1:7480
 Listen 127.0.0.1:7481
 
@@ -50,7 +50,7 @@ Listen 127.0.0.1:7481
 </VirtualHost>
 )";
 
-constexpr std::string_view kApp = R"(# What the balancer asks: this server's own node.
+constexpr std::string_view kApacheApp = R"(# What the balancer asks: this server's own node.
 ProxyPass "@{ready_path}" "http://@{node}/readyz" connectiontimeout=1 timeout=4 retry=0 @@check
 ProxyPass "@{healthy_path}" "http://@{node}/healthz" connectiontimeout=1 timeout=4 retry=0
 
@@ -58,7 +58,7 @@ RewriteEngine On
 @{uploads}
 )";
 
-constexpr std::string_view kUploads =
+constexpr std::string_view kApacheUploads =
     R"(# An upload is served from this server's own disk; one that is not there yet, by the node, which brings it first.
 Alias "@{uri}" "@{folder}/"
 <Directory "@{folder}">
@@ -77,7 +77,7 @@ RewriteRule "^@{uri}(.+)$" "http://@{node}@{miss}$1" [P,L] @@rsync
 </Proxy>
 )";
 
-constexpr std::string_view kSite = R"(?port Listen @{port}
+constexpr std::string_view kApacheSite = R"(?port Listen @{port}
 <VirtualHost *:@{app_port}>
 ?site     ServerName @{site}
     ProxyRequests Off
@@ -121,7 +121,7 @@ LbPart apache_balancer(const LbPlan& plan, const LbExplain& explain) {
         "host "
         "there.");
   LbExplain here = explain;
-  part.text = lb_fill(kBalancer, words, here, part.comment);
+  part.text = lb_fill(kApacheBalancer, words, here, part.comment);
   return part;
 }
 
@@ -137,9 +137,9 @@ std::vector<LbPart> apache_app(const LbOptions& options, const LbWords& words,
                        "%s\"\\n' \"$(cat /var/lib/syncline/http-token)\" "
                        "> /etc/apache2/syncline-token.conf)"});
   LbWords here = words;
-  here["uploads"] = lb_folders(kUploads, options, words, explain, part.comment);
+  here["uploads"] = lb_folders(kApacheUploads, options, words, explain, part.comment);
   here["writes"] = lb_folders(kWrites, options, words, {}, part.comment);
-  part.text = lb_fill(kApp, here, explain, part.comment);
+  part.text = lb_fill(kApacheApp, here, explain, part.comment);
   if (options.app_backend.empty()) {
     part.notes.push_back("Into the site's <VirtualHost>: Include conf-available/syncline.conf");
     part.notes.push_back(
@@ -150,7 +150,7 @@ std::vector<LbPart> apache_app(const LbOptions& options, const LbWords& words,
   LbPart site;
   site.file = "/etc/apache2/sites-available/syncline-site.conf";
   here["port"] = port_to_open(options.app_port);
-  site.text = lb_fill(kSite, here, explain, site.comment);
+  site.text = lb_fill(kApacheSite, here, explain, site.comment);
   return {part, site};
 }
 

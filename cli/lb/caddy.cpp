@@ -3,7 +3,7 @@
 namespace syncline {
 namespace {
 
-constexpr std::string_view kBalancer = R"(@{where} {
+constexpr std::string_view kCaddyBalancer = R"(@{where} {
     # Servers that have caught up: every method, in turn.
     reverse_proxy @{servers} { @@pin
         lb_policy round_robin @@affinity
@@ -53,7 +53,7 @@ http://:7480 {
 }
 )";
 
-constexpr std::string_view kApp = R"(# What the balancer asks: this server's own node.
+constexpr std::string_view kCaddyApp = R"(# What the balancer asks: this server's own node.
 handle @{ready_path} {
     rewrite * /readyz
     reverse_proxy @{node} @@check
@@ -65,7 +65,7 @@ handle @{healthy_path} {
 @{uploads}
 )";
 
-constexpr std::string_view kUploads =
+constexpr std::string_view kCaddyUploads =
     R"(# The node's own directory in the folder is nobody's business.
 @syncline_hidden@{tag} path @{uri}.syncline @{uri}.syncline/*
 handle @syncline_hidden@{tag} {
@@ -92,7 +92,7 @@ handle @syncline_read@{tag} {
 }
 )";
 
-constexpr std::string_view kSite = R"(@{app_where} {
+constexpr std::string_view kCaddySite = R"(@{app_where} {
     import syncline.caddy
     handle {
         reverse_proxy @{backend}
@@ -118,7 +118,7 @@ LbPart caddy_balancer(const LbPlan& plan, const LbExplain& explain) {
   words["port"] = o.checks == LbChecks::node ? lb_port(plan.servers.front().node_outside) : "";
   LbPart part;
   part.file = "/etc/caddy/Caddyfile";
-  part.text = lb_fill(kBalancer, words, explain, part.comment);
+  part.text = lb_fill(kCaddyBalancer, words, explain, part.comment);
   return part;
 }
 
@@ -132,8 +132,8 @@ std::vector<LbPart> caddy_app(const LbOptions& options, const LbWords& words,
     part.notes = {
         "This node wants its token for files: SYNCLINE_HTTP_TOKEN in Caddy's environment, as in",
         "/var/lib/syncline/http-token (a systemd drop-in with EnvironmentFile=, mode 0600)."};
-  here["uploads"] = lb_folders(kUploads, options, here, explain, part.comment);
-  part.text = lb_fill(kApp, here, explain, part.comment);
+  here["uploads"] = lb_folders(kCaddyUploads, options, here, explain, part.comment);
+  part.text = lb_fill(kCaddyApp, here, explain, part.comment);
   if (options.app_backend.empty()) {
     part.notes.push_back("Into the site's block: import syncline.caddy");
     part.notes.push_back(
@@ -142,7 +142,7 @@ std::vector<LbPart> caddy_app(const LbOptions& options, const LbWords& words,
   }
   LbPart site;
   site.file = "/etc/caddy/Caddyfile";
-  site.text = lb_fill(kSite, here, explain, site.comment);
+  site.text = lb_fill(kCaddySite, here, explain, site.comment);
   return {part, site};
 }
 

@@ -5,7 +5,7 @@
 namespace syncline {
 namespace {
 
-constexpr std::string_view kBalancer = R"(global
+constexpr std::string_view kHaproxyBalancer = R"(global
     log /dev/log local0
     maxconn 4096
 
@@ -73,7 +73,7 @@ LbPart haproxy_balancer(const LbPlan& plan, const LbExplain& explain) {
       "HAProxy takes a server that is new to it for ready until its first check, up to a second "
       "later: reload it with a newcomer",
       "in here once that one is ready (its /readyz says 200)."};
-  part.text = lb_fill(kBalancer, words, explain, part.comment);
+  part.text = lb_fill(kHaproxyBalancer, words, explain, part.comment);
   return part;
 }
 

@@ -6,7 +6,7 @@ namespace {
 
 constexpr const char* kComment = "<!-- @{} -->";
 
-constexpr std::string_view kBalancer = R"(<configuration>
+constexpr std::string_view kIisBalancer = R"(<configuration>
   <webFarms>
     <webFarm name="syncline" enabled="true">
       @{servers}
@@ -34,7 +34,7 @@ constexpr std::string_view kBalancer = R"(<configuration>
 </configuration>
 )";
 
-constexpr std::string_view kApp = R"(<configuration>
+constexpr std::string_view kIisApp = R"(<configuration>
   <system.webServer>
     <rewrite>
       <rules>
@@ -53,7 +53,7 @@ constexpr std::string_view kApp = R"(<configuration>
 </configuration>
 )";
 
-constexpr std::string_view kUploads =
+constexpr std::string_view kIisUploads =
     R"(<rule name="syncline own directory@{tag}" stopProcessing="true">
   <match url="^@{relative}\.syncline" />
   <action type="CustomResponse" statusCode="404" statusReason="Not Found" statusDescription="Not Found" />
@@ -84,7 +84,7 @@ LbPart iis_balancer(const LbPlan& plan, const LbExplain& explain) {
                 "Server Farms, syncline, Health Test: set Minimum servers to 1. With none ready, "
                 "ARR then disregards "
                 "readiness, so that the site does not go dark."};
-  part.text = lb_fill(kBalancer, words, explain, part.comment);
+  part.text = lb_fill(kIisBalancer, words, explain, part.comment);
   return part;
 }
 
@@ -110,8 +110,8 @@ std::vector<LbPart> iis_app(const LbOptions& options, const LbWords& words,
     part.notes.push_back(
         "This node wants its token for files: let it listen on 127.0.0.1 (http in its "
         "config.toml).");
-  here["uploads"] = lb_folders(kUploads, options, words, explain, part.comment);
-  part.text = lb_fill(kApp, here, explain, part.comment);
+  here["uploads"] = lb_folders(kIisUploads, options, words, explain, part.comment);
+  part.text = lb_fill(kIisApp, here, explain, part.comment);
   return {part};
 }
 

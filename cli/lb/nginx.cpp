@@ -7,7 +7,7 @@
 namespace syncline {
 namespace {
 
-constexpr std::string_view kBalancer =
+constexpr std::string_view kNginxBalancer =
     R"(# The same servers three times, because nginx remembers failures for each group by itself. A server that is not
 # ready, or does not answer, is left out for two seconds and then asked again.
 upstream syncline_ready {
@@ -145,7 +145,7 @@ location = @{healthy_path} {
 ?backend }
 )";
 
-constexpr std::string_view kUploads =
+constexpr std::string_view kNginxUploads =
     R"(# An upload is served from this server's own disk; one that is not there yet, by the node, which brings it first.
 location ^~ @{uri} {
     alias "@{folder}/";
@@ -169,7 +169,7 @@ location ^~ @{uri}.syncline {
 }
 )";
 
-constexpr std::string_view kSite = R"(server {
+constexpr std::string_view kNginxSite = R"(server {
     listen @{app_port};
 ?site     server_name @{site};
     client_max_body_size 0;
@@ -197,7 +197,7 @@ LbPart nginx_balancer(const LbPlan& plan, const LbExplain& explain) {
       "by a",
       "sub-request that finds a server which is ready (auth_request; some tenths of a "
       "millisecond)."};
-  part.text = lb_fill(kBalancer, words, explain, part.comment);
+  part.text = lb_fill(kNginxBalancer, words, explain, part.comment);
   return part;
 }
 
@@ -208,7 +208,7 @@ std::vector<LbPart> nginx_app(const LbOptions& options, const LbWords& words,
   cache.text = lb_fill(kCache, words, explain, cache.comment);
   locations.file = "/etc/nginx/snippets/syncline.conf";
   LbWords here = words;
-  here["uploads"] = lb_folders(kUploads, options, words, explain, locations.comment);
+  here["uploads"] = lb_folders(kNginxUploads, options, words, explain, locations.comment);
   locations.text = lb_fill(kLocations, here, explain, locations.comment);
   if (!words.at("token").empty())
     locations.notes = {
@@ -225,7 +225,7 @@ std::vector<LbPart> nginx_app(const LbOptions& options, const LbWords& words,
   }
   LbPart site;
   site.file = "/etc/nginx/conf.d/syncline-site.conf";
-  site.text = lb_fill(kSite, words, explain, site.comment);
+  site.text = lb_fill(kNginxSite, words, explain, site.comment);
   out.push_back(site);
   return out;
 }

@@ -9,7 +9,7 @@ namespace syncline {
 
 namespace {
 
-constexpr std::size_t kReadAtOnce = 4;
+constexpr std::size_t kMaxParallelRereads = 4;
 
 }  // namespace
 
@@ -27,7 +27,7 @@ void Daemon::unsynced(const Error& error, const std::vector<Bytes>& keys) {
 
 // Once a sync has succeeded; some at a time, behind everything else.
 void Daemon::read_unsynced() {
-  while (reading_unsynced_ < kReadAtOnce && !unsynced_.empty()) {
+  while (reading_unsynced_ < kMaxParallelRereads && !unsynced_.empty()) {
     const PathKey key = std::move(unsynced_.extract(unsynced_.begin()).value());
     const auto folder = open_folders_->get(key.folder);
     const PathEntry* entry = index_->peek(key.folder, key.path);

@@ -62,7 +62,7 @@ std::string objection(const JoinRequest& request, const Key32& link_key, const A
   return {};
 }
 
-Admission refused(std::string reason) {
+Admission rejection(std::string reason) {
   Admission out;
   out.reply.refusal = std::move(reason);
   return out;
@@ -73,16 +73,16 @@ Admission refused(std::string reason) {
 Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
                 const std::string& address, const AdmitContext& context) {
   const auto request = decode_join_request(bytes);
-  if (!request) return refused(request.error().message);
+  if (!request) return rejection(request.error().message);
   if (std::string reason = objection(*request, link_key, context); !reason.empty())
-    return refused(std::move(reason));
+    return rejection(std::move(reason));
 
   Member newcomer = request->member;
   newcomer.admitted_by = context.self;
   newcomer.addresses = reachable(newcomer.addresses, address);
-  if (const Status good = check(newcomer); !good) return refused(good.error().message);
+  if (const Status good = check(newcomer); !good) return rejection(good.error().message);
   if (const Status used = context.invites.consume(token_id, context.now); !used)
-    return refused(used.error().message);
+    return rejection(used.error().message);
 
   Admission out;
   out.reply.cluster = context.cluster.cluster;

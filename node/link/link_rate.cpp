@@ -6,13 +6,13 @@ namespace syncline {
 
 namespace {
 constexpr double kBurstSeconds = 0.1;
-double seconds(Clock::duration d) { return std::chrono::duration<double>(d).count(); }
+double to_seconds(Clock::duration d) { return std::chrono::duration<double>(d).count(); }
 }  // namespace
 
 double LinkRate::burst() const { return static_cast<double>(rate_) * kBurstSeconds; }
 
 double LinkRate::level(Clock::time_point now) const {
-  return std::min(burst(), level_ + static_cast<double>(rate_) * seconds(now - at_));
+  return std::min(burst(), level_ + static_cast<double>(rate_) * to_seconds(now - at_));
 }
 
 void LinkRate::set(std::uint64_t bytes_per_second, Clock::time_point now) {

@@ -1,4 +1,6 @@
 #pragma once
+#include <sodium.h>
+
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -12,6 +14,13 @@
 #include "protocol/crypto/handshake_gate.h"
 
 namespace syncline {
+
+// Returns a fresh key pair for one handshake.
+inline noise::DhKeys new_ephemeral() {
+  Key32 secret;
+  randombytes_buf(secret.bytes.data(), secret.bytes.size());
+  return noise::dh_keys(secret);
+}
 
 // Transport over one UDP socket. Who calls whom, which of two links between the same two nodes
 // lives, and when a link is given up; the links themselves are LinkConnection.

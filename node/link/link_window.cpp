@@ -11,7 +11,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::size_t kSmallest = 32 * 1024;
-constexpr std::size_t kFirst = 128 * 1024;
+constexpr std::size_t kInitialWindow = 128 * 1024;
 constexpr std::size_t kStep = 16 * 1024;
 constexpr std::size_t kLargest = limits::link_window_bytes;
 constexpr std::size_t kLargestNear = kLargest / 2;
@@ -120,7 +120,7 @@ void LinkWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
   if (silent) ++silent_rounds_;
   if (silent_rounds_ >= kSilentRounds) {  // the line was cut
     starting_ = true;
-    window_ = kFirst;
+    window_ = kInitialWindow;
     rate_ = 0;
   } else if (silent) {  // or this process has not run for a while
   } else if (overrun) {

@@ -21,12 +21,6 @@ constexpr std::chrono::seconds kRivalsFor{
     30};  // since the last sign of the second one, which calls every 5 s or so
 constexpr std::chrono::minutes kTellRivals{1};
 
-noise::DhKeys new_ephemeral() {
-  Key32 secret;
-  randombytes_buf(secret.bytes.data(), secret.bytes.size());
-  return noise::dh_keys(secret);
-}
-
 const char* describe(HandshakeRefusal why) {
   switch (why) {
     case HandshakeRefusal::version:
@@ -66,7 +60,8 @@ void LinkTransport::answer(const DatagramSocket::Received& datagram) {
       break;
   }
   auto opened = HandshakeResponder::open({own_, options_.cluster}, datagram.bytes);
-  if (const HandshakeRefusal* why = std::get_if<HandshakeRefusal>(&opened)) return refuse(datagram, *why);
+  if (const HandshakeRefusal* why = std::get_if<HandshakeRefusal>(&opened))
+    return refuse(datagram, *why);
   auto& responder = std::get<HandshakeResponder>(opened);
   if (responder.kind() == HandshakeKind::member)
     answer_member(responder, datagram);

@@ -20,12 +20,6 @@ std::uint64_t wall_ns() {
       std::chrono::duration_cast<std::chrono::nanoseconds>(now).count());
 }
 
-noise::DhKeys new_ephemeral() {
-  Key32 secret;
-  randombytes_buf(secret.bytes.data(), secret.bytes.size());
-  return noise::dh_keys(secret);
-}
-
 std::string no_answer(const std::vector<std::string>& addresses) {
   return fmt::format("no answer from {}", fmt::join(addresses, ", "));
 }

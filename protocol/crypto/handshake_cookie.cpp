@@ -12,9 +12,6 @@ constexpr std::size_t kNonceBytes = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 constexpr std::size_t kReplyNonceAt = 8;
 constexpr std::size_t kMac2At = wire::init_mac1_at + wire::mac_bytes;
 
-const unsigned char* raw(BytesView v) { return reinterpret_cast<const unsigned char*>(v.data()); }
-unsigned char* raw(Bytes& v) { return reinterpret_cast<unsigned char*>(v.data()); }
-
 Key32 labelled_key(BytesView label, const Key32& key) {
   const Bytes input = Bytes(label).append(key.view());
   Key32 out;

@@ -7,9 +7,6 @@ namespace {
 
 constexpr std::size_t kBlockBytes = 128;  // of BLAKE2b, for HMAC
 
-const unsigned char* raw(BytesView v) { return reinterpret_cast<const unsigned char*>(v.data()); }
-unsigned char* raw(Bytes& v) { return reinterpret_cast<unsigned char*>(v.data()); }
-
 template <class T>
 void wipe(T& value) {
   sodium_memzero(&value, sizeof value);

@@ -1,5 +1,6 @@
 # Language level, warnings, sanitizers and output folders shared by every target.
 option(SYNCLINE_TESTS "Build the tests" ON)
+option(SYNCLINE_UNITY "Compile each folder as one translation unit" ON)
 set(SYNCLINE_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -36,4 +37,20 @@ function(syncline_sources OUT)
   endif()
   list(FILTER all EXCLUDE REGEX "/main\\.cpp$")
   set(${OUT} ${all} PARENT_SCOPE)
+endfunction()
+
+# Compiles the sources of each folder of TARGET as one translation unit. Headers and templates are
+# then compiled once per folder, which makes a full build several times as fast. The price: names
+# in unnamed namespaces must be unique within a folder.
+function(syncline_unity TARGET)
+  get_target_property(sources ${TARGET} SOURCES)
+  foreach(source IN LISTS sources)
+    get_filename_component(source ${source} ABSOLUTE)
+    get_filename_component(folder ${source} DIRECTORY)
+    get_filename_component(folder ${folder} NAME)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
+  endforeach()
+  set_target_properties(${TARGET} PROPERTIES UNITY_BUILD ${SYNCLINE_UNITY} UNITY_BUILD_MODE GROUP)
+  # g++ takes an included source for a header, and warns of the unnamed namespaces in it.
+  target_compile_options(${TARGET} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endfunction()

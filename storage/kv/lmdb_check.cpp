@@ -15,7 +15,7 @@ namespace {
 static_assert(sizeof(void*) == 8 && std::endian::native == std::endian::little,
               "LMDB files have the machine's own layout");
 
-constexpr std::uint32_t kMagic = 0xBEEFC0DE, kVersion = 1;
+constexpr std::uint32_t kLmdbMagic = 0xBEEFC0DE, kVersion = 1;
 constexpr std::size_t kPageHead = 16, kNodeHead = 8, kTreeBytes = 48;
 constexpr std::size_t kMetaBytes = kPageHead + 24 + 2 * kTreeBytes + 16;
 constexpr std::uint64_t kNoPage = ~std::uint64_t{0}, kMetaPages = 2;
@@ -55,7 +55,7 @@ struct Meta {
 enum class Role { free, main, named };
 
 // Keys of a subtree: from <= key < to; null is no bound.
-struct Bounds {
+struct KeyBounds {
   const BytesView* from = nullptr;
   const BytesView* to = nullptr;
 };
@@ -85,16 +85,17 @@ class Checker {
   Status read(std::uint64_t page, std::uint64_t count, Bytes& into);
   Status take(std::uint64_t page, std::uint64_t count);
   Status tree(const Tree& tree, Role role);
-  Status page(std::uint64_t number, unsigned level, Role role, Bounds bounds);
-  Status branch(const Bytes& page, std::uint64_t number, unsigned level, Role role, Bounds bounds);
-  Status leaf(const Bytes& page, std::uint64_t number, Role role, Bounds bounds);
+  Status page(std::uint64_t number, unsigned level, Role role, KeyBounds bounds);
+  Status branch(const Bytes& page, std::uint64_t number, unsigned level, Role role,
+                KeyBounds bounds);
+  Status leaf(const Bytes& page, std::uint64_t number, Role role, KeyBounds bounds);
   Status value(const char* node, BytesView key, Role role);
   Status free_list(BytesView list);
   static bool less(BytesView a, BytesView b, Role role) {
     return role == Role::free ? load<std::uint64_t>(a.data()) < load<std::uint64_t>(b.data())
                               : a < b;
   }
-  static bool within(BytesView key, Bounds b, Role role) {
+  static bool within(BytesView key, KeyBounds b, Role role) {
     return (b.from == nullptr || !less(key, *b.from, role)) &&
            (b.to == nullptr || less(key, *b.to, role));
   }
@@ -112,7 +113,7 @@ Result<Meta> Checker::read_meta(std::uint64_t offset) {
   const auto got = file_.read_at(offset, raw, sizeof raw);
   if (!got) return tl::unexpected(got.error());
   const char* body = raw + kPageHead;
-  if (*got < sizeof raw || !(load16(raw + 10) & kMeta) || load<std::uint32_t>(body) != kMagic)
+  if (*got < sizeof raw || !(load16(raw + 10) & kMeta) || load<std::uint32_t>(body) != kLmdbMagic)
     return bad("this is no LMDB database");
   if (load<std::uint32_t>(body + 4) != kVersion)
     return bad("this is a database of another version of LMDB");
@@ -172,7 +173,7 @@ Status Checker::tree(const Tree& tree, Role role) {
   return {};
 }
 
-Status Checker::page(std::uint64_t number, unsigned level, Role role, Bounds bounds) {
+Status Checker::page(std::uint64_t number, unsigned level, Role role, KeyBounds bounds) {
   if (Status s = take(number, 1); !s) return s;
   Bytes page;
   if (Status s = read(number, 1, page); !s) return s;
@@ -195,7 +196,7 @@ Status Checker::page(std::uint64_t number, unsigned level, Role role, Bounds bou
 BytesView key_of(const char* node) { return {node + kNodeHead, load16(node + 6)}; }
 
 Status Checker::branch(const Bytes& page, std::uint64_t number, unsigned level, Role role,
-                       Bounds bounds) {
+                       KeyBounds bounds) {
   const std::size_t count = (load16(page.data() + 12) - kPageHead) / 2;
   if (count < 2 && role != Role::free) return bad_page("a page has too few nodes", number);
   const auto node = [&](std::size_t i) {
@@ -203,7 +204,7 @@ Status Checker::branch(const Bytes& page, std::uint64_t number, unsigned level, 
   };
   BytesView from, to;
   for (std::size_t i = 0; i < count; ++i) {
-    Bounds part = bounds;  // the first node's key is never looked at
+    KeyBounds part = bounds;  // the first node's key is never looked at
     if (i > 0) from = to, part.from = &from;
     if (i + 1 < count) {
       to = key_of(node(i + 1)), part.to = &to;
@@ -219,7 +220,7 @@ Status Checker::branch(const Bytes& page, std::uint64_t number, unsigned level, 
   return {};
 }
 
-Status Checker::leaf(const Bytes& page, std::uint64_t number, Role role, Bounds bounds) {
+Status Checker::leaf(const Bytes& page, std::uint64_t number, Role role, KeyBounds bounds) {
   const std::size_t count = (load16(page.data() + 12) - kPageHead) / 2;
   entries_ += count;
   BytesView last;

@@ -18,7 +18,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr BytesView kMagic = "SYNCWAL1";  // the last character is the version
+constexpr BytesView kWalMagic = "SYNCWAL1";  // the last character is the version
 constexpr BytesView kPrefix = "wal-";
 constexpr std::size_t kFrameHead = 4 + 8;  // length, checksum
 constexpr std::size_t kBatchHeadMax = 20;  // number and count
@@ -29,7 +29,7 @@ std::uint64_t checksum(BytesView payload) { return XXH3_64bits(payload.data(), p
 
 Bytes header(BytesView boot) {
   Writer w;
-  w.raw(kMagic);
+  w.raw(kWalMagic);
   w.bytes(boot);
   return w.take();
 }
@@ -64,14 +64,14 @@ class SegmentReader {
   // Error::unsupported for the log of a newer program; false where power loss took the header.
   Result<bool> read_header(Bytes& boot) {
     if (!in_.is_open()) return fail(Error::Code::io, "cannot read the index's log");
-    const Bytes magic = take(kMagic.size());
-    if (magic.size() < kMagic.size()) return false;
-    if (magic != kMagic &&
-        BytesView(magic).substr(0, kMagic.size() - 1) == kMagic.substr(0, kMagic.size() - 1)) {
+    const Bytes magic = take(kWalMagic.size());
+    if (magic.size() < kWalMagic.size()) return false;
+    if (magic != kWalMagic && BytesView(magic).substr(0, kWalMagic.size() - 1) ==
+                                  kWalMagic.substr(0, kWalMagic.size() - 1)) {
       return fail(Error::Code::unsupported, "the index's log was written by a newer program");
     }
     const Bytes size = take(1);
-    if (magic != kMagic || size.empty() ||
+    if (magic != kWalMagic || size.empty() ||
         static_cast<std::uint8_t>(size[0]) > limits::boot_id_bytes)
       return false;
     boot = take(static_cast<std::uint8_t>(size[0]));

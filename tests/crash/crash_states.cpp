@@ -10,16 +10,15 @@
 namespace syncline::crash {
 namespace {
 
-using Kind = Operation::Kind;
-
 // One instant: which operations are not durable, and how they hang together.
 class Instant {
  public:
   Instant(const std::vector<Operation>& recording, std::size_t at)
       : recording_(recording), at_(at), pending_(at, true) {
     for (std::size_t i = 0; i < at; ++i) {
-      if (recording[i].kind == Kind::sync) settle(i);
-      if (recording[i].kind == Kind::sync || recording[i].kind == Kind::note) pending_[i] = false;
+      if (recording[i].kind == Operation::Kind::sync) settle(i);
+      if (recording[i].kind == Operation::Kind::sync || recording[i].kind == Operation::Kind::note)
+        pending_[i] = false;
     }
     for (std::size_t i = 0; i < at; ++i) {
       if (pending_[i]) open_.push_back(i);
@@ -32,10 +31,10 @@ class Instant {
   // Loses operation i, and of names everything that comes after it.
   void lose(std::vector<Fate>& fates, std::size_t i) const {
     fates[i].kind = Fate::Kind::lost;
-    if (recording_[i].kind != Kind::names) return;
+    if (recording_[i].kind != Operation::Kind::names) return;
     std::set<ChainId> broken(recording_[i].chains.begin(), recording_[i].chains.end());
     for (std::size_t j = i + 1; j < at_; ++j) {
-      if (recording_[j].kind != Kind::names || !touches(j, broken)) continue;
+      if (recording_[j].kind != Operation::Kind::names || !touches(j, broken)) continue;
       fates[j].kind = Fate::Kind::lost;
       broken.insert(recording_[j].chains.begin(), recording_[j].chains.end());
     }
@@ -46,7 +45,8 @@ class Instant {
     std::vector<bool> needed(at_, false);
     need(i, needed);
     for (const std::size_t j : open_) {
-      if (recording_[j].kind == Kind::names && !needed[j]) fates[j].kind = Fate::Kind::lost;
+      if (recording_[j].kind == Operation::Kind::names && !needed[j])
+        fates[j].kind = Fate::Kind::lost;
     }
   }
 
@@ -60,7 +60,7 @@ class Instant {
     needed[last] = true;
     std::set<ChainId> wanted(recording_[last].chains.begin(), recording_[last].chains.end());
     for (std::size_t j = last; j-- > 0;) {
-      if (recording_[j].kind != Kind::names || !touches(j, wanted)) continue;
+      if (recording_[j].kind != Operation::Kind::names || !touches(j, wanted)) continue;
       needed[j] = true;
       wanted.insert(recording_[j].chains.begin(), recording_[j].chains.end());
     }
@@ -69,10 +69,11 @@ class Instant {
   void settle(std::size_t barrier) {
     const Operation& sync = recording_[barrier];
     for (std::size_t i = 0; i < barrier; ++i) {
-      const bool its_data = recording_[i].kind == Kind::data && recording_[i].file == sync.file;
+      const bool its_data =
+          recording_[i].kind == Operation::Kind::data && recording_[i].file == sync.file;
       if (sync.all || its_data) pending_[i] = false;
       const std::set<ChainId> chains(sync.chains.begin(), sync.chains.end());
-      if (recording_[i].kind != Kind::names || !touches(i, chains)) continue;
+      if (recording_[i].kind != Operation::Kind::names || !touches(i, chains)) continue;
       std::vector<bool> needed(barrier, false);
       need(i, needed);
       for (std::size_t j = 0; j <= i; ++j) {
@@ -129,7 +130,7 @@ class Enumerator {
   std::vector<Fate> without_data(const Instant& instant, const Fate& fate) const {
     auto fates = instant.all_kept();
     for (const std::size_t i : instant.open()) {
-      if (recording_[i].kind == Kind::data) fates[i] = fate;
+      if (recording_[i].kind == Operation::Kind::data) fates[i] = fate;
     }
     return fates;
   }
@@ -138,7 +139,7 @@ class Enumerator {
     auto fates = instant.all_kept();
     instant.lose(fates, i);
     emit(at, fates);
-    if (recording_[i].kind == Kind::names) {
+    if (recording_[i].kind == Operation::Kind::names) {
       for (auto some : {instant.all_kept(), without_data(instant, Fate{Fate::Kind::lost})}) {
         instant.keep_only(some, i);
         emit(at, std::move(some));
@@ -156,7 +157,7 @@ class Enumerator {
     auto fates = instant.all_kept();
     const std::uint64_t losses = random_() % 4;
     for (const std::size_t i : instant.open()) {
-      const bool is_data = recording_[i].kind == Kind::data;
+      const bool is_data = recording_[i].kind == Operation::Kind::data;
       if (is_data && random_() % 2 == 0) fates[i] = torn(recording_[i], random_);
       if (!is_data && random_() % instant.open().size() < losses) instant.lose(fates, i);
     }

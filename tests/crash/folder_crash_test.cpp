@@ -6,7 +6,7 @@
 
 #include "tests/crash/machine.h"
 
-namespace syncline::crash {
+namespace syncline::crash::folder_crash_cases {
 namespace {
 
 constexpr std::size_t kStatesAtLeast = 20'000;
@@ -282,4 +282,4 @@ TEST(FolderCrash, AnIndexThatIsDurableBeforeTheFilesIsFound) {
 }
 
 }  // namespace
-}  // namespace syncline::crash
+}  // namespace syncline::crash::folder_crash_cases

@@ -9,7 +9,7 @@
 #include "tests/crash/system_recorder.h"
 #include "tests/unit/storage/kv/kv_support.h"
 
-namespace syncline::crash {
+namespace syncline::crash::kv_crash_cases {
 namespace {
 
 using namespace kv_test;
@@ -309,4 +309,4 @@ TEST(KvCrash, ASyncThatIsMissingIsFound) {
 }
 
 }  // namespace
-}  // namespace syncline::crash
+}  // namespace syncline::crash::kv_crash_cases

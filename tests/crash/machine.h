@@ -12,6 +12,8 @@
 
 namespace syncline::crash {
 
+inline constexpr FolderId kFolder = 1;
+
 // What was found after a crash.
 struct Verdict {
   std::vector<std::string> faults;

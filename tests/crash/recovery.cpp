@@ -12,9 +12,7 @@ namespace syncline::crash {
 
 namespace names = folder_names;
 
-namespace {
-constexpr FolderId kFolder = 1;
-}  // namespace
+namespace {}  // namespace
 
 class Recovery {
  public:

@@ -1,4 +1,5 @@
 add_library(syncline_scale STATIC cluster.cpp points.cpp shared_kv.cpp stub_disk.cpp traffic.cpp tree.cpp)
+syncline_unity(syncline_scale)
 target_link_libraries(syncline_scale PUBLIC syncline_node syncline_sim fmt::fmt)
 target_include_directories(syncline_scale PUBLIC ${CMAKE_SOURCE_DIR})
 

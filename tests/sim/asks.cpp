@@ -7,7 +7,6 @@
 namespace syncline::sim {
 namespace {
 
-constexpr std::uint64_t kSecondUs = 1'000'000;
 constexpr std::uint64_t kLookUs = kSecondUs / 50;
 constexpr unsigned kLooksForIt = 100;
 constexpr std::uint64_t kWaitUs = 5 * kSecondUs;

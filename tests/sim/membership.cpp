@@ -9,7 +9,7 @@
 namespace syncline::sim {
 namespace {
 
-constexpr std::uint64_t kLookUs = 250'000;
+constexpr std::uint64_t kMembersPollUs = 250'000;
 
 }  // namespace
 
@@ -30,7 +30,7 @@ void Membership::perform(const Step& step) {
     by.put_departure({node_id(target), MemberState::evicted, node_id(step.node)});
     evictors_.insert(step.node);
   }
-  if (going_.empty()) world_.queue.after(kLookUs, [this] { watch(); });
+  if (going_.empty()) world_.queue.after(kMembersPollUs, [this] { watch(); });
   going_[target] = {step.verb, step.node};
   by.feed(Tick{});
 }
@@ -55,7 +55,7 @@ void Membership::watch() {
     if (!linked && node.running() && node.departure() && !node.keeps_links())
       declare_gone(node, node.departure() == MemberState::evicted);
   }
-  world_.queue.after(kLookUs, [this] { watch(); });
+  world_.queue.after(kMembersPollUs, [this] { watch(); });
 }
 
 // Out of service first; then it says so, and stays linked until somebody has read it.

@@ -13,7 +13,7 @@ namespace syncline::sim {
 namespace {
 
 constexpr std::uint64_t kCrashSoonUs = 50'000;
-constexpr std::uint64_t kSettleUs = 1'000'000;
+constexpr std::uint64_t kStartSettleUs = 1'000'000;
 
 }  // namespace
 
@@ -79,7 +79,7 @@ void Node::start() {
   if (process_) clean();
   if (process_) read_rules(true);
   if (process_) first_scan();
-  if (process_) later(kSettleUs, [this] { settle_limbo(); });
+  if (process_) later(kStartSettleUs, [this] { settle_limbo(); });
 }
 
 // An apply whose end the index has not heard of, and an application that removed what it made
@@ -163,7 +163,7 @@ void Node::settle_limbo() {
       if (process_) feed(WroteLate{1, l});
     }
   }
-  if (process_) later(kSettleUs, [this] { settle_limbo(); });
+  if (process_) later(kStartSettleUs, [this] { settle_limbo(); });
 }
 
 void Node::crash(bool power, std::uint64_t operations) {
@@ -373,7 +373,7 @@ void Node::put_image(const Image& image, std::size_t since) {
   fall_asleep();
   booted_us_ = world_.queue.now_us();
   world_.history.set_back(number_, since, anyone_knows);
-  world_.queue.after(kSettleUs / 10, [this] { start(); });
+  world_.queue.after(kStartSettleUs / 10, [this] { start(); });
 }
 
 void Node::put_departure(const Departure& departure) {

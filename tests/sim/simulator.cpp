@@ -11,7 +11,6 @@
 namespace syncline::sim {
 namespace {
 
-constexpr std::uint64_t kSecondUs = 1'000'000;
 constexpr std::uint64_t kConvergeUs = 300 * kSecondUs;  // from healing to one tree
 constexpr std::uint64_t kQuietUs = 12 * kSecondUs;      // longer than any back-off of a replica
 constexpr std::uint64_t kSettleUs = 600 * kSecondUs;

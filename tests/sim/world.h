@@ -13,6 +13,8 @@
 
 namespace syncline::sim {
 
+inline constexpr std::uint64_t kSecondUs = 1'000'000;
+
 // Simulated time, and what is to happen in it: in order of time, then of being planned.
 class EventQueue {
  public:

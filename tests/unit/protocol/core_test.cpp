@@ -7,7 +7,7 @@
 #include "protocol/limits.h"
 #include "protocol/merge.h"
 
-namespace syncline {
+namespace syncline::core_cases {
 namespace {
 
 ActorId actor(char c) {
@@ -123,4 +123,4 @@ TEST(ContentHash, PiecesGiveTheHashOfTheWholeAndTheKeyMatters) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::core_cases

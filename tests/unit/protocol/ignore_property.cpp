@@ -12,7 +12,7 @@
 
 #include "protocol/ignore.h"
 
-namespace syncline {
+namespace syncline::ignore_property_cases {
 namespace {
 
 namespace fs = std::filesystem;
@@ -134,4 +134,4 @@ RC_GTEST_PROP(IgnoreProperty, DecidesAsRsyncDoes, ()) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::ignore_property_cases

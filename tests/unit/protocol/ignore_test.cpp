@@ -5,7 +5,7 @@
 
 #include "protocol/limits.h"
 
-namespace syncline {
+namespace syncline::ignore_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -129,4 +129,4 @@ TEST(Ignore, stars_do_not_explode) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::ignore_cases

@@ -9,7 +9,7 @@
 #include "protocol/merge.h"
 #include "protocol/messages.h"
 
-namespace syncline {
+namespace syncline::laws_property_cases {
 namespace {
 
 rc::Gen<ActorId> actor() {
@@ -212,4 +212,4 @@ RC_GTEST_PROP(MessageLaws, RefusesEveryTruncationAndSurvivesAnyByte, ()) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::laws_property_cases

@@ -6,7 +6,7 @@
 #include "protocol/limits.h"
 #include "protocol/messages.h"
 
-namespace syncline {
+namespace syncline::member_cases {
 namespace {
 
 struct Keys {
@@ -209,4 +209,4 @@ TEST(JoinMessages, the_longest_answer_fits_a_message) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::member_cases

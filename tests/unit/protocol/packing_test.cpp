@@ -9,7 +9,7 @@
 #include "protocol/limits.h"
 #include "protocol/messages.h"
 
-namespace syncline {
+namespace syncline::packing_cases {
 namespace {
 
 Bytes noise(std::size_t size) {
@@ -94,4 +94,4 @@ TEST(PackingTest, GarbageIsRefused) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::packing_cases

@@ -5,7 +5,7 @@
 #include "tests/unit/protocol/delta/delta_support.h"
 
 // Deltas that refer to another content than their base.
-namespace syncline::delta_test {
+namespace syncline::delta_test::reference_cases {
 namespace {
 
 constexpr std::size_t kMiB = 1024 * 1024;
@@ -77,4 +77,4 @@ TEST_F(ReferringDelta, HasAHeaderWithinTheLimits) {
 }
 
 }  // namespace
-}  // namespace syncline::delta_test
+}  // namespace syncline::delta_test::reference_cases

@@ -5,7 +5,7 @@
 
 #include "protocol/limits.h"
 
-namespace syncline {
+namespace syncline::token_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -65,4 +65,4 @@ TEST(Token, the_longest_one_fits_its_bound) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::token_cases

@@ -10,7 +10,7 @@
 #include "node/home/config.h"
 #include "protocol/ignore.h"
 
-namespace syncline {
+namespace syncline::import_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -299,4 +299,4 @@ TEST(Import, a_path_cannot_break_out_of_a_command) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::import_cases

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace syncline {
+namespace syncline::check_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -106,4 +106,4 @@ TEST(LbCheck, urls_are_checked_before_anything_is_sent) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::check_cases

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <regex>
 
-namespace syncline {
+namespace syncline::lb_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -264,4 +264,4 @@ TEST(LbTemplate, words_lines_and_explanations) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::lb_cases

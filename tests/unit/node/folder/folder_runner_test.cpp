@@ -17,7 +17,7 @@
 #include "protocol/content_hash.h"
 #include "storage/disk/file_system_memory.h"
 
-namespace syncline {
+namespace syncline::folder_runner_cases {
 namespace {
 
 class FolderRunnerTest : public ::testing::Test {
@@ -484,4 +484,4 @@ TEST_F(TornKeptBytesTest, stay_when_the_file_is_not_what_the_index_says) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::folder_runner_cases

@@ -4,7 +4,7 @@
 
 #include "storage/disk/file_system_memory.h"
 
-namespace syncline {
+namespace syncline::folder_slots_cases {
 namespace {
 
 class Disk : public MemoryFileSystem {
@@ -48,4 +48,4 @@ TEST(FolderSlots, NameAFolderThatCannotBeSyncedAndSyncTheOthers) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::folder_slots_cases

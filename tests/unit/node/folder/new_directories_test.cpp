@@ -6,7 +6,7 @@
 #include "node/folder/apply_groups.h"
 #include "storage/disk/file_system_memory.h"
 
-namespace syncline::testing {
+namespace syncline::testing::new_directories_cases {
 namespace {
 
 FileJob apply_job(const std::string& path, Kind kind = Kind::file) {
@@ -157,4 +157,4 @@ TEST_F(ApplyGroupsTest, NothingIsMadeInADirectoryThatIsNotThereYet) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::new_directories_cases

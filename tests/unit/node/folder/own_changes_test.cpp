@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace syncline {
+namespace syncline::own_changes_cases {
 namespace {
 
 Look look_at(const std::string& path, bool force = false) {
@@ -65,4 +65,4 @@ TEST(OwnChangesTest, WhatIsUnderWayBelowADirectoryIsKnown) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::own_changes_cases

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace syncline {
+namespace syncline::config_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -101,4 +101,4 @@ TEST(Config, bytes_that_are_no_text_are_an_error) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::config_cases

@@ -14,7 +14,7 @@
 #include "node/home/invites.h"
 #include "protocol/limits.h"
 
-namespace syncline {
+namespace syncline::home_cases {
 namespace {
 
 namespace fs = std::filesystem;
@@ -363,4 +363,4 @@ TEST_F(InvitesTest, a_damaged_file_is_named_with_its_line) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::home_cases

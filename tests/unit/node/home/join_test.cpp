@@ -10,7 +10,7 @@
 #include "protocol/limits.h"
 #include "protocol/messages.h"
 
-namespace syncline {
+namespace syncline::join_cases {
 namespace {
 
 namespace fs = std::filesystem;
@@ -299,4 +299,4 @@ TEST_F(JoinTest, who_has_left_takes_nobodys_place) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::join_cases

@@ -5,7 +5,7 @@
 
 #include "tests/unit/node/link/transport_fixture.h"
 
-namespace syncline {
+namespace syncline::datagram_cases {
 namespace {
 
 using std::chrono::milliseconds;
@@ -69,4 +69,4 @@ TEST_F(DeadNameServer, IsNotWaitedForOnceThePeerHasCalled) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::datagram_cases

@@ -5,7 +5,7 @@
 
 #include "node/link/enet_link.h"
 
-namespace syncline {
+namespace syncline::enet_loss_cases {
 namespace {
 
 using std::chrono::milliseconds;
@@ -88,4 +88,4 @@ TEST_F(EnetLossTest, WhatIsOnlyLateIsNot) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::enet_loss_cases

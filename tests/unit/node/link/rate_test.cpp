@@ -3,7 +3,7 @@
 #include "node/link/link_rate.h"
 #include "tests/unit/node/link/transport_fixture.h"
 
-namespace syncline {
+namespace syncline::rate_cases {
 namespace {
 
 using transport_test::Node;
@@ -137,4 +137,4 @@ TEST_F(RateTest, two_links_share_it) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::rate_cases

@@ -2,7 +2,7 @@
 
 #include "tests/unit/node/link/transport_fixture.h"
 
-namespace syncline::transport_test {
+namespace syncline::transport_test::transport_strangers_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -209,4 +209,4 @@ TEST_F(TransportTest, AFloodOfCallsDoesNotKeepAMemberOut) {
 }
 
 }  // namespace
-}  // namespace syncline::transport_test
+}  // namespace syncline::transport_test::transport_strangers_cases

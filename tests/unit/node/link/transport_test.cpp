@@ -3,7 +3,7 @@
 #include "protocol/limits.h"
 #include "tests/unit/node/link/transport_fixture.h"
 
-namespace syncline::transport_test {
+namespace syncline::transport_test::transport_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -455,4 +455,4 @@ TEST(LinkLane, ALengthAboveTheLimitIsNotWaitedFor) {
 }
 
 }  // namespace
-}  // namespace syncline::transport_test
+}  // namespace syncline::transport_test::transport_cases

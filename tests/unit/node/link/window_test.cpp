@@ -8,7 +8,7 @@
 #include "node/link/link_window.h"
 #include "protocol/limits.h"
 
-namespace syncline {
+namespace syncline::window_cases {
 namespace {
 
 using std::chrono::milliseconds;
@@ -309,4 +309,4 @@ TEST(LinkWindow, bulk_data_takes_less_of_a_short_line_beside_small_things) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::window_cases

@@ -5,7 +5,7 @@
 
 #include "node/loop/executor.h"
 
-namespace syncline {
+namespace syncline::executor_cases {
 namespace {
 
 TEST(Executor, WhatHasNotBegunCanBeDropped) {
@@ -23,4 +23,4 @@ TEST(Executor, WhatHasNotBegunCanBeDropped) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::executor_cases

@@ -11,7 +11,7 @@
 #include <filesystem>
 #include <string>
 
-namespace syncline {
+namespace syncline::service_manager_cases {
 namespace {
 
 // What a service manager that listens at `name` hears; its names may be files or, with '@' in
@@ -51,4 +51,4 @@ TEST(ServiceManager, NeedNotBeThere) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::service_manager_cases

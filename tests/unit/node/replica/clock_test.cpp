@@ -5,7 +5,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::clock_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -95,4 +95,4 @@ TEST(ClockTest, WhatWasWrittenWithAClockAheadComesWhenItIsSet) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::clock_cases

@@ -2,7 +2,7 @@
 #include "node/replica/parts.h"
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::testing {
+namespace syncline::testing::context_cases {
 namespace {
 
 TEST(ContextTest, StaysShortHoweverOftenItsWritersStart) {
@@ -30,4 +30,4 @@ TEST(ContextTest, StaysShortHoweverOftenItsWritersStart) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::context_cases

@@ -5,7 +5,7 @@
 #include "tests/unit/node/replica/farm.h"
 
 // Deltas that refer to the file beside, on their way through the replica.
-namespace syncline {
+namespace syncline::delta_cases {
 namespace {
 
 using testing::ReplicaFarm;
@@ -81,4 +81,4 @@ TEST_F(DeltaTest, FetchesTheWholeWhereTheOtherFileHasMovedOn) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::delta_cases

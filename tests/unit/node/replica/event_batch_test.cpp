@@ -4,7 +4,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::event_batch_cases {
 namespace {
 
 // Large files that were looked at while the index could not be written: their signatures would make
@@ -43,4 +43,4 @@ TEST(EventBatch, LargeSignaturesAreCommittedInSeveralBatches) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::event_batch_cases

@@ -7,7 +7,7 @@
 #include "protocol/limits.h"
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::find_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -368,4 +368,4 @@ TEST_F(FindTest, alone) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::find_cases

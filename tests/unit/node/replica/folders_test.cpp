@@ -3,7 +3,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::folders_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -160,4 +160,4 @@ TEST_F(FoldersTest, APausedFolderIsLeftAlone) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::folders_cases

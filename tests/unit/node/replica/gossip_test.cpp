@@ -1,7 +1,7 @@
 // Who is told what when something has come: few at once, all in the end.
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::testing {
+namespace syncline::testing::gossip_cases {
 namespace {
 
 constexpr std::uint64_t kDigestMs = 21'000;
@@ -110,4 +110,4 @@ TEST_F(GossipTest, NothingIsSaidOfWhatWasPushed) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::gossip_cases

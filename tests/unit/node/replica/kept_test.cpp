@@ -5,7 +5,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::kept_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -137,4 +137,4 @@ TEST(KeptTest, WhatIsBeingDroppedIsNotFiledAtTheSameTime) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::kept_cases

@@ -4,7 +4,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::killed_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -87,4 +87,4 @@ TEST(KilledTest, AnEditOfUncertainOriginClaimsNoBaseThoughItIsLarge) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::killed_cases

@@ -4,7 +4,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::leftover_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -82,4 +82,4 @@ TEST_F(LateWriteTest, ThatOfADeletionIsKeptAndListed) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::leftover_cases

@@ -3,7 +3,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::move_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -104,4 +104,4 @@ TEST_F(MoveTest, AStepThatAnotherFollowsSpeaksWithThat) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::move_cases

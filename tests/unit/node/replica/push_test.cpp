@@ -5,7 +5,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::push_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -86,4 +86,4 @@ TEST_F(PaceTest, ANodeIsFullWhileItsDiskHasMuchToWrite) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::push_cases

@@ -1,6 +1,6 @@
 #include "tests/unit/node/replica/ready_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::ready_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -406,4 +406,4 @@ TEST_F(CutOff, wait_counts_who_was_ready_a_moment_ago) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::ready_cases

@@ -6,7 +6,7 @@
 #include "tests/unit/node/replica/farm.h"
 
 // Large contents that members pass on to each other.
-namespace syncline {
+namespace syncline::relay_cases {
 namespace {
 
 using testing::ReplicaFarm;
@@ -137,4 +137,4 @@ TEST_F(RelayTest, SmallContentComesFromTheWriter) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::relay_cases

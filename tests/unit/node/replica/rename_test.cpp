@@ -4,7 +4,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::rename_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -184,4 +184,4 @@ TEST_F(RenameTest, AfterAKillItIsFoundDone) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::rename_cases

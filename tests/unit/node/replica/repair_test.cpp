@@ -4,7 +4,7 @@
 
 // What `verify --repair` orders: bytes that rotted under unchanged stamps are brought again, and
 // are nobody's version.
-namespace syncline::testing {
+namespace syncline::testing::repair_cases {
 namespace {
 
 class Repair : public ::testing::Test {
@@ -101,4 +101,4 @@ TEST_F(Repair, is_refused_for_what_has_changed_meanwhile) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::repair_cases

@@ -3,7 +3,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::retries_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -32,4 +32,4 @@ TEST(RetriesTest, AnAttemptGivenUpForAVersionThatFoundNoRoomIsNotTheLast) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::retries_cases

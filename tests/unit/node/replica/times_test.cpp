@@ -5,7 +5,7 @@
 #include "node/replica/due_times.h"
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::times_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -97,4 +97,4 @@ TEST_F(DirectoryTimesTest, ADirectoryMadeBeforeAKillGetsItsTimeAfterIt) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::times_cases

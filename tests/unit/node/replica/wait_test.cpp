@@ -3,7 +3,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline {
+namespace syncline::wait_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -175,4 +175,4 @@ TEST_F(UnsyncedTest, ThisNodesOwnVersionStaysAsItIsUntilItIsWrittenAnew) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::wait_cases

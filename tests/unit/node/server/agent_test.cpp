@@ -7,7 +7,7 @@
 #include "protocol/address.h"
 #include "tests/unit/node/loop/loop_support.h"
 
-namespace syncline {
+namespace syncline::agent_cases {
 namespace {
 
 class Agent : public ::testing::Test {
@@ -68,4 +68,4 @@ TEST_F(Agent, a_port_in_use_and_a_name_are_refused) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::agent_cases

@@ -14,7 +14,7 @@
 #include "protocol/limits.h"
 #include "tests/unit/node/loop/loop_support.h"
 
-namespace syncline {
+namespace syncline::control_cases {
 namespace {
 
 namespace fs = std::filesystem;
@@ -233,4 +233,4 @@ TEST_F(ControlServerTest, a_path_too_long_for_a_socket_is_an_error_not_another_p
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::control_cases

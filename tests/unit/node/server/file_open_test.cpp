@@ -11,7 +11,7 @@
 #include "node/server/file_open.h"
 #include "protocol/content_hash.h"
 
-namespace syncline {
+namespace syncline::file_open_cases {
 namespace {
 
 namespace fs = std::filesystem;
@@ -170,4 +170,4 @@ TEST_F(FileOpenTest, tags_stand_for_contents) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::file_open_cases

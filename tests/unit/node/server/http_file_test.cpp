@@ -14,7 +14,7 @@
 #include "storage/disk/file_system_memory.h"
 #include "tests/unit/node/loop/loop_support.h"
 
-namespace syncline {
+namespace syncline::http_file_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -324,4 +324,4 @@ TEST_F(HttpFileTest, requests_are_counted) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::http_file_cases

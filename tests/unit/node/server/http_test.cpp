@@ -18,7 +18,7 @@
 #include "protocol/limits.h"
 #include "tests/unit/node/loop/loop_support.h"
 
-namespace syncline {
+namespace syncline::http_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -393,4 +393,4 @@ TEST(HttpPoolTest, does_with_the_threads_that_there_are) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::http_cases

@@ -3,7 +3,7 @@
 #include "node/server/http_words.h"
 #include "protocol/limits.h"
 
-namespace syncline::http {
+namespace syncline::http::http_words_cases {
 namespace {
 
 TEST(HttpWords, paths_are_decoded_once) {
@@ -86,4 +86,4 @@ TEST(HttpWords, types) {
 }
 
 }  // namespace
-}  // namespace syncline::http
+}  // namespace syncline::http::http_words_cases

@@ -8,7 +8,7 @@
 #include "protocol/address.h"
 #include "protocol/limits.h"
 
-namespace syncline {
+namespace syncline::control_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -361,4 +361,4 @@ TEST(Address, knows_wildcards_and_loopback) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::control_cases

@@ -7,7 +7,7 @@
 #include <random>
 #include <vector>
 
-namespace syncline {
+namespace syncline::aes_gcm_cases {
 namespace {
 
 using Buffer = std::vector<std::uint8_t>;
@@ -65,4 +65,4 @@ TEST_F(AesGcmTest, NothingOfAForgedTextComesOut) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::aes_gcm_cases

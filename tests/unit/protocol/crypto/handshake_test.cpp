@@ -5,7 +5,7 @@
 
 #include "protocol/crypto/handshake_gate.h"
 
-namespace syncline {
+namespace syncline::handshake_cases {
 namespace {
 
 noise::DhKeys key_pair(std::uint8_t seed) {
@@ -205,7 +205,8 @@ TEST_F(Handshake, AWrongTokenSecretIsNoticedByTheResponder) {
   auto& responder = std::get<HandshakeResponder>(opened);
   EXPECT_EQ(responder.token_id(), pair.call.token_id);
   EXPECT_FALSE(responder.read_payload(key_of(8)));
-  const auto outcome = initiator.receive(refusal_reply(initiator.message(), HandshakeRefusal::token));
+  const auto outcome =
+      initiator.receive(refusal_reply(initiator.message(), HandshakeRefusal::token));
   EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("token"), std::string::npos);
 }
 
@@ -220,7 +221,8 @@ TEST_F(Handshake, AnotherClusterIsNamed) {
   pair.call.cluster = cluster_of(8);
   auto initiator = pair.start();
   EXPECT_EQ(pair.refusal(initiator.message()), HandshakeRefusal::cannot_read);
-  const auto outcome = initiator.receive(refusal_reply(initiator.message(), HandshakeRefusal::cannot_read));
+  const auto outcome =
+      initiator.receive(refusal_reply(initiator.message(), HandshakeRefusal::cannot_read));
   EXPECT_NE(std::get<HandshakeInitiator::Refused>(outcome).reason.find("cluster"),
             std::string::npos);
 }
@@ -373,4 +375,4 @@ TEST(HandshakeGate, AProvenSourceGetsThroughAFloodButHasARateOfItsOwn) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::handshake_cases

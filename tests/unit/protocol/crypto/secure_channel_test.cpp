@@ -7,7 +7,7 @@
 #include <random>
 #include <set>
 
-namespace syncline {
+namespace syncline::secure_channel_cases {
 namespace {
 
 ChannelSecrets secrets(std::uint8_t generation, bool initiator, Cipher cipher) {
@@ -152,4 +152,4 @@ TEST(ReplayWindow, AgreesWithASetOfCounters) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::secure_channel_cases

@@ -3,7 +3,7 @@
 
 #include "tests/unit/protocol/delta/delta_support.h"
 
-namespace syncline::delta_test {
+namespace syncline::delta_test::delta_property_cases {
 namespace {
 
 constexpr std::uint32_t kBlock =
@@ -163,4 +163,4 @@ RC_GTEST_PROP(DeltaProperty, BrokenBytesAreNeverTheTarget, ()) {
 }
 
 }  // namespace
-}  // namespace syncline::delta_test
+}  // namespace syncline::delta_test::delta_property_cases

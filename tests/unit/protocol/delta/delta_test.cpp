@@ -7,7 +7,7 @@
 #include "protocol/delta/signature_weak.h"
 #include "tests/unit/protocol/delta/delta_support.h"
 
-namespace syncline::delta_test {
+namespace syncline::delta_test::delta_cases {
 namespace {
 
 constexpr std::size_t kPage = limits::delta_block_bytes;
@@ -504,4 +504,4 @@ TEST(DeltaPatch, StopsWithTheErrorOfItsOutput) {
 }
 
 }  // namespace
-}  // namespace syncline::delta_test
+}  // namespace syncline::delta_test::delta_cases

@@ -17,7 +17,7 @@
 #include "storage/watch/watcher.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::file_system_cases {
 namespace {
 
 using Code = Error::Code;
@@ -411,4 +411,4 @@ TEST(MemoryFileSystem, AnInodeNumberIsUsedAgain) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::file_system_cases

@@ -1,6 +1,6 @@
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::attributes_cases {
 namespace {
 
 using Outcome = ApplyResult::Outcome;
@@ -63,4 +63,4 @@ TEST_P(FolderAttributesTest, OnlyAMarkerThatIsThereIsRenewed) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::attributes_cases

@@ -6,7 +6,7 @@
 #include "protocol/limits.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::folder_cases {
 namespace {
 
 using Outcome = ApplyResult::Outcome;
@@ -503,4 +503,4 @@ TEST_P(FolderBlindTest, AWriterThatWasLateIsReported) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::folder_cases

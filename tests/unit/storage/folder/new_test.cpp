@@ -2,7 +2,7 @@
 // there.
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::new_cases {
 namespace {
 
 using Outcome = ApplyResult::Outcome;
@@ -160,4 +160,4 @@ TEST_P(FolderNewTest, WhatComesMeanwhileAppearsWithTheRest) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::new_cases

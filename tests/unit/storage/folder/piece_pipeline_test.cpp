@@ -7,7 +7,7 @@
 
 #include "protocol/limits.h"
 
-namespace syncline {
+namespace syncline::piece_pipeline_cases {
 namespace {
 
 // On the owner's thread, and on one of its own.
@@ -82,4 +82,4 @@ TEST(PiecePipeline, AFullSlotIsNoPieceOfItsOwnAtTheEnd) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::piece_pipeline_cases

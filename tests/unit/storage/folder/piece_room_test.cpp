@@ -8,7 +8,7 @@
 #include "protocol/limits.h"
 #include "storage/folder/piece_room.h"
 
-namespace syncline {
+namespace syncline::piece_room_cases {
 namespace {
 
 // Each keeps some pieces at a time, and lets the oldest go.
@@ -41,4 +41,4 @@ TEST(PieceRoom, BelongsToOnePieceAtATime) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::piece_room_cases

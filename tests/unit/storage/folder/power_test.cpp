@@ -4,7 +4,7 @@
 #include "storage/folder/version_mark.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::power_cases {
 namespace {
 
 const auto kNothing = [](const Hash128&) { return false; };
@@ -148,4 +148,4 @@ TEST(FolderStrictTest, NoFileIsThereWithoutItsBytes) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::power_cases

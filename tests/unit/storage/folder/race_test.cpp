@@ -6,7 +6,7 @@
 
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::race_cases {
 namespace {
 
 using Outcome = ApplyResult::Outcome;
@@ -372,4 +372,4 @@ TEST(FolderRace, TheTwinForgetsUnsyncedOperations) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::race_cases

@@ -10,7 +10,7 @@
 
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::readers_cases {
 namespace {
 
 constexpr std::size_t kBytes = 40'000;
@@ -125,4 +125,4 @@ TEST(FolderReaders, AnApplicationsVersionsAreAllFound) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::readers_cases

@@ -1,7 +1,7 @@
 // A file that is renamed elsewhere is moved here, unless somebody still needs it where it is.
 #include "tests/unit/storage/folder/folder_support.h"
 
-namespace syncline::testing {
+namespace syncline::testing::take_cases {
 namespace {
 
 using Outcome = ApplyResult::Outcome;
@@ -155,4 +155,4 @@ TEST_P(FolderTakeTest, ARenamedFileIsNotRead) {
 }
 
 }  // namespace
-}  // namespace syncline::testing
+}  // namespace syncline::testing::take_cases

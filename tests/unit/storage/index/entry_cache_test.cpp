@@ -7,7 +7,7 @@
 
 #include "tests/unit/storage/index/index_support.h"
 
-namespace syncline {
+namespace syncline::entry_cache_cases {
 namespace {
 
 using index_test::Rng;
@@ -80,4 +80,4 @@ TEST(EntryCache, KnowsOfNewDirectoriesThatNothingIsInThem) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::entry_cache_cases

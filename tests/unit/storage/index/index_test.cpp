@@ -5,7 +5,7 @@
 #include "storage/index/codec.h"
 #include "tests/unit/storage/index/index_support.h"
 
-namespace syncline {
+namespace syncline::index_cases {
 namespace {
 
 using namespace index_test;
@@ -290,4 +290,4 @@ TEST(Index, ReadersOnOtherThreadsSeeCommittedEntriesWhole) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::index_cases

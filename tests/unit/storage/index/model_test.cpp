@@ -6,7 +6,7 @@
 #include "storage/index/codec.h"
 #include "tests/unit/storage/index/index_support.h"
 
-namespace syncline {
+namespace syncline::model_cases {
 namespace {
 
 using namespace index_test;
@@ -237,4 +237,4 @@ TEST(Index, EqualsThePlainModelUnderRandomChangesCommitsRollbacksAndReopens) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::model_cases

@@ -9,7 +9,7 @@
 #include "storage/index/index.h"
 #include "tests/unit/storage/kv/kv_support.h"
 
-namespace syncline {
+namespace syncline::crash_cases {
 namespace {
 
 using namespace kv_test;
@@ -336,4 +336,4 @@ TEST(KvLmdb, KilledAtAnyMomentItKeepsWhatItAcknowledged) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::crash_cases

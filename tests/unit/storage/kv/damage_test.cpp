@@ -7,7 +7,7 @@
 
 #include "tests/unit/storage/kv/kv_support.h"
 
-namespace syncline {
+namespace syncline::damage_cases {
 namespace {
 
 using namespace kv_test;
@@ -291,4 +291,4 @@ TEST(KvLmdb, AHealthyDatabaseOfAnyShapePassesTheCheck) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::damage_cases

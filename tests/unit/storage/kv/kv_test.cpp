@@ -9,7 +9,7 @@
 #include "storage/kv/overlay.h"
 #include "tests/unit/storage/kv/kv_support.h"
 
-namespace syncline {
+namespace syncline::kv_cases {
 namespace {
 
 using namespace kv_test;
@@ -395,4 +395,4 @@ TEST(KvLmdb, ReadersSeeWholeBatchesWhileOthersAreWrittenAndCommitted) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::kv_cases

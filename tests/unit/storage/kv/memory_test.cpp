@@ -5,7 +5,7 @@
 #include "storage/kv/lmdb_store.h"
 #include "tests/unit/storage/kv/kv_support.h"
 
-namespace syncline::kv_test {
+namespace syncline::kv_test::memory_cases {
 namespace {
 
 // Of the file's maps, as proc(5) has it in smaps.
@@ -47,4 +47,4 @@ TEST(KvLmdbMemory, IsGivenBackAndReadAgain) {
 }
 
 }  // namespace
-}  // namespace syncline::kv_test
+}  // namespace syncline::kv_test::memory_cases

@@ -8,7 +8,7 @@
 
 #include "tests/unit/storage/watch/watcher_support.h"
 
-namespace syncline {
+namespace syncline::inotify_cases {
 namespace {
 
 constexpr int kChanges = 20'000;
@@ -56,4 +56,4 @@ TEST(Inotify, AddingAWatchAgainLosesNoEvent) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::inotify_cases

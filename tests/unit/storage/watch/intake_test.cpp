@@ -9,7 +9,7 @@
 
 #include "protocol/record.h"
 
-namespace syncline {
+namespace syncline::intake_cases {
 namespace {
 
 using namespace std::chrono_literals;
@@ -332,4 +332,4 @@ TEST(Intake, EveryEventIsFollowedByALookInTime) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::intake_cases

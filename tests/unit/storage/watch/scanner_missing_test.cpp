@@ -4,7 +4,7 @@
 #include "protocol/limits.h"
 #include "tests/unit/storage/watch/scanner_support.h"
 
-namespace syncline::scans {
+namespace syncline::scans::scanner_missing_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -162,4 +162,4 @@ TEST(Scanner, NoAbsenceIsBelievedWithoutTheMarker) {
 }
 
 }  // namespace
-}  // namespace syncline::scans
+}  // namespace syncline::scans::scanner_missing_cases

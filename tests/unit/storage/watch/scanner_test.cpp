@@ -8,7 +8,7 @@
 #include "protocol/limits.h"
 #include "tests/unit/storage/watch/scanner_support.h"
 
-namespace syncline::scans {
+namespace syncline::scans::scanner_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -296,4 +296,4 @@ TEST_P(ScannerModel, FindsTheDifferenceOfTheTwoSets) {
 INSTANTIATE_TEST_SUITE_P(Seeds, ScannerModel, ::testing::Range(1u, 61u));
 
 }  // namespace
-}  // namespace syncline::scans
+}  // namespace syncline::scans::scanner_cases

@@ -12,7 +12,7 @@
 // Random changes of a tree by another thread while the watcher follows. What must hold at the end,
 // whatever was interleaved: every directory is watched under its right path, and looking where the
 // events said was enough to know the tree.
-namespace syncline {
+namespace syncline::watcher_churn_cases {
 namespace {
 
 namespace fs = std::filesystem;
@@ -194,4 +194,4 @@ TEST(WatcherGap, WhatWentBeforeItsDirectoryWasWatchedIsLookedAtAgain) {
 INSTANTIATE_TEST_SUITE_P(Seeds, WatcherChurn, ::testing::Range(1u, 25u));
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::watcher_churn_cases

@@ -11,7 +11,7 @@
 
 #include "tests/unit/storage/watch/watcher_support.h"
 
-namespace syncline {
+namespace syncline::watcher_cases {
 namespace {
 
 namespace fs = std::filesystem;
@@ -413,4 +413,4 @@ TEST(Watcher, ALostRootIsSaid) {
 }
 
 }  // namespace
-}  // namespace syncline
+}  // namespace syncline::watcher_cases
