@@ -25,7 +25,7 @@ void PrintTo(const Planted& p, std::ostream* out) { *out << p.name; }
 // The nodes' disks have no leases: an apply may replace a file that an application is writing.
 Schedule without_leases(std::uint64_t seed) {
   Schedule out = fair(seed);
-  out.weather.no_leases = 1;
+  out.conditions.no_leases = 1;
   std::erase_if(out.steps, [](const Step& step) { return step.verb == Verb::crash; });
   for (Step& step : out.steps) {
     if (step.verb == Verb::hold || step.verb == Verb::append)
@@ -38,21 +38,21 @@ Schedule rare(std::uint64_t seed) { return make_fair(make_rare_schedule(seed)); 
 
 Schedule held(std::uint64_t seed) { return make_fair(make_held_schedule(seed)); }
 
-Schedule frail(std::uint64_t seed) { return make_fair(make_frail_schedule(seed)); }
+Schedule bad_disk(std::uint64_t seed) { return make_fair(make_bad_disk_schedule(seed)); }
 
 Schedule members(std::uint64_t seed) { return make_fair(make_members_schedule(seed)); }
 
 // Uploads of one node, each asked for at once; the others are slow to have them, and lose their
 // power in the end.
-Schedule asking(std::uint64_t seed) {
-  Schedule out = make_fair(make_asking_schedule(seed));
-  out.weather.job_us_max = std::max<std::uint64_t>(out.weather.job_us_max, 200'000);
-  out.weather.sync_ms = 5'000;
+Schedule with_requests(std::uint64_t seed) {
+  Schedule out = make_fair(make_requests_schedule(seed));
+  out.conditions.job_us_max = std::max<std::uint64_t>(out.conditions.job_us_max, 200'000);
+  out.conditions.sync_ms = 5'000;
   return out;
 }
 
-Schedule asking_power_cuts(std::uint64_t seed) {
-  Schedule out = asking(seed);
+Schedule with_requests_power_cuts(std::uint64_t seed) {
+  Schedule out = with_requests(seed);
   const std::uint64_t at_ms = out.steps.empty() ? 0 : out.steps.back().at_ms;
   for (std::size_t node = 0; node < out.nodes; ++node) {
     Step wait{.at_ms = at_ms + 100 + node * 1000,
@@ -78,7 +78,7 @@ Schedule asking_power_cuts(std::uint64_t seed) {
 // Every eighth step takes the power away from its node.
 Schedule power_cuts(std::uint64_t seed) {
   Schedule out = fair(seed);
-  out.weather.sync_ms = 5'000;
+  out.conditions.sync_ms = 5'000;
   const auto become = [](Step& step, std::size_t node, Verb verb) {
     step.node = node, step.verb = verb, step.number = 0;
   };
@@ -92,7 +92,7 @@ Schedule power_cuts(std::uint64_t seed) {
 // An application writes in the midst of every second apply.
 Schedule ambushes(std::uint64_t seed) {
   Schedule out = fair(seed);
-  out.weather.ambush_per_mille = 500;
+  out.conditions.ambush_per_mille = 500;
   return out;
 }
 
@@ -129,18 +129,18 @@ constexpr Planted kPlanted[] = {
     {"retry_forgotten", Fault::retry_forgotten, "liveness", 100},
     {"credit_ignored", Fault::credit_ignored, "bounded queues", 1, much_to_fetch},
     {"rescan_publishes", Fault::rescan_publishes, "quiescence", 10},
-    {"silence_is_no", Fault::silence_is_no, "honest answers", 300, asking},
-    {"known_is_had", Fault::known_is_had, "honest answers", 300, asking},
-    {"durable_at_once", Fault::durable_at_once, "durability", 300, asking_power_cuts},
-    {"records_are_enough", Fault::records_are_enough, "honest answers", 1000, asking},
+    {"silence_is_no", Fault::silence_is_no, "honest answers", 300, with_requests},
+    {"known_is_had", Fault::known_is_had, "honest answers", 300, with_requests},
+    {"durable_at_once", Fault::durable_at_once, "durability", 300, with_requests_power_cuts},
+    {"records_are_enough", Fault::records_are_enough, "honest answers", 1000, with_requests},
     {"receiver_publishes", Fault::receiver_publishes, "a receiver publishes nothing", 100, held},
     {"sender_takes_over", Fault::sender_takes_over, "a sender keeps to itself", 100, held},
     {"ignored_is_synced", Fault::ignored_is_synced, "ignored paths are left alone", 100, held},
     {"members_miscounted", Fault::members_miscounted, "honest status", 50},
     {"departed_is_ready", Fault::departed_is_ready, "who has gone is out of service", 50, members},
-    {"rot_published", Fault::rot_published, "rot is not published", 1000, frail},
-    {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, frail},
-    {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, frail},
+    {"rot_published", Fault::rot_published, "rot is not published", 1000, bad_disk},
+    {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},
+    {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
     {"owner_forgotten", Fault::owner_forgotten, "files belong to the site", 50, members},
     {"not_looked_again", Fault::not_looked_again, "no lost write", 100, ambushes},
     {"limbo_skipped", Fault::limbo_skipped, "no lost write", 50, without_leases},

@@ -28,8 +28,8 @@ bool Network::send(std::size_t from, std::size_t to, Lane lane, Bytes message) {
   // The daemon's bulk lane holds all that a peer may have asked for (kWantedBytesMax in
   // checkers.cpp): pieces are not sent again.
   const std::uint64_t lane_bytes_max =
-      lane == Lane::bulk ? std::max<std::uint64_t>(world_.weather.lane_bytes_max, 16 << 20)
-                         : world_.weather.lane_bytes_max;
+      lane == Lane::bulk ? std::max<std::uint64_t>(world_.conditions.lane_bytes_max, 16 << 20)
+                         : world_.conditions.lane_bytes_max;
   if (lane != Lane::control && q.bytes > 0 && q.bytes + size > lane_bytes_max) {
     q.refused = true;
     ++world_.stats.refusals;
@@ -37,9 +37,10 @@ bool Network::send(std::size_t from, std::size_t to, Lane lane, Bytes message) {
   }
   const std::uint64_t now = world_.queue.now_us();
   q.sent_us = std::max(q.sent_us, now) +
-              size * 1000 * (w.slow ? kSlower : 1) / world_.weather.rate_bytes_ms;
-  q.arrives_us = std::max(q.arrives_us, q.sent_us + random_.between(world_.weather.latency_us_min,
-                                                                    world_.weather.latency_us_max));
+              size * 1000 * (w.slow ? kSlower : 1) / world_.conditions.rate_bytes_ms;
+  q.arrives_us =
+      std::max(q.arrives_us, q.sent_us + random_.between(world_.conditions.latency_us_min,
+                                                         world_.conditions.latency_us_max));
   q.bytes += size;
   queued_bytes_max_ = std::max(queued_bytes_max_, q.bytes);
   q.parcels.push_back({q.arrives_us, std::move(message)});
@@ -61,7 +62,7 @@ void Network::pump(std::size_t from, std::size_t to, std::size_t lane, std::uint
   Bytes message = std::move(q.parcels.front().message);
   q.parcels.pop_front();
   q.bytes -= message.size();
-  if (q.refused && q.bytes <= world_.weather.lane_bytes_max / 2) {
+  if (q.refused && q.bytes <= world_.conditions.lane_bytes_max / 2) {
     q.refused = false;
     world_.queue.after(0, [this, from, to, lane, session_id] {
       if (session(from, to) == session_id && way(from, to).up)
@@ -131,7 +132,7 @@ void Network::connect(std::size_t a, std::size_t b) {
   ++id;
   for (const auto& [node, peer] : {std::pair(a, b), std::pair(b, a)}) {
     world_.queue.after(
-        random_.between(world_.weather.latency_us_min, world_.weather.latency_us_max),
+        random_.between(world_.conditions.latency_us_min, world_.conditions.latency_us_max),
         [this, node = node, peer = peer, started = id] { side_up(node, peer, started); });
   }
 }
@@ -170,8 +171,8 @@ void Network::hurry(std::size_t from, std::size_t to) {
     Queue& q = way(from, to).lanes[lane];
     std::uint64_t sent_us = now;
     for (Parcel& p : q.parcels) {
-      sent_us += p.message.size() * 1000 / world_.weather.rate_bytes_ms;
-      p.at_us = std::min(p.at_us, sent_us + world_.weather.latency_us_max);
+      sent_us += p.message.size() * 1000 / world_.conditions.rate_bytes_ms;
+      p.at_us = std::min(p.at_us, sent_us + world_.conditions.latency_us_max);
       world_.queue.at(std::max(p.at_us, now),
                       [this, from, to, lane, id = session(from, to)] { pump(from, to, lane, id); });
     }

@@ -34,11 +34,11 @@ Node::Node(World& world, std::size_t number, Network& network)
       network_(network),
       random_(world.schedule.seed, 100 + number),
       kv_(make_memory_kv()) {
-  skew_ms_ = either_way(random_, world.weather.skew_ms_max);
-  drift_ppm_ = either_way(random_, world.weather.drift_ppm_max);
-  if (world.weather.send_only == number + 1) mode_ = FolderMode::send_only;
-  if (world.weather.receive_only == number + 1) mode_ = FolderMode::receive_only;
-  if (mode_ == FolderMode::receive_only && world.weather.modes_end == 0)
+  skew_ms_ = either_way(random_, world.conditions.skew_ms_max);
+  drift_ppm_ = either_way(random_, world.conditions.drift_ppm_max);
+  if (world.conditions.send_only == number + 1) mode_ = FolderMode::send_only;
+  if (world.conditions.receive_only == number + 1) mode_ = FolderMode::receive_only;
+  if (mode_ == FolderMode::receive_only && world.conditions.modes_end == 0)
     world.history.set_receive_only(number);
   set_up_disk(std::make_unique<MemoryFileSystem>(disk_clock()));
   set_owners();
@@ -106,7 +106,7 @@ void Node::feed(const Event& event) {
   if (!batch) return world_.violation("index", batch.error().message);
   p.replica->committed(*batch);
   if (crash_armed_ && random_.chance(100)) return die();  // between the commit and the effects
-  if (kv_->applied() > kv_->durable()) plan_group(world_.weather.sync_ms * 1000);
+  if (kv_->applied() > kv_->durable()) plan_group(world_.conditions.sync_ms * 1000);
   carry_out(std::move(effects));
   if (process_.get() == &p) plan_tick();  // it may have died of one of them
 }
@@ -120,7 +120,7 @@ void Node::carry_out(std::vector<Effect> effects) {
     if (auto* s = std::get_if<Send>(&effect))
       send(*s);
     else if (auto* job = std::get_if<StartJob>(&effect);
-             job && world_.weather.together != 0 && new_in(job->job))
+             job && world_.conditions.together != 0 && new_in(job->job))
       together[*new_in(job->job)].push_back(std::move(job->job));
     else if (job)
       start_job(std::move(job->job));
@@ -189,8 +189,8 @@ void Node::on_strand(const std::string& strand, std::uint64_t delay_us,
   Process& p = *process_;
   Strand& s = p.strands[strand.empty() ? fmt::format("//{}", p.under_way) : strand];
   const std::uint64_t now_us = world_.queue.now_us();
-  s.free_us = std::max(s.free_us, now_us + delay_us + draw(world_.weather.job_us_max));
-  s.told_us = std::max(s.told_us, s.free_us + draw(world_.weather.job_us_max));
+  s.free_us = std::max(s.free_us, now_us + delay_us + draw(world_.conditions.job_us_max));
+  s.told_us = std::max(s.told_us, s.free_us + draw(world_.conditions.job_us_max));
   ++p.under_way;
   later(s.free_us - now_us, [this, told_us = s.told_us, work = std::move(work)] {
     in_call_ = true;
@@ -239,8 +239,8 @@ void Node::heal_disk() {
 }
 
 void Node::set_disk_abilities() {
-  if (world_.weather.no_leases != 0) disk_->without_leases();
-  if (world_.weather.no_exchange != 0) disk_->without_exchange();
+  if (world_.conditions.no_leases != 0) disk_->without_leases();
+  if (world_.conditions.no_exchange != 0) disk_->without_exchange();
 }
 
 void Node::heal() {

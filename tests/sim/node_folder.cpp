@@ -114,13 +114,13 @@ std::vector<std::string> Node::given_away() {
     const std::size_t slash = path.rfind('/');
     if (slash != std::string::npos && disk_->app_stat(path.substr(0, slash))->uid != kSite)
       continue;  // as its directory
-    if (world_.weather.owners != 0 && disk_->app_stat(path)->uid != kSite) out.push_back(path);
+    if (world_.conditions.owners != 0 && disk_->app_stat(path)->uid != kSite) out.push_back(path);
   }
   return out;
 }
 
 void Node::set_owners() {
-  if (world_.weather.owners != 0) disk_->owned_by(kSite);
+  if (world_.conditions.owners != 0) disk_->owned_by(kSite);
 }
 
 }  // namespace syncline::sim

@@ -21,7 +21,7 @@ void Node::begin_apply(const ApplyRequest& request, std::uint64_t begun_us) {
   const bool armed = world_.queue.now_us() < ambush_until_us_;
   // Drawn for this apply alone, so that a schedule can be shrunk without moving every later ambush.
   Random here(world_.schedule.seed * 1000 + number_, text_number(applying_) + request.content.size);
-  if (here.chance(armed ? 1000 : world_.weather.ambush_per_mille)) {
+  if (here.chance(armed ? 1000 : world_.conditions.ambush_per_mille)) {
     ambush_in_ = 1 + here.below(12);
     ambushed_ = applying_;
     if (request.inside && !request.inside->empty() && here.chance(700))
@@ -51,7 +51,7 @@ void Node::start_job(FileJob job) {
       apply ? process_->new_directories.strand_of({job.folder, apply->request.path}) : std::nullopt;
   const std::string strand = after.value_or(job.strand);
   on_strand(
-      strand, job.bulk ? draw(5 * world_.weather.job_us_max) : 0,
+      strand, job.bulk ? draw(5 * world_.conditions.job_us_max) : 0,
       [this, unordered = after.has_value(), begun_us = world_.queue.now_us(),
        job = std::move(job)] {
         const auto* apply = std::get_if<ApplyJob>(&job.work);

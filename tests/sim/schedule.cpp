@@ -5,8 +5,8 @@
 namespace syncline::sim {
 namespace {
 
-Weather make_weather(Random& random) {
-  Weather w;
+Conditions make_conditions(Random& random) {
+  Conditions w;
   switch (random.below(4)) {
     case 0:
       break;
@@ -132,9 +132,9 @@ static Schedule make_schedule(std::uint64_t seed, std::size_t nodes_min, std::si
   out.seed = seed;
   Random random(seed, 1);
   out.nodes = random.between(nodes_min, nodes_max);
-  out.weather = make_weather(random);
-  out.weather.one_near = Random(seed, 3).below(2);
-  out.weather.together = Random(seed, 10).below(2) * Random(seed, 11).between(1, 2);
+  out.conditions = make_conditions(random);
+  out.conditions.one_near = Random(seed, 3).below(2);
+  out.conditions.together = Random(seed, 10).below(2) * Random(seed, 11).between(1, 2);
   Maker maker{random, out, random.chance(800), random.chance(600), random.chance(500)};
   const std::uint64_t steps = random.between(5, steps_max);
   const std::uint64_t pace_ms = std::uint64_t{1} << random.below(11);

@@ -92,7 +92,7 @@ struct Step {
 
 // How the world behaves while the steps are carried out. All times are drawn evenly from 0 to the
 // maximum unless said otherwise.
-struct Weather {
+struct Conditions {
   std::uint64_t latency_us_min = 200,
                 latency_us_max = 1000;  // one way; drawn for each message, order kept within a lane
   std::uint64_t rate_bytes_ms = 100'000;
@@ -120,7 +120,7 @@ struct Weather {
 struct Schedule {
   std::uint64_t seed = 0;
   std::size_t nodes = 3;
-  Weather weather;
+  Conditions conditions;
   std::vector<Step> steps;  // ascending by at_ms
   bool strict = false;      // judge also what no disk had been asked to keep when power failed (not
                             // part of the text)
@@ -137,7 +137,7 @@ Schedule make_wide_schedule(
 // do less, clocks years behind, slow links, errors of single files.
 Schedule make_rare_schedule(std::uint64_t seed);
 // The same with waits, reads of what is not there, and nodes and folders out of service.
-Schedule make_asking_schedule(std::uint64_t seed);
+Schedule make_requests_schedule(std::uint64_t seed);
 // The same with ignore rules, and nodes that only send or only receive.
 Schedule make_held_schedule(std::uint64_t seed);
 constexpr std::int64_t kTextBytes =
@@ -145,7 +145,7 @@ constexpr std::int64_t kTextBytes =
 // The same with files that travel as deltas, and are changed in part.
 Schedule make_large_schedule(std::uint64_t seed);
 // The same with files that rot, disks that fail now and then, and such without exchange.
-Schedule make_frail_schedule(std::uint64_t seed);
+Schedule make_bad_disk_schedule(std::uint64_t seed);
 // As make_schedule, with power that fails again and again.
 Schedule make_outage_schedule(std::uint64_t seed);
 // Five to seven nodes, of which some leave, are evicted, or do without the folder for a while.

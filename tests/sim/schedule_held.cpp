@@ -26,7 +26,7 @@ std::string rules_of(const std::string& word) {
 Schedule make_held_schedule(std::uint64_t seed) {
   Schedule out = make_schedule(seed);
   Random random(seed, 5);  // apart from what the schedule is made of
-  Weather& w = out.weather;
+  Conditions& w = out.conditions;
   const std::uint64_t modes = random.below(4);  // node 0, the founder, does both
   if (modes % 2 == 1) w.receive_only = random.between(2, out.nodes);
   if (modes >= 2) w.send_only = random.between(2, out.nodes);

@@ -11,7 +11,7 @@ static const std::vector<std::string> kAsked = {"a", "b", "c", "d/a", "u0", "u1"
 Schedule make_members_schedule(std::uint64_t seed) {
   Schedule out = make_wide_schedule(seed);
   Random random(seed, 8);  // apart from what the schedule is made of
-  out.weather.owners = random.below(2);
+  out.conditions.owners = random.below(2);
   for (std::uint64_t i = random.between(1, 3); i > 0; --i) {
     Step s;
     s.verb = random.chance(400) ? Verb::evict : Verb::leave;
@@ -20,7 +20,7 @@ Schedule make_members_schedule(std::uint64_t seed) {
   }
   if (random.chance(
           300)) {  // a server comes, or comes back with a new home, and with files of before
-    out.weather.late_nodes = 1;
+    out.conditions.late_nodes = 1;
     Step s;
     s.node = out.nodes - 1;
     s.verb = Verb::start;

@@ -36,7 +36,7 @@ Step rare_step(Random& random, std::size_t nodes) {
 
 // Who is still writing cannot be told there, so that half a file may pass for a whole one.
 void without_leases(Schedule& schedule) {
-  schedule.weather.no_leases = 1;
+  schedule.conditions.no_leases = 1;
   std::erase_if(schedule.steps,
                 [](const Step& s) { return s.verb == Verb::crash || s.verb == Verb::power; });
   for (Step& s : schedule.steps) {
@@ -71,12 +71,12 @@ Schedule make_rare_schedule(std::uint64_t seed) {
   if (disks < 10) {
     without_leases(out);
   } else if (disks < 20) {
-    out.weather.no_exchange = 1;
+    out.conditions.no_exchange = 1;
     // An application's rename within the apply is lost there (storage/folder/apply.h).
-    out.weather.ambush_per_mille = 0;
+    out.conditions.ambush_per_mille = 0;
     std::erase_if(out.steps, [](const Step& s) { return s.verb == Verb::ambush; });
   }
-  if (random.chance(200)) out.weather.late_nodes = random.between(1, out.nodes - 1);
+  if (random.chance(200)) out.conditions.late_nodes = random.between(1, out.nodes - 1);
   for (std::uint64_t i = random.between(1, 5); i > 0; --i) {
     Step step = rare_step(random, out.nodes);
     const auto place =
@@ -111,7 +111,7 @@ Schedule make_large_schedule(std::uint64_t seed) {
 }
 
 Schedule make_fair(Schedule schedule) {
-  schedule.weather.ambush_per_mille = 0;
+  schedule.conditions.ambush_per_mille = 0;
   std::erase_if(schedule.steps, [](const Step& step) {
     return step.verb == Verb::ambush || step.verb == Verb::power;
   });

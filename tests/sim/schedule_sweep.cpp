@@ -42,7 +42,7 @@ std::string of_round(std::string text, int round) {
 }  // namespace
 
 Schedule make_sweep_schedule(Verb fault, bool exchange) {
-  std::string text = fmt::format("nodes 3\nweather no_exchange {}\n", exchange ? 0 : 1);
+  std::string text = fmt::format("nodes 3\nset no_exchange {}\n", exchange ? 0 : 1);
   std::uint64_t at_ms = 0;
   for (int round = 1; round <= kOperations; ++round) {
     for (const Change& change : kChanges) {

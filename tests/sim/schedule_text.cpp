@@ -98,8 +98,8 @@ bool read_step(std::istream& in, std::uint64_t at_ms, Step& step) {
   return false;
 }
 
-// "weather NAME VALUE", so that a schedule of a seed can be kept as a file.
-std::uint64_t* weather_field(Weather& w, std::string_view name) {
+// "set NAME VALUE", so that a schedule of a seed can be kept as a file.
+std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "latency_us_min") return &w.latency_us_min;
   if (name == "latency_us_max") return &w.latency_us_max;
   if (name == "rate_bytes_ms") return &w.rate_bytes_ms;
@@ -128,11 +128,11 @@ bool read_line(const std::string& line, Schedule& out) {
   if (!(in >> head) || head[0] == '#') return true;
   if (head == "nodes") return in >> out.nodes && out.nodes >= 1 && out.nodes <= 300;
   if (head == "seed") return static_cast<bool>(in >> out.seed);
-  if (head == "weather") {
+  if (head == "set") {
     std::string name;
     std::uint64_t value = 0;
     if (!(in >> name >> value)) return false;
-    std::uint64_t* field = weather_field(out.weather, name);
+    std::uint64_t* field = conditions_field(out.conditions, name);
     return field != nullptr && (*field = value, true);
   }
   if (head.find_first_not_of("0123456789") != std::string::npos) return false;
@@ -179,14 +179,14 @@ std::string to_text(const Step& step) {
 
 std::string to_text(const Schedule& schedule) {
   std::string out = fmt::format("seed {}\nnodes {}\n", schedule.seed, schedule.nodes);
-  Weather w = schedule.weather, usual;
+  Conditions w = schedule.conditions, usual;
   for (const char* name :
        {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max", "job_us_max",
         "watch_us_max", "skew_ms_max", "drift_ppm_max", "ambush_per_mille", "sync_ms", "no_leases",
         "no_exchange", "late_nodes", "one_near", "together", "owners", "receive_only", "send_only",
         "modes_end"}) {
-    if (*weather_field(w, name) != *weather_field(usual, name)) {
-      out += fmt::format("weather {} {}\n", name, *weather_field(w, name));
+    if (*conditions_field(w, name) != *conditions_field(usual, name)) {
+      out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }
   }
   for (const Step& step : schedule.steps) out += to_text(step) + "\n";

@@ -35,25 +35,26 @@ bool drop_steps(Schedule& schedule, const std::string& checker, std::size_t& run
   return any;
 }
 
-void calm_weather(Schedule& schedule, const std::string& checker, std::size_t& runs) {
-  const Weather calm;
+void calm_conditions(Schedule& schedule, const std::string& checker, std::size_t& runs) {
+  const Conditions calm;
   const auto attempt = [&](auto field) {
     Schedule better = schedule;
-    better.weather.*field = calm.*field;
-    if (better.weather.*field == schedule.weather.*field || runs == 0) return;
-    if (better.weather.latency_us_min > better.weather.latency_us_max) return;
+    better.conditions.*field = calm.*field;
+    if (better.conditions.*field == schedule.conditions.*field || runs == 0) return;
+    if (better.conditions.latency_us_min > better.conditions.latency_us_max) return;
     --runs;
     if (still_fails(better, checker)) schedule = std::move(better);
   };
   for (const auto field :
-       {&Weather::latency_us_min, &Weather::latency_us_max, &Weather::latency_us_min,
-        &Weather::rate_bytes_ms, &Weather::job_us_max, &Weather::watch_us_max,
-        &Weather::skew_ms_max, &Weather::drift_ppm_max, &Weather::ambush_per_mille,
-        &Weather::sync_ms, &Weather::no_leases, &Weather::no_exchange, &Weather::late_nodes,
-        &Weather::one_near, &Weather::together, &Weather::owners}) {
+       {&Conditions::latency_us_min, &Conditions::latency_us_max, &Conditions::latency_us_min,
+        &Conditions::rate_bytes_ms, &Conditions::job_us_max, &Conditions::watch_us_max,
+        &Conditions::skew_ms_max, &Conditions::drift_ppm_max, &Conditions::ambush_per_mille,
+        &Conditions::sync_ms, &Conditions::no_leases, &Conditions::no_exchange,
+        &Conditions::late_nodes, &Conditions::one_near, &Conditions::together,
+        &Conditions::owners}) {
     attempt(field);
   }
-  attempt(&Weather::lane_bytes_max);
+  attempt(&Conditions::lane_bytes_max);
 }
 
 void drop_nodes(Schedule& schedule, const std::string& checker, std::size_t& runs) {
@@ -75,7 +76,7 @@ Schedule shrink(const Schedule& schedule, const std::string& checker, std::size_
   while (runs > 0) {
     const bool any = drop_steps(out, checker, runs);
     drop_nodes(out, checker, runs);
-    calm_weather(out, checker, runs);
+    calm_conditions(out, checker, runs);
     if (!any) break;
   }
   return out;

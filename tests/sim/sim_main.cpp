@@ -77,17 +77,18 @@ struct Choice {
   Schedule (*make)(std::uint64_t seed);
   bool chosen = false;
 };
-std::array weathers = {
+std::array profiles = {
     Choice{"--rare", "with old images, copied machines, joins, weaker disks, clocks years behind",
            make_rare_schedule},
     Choice{"--wide", "five to seven nodes, not three to five", make_wide_schedule},
-    Choice{"--asking", "with waits, fetch on miss, and nodes and folders out of service",
-           make_asking_schedule},
+    Choice{"--requests", "with waits, fetch on miss, and nodes and folders out of service",
+           make_requests_schedule},
     Choice{"--held", "with ignore rules, and nodes that only send or only receive",
            make_held_schedule},
     Choice{"--large", "with files that travel as deltas, and are changed in part",
            make_large_schedule},
-    Choice{"--frail", "with files that rot, and disks that fail now and then", make_frail_schedule},
+    Choice{"--bad-disks", "with files that rot, and disks that fail now and then",
+           make_bad_disk_schedule},
     Choice{"--members", "with members that leave, are evicted, or join with files of before",
            make_members_schedule},
     Choice{"--outages", "with power that fails again and again", make_outage_schedule},
@@ -109,8 +110,8 @@ int main(int argc, char** argv) {
   app.add_flag("--strict", strict,
                "count as a failure, too, what had not been synced when power failed and is lost "
                "though the disk had kept it");
-  for (Choice& weather : weathers) app.add_flag(weather.flag, weather.chosen, weather.what);
-  app.add_flag("--mixed", mixed, "each of these weathers, and the common one, in turn");
+  for (Choice& profile : profiles) app.add_flag(profile.flag, profile.chosen, profile.what);
+  app.add_flag("--mixed", mixed, "each of these profiles, and the common one, in turn");
   app.add_option("--from", first, "first seed of many");
   app.add_option("--count", count, "how many seeds");
   app.add_option("--minutes", minutes, "go on for so long instead");
@@ -124,12 +125,12 @@ int main(int argc, char** argv) {
     fmt::print(stderr, "{}: {}\n", file, schedule.error().message);
     return 2;
   }
-  const auto chosen = std::ranges::find(weathers, true, &Choice::chosen);
+  const auto chosen = std::ranges::find(profiles, true, &Choice::chosen);
   const Make make = [&](std::uint64_t number) {
-    const std::size_t turn = mixed ? number % (weathers.size() + 1)
-                                   : static_cast<std::size_t>(chosen - weathers.begin());
+    const std::size_t turn = mixed ? number % (profiles.size() + 1)
+                                   : static_cast<std::size_t>(chosen - profiles.begin());
     Schedule schedule =
-        turn < weathers.size() ? weathers[turn].make(number) : make_schedule(number);
+        turn < profiles.size() ? profiles[turn].make(number) : make_schedule(number);
     schedule.strict = strict;
     return fair ? make_fair(std::move(schedule)) : schedule;
   };

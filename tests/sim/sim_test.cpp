@@ -39,12 +39,12 @@ INSTANTIATE_TEST_SUITE_P(Sim, WideSeedTest,
                          testing::Range<std::uint64_t>(1, 1 + 40 * kBlock, kBlock));
 
 // Nodes that are asked things.
-class AskingSeedTest : public testing::TestWithParam<std::uint64_t> {};
+class RequestsSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(AskingSeedTest, EveryInvariantHolds) {
-  expect_all_hold(GetParam(), make_asking_schedule, "--asking ");
+TEST_P(RequestsSeedTest, EveryInvariantHolds) {
+  expect_all_hold(GetParam(), make_requests_schedule, "--requests ");
 }
-INSTANTIATE_TEST_SUITE_P(Sim, AskingSeedTest,
+INSTANTIATE_TEST_SUITE_P(Sim, RequestsSeedTest,
                          testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
 // Paths that are not synced, and nodes that only send or only receive.
@@ -57,12 +57,13 @@ INSTANTIATE_TEST_SUITE_P(Sim, HeldSeedTest,
                          testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
 // Disks that are going bad.
-class FrailSeedTest : public testing::TestWithParam<std::uint64_t> {};
+class BadDiskSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(FrailSeedTest, EveryInvariantHolds) {
-  expect_all_hold(GetParam(), make_frail_schedule, "--frail ");
+TEST_P(BadDiskSeedTest, EveryInvariantHolds) {
+  expect_all_hold(GetParam(), make_bad_disk_schedule, "--bad-disks ");
 }
-INSTANTIATE_TEST_SUITE_P(Sim, FrailSeedTest, testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
+INSTANTIATE_TEST_SUITE_P(Sim, BadDiskSeedTest,
+                         testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
 
 // Members that leave, are evicted, or do without the folder for a while.
 class MembersSeedTest : public testing::TestWithParam<std::uint64_t> {};
@@ -90,7 +91,7 @@ TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const Outcome a = simulate(make_schedule(seed)), b = simulate(make_schedule(seed), true);
     EXPECT_EQ(a.trace_hash, b.trace_hash) << "seed " << seed;
-    for (const auto make : {make_asking_schedule, make_frail_schedule, make_members_schedule})
+    for (const auto make : {make_requests_schedule, make_bad_disk_schedule, make_members_schedule})
       EXPECT_EQ(simulate(make(seed)).trace_hash, simulate(make(seed)).trace_hash)
           << "seed " << seed;
   }
@@ -100,7 +101,7 @@ TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
 TEST(ScheduleTest, TextReadsBackAsItWas) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     for (const Schedule& schedule : {make_schedule(seed), make_held_schedule(seed),
-                                     make_frail_schedule(seed), make_members_schedule(seed)}) {
+                                     make_bad_disk_schedule(seed), make_members_schedule(seed)}) {
       const std::string text = to_text(schedule);
       const auto read = parse_schedule(text);
       ASSERT_TRUE(read) << read.error().message;

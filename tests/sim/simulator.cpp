@@ -69,7 +69,7 @@ bool only_ended_searches(const Index& index, const VersionVector& since) {
 Simulator::Simulator(const Schedule& schedule, bool trace)
     : world_(schedule, trace),
       network_(world_, schedule.nodes, *this),
-      asks_(world_, nodes_),
+      requests_(world_, nodes_),
       membership_(world_, network_, nodes_),
       claims_checked_(schedule.nodes) {
   is_overwritten_ = [this](const Index& index, const LogItem& item) {
@@ -94,8 +94,8 @@ Simulator::Simulator(const Schedule& schedule, bool trace)
     return nodes_[node]->has_heard_of(path);
   };
   for (std::size_t n = 0; n < schedule.nodes; ++n) {
-    nodes_[n]->answered = [this, n](const Effect& effect) { asks_.answered(n, effect); };
-    nodes_[n]->on_power_loss = [this, n] { asks_.check_durable(n); };
+    nodes_[n]->answered = [this, n](const Effect& effect) { requests_.answered(n, effect); };
+    nodes_[n]->on_power_loss = [this, n] { requests_.check_durable(n); };
     nodes_[n]->anyone_knows = [this](const Write& write) {
       return std::any_of(nodes_.begin(), nodes_.end(),
                          [&](const auto& node) { return node->knows(write); });
@@ -170,7 +170,7 @@ void Simulator::received(std::size_t node, std::size_t peer, Lane, Bytes message
     // out of service hears of those who have all when they have, as who waits for a version hears
     // that it is durable only once the disk has it: no change is behind it.
     const bool clock = decoded && std::holds_alternative<Hello>(*decoded) &&
-                       world_.weather.drift_ppm_max > 0;  // it has drifted far enough to say so
+                       world_.conditions.drift_ppm_max > 0;  // it has drifted far enough to say so
     const bool handshake = decoded && (clock || std::holds_alternative<Lookup>(*decoded) ||
                                        std::holds_alternative<LookupAnswer>(*decoded) ||
                                        std::holds_alternative<Settled>(*decoded) ||
@@ -202,7 +202,7 @@ void Simulator::perform(const Step& step) {
       std::ranges::any_of(nodes_, [&](const auto& n) { return n->touches_rot(step.path); }))
     return;
   if (Application::does(step.verb)) return node.run_application(step);
-  if (Asks::does(step.verb)) return asks_.perform(step);
+  if (Requests::does(step.verb)) return requests_.perform(step);
   if (Membership::does(step.verb)) return membership_.perform(step);
   const auto ms = static_cast<std::uint64_t>(std::max<std::int64_t>(step.number, 0));
   const std::size_t peer = std::min(static_cast<std::size_t>(ms), nodes_.size() - 1);
@@ -334,9 +334,9 @@ bool Simulator::together() const {
 void Simulator::heal() {
   world_.trace("==== heal");
   network_.heal();
-  asks_.heal();
+  requests_.heal();
   for (const auto& node : nodes_) {
-    if (world_.weather.modes_end != 0) node->end_mode();
+    if (world_.conditions.modes_end != 0) node->end_mode();
     node->heal();
   }
   world_.queue.run_until(world_.queue.now_us() +
@@ -346,7 +346,7 @@ void Simulator::heal() {
     node->rescan();
     if (!world_.rotten.empty()) node->verify();
   }
-  asks_.heal();
+  requests_.heal();
 }
 
 bool Simulator::converge(std::uint64_t begin) {
@@ -427,7 +427,7 @@ std::vector<NodeView> Simulator::views() {
 }
 
 Outcome Simulator::run() {
-  const std::size_t late = std::min<std::size_t>(world_.weather.late_nodes, nodes_.size() - 1);
+  const std::size_t late = std::min<std::size_t>(world_.conditions.late_nodes, nodes_.size() - 1);
   for (std::size_t n = 0; n + late < nodes_.size(); ++n) nodes_[n]->start();
   for (const Step& step : world_.schedule.steps) {
     world_.queue.run_until(step.at_ms * 1000 + stopped_us_);
@@ -456,10 +456,10 @@ Outcome Simulator::run() {
   for (unsigned round = 0;
        round < kSearchRounds && std::any_of(nodes_.begin(), nodes_.end(), searches); ++round)
     world_.queue.run_until(world_.queue.now_us() + kNewsUs);
-  if (world_.weather.one_near != 0 || bytes_gone_)
+  if (world_.conditions.one_near != 0 || bytes_gone_)
     world_.queue.run_until(world_.queue.now_us() + kNewsUs);  // one may just have ended
   if (world_.violations.empty()) check_quiet_status(world_, nodes_);
-  const std::size_t bound = std::max<std::size_t>(world_.weather.lane_bytes_max, 16 << 20);
+  const std::size_t bound = std::max<std::size_t>(world_.conditions.lane_bytes_max, 16 << 20);
   if (network_.queued_bytes_max() > bound)
     world_.violation("bounded queues", "a lane held more than its bound");
   world_.stats.writes = world_.history.writes().size();

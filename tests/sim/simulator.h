@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/asks.h"
 #include "tests/sim/membership.h"
 #include "tests/sim/node.h"
+#include "tests/sim/requests.h"
 
 namespace syncline::sim {
 
@@ -50,7 +50,7 @@ class Simulator : private Network::User {
   World world_;
   Network network_;
   std::vector<std::unique_ptr<Node>> nodes_;
-  Asks asks_;
+  Requests requests_;
   Membership membership_;
   DotRegister dots_;
   DotRegister::Overwritten is_overwritten_;
@@ -62,7 +62,7 @@ class Simulator : private Network::User {
 };
 
 Outcome simulate(const Schedule& schedule, bool trace = false);
-// Drops steps, and makes the weather better, as long as the same checker still objects. `runs`
+// Drops steps, and makes the conditions better, as long as the same checker still objects. `runs`
 // bounds the attempts.
 Schedule shrink(const Schedule& schedule, const std::string& checker, std::size_t runs);
 // What to print of a failure: violations, the shrunk schedule, the trace of it.

@@ -67,7 +67,7 @@ struct Stats {
 // What all parts of one simulation share.
 struct World {
   explicit World(const Schedule& s, bool tracing)
-      : schedule(s), weather(s.weather), trace_on(tracing), hash_key(Key32{}) {}
+      : schedule(s), conditions(s.conditions), trace_on(tracing), hash_key(Key32{}) {}
 
   void trace(const std::string& line);
   // What goes into it must not depend on anything but the schedule (DeterminismTest).
@@ -79,7 +79,7 @@ struct World {
   void judge(const Write& write, std::string checker, std::string text);
 
   const Schedule& schedule;
-  Weather weather;
+  Conditions conditions;
   EventQueue queue;
   History history;
   Stats stats;

@@ -50,7 +50,7 @@ void add_upload(Random& random, Schedule& out, std::size_t place) {
 
 }  // namespace
 
-Schedule make_asking_schedule(std::uint64_t seed) {
+Schedule make_requests_schedule(std::uint64_t seed) {
   Schedule out = make_schedule(seed);
   Random random(seed, 4);  // apart from what the schedule is made of
   for (std::uint64_t i = random.between(3, 15); i > 0; --i) {

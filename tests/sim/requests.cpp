@@ -1,4 +1,4 @@
-#include "tests/sim/asks.h"
+#include "tests/sim/requests.h"
 
 #include <fmt/format.h>
 
@@ -25,9 +25,9 @@ bool same_file(const std::optional<State>& a, const std::optional<State>& b) {
 
 }  // namespace
 
-bool Asks::does(Verb verb) { return verb >= Verb::wait && verb <= Verb::unpause; }
+bool Requests::does(Verb verb) { return verb >= Verb::wait && verb <= Verb::unpause; }
 
-void Asks::perform(const Step& step) {
+void Requests::perform(const Step& step) {
   Node& node = *nodes_[step.node];
   if (!node.linkable()) return;
   switch (step.verb) {
@@ -47,7 +47,7 @@ void Asks::perform(const Step& step) {
   }
 }
 
-void Asks::heal() {
+void Requests::heal() {
   for (const auto& node : nodes_) {
     if (!node->running()) continue;
     if (node->linkable() && !node->leaving()) node->replica().resume(node->now());
@@ -55,7 +55,7 @@ void Asks::heal() {
   }
 }
 
-void Asks::answered(std::size_t number, const Effect& effect) {
+void Requests::answered(std::size_t number, const Effect& effect) {
   if (const auto* over = std::get_if<WaitOver>(&effect)) return end_wait(number, over->wait, true);
   const std::uint64_t id = std::get<FindOver>(effect).find;
   const auto asked = finds_.find({number, id});
@@ -70,14 +70,14 @@ void Asks::answered(std::size_t number, const Effect& effect) {
 
 // ---- fetch on miss
 
-std::optional<State> Asks::file_at(Node& node, const std::string& path) {
+std::optional<State> Requests::file_at(Node& node, const std::string& path) {
   const auto shown = node.shown(path);
   if (!shown || shown->state.type != FileType::file || node.is_being_written(path))
     return std::nullopt;
   return shown->state;
 }
 
-void Asks::find(Node& node, const std::string& path) {
+void Requests::find(Node& node, const std::string& path) {
   Find find{path, node.starts(), {}};
   std::vector<NodeId> joined;
   for (const auto& other : nodes_) {
@@ -98,7 +98,7 @@ void Asks::find(Node& node, const std::string& path) {
 
 // Nothing was ever done to the path but that files were written there, in directories that stayed
 // such.
-bool Asks::only_written(const std::string& path) const {
+bool Requests::only_written(const std::string& path) const {
   return std::all_of(
       world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
         if (is_above(path, w.path)) return false;
@@ -108,7 +108,7 @@ bool Asks::only_written(const std::string& path) const {
       });
 }
 
-void Asks::judge(Node& node, const Find& find, const FindView& view) {
+void Requests::judge(Node& node, const Find& find, const FindView& view) {
   if (!only_written(find.path)) return;
   if (view.state == FindView::State::here && !node.shown(find.path))
     world_.violation("honest answers",
@@ -127,7 +127,8 @@ void Asks::judge(Node& node, const Find& find, const FindView& view) {
 // ---- the barrier
 
 // Nobody but this node's applications has ever touched the path, what is above it or below.
-bool Asks::only_by(std::size_t writer, const std::string& path, bool whatever_power_took) const {
+bool Requests::only_by(std::size_t writer, const std::string& path,
+                       bool whatever_power_took) const {
   return std::all_of(
       world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
         const bool concerns = w.path == path || is_above(w.path, path) || is_above(path, w.path);
@@ -138,7 +139,8 @@ bool Asks::only_by(std::size_t writer, const std::string& path, bool whatever_po
 }
 
 // `kind`: 0 all, -1 a majority, else so many; 10 more: durable.
-void Asks::wait(std::size_t number, const std::string& path, std::int64_t kind, unsigned looks) {
+void Requests::wait(std::size_t number, const std::string& path, std::int64_t kind,
+                    unsigned looks) {
   Node& node = *nodes_[number];
   if (!node.linkable()) return;
   const auto state = file_at(node, path);
@@ -167,7 +169,7 @@ void Asks::wait(std::size_t number, const std::string& path, std::int64_t kind, 
   node.feed(Tick{});
 }
 
-void Asks::end_wait(std::size_t number, std::uint64_t id, bool over) {
+void Requests::end_wait(std::size_t number, std::uint64_t id, bool over) {
   const auto asked = waits_.find({number, id});
   if (asked == waits_.end()) return;
   const Wait wait = std::move(asked->second);
@@ -180,8 +182,8 @@ void Asks::end_wait(std::size_t number, std::uint64_t id, bool over) {
 }
 
 // Whether the node shows this state of the path, or one that its only writer has made since.
-bool Asks::shows_no_older(Node& node, std::size_t writer, const std::string& path,
-                          const State& state, std::size_t since) {
+bool Requests::shows_no_older(Node& node, std::size_t writer, const std::string& path,
+                              const State& state, std::size_t since) {
   const auto shown = node.shown(path);
   const std::optional<State> at = shown ? std::optional(shown->state) : std::nullopt;
   if (same_file(at, state)) return true;
@@ -193,7 +195,7 @@ bool Asks::shows_no_older(Node& node, std::size_t writer, const std::string& pat
       });
 }
 
-void Asks::judge(Node& node, const Wait& wait, const WaitView& view) {
+void Requests::judge(Node& node, const Wait& wait, const WaitView& view) {
   const auto members = static_cast<std::size_t>(std::count_if(
       nodes_.begin(), nodes_.end(), [&](const auto& n) { return node.lists(n->number()); }));
   const std::size_t wanted =
@@ -224,7 +226,7 @@ static bool is_torn(const std::string& part, const std::string& whole) {
                     [](char a, char b) { return a == b || a == '\0'; });
 }
 
-void Asks::check_durable(std::size_t number) {
+void Requests::check_durable(std::size_t number) {
   for (const Promise& promise : promises_) {
     if (promise.node != number || !only_by(promise.writer, promise.path, true)) continue;
     if (shows_no_older(*nodes_[number], promise.writer, promise.path, promise.state,
@@ -252,13 +254,13 @@ void Asks::check_durable(std::size_t number) {
 
 // ---- out of service
 
-void Asks::drain(Node& node) {
+void Requests::drain(Node& node) {
   if (!node.replica().drain(node.now())) return;
   node.feed(Tick{});
   watch_drain(node.number(), node.starts(), 0);
 }
 
-void Asks::watch_drain(std::size_t number, std::uint64_t starts, unsigned looks) {
+void Requests::watch_drain(std::size_t number, std::uint64_t starts, unsigned looks) {
   Node& node = *nodes_[number];
   if (!node.running() || node.starts() != starts || looks > kDrainLooks) return;
   switch (node.replica().drain_view().phase) {
@@ -281,7 +283,7 @@ void Asks::watch_drain(std::size_t number, std::uint64_t starts, unsigned looks)
 }
 
 // Of what only the node's own applications wrote, and not just now.
-bool Asks::has_all_of(Node& other, Node& node) {
+bool Requests::has_all_of(Node& other, Node& node) {
   const auto& writes = world_.history.writes();
   if (node.has_lost_events() || node.paused()) return true;  // a paused folder is left out
   for (const auto& [path, shown] : node.tree()) {

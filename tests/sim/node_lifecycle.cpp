@@ -63,7 +63,7 @@ void Node::start() {
   options.modes[1] = mode_;
   options.up_ms = (world_.queue.now_us() - booted_us_) / 1000;
   if (given_up_) options.folders.clear();
-  if (world_.weather.one_near != 0) options.gossip = {.all_up_to = 0, .factor = limits::members};
+  if (world_.conditions.one_near != 0) options.gossip = {.all_up_to = 0, .factor = limits::members};
   p->replica = std::make_unique<Replica>(*p->index, options);
   process_ = std::move(p);
   sleeping_.reset();

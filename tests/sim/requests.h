@@ -13,9 +13,10 @@ namespace syncline::sim {
 
 // What upload handlers, readers and administrators ask of nodes: the barrier, fetch on miss, drain,
 // pause. Judges the answers by what the disks show, and by what applications did.
-class Asks {
+class Requests {
  public:
-  Asks(World& world, std::vector<std::unique_ptr<Node>>& nodes) : world_(world), nodes_(nodes) {}
+  Requests(World& world, std::vector<std::unique_ptr<Node>>& nodes)
+      : world_(world), nodes_(nodes) {}
 
   static bool does(Verb verb);
   void perform(const Step& step);

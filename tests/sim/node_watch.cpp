@@ -29,11 +29,11 @@ void Node::look(const std::string& path, bool force, std::uint64_t delay_us, boo
       !from.empty() && !force && !process_->replica->recovering() && !known.present();
   if (is_moved) known = known_at(from);
   const std::uint64_t as_of = process_->replica->looks_as_of();
-  const bool is_new = world_.weather.together != 0 && !known.present() && from.empty() &&
+  const bool is_new = world_.conditions.together != 0 && !known.present() && from.empty() &&
                       !at_start && !asked && attempts == 0 && !process_->replica->recovering();
   const bool unordered = is_new && !process_->latest_looks.contains(path);
   const std::uint64_t number = process_->latest_looks.begin(path);
-  if (unordered && world_.weather.together > 1 && look_at_new_directory(path, as_of, number))
+  if (unordered && world_.conditions.together > 1 && look_at_new_directory(path, as_of, number))
     return;
   if (unordered) return look_at_new(path, delay_us, as_of, number, written);
   on_strand(
@@ -220,7 +220,7 @@ void Node::notice(const std::vector<Notice>& notices) {
   for (const Notice& n : notices) {
     if (!is_noticed(n.path)) continue;
     // As a rule the new name is looked at before the old one, as the real watcher has it.
-    const std::uint64_t delay = draw(world_.weather.watch_us_max / (n.from.empty() ? 1 : 8));
+    const std::uint64_t delay = draw(world_.conditions.watch_us_max / (n.from.empty() ? 1 : 8));
     if (n.closed_write) process_->closed.insert(n.path);
     later(delay,
           [this, n] { look(n.path, n.closed_write, 0, false, 0, false, n.closed_write, n.from); });

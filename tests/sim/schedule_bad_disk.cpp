@@ -70,7 +70,7 @@ Schedule make_outage_schedule(std::uint64_t seed) {
   return out;
 }
 
-Schedule make_frail_schedule(std::uint64_t seed) {
+Schedule make_bad_disk_schedule(std::uint64_t seed) {
   Schedule out = make_schedule(seed);
   Random random(seed, 7);  // apart from what the schedule is made of
   const std::uint64_t kind = random.below(3);
@@ -81,9 +81,9 @@ Schedule make_frail_schedule(std::uint64_t seed) {
   add_glitches(random, out);
   add_changes(random, out);
   if (kind == 1) return out;
-  out.weather.no_exchange = 1;
+  out.conditions.no_exchange = 1;
   // An application's rename within the apply is lost there (storage/folder/apply.h).
-  out.weather.ambush_per_mille = 0;
+  out.conditions.ambush_per_mille = 0;
   std::erase_if(out.steps, [](const Step& s) { return s.verb == Verb::ambush; });
   return out;
 }
