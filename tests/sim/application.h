@@ -10,50 +10,49 @@
 
 namespace syncline::sim {
 
-// What a change made by an application looks like to a watcher.
+// Describes an application's change as a watcher would report it.
 struct Notice {
   std::string path;
   bool closed_write = false;
-  std::string from{};  // a rename has brought it from there
+  std::string from{};  // The old path of a rename; otherwise empty.
 };
 
-// The programs that use one node's folder, and know nothing of Syncline. Whatever they do is
-// entered in the history. A step that makes no sense on the tree as it is (an edit of a file that
-// is not there) does nothing.
+// Simulates the programs that use one node's folder, and records all their writes in the History. A
+// step that does not fit the tree, such as an edit of a missing file, does nothing.
 class Application {
  public:
   Application(std::size_t node, MemoryFileSystem& disk, History& history, Random random)
       : node_(node), disk_(disk), history_(history), random_(random) {}
 
-  // The notices come new names first, as a watcher that looks at renames' targets first gives them.
+  // Performs one step. The notices list the new name of a rename before the old one.
   std::vector<Notice> run(const Step& step, std::uint64_t at_us);
   static bool does(Verb verb) { return verb < Verb::ambush; }
-  // Copies all that the other's folder has and this one's has not, with modes and times.
+  // Copies the paths that only the other folder has, with modes and times.
   void copy(Application& other, std::uint64_t at_us);
   // Ends the oldest `hold` of the path.
   std::vector<Notice> finish_hold(const std::string& path, std::uint64_t at_us);
   std::vector<Notice> finish_all(std::uint64_t at_us);
-  // Open files are gone with the power.
+  // Drops all open files.
   void lose_power() { holds_.clear(); }
   bool holds(const std::string& path) const;
   bool holds_any() const { return !holds_.empty(); }
   std::vector<std::string> held() const;
-  // The node has renamed a directory: what this one has written there since, up to those numbers of
-  // writes, and has open there, goes along as if it had renamed that itself.
+  // Records that the node renamed a directory. Open files in it move along, and so do this
+  // application's writes with history numbers from `since` to `until`.
   void carried(const std::string& from, const std::string& to, std::size_t since,
                std::size_t until);
-  // Writes as such programs do at a bad moment: called between two operations of the node.
+  // Writes to `path` at the worst moment: between two file operations of the node.
   std::vector<Notice> interfere(const std::string& path, std::uint64_t at_us);
 
  private:
   struct Hold {
     std::string path;
     std::unique_ptr<MemoryFileSystem::Writer> writer;
-    std::optional<State> before;  // what is there until it is finished, and was whole
+    std::optional<State> before;  // The last complete version at the path.
     std::string bytes;            // of the finished file
     std::size_t written = 0;
     std::uint64_t inode = 0;
-    bool unlinked = false;  // its name is gone by an application's doing
+    bool unlinked = false;  // An application has removed the file's name.
   };
 
   std::optional<State> at(const std::string& path);
@@ -68,7 +67,7 @@ class Application {
     history_.wrote(at_us_, node_, path, std::move(before), std::move(after), disk_.changes());
   }
   bool is_in_place(const Hold& hold);
-  bool holds_half(const std::string& path) const;  // what is there is no version yet
+  bool holds_half(const std::string& path) const;  // The file is incomplete.
   void unlink_holds(const std::string& path);
   void write(const std::string& path, const std::string& bytes, bool keep_mtime = false);
   void save(const std::string& path, const std::string& bytes);

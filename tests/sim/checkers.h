@@ -6,40 +6,39 @@
 #include "storage/index/index.h"
 #include "tests/sim/world.h"
 
-// Judges a finished simulation by the history alone. Shares no code with merge or replica: what a
-// node believes is only compared with what other nodes believe, or with what applications did.
+// The checkers judge a finished simulation. They share no code with the merge or the replica: they
+// compare a node only with other nodes and with the History.
 namespace syncline::sim {
 
 struct ConflictView {
   std::string path, key;  // key: folder, path and the loser's dot
   bool resolved = false;
-  std::optional<State> loser;  // nullopt: its bytes cannot be had
-  bool forgiven = false;       // as a loss of power may have it
+  std::optional<State> loser;  // nullopt if the loser's bytes are missing.
+  bool forgiven = false;       // A power loss excuses the missing bytes.
 };
 
-// What one node shows at the end.
+// The final state of one node.
 struct NodeView {
   std::string name;
   std::size_t number = 0;
   FolderMode mode = FolderMode::send_receive;
-  std::uint64_t rules_since_us = 0;  // when it began to go by the ignore rules that it has
+  std::uint64_t rules_since_us = 0;  // When the current ignore rules took effect.
   Tree tree;
   std::vector<ConflictView> conflicts;  // resolved ones too
   std::vector<LogItem> log;             // every live entry of every actor
-  std::vector<std::string> strays;      // what it keeps in .syncline and nobody needs
+  std::vector<std::string> strays;      // Orphaned files in .syncline.
 };
 
 void check_all(World& world, std::vector<NodeView> nodes);
 
-// Watches every version that leaves a node: no two versions may have one dot, and nobody may claim
-// what he does not hold.
+// Sees every version that a node sends. Checks that no dot is used twice, and that version vectors
+// claim only what their node holds.
 class DotRegister {
  public:
   void saw(World& world, const std::string& node, const Entries::Item& item);
-  // What the index' vector covers of all that was ever sent must be there, or what has taken its
-  // place, or the vector says that this lacks. `is_overwritten`: some node has what has taken its
-  // place (a later version of the path, or another entry of the same conflict), and `index` knows
-  // that it lacks that.
+  // check_claims() requires that `index` holds each sent item that its vector covers, or a
+  // successor of the item. `is_overwritten` excuses an item if another node has a successor and
+  // `index` knows that it lacks that successor.
   using Overwritten = std::function<bool(const Index& index, const LogItem& item)>;
   void check_claims(World& world, const std::string& node, const Index& index,
                     const Overwritten& is_overwritten) const;
@@ -51,15 +50,14 @@ class DotRegister {
   std::map<Dot, LogItem> seen_;
 };
 
-// Watches what nodes have asked each other for and not been answered yet: without a bound on it,
-// queues would grow with what there is to fetch.
+// Checks back-pressure: the bytes that one node has requested from another, and not yet received,
+// must stay bounded.
 class DebtRegister {
  public:
   void asked(World& world, std::size_t asker, std::size_t of, const Want& want);
   void answered(std::size_t asker, std::size_t by, std::uint64_t want);
-  void forget(std::size_t asker, std::size_t of) {
-    open_.erase({asker, of});
-  }  // the link has broken
+  // Drops the open requests of a broken link.
+  void forget(std::size_t asker, std::size_t of) { open_.erase({asker, of}); }
 
  private:
   struct Debt {

@@ -6,23 +6,20 @@
 
 namespace syncline::sim {
 
-// What need not be alike on all nodes, and what must be true of it all the same: paths that ignore
-// rules leave out, and those that a node holds back because its folder only sends or only receives.
-// Judged by the history; of the rules it takes Syncline's own word, which a property test compares
-// with rsync.
+// Decides which paths may differ between nodes, and checks the rules for those paths. They are
+// ignored paths, and changes in send-only or receive-only folders. Uses Syncline's own ignore
+// matcher, which a property test compares with rsync.
 class Exemptions {
  public:
-  // `reference`: a node that sends and receives. Both must live as long.
+  // `reference` is a node that sends and receives. Both arguments must outlive this object.
   Exemptions(World& world, const NodeView& reference);
 
-  // By any rules that the schedule has written: what was done there may have been nobody's business
-  // at the time.
+  // Returns whether any rules that the schedule ever wrote ignore `path`.
   bool was_ignored(const std::string& path) const;
-  // Whether `node` may show something else at the path than the reference.
+  // Returns whether `node` may differ from the reference at `path`.
   bool is_exempt(const std::string& path, const NodeView& node) const;
-  // A folder that only sends shows what was done there and nothing else; what was done in one that
-  // only receives is there still, and nowhere else. What was done to an ignored path once its node
-  // went by the rules is there, and nowhere else.
+  // Checks three rules. A send-only folder shows only its own changes. Changes in a receive-only
+  // folder stay there and do not spread. Neither do changes to ignored paths.
   void check(const std::vector<NodeView>& nodes) const;
 
  private:
@@ -38,8 +35,8 @@ class Exemptions {
 
   World& world_;
   const NodeView& reference_;
-  std::vector<IgnoreRules> rules_;  // of the schedule
-  IgnoreRules last_;                // that all have in the end
+  std::vector<IgnoreRules> rules_;  // All rules that the schedule wrote.
+  IgnoreRules last_;                // The rules in force at the end.
 };
 
 }  // namespace syncline::sim

@@ -9,9 +9,8 @@
 
 namespace syncline::sim {
 
-// Members that leave, and such as are evicted: what the daemon does about that
-// (node/daemon/daemon_leave.cpp), and what must be true of those who have gone. Node 0 stays, and
-// two do in any case.
+// Simulates the daemon's part in leaving and eviction, and checks the departed nodes. Node 0 and at
+// least one other node always stay.
 class Membership {
  public:
   Membership(World& world, Network& network, std::vector<std::unique_ptr<Node>>& nodes)
@@ -20,10 +19,9 @@ class Membership {
   static bool does(Verb verb) { return verb == Verb::leave || verb == Verb::evict; }
   void perform(const Step& step);
   bool may_link(std::size_t a, std::size_t b) const;
-  // Who was to go has gone; those who stay are to come together.
+  // Returns whether all requested departures are complete.
   bool is_settled() const;
-  // After the end: who has gone is out of service, and shows nothing that was written elsewhere
-  // since.
+  // Checks at the end that departed nodes are out of service and have received no later writes.
   void check() const;
 
  private:
@@ -35,13 +33,13 @@ class Membership {
   World& world_;
   Network& network_;
   std::vector<std::unique_ptr<Node>>& nodes_;
-  std::set<std::size_t> evictors_;  // stay, so that they are heard
+  std::set<std::size_t> evictors_;  // They stay, so that their evictions spread.
   struct Going {
     Verb how;
     std::size_t by;
   };
-  std::map<std::size_t, Going> going_;            // who is to go
-  std::map<std::size_t, std::uint64_t> gone_us_;  // when it was over
+  std::map<std::size_t, Going> going_;            // Requested departures, by node.
+  std::map<std::size_t, std::uint64_t> gone_us_;  // When each departure was complete.
 };
 
 }  // namespace syncline::sim

@@ -8,9 +8,9 @@
 
 namespace syncline::sim {
 
-// The links between nodes, with the promises of node/link/transport.h and no others: messages of
-// one lane arrive whole, once and in order while the link is up; lanes overtake each other; what is
-// in flight when a link goes down is lost, whether the sender knows or not.
+// Simulates the links, with exactly the guarantees of node/link/transport.h. Messages of one lane
+// arrive whole, once and in order. Lanes overtake each other. Messages in flight are lost when a
+// link breaks.
 class Network {
  public:
   class User {
@@ -25,7 +25,7 @@ class Network {
   };
   Network(World& world, std::size_t nodes, User& user);
 
-  // False: not taken, as Transport::send().
+  // Returns false if the message is not accepted, like Transport::send().
   bool send(std::size_t from, std::size_t to, Lane lane, Bytes message);
   void block(std::size_t from, std::size_t to);  // one way; both sides notice after some seconds
   void mend(std::size_t a, std::size_t b);
@@ -34,12 +34,13 @@ class Network {
   void node_up(std::size_t node);
   void node_down(std::size_t node);
   void heal();
+  // Returns whether either side believes that the link is up.
   bool is_linked(std::size_t a, std::size_t b) {
     return session(a, b) % 2 == 1 || way(a, b).up || way(b, a).up;
-  }  // as either believes
+  }
   bool passes(std::size_t a, std::size_t b) { return !way(a, b).blocked && !way(b, a).blocked; }
-  bool carries_contents() const;  // of what was asked for a while ago: a slow line is longer than
-                                  // any pause of the nodes
+  // Returns whether file contents are in flight. On a slow link that outlasts all nodes' timers.
+  bool carries_contents() const;
   std::size_t queued_bytes_max() const { return queued_bytes_max_; }
 
  private:

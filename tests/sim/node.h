@@ -19,20 +19,19 @@ namespace syncline::sim {
 NodeId node_id(std::size_t number);
 Folder::Identity folder_identity();  // of every node: one cluster
 
-// One machine: a disk, a clock, applications, and (while it runs) the node's process: index, folder
-// and replica, put together as the real node does, but with simulated delays in place of threads.
+// One simulated machine: a disk, a clock, applications and, while it runs, the node's process. The
+// process has the real index, folder and replica. Simulated delays take the place of threads.
 class Node {
  public:
   Node(World& world, std::size_t number, Network& network);
   ~Node();
 
   void start();
-  // kill -9, or the loss of power, after `operations` more operations on the disk, or soon in any
-  // case.
+  // Kills the process, or cuts the power, after `operations` more disk operations or a short time.
   void crash(bool power, std::uint64_t operations);
-  // A backup of the machine at rest; nothing while an application has a file open.
+  // Saves an image of disk and index. Does nothing while an application has a file open.
   void take_image();
-  // The machine dies and starts again as it was in the image, its own or another machine's.
+  // These two restart the machine from its own image, or from an image of `other`.
   void return_to_image();
   void become_copy_of(Node& other);
   void run_application(const Step& step);
@@ -40,14 +39,14 @@ class Node {
   void feed(const Event& event);
   void resolve(const std::string& path, bool restore);
   void revert(const std::string& path);
-  // It sends and receives from now on, whatever it did before.
+  // Switches the folder to send and receive.
   void end_mode();
   FolderMode mode() const { return mode_; }
   void jump_clock(std::int64_t ms) { jump_ms_ += ms; }
   void lose_events(std::uint64_t ms);
   void disk_full(std::uint64_t ms);
   void disk_broken(std::uint64_t ms, const std::string& path);
-  // The file operation of that number from now on fails.
+  // Makes one file operation fail, `operations` from now.
   void glitch(std::uint64_t operations);
   using Whole = std::function<bool(const std::string& path, const State& state)>;
   void rot(const std::string& path, const Whole& is_elsewhere);
@@ -59,7 +58,7 @@ class Node {
   void rescan();
   void heal();
 
-  // Membership. Who is told: somebody has read that this node has left.
+  // Membership. set_told() records that another member has learned of this node's departure.
   void put_departure(const Departure& departure);
   std::optional<MemberState> departure() const;  // its own, as far as it knows
   bool lists(std::size_t peer) const;            // as a member; as it was when it last ran
@@ -70,34 +69,31 @@ class Node {
   void set_gone() { gone_ = true; }
   bool gone() const { return gone_; }
 
-  // The folder is not this node's any more: nobody looks at it, and it stays as it is. Then it is
-  // taken up again.
+  // Simulate `syncline folder remove` and `add`. The files stay on the disk in between.
   void give_up();
   void take_up();
   bool has_folder() const { return !given_up_; }
-  std::vector<std::string>
-  given_away();  // paths that belong to the node's user, and should to the site's
+  // Returns the paths that belong to the node's user, but should belong to the site's.
+  std::vector<std::string> given_away();
 
-  // Before it starts first: its folder gets what the other's has.
+  // Copies the other node's files. Call it before the first start.
   void inherit(Node& other);
   void pause();
   void unpause();
 
-  // Whether this node has what was written, shown or listed, or knows of the removal; also when it
-  // is down.
+  // Returns whether this node has `write` as a file, a conflict or a tombstone, even while down.
   bool knows(const Write& write) const;
-  bool has_heard_of(
-      const std::string& path) const;  // of more than a first version that is still to come
-  bool keeps(const Hash128& content) const {
-    return process_->folder->has_version(content);
-  }  // for a conflict
+  // Returns whether the node knows a version of `path`, other than a first one that is pending.
+  bool has_heard_of(const std::string& path) const;
+  // Returns whether the node keeps these bytes for a conflict.
+  bool keeps(const Hash128& content) const { return process_->folder->has_version(content); }
   bool powered() const { return powered_; }
   bool running() const { return process_ != nullptr; }
   bool linkable() const { return process_ != nullptr && process_->scanned; }
   bool begins_anew() const {
     return process_ != nullptr && process_->first_scans > 0;
   }  // after a pause, too
-  // Nothing is under way but gossip, as far as can be told from here.
+  // Returns whether the node has no work other than gossip.
   bool idle() const;
   std::uint64_t pending() const;
   bool has_conflict_bytes() const;  // of every open conflict
@@ -124,7 +120,7 @@ class Node {
   Replica& replica() { return *process_->replica; }
   Now now() const { return {world_.queue.now_us() / 1000, wall_ms()}; }
 
-  // Set by whoever asks: WaitOver and FindOver; and that the power has failed.
+  // Callbacks that the Simulator sets. `answered` receives WaitOver and FindOver.
   std::function<void(const Effect& effect)> answered;
   std::function<void()> on_power_loss;
   History::Known anyone_knows;                               // knows() of all nodes

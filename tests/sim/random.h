@@ -40,7 +40,7 @@ class Random {
   std::uint64_t state_;
 };
 
-// A number for a text, the same on every machine (FNV-1a).
+// Hashes `text` to the same number on every machine (FNV-1a).
 inline std::uint64_t text_number(std::string_view text) {
   std::uint64_t out = 0xcbf29ce484222325;
   for (const char c : text) out = (out ^ static_cast<unsigned char>(c)) * 0x100000001b3;

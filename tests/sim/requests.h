@@ -11,8 +11,8 @@
 
 namespace syncline::sim {
 
-// What upload handlers, readers and administrators ask of nodes: the barrier, fetch on miss, drain,
-// pause. Judges the answers by what the disks show, and by what applications did.
+// Sends the requests of upload handlers, readers and administrators: wait, fetch on miss, drain and
+// pause. Checks the answers against the disks and the History.
 class Requests {
  public:
   Requests(World& world, std::vector<std::unique_ptr<Node>>& nodes)
@@ -21,15 +21,15 @@ class Requests {
   static bool does(Verb verb);
   void perform(const Step& step);
   void answered(std::size_t node, const Effect& effect);  // WaitOver, FindOver
-  // The power of this node has failed; its disk is as it came out of that.
+  // Checks, right after a power loss, that the node still has what `wait --durable` confirmed.
   void check_durable(std::size_t node);
-  void heal();  // nobody is out of service any more
+  void heal();  // Ends all drains and pauses.
 
  private:
   struct Find {
     std::string path;
     std::uint64_t starts = 0;                            // of the node that was asked
-    std::vector<std::pair<std::size_t, State>> holders;  // whose disks had it at that time
+    std::vector<std::pair<std::size_t, State>> holders;  // The nodes that had the file then.
   };
   struct Wait {
     std::string path;

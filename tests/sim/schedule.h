@@ -90,8 +90,8 @@ struct Step {
   std::int64_t number = 0;  // SIZE, MS, MODE, OPS, PEER, N
 };
 
-// How the world behaves while the steps are carried out. All times are drawn evenly from 0 to the
-// maximum unless said otherwise.
+// The network, clocks and disks during a schedule. Times are drawn uniformly from 0 to their
+// maximum, unless stated otherwise.
 struct Conditions {
   std::uint64_t latency_us_min = 200,
                 latency_us_max = 1000;  // one way; drawn for each message, order kept within a lane
@@ -122,45 +122,44 @@ struct Schedule {
   std::size_t nodes = 3;
   Conditions conditions;
   std::vector<Step> steps;  // ascending by at_ms
-  bool strict = false;      // judge also what no disk had been asked to keep when power failed (not
-                            // part of the text)
+  // Treats the loss of unsynced writes after a power loss as a failure. Not part of the text form.
+  bool strict = false;
 };
 
-// Whether members pass contents on to each other: in every other schedule, where they are too large
-// for one message.
+// Returns whether members relay large files to each other. They do in every second schedule.
 inline bool relays_contents(const Schedule& schedule) { return schedule.seed % 2 == 1; }
 
 Schedule make_schedule(std::uint64_t seed);
-Schedule make_wide_schedule(
-    std::uint64_t seed);  // five to seven nodes and up to 30 steps, not three to five and 70
-// The same with what is rare besides: old images, copied machines, nodes that join, disks that can
-// do less, clocks years behind, slow links, errors of single files.
+// Has five to seven nodes and up to 30 steps, where make_schedule() has three to five and 70.
+Schedule make_wide_schedule(std::uint64_t seed);
+// Adds rare events: restored images, cloned machines, late joiners, disks without leases or
+// exchange, clocks that are years behind, slow links and errors on single files.
 Schedule make_rare_schedule(std::uint64_t seed);
-// The same with waits, reads of what is not there, and nodes and folders out of service.
+// Adds waits, fetches on miss, drains and pauses.
 Schedule make_requests_schedule(std::uint64_t seed);
-// The same with ignore rules, and nodes that only send or only receive.
+// Adds ignore rules, and send-only and receive-only nodes.
 Schedule make_held_schedule(std::uint64_t seed);
-constexpr std::int64_t kTextBytes =
-    400'001;  // files of this size are texts that differ in every line, and in little else
-// The same with files that travel as deltas, and are changed in part.
+// Files of this size are texts with a small difference in every line.
+constexpr std::int64_t kTextBytes = 400'001;
+// Adds large files that are edited in part and travel as deltas.
 Schedule make_large_schedule(std::uint64_t seed);
-// The same with files that rot, disks that fail now and then, and such without exchange.
+// Adds bit rot, sporadic disk errors and disks without exchange.
 Schedule make_bad_disk_schedule(std::uint64_t seed);
-// As make_schedule, with power that fails again and again.
+// Adds repeated power losses.
 Schedule make_outage_schedule(std::uint64_t seed);
-// Five to seven nodes, of which some leave, are evicted, or do without the folder for a while.
+// Has five to seven nodes. Some leave, are evicted, or remove the folder for a while.
 Schedule make_members_schedule(std::uint64_t seed);
-// Every kind of change, applied with a fault (Verb::crash or glitch) at each of its operations in
-// turn; `exchange`: the disk can do that.
+// Applies every kind of change with a fault (Verb::crash or glitch) at each operation in turn.
+// `exchange` says whether the disk can exchange two names.
 Schedule make_sweep_schedule(Verb fault, bool exchange);
-// The same without loss of power and without applications that write in the midst of an apply.
+// Removes power losses, and writes that race with an apply.
 Schedule make_fair(Schedule schedule);
-// The text of the ignore file that a step writes.
+// Returns the text of the ignore file for the operand of Verb::ignore.
 std::string rules_of(const std::string& word);
 std::string to_text(const Step& step);
 std::string to_text(const Schedule& schedule);
-// Lines as above; "nodes N", "seed N" and empty lines and # comments. Error::invalid names the
-// line.
+// Parses steps, "nodes N", "seed N", "set CONDITION N", empty lines and # comments. Error::invalid
+// names the bad line.
 Result<Schedule> parse_schedule(std::string_view text);
 
 }  // namespace syncline::sim

@@ -16,9 +16,8 @@ struct Outcome {
   std::vector<std::string> trace;  // if asked for
 };
 
-// A cluster in one process, under one schedule: carries it out, then heals everything, waits for
-// the nodes to come together, and judges. Reads no clock and no random numbers but those of the
-// schedule's seed.
+// Runs a cluster in one process. It performs the schedule, ends all faults, waits for convergence
+// and runs the checkers. The outcome depends on nothing but the schedule.
 class Simulator : private Network::User {
  public:
   Simulator(const Schedule& schedule, bool trace);
@@ -39,9 +38,9 @@ class Simulator : private Network::User {
   void settle();
   void expect(const Step& step);
   bool together() const;
-  std::vector<Node*> members() const;  // those who have not gone
+  std::vector<Node*> members() const;  // Without departed nodes.
   void heal();
-  bool converge(std::uint64_t begin);  // from then on it has its time; false: it has run out
+  bool converge(std::uint64_t begin);  // Returns false on a timeout, counted from `begin`.
   void mend_rot();
   void heal_and_converge();
   void check_quiescence();
@@ -55,17 +54,17 @@ class Simulator : private Network::User {
   DotRegister dots_;
   DotRegister::Overwritten is_overwritten_;
   DebtRegister debts_;
-  std::vector<std::uint64_t> claims_checked_;  // of each node: for which of its starts
+  std::vector<std::uint64_t> claims_checked_;  // Per node, the last start that was checked.
   std::uint64_t stopped_us_ = 0;               // time that settles have taken out of the schedule
-  bool quiescent_ = false;                     // nothing but gossip may be said
-  bool bytes_gone_ = false;  // but for the search for what a loss of power has taken
+  bool quiescent_ = false;                     // Only gossip may be sent.
+  bool bytes_gone_ = false;  // Nodes may also search for bytes lost with the power.
 };
 
 Outcome simulate(const Schedule& schedule, bool trace = false);
-// Drops steps, and makes the conditions better, as long as the same checker still objects. `runs`
-// bounds the attempts.
+// Minimises a failing schedule: drops steps and eases the conditions while `checker` still fails.
+// Runs at most `runs` simulations.
 Schedule shrink(const Schedule& schedule, const std::string& checker, std::size_t runs);
-// What to print of a failure: violations, the shrunk schedule, the trace of it.
+// Describes a failure: the violations, the minimised schedule and its trace.
 std::string report(const Schedule& schedule, std::size_t shrink_runs = 400);
 
 }  // namespace syncline::sim

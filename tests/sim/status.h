@@ -6,11 +6,10 @@
 
 namespace syncline::sim {
 
-// What nodes tell administrators of themselves and of each other (`status`), judged by what the
-// nodes are. Whenever: no peer passes for having more than it has, no transfer for further than its
-// end.
+// Checks `status` against the real state, at any time: no peer is reported to have more than it
+// has, and no transfer is reported beyond its end.
 void check_status(World& world, const std::vector<std::unique_ptr<Node>>& nodes);
-// Once nothing moves any more: nobody is behind, nothing is on its way, no problem is left.
+// Checks `status` after convergence: no lag, no transfers and no problems.
 void check_quiet_status(World& world, const std::vector<std::unique_ptr<Node>>& nodes);
 
 }  // namespace syncline::sim

@@ -4,7 +4,7 @@
 #include "node/replica/events.h"
 #include "tests/sim/world.h"
 
-// One line for a trace, of what goes into a replica and what comes out.
+// Formats a replica's events and effects as one trace line each.
 namespace syncline::sim {
 
 std::string to_text(const Event& event, const World& world);

@@ -15,7 +15,7 @@ namespace syncline::sim {
 
 inline constexpr std::uint64_t kSecondUs = 1'000'000;
 
-// Simulated time, and what is to happen in it: in order of time, then of being planned.
+// The simulated clock and its timers. Timers for the same time run in the order they were set.
 class EventQueue {
  public:
   std::uint64_t now_us() const { return now_us_; }
@@ -60,22 +60,22 @@ struct Stats {
                 ambushes = 0, renames = 0, damaged = 0;
   std::uint64_t converged_us = 0;  // from the end of the schedule
   std::uint64_t writes = 0, conflicts = 0;
-  std::uint64_t losses =
-      0;  // of what had not been synced when power failed, though the disk had kept it
+  // Counts unsynced writes that were lost after a power loss, although the disk had kept them.
+  std::uint64_t losses = 0;
 };
 
-// What all parts of one simulation share.
+// The state that all parts of one simulation share.
 struct World {
   explicit World(const Schedule& s, bool tracing)
       : schedule(s), conditions(s.conditions), trace_on(tracing), hash_key(Key32{}) {}
 
   void trace(const std::string& line);
-  // What goes into it must not depend on anything but the schedule (DeterminismTest).
+  // Adds to the trace hash. The value may depend only on the schedule (DeterminismTest).
   void mix(std::uint64_t value) { trace_hash = (trace_hash ^ value) * 0x100000001b3; }
   void mix(std::string_view bytes);
   void violation(std::string checker, std::string text);
-  // Of what became of `write`: a loss where it need not have outlived a loss of power, unless the
-  // schedule is strict.
+  // Reports a violation about `write`. If a power loss excuses it and the schedule is not strict,
+  // it only counts in Stats::losses.
   void judge(const Write& write, std::string checker, std::string text);
 
   const Schedule& schedule;
