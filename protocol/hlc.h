@@ -5,18 +5,25 @@
 
 namespace syncline {
 
-// Hybrid logical clock value (Kulkarni et al., "Logical Physical Clocks", OPODIS 2014): 48 bits of
-// milliseconds since the Unix epoch, then a 16-bit counter, in one integer whose order is the
-// clock's order.
+// A hybrid logical clock value (Kulkarni et al., "Logical Physical Clocks", OPODIS 2014): 6 bits of
+// epoch, 42 bits of milliseconds since 1970 and a 16-bit counter, ordered as one integer.
+//
+// The epoch is our addition. A plain HLC never goes back, so one wrong clock would date all later
+// writes in the future. A new epoch lets the time start again at the present, and keeps the order.
 struct Hlc {
+  static constexpr std::uint8_t kMaxEpoch = 63;
+  static constexpr std::uint64_t kMaxMs = (std::uint64_t{1} << 42) - 1;  // in the year 2109
+
   std::uint64_t value = 0;
 
   auto operator<=>(const Hlc&) const = default;
-  std::uint64_t ms() const { return value >> 16; }
-  static Hlc at_ms(std::uint64_t ms) { return {ms << 16}; }
-  Hlc next() const {
-    return {value + 1};
-  }  // a full counter carries into the milliseconds: still greater
+  std::uint8_t epoch() const { return static_cast<std::uint8_t>(value >> 58); }
+  std::uint64_t ms() const { return (value >> 16) & kMaxMs; }
+  static Hlc at_ms(std::uint64_t ms, std::uint8_t epoch = 0) {
+    return {std::uint64_t{epoch} << 58 | std::min(ms, kMaxMs) << 16};
+  }
+  // Returns the least greater value. A full counter carries into the milliseconds.
+  Hlc next() const { return {value + 1}; }
 };
 
 // The clock of one node. Not thread-safe.
@@ -25,10 +32,10 @@ class HlcClock {
   explicit HlcClock(Hlc start = {}) : last_(start) {}
 
   void observe(Hlc seen) { last_ = std::max(last_, seen); }
-  // A time for a new version: above all that was ever observed or issued, and at least the physical
-  // time.
+  // Returns a time for a new version: above every time observed or issued, and at least
+  // `physical_ms`.
   Hlc tick(std::uint64_t physical_ms) {
-    return last_ = std::max(last_.next(), Hlc::at_ms(physical_ms));
+    return last_ = std::max(last_.next(), Hlc::at_ms(physical_ms, last_.epoch()));
   }
   Hlc last() const { return last_; }
 

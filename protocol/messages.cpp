@@ -15,7 +15,7 @@ namespace {
 
 void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor), w.u8(m.ready),
-      write(w, m.vector);
+      write(w, m.vector), w.varint(m.epoch);
 }
 void get(Reader& r, Hello& m) {
   m.version = static_cast<std::uint32_t>(r.count(UINT32_MAX));
@@ -24,6 +24,7 @@ void get(Reader& r, Hello& m) {
   m.actor = r.id<ActorId>();
   m.ready = r.u8() != 0;
   m.vector = read_vector(r, limits::vector_entries);
+  m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
 }
 
 void put(Writer& w, const Announce& m) { w.id(m.actor), w.u8(m.ready), write(w, m.vector); }

@@ -27,6 +27,7 @@ struct Hello {
   ActorId actor;       // the sender's own; zero until it has written something
   bool ready = false;  // caught up (see Announce)
   VersionVector vector;
+  std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
   bool operator==(const Hello&) const = default;
 };
 

@@ -30,7 +30,7 @@ void Replica::Impl::link_up(const NodeId& node) {
 void Replica::Impl::greet(const NodeId& node) {
   send(node, Lane::control,
        Hello{kProtocolVersion, options.name, now.wall_ms, own_seq > 0 ? options.actor : ActorId{},
-             fit, index.vector()});
+             fit, index.vector(), clock.last().epoch()});
 }
 
 void Replica::Impl::link_down(const NodeId& node) {
@@ -70,6 +70,7 @@ void Replica::Impl::received(const NodeId& node, const SharedBytes& bytes) {
 
 void Replica::Impl::on(Peer& peer, Hello& m) {
   peer.clock_ms = clock_ms({now.mono_ms, m.wall_ms});
+  clock.observe(Hlc::at_ms(0, m.epoch));
   if (peer.greeted) return;  // it has set its clock
   peer.greeted = true;
   peers_due_ms = std::min(peers_due_ms, peer.digest_at);
@@ -83,6 +84,7 @@ void Replica::Impl::on(Peer& peer, Hello& m) {
   peer.vector = peer.start_vector = std::move(m.vector);
   peer.clock_behind = now.wall_ms > m.wall_ms + limits::clock_ahead_ms;
   judge_clock();
+  leave_future();
   look_for_gaps(peer, true);
   if (!fetches.empty()) {
     for (auto& [hash, fetch] : fetches) {
@@ -122,7 +124,11 @@ void Replica::Impl::judge_clock() {
 // Clocks are set right while links stay up: the peers are told, and what was wrong is judged again.
 void Replica::Impl::tick_clock() {
   const std::int64_t ours = clock_ms(now);
-  if (std::abs(ours - told_clock_ms) > tuning::clock_step_ms) {
+  leave_future();
+  if (!restamping.empty()) restamp();
+  const bool new_epoch = clock.last().epoch() != epoch_start.epoch();
+  if (new_epoch) epoch_start = Hlc::at_ms(now.wall_ms, clock.last().epoch()), refused_until.clear();
+  if (new_epoch || std::abs(ours - told_clock_ms) > tuning::clock_step_ms) {
     told_clock_ms = ours;
     for (const auto& [node, peer] : links) greet(node);
   }
@@ -342,7 +348,8 @@ void Replica::Impl::on(Peer& peer, Need& m) {
     const std::uint64_t top = index.vector().get(wanted.actor);
     const bool pushed = wanted.actor == options.actor && peer.pushing &&
                         wanted.after >= peer.push_from && may_put_off(peer, wanted.after);
-    if (pushed || top <= wanted.after) {  // it is on its way already, or there is nothing
+    if (pushed || top <= wanted.after ||
+        restamping.contains(wanted.actor)) {  // it is on its way already, or there is nothing
       send(peer.node, Lane::small, Entries{wanted.actor, wanted.after, wanted.after, {}, {}});
       continue;
     }
@@ -379,16 +386,17 @@ void Replica::Impl::on(Peer& peer, Need& m) {
   }
 }
 
-// Of who has a clock far ahead of ours, no record may be: once it is in, everybody's clock follows
-// it. It is let in when that clock has been set right, as its writer cannot take it back: refused
-// for ever, it would hold up all that he writes after it.
+// Refuses records from the far future: one of them would drag every clock in the cluster with it.
+// Records of a past epoch drag nothing and lose to every new write, so a sound peer may send them.
 bool Replica::Impl::clock_acceptable(Peer& peer, const Entries& m) {
-  if (peer.clock_ms <= clock_ms(now) + static_cast<std::int64_t>(limits::clock_ahead_ms))
-    return true;
+  const bool sound =
+      peer.clock_ms <= clock_ms(now) + static_cast<std::int64_t>(limits::clock_ahead_ms);
   const std::uint64_t limit_ms = now.wall_ms + limits::clock_ahead_ms;
   for (const auto& item : m.items) {
     const Record* record = std::get_if<Record>(&item.entry);
-    if (!record || record->hlc.ms() <= limit_ms) continue;
+    if (!record) record = &std::get<Conflict>(item.entry).loser;
+    if (record->hlc.ms() <= limit_ms || (sound && record->hlc.epoch() < clock.last().epoch()))
+      continue;
     const std::uint64_t ahead = record->hlc.ms() - now.wall_ms;
     refused_until[m.actor] = now.mono_ms + tuning::refused_ms;
     gaps.erase(m.actor), streams.erase(m.actor);

@@ -41,7 +41,9 @@ struct Replica::Impl {
   Index& index;
   ReplicaOptions options;
   HlcClock clock;
-  Hlc saved_clock{};  // as the index has it
+  Hlc saved_clock{};                            // as the index has it
+  Hlc epoch_start{};                            // when this node entered its epoch
+  std::map<ActorId, std::uint64_t> restamping;  // our logs, and how far they are done
   Now now;
   std::uint64_t ticked_ms = 0;  // when tick() ran last: what is due by time is counted from there,
                                 // whoever else comes meanwhile
@@ -241,6 +243,10 @@ struct Replica::Impl {
   void take_claim(const Entries&m), settle_claims(), expire_claims(), save_claims(), load_claims();
   bool is_known_beyond(const ActorId& actor, std::uint64_t seq) const;
   bool clock_acceptable(Peer& peer, const Entries& m);
+
+  // epoch.cpp
+  void leave_future(), restamp();
+  Hlc past_time(std::uint64_t wall_ms) const;
 
   // pace.cpp
   void count_pushed(Peer&peer, std::size_t bytes), count_answered(Peer&peer, std::size_t bytes);

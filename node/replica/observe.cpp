@@ -491,7 +491,7 @@ void Replica::Impl::publish(FolderId folder, const Observation& o, const PathEnt
     record.hlc = above.next();
     clock.observe(record.hlc);
   } else if (at_start && written_ms > 0 && written_ms < now.wall_ms) {
-    record.hlc = std::max(above.next(), Hlc::at_ms(written_ms));
+    record.hlc = std::max(above.next(), past_time(written_ms));
     clock.observe(record.hlc);
   } else {
     record.hlc = planted(Fault::clock_behind_seen) ? Hlc::at_ms(now.wall_ms) : next_time(above);

@@ -511,7 +511,7 @@ void Replica::Impl::publish_leftover(const PathKey& key, const Observation& o, P
   if (at_its_time)
     record.hlc = changed_ms(o) == 0
                      ? next_time(above)
-                     : std::max(record.hlc, Hlc::at_ms(std::min(changed_ms(o), now.wall_ms)));
+                     : std::max(record.hlc, past_time(std::min(changed_ms(o), now.wall_ms)));
   clock.observe(record.hlc);
   stamp(record);
   keep_signature(o, entry);

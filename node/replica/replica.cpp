@@ -17,6 +17,7 @@ Replica::Impl::Impl(Index& i, ReplicaOptions o)
     Reader r(*saved);
     clock.observe({r.u64()});
     saved_clock = clock.last();
+    if (r.left() > 0) epoch_start = {r.u64()};
   }
   been_ready = index.meta(kBeenReady).has_value();
   load_intents();
@@ -132,7 +133,7 @@ void Replica::Impl::step(const Event& event, Now at, bool more) {
   if (clock.last() != saved_clock) {
     saved_clock = clock.last();
     Writer w;
-    w.u64(saved_clock.value);
+    w.u64(saved_clock.value), w.u64(epoch_start.value);
     index.put_meta("hlc", w.data());
   }
 }
@@ -192,7 +193,7 @@ std::uint64_t Replica::Impl::next_tick() const {
   due = std::min({due, retries.next_ms(), unread.next_ms()});
   const auto can_go_on = [this](FolderId folder) { return !stopped.contains(folder); };
   if (std::any_of(backlog.begin(), backlog.end(), can_go_on)) due = std::min(due, backlog_at_ms);
-  if (!sweeps.empty()) due = ticked_ms;
+  if (!sweeps.empty() || !restamping.empty()) due = ticked_ms;
   due = std::min({due, next_find_ms(), next_rename_ms()});
   if (recovering && heard_members && !recovery_waits) due = ticked_ms + 10;
   due = std::min(due, next_drain_ms());

@@ -94,5 +94,89 @@ TEST(ClockTest, WhatWasWrittenWithAClockAheadComesWhenItIsSet) {
   }
 }
 
+class WrongClockTest : public ::testing::Test {
+ protected:
+  static constexpr std::int64_t kYearMs = 365LL * 24 * 3600 * 1000;
+
+  void SetUp() override {
+    for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
+  }
+  void settle() {
+    for (int i = 0; i < 60; ++i) farm_.advance(500);
+  }
+  void set_all_clocks(std::int64_t ahead_ms) {
+    for (auto& machine : farm_.machines) machine.ahead_ms = ahead_ms;
+  }
+  Hlc time_of(std::size_t n, const std::string& path) {
+    return farm_.machines[n].index->get(1, path).value().live.value().hlc;
+  }
+  // Writes `path` on both sides of a cut. The first writer is the busier one, so that its counter
+  // would decide if the time stood still.
+  void expect_later_write_wins(const std::string& path) {
+    farm_.cut(0, 1), farm_.cut(0, 2);
+    for (const char* text : {"a", "b", "earlier"}) farm_.upload(1, path, text);
+    farm_.advance(2000);
+    farm_.upload(0, path, "later");
+    farm_.link(0, 1), farm_.link(0, 2);
+    settle();
+    for (std::size_t n = 0; n < 3; ++n) {
+      EXPECT_EQ(farm_.shown(n, path), "later") << n;
+      EXPECT_LE(time_of(n, path).ms(), farm_.now().wall_ms) << n;
+    }
+  }
+
+  Farm farm_{3, true};
+};
+
+TEST_F(WrongClockTest, UnpublishedVersionsAreStampedAnew) {
+  farm_.machines[0].ahead_ms = kYearMs;
+  farm_.upload(0, "x", "written alone");
+  farm_.machines[0].ahead_ms = 0;
+  farm_.restart(0);
+  farm_.feed(0, ScanFinished{1});
+  farm_.link_all();
+  settle();
+  EXPECT_EQ(farm_.shown(1, "x"), "written alone");
+  EXPECT_LE(time_of(1, "x").ms(), farm_.now().wall_ms);
+  expect_later_write_wins("y");
+}
+
+TEST_F(WrongClockTest, AClusterLeavesTheFuture) {
+  set_all_clocks(kYearMs);
+  farm_.link(0, 1);
+  farm_.upload(0, "x", "published in the future");
+  settle();
+  set_all_clocks(0);
+  farm_.link(0, 2), farm_.link(1, 2);
+  settle();
+  EXPECT_EQ(farm_.shown(2, "x"), "published in the future");
+  expect_later_write_wins("x");
+}
+
+TEST_F(WrongClockTest, ARecordFromTheFutureIsRefusedFromASoundPeer) {
+  farm_.link_all();
+  farm_.upload(1, "first", "bytes");
+  settle();
+  Record record = *farm_.machines[1].index->get(1, "first")->live;
+  record.path = "x";
+  record.hlc = Hlc::at_ms(farm_.now().wall_ms + kFarMs);
+  const std::uint64_t after = record.dot.seq++;
+  farm_.feed(0, Received{Farm::node(1),
+                         encode(Entries{record.dot.actor, after, after + 1, {{record, {}}}, {}})});
+  EXPECT_FALSE(farm_.machines[0].index->get(1, "x"));
+  EXPECT_FALSE(farm_.machines[0].replica->problems().empty());
+}
+
+TEST_F(WrongClockTest, AClockThatIsBehindBeginsNoEpoch) {
+  farm_.link_all();
+  farm_.upload(0, "x", "one");
+  farm_.machines[0].ahead_ms = -kYearMs;
+  settle();
+  farm_.upload(0, "x", "two");
+  settle();
+  EXPECT_EQ(farm_.shown(1, "x"), "two");
+  EXPECT_EQ(time_of(1, "x").epoch(), 0);
+}
+
 }  // namespace
 }  // namespace syncline::clock_cases
