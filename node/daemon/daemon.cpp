@@ -232,6 +232,8 @@ void Daemon::cycle() {
   check_leaves();
   check_verify();
   check_removals();
+  const auto for_all = [](const auto& wait) { return wait.second.for_all; };
+  transport_->set_urgent(!finds_.empty() || std::ranges::any_of(waits_, for_all));
   transport_->flush();
   const Now at = now();
   const std::uint64_t due = replica_->next_tick_ms();

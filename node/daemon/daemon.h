@@ -256,6 +256,7 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   struct PendingWait {
     ControlAnswer answer;
     Clock::time_point deadline;
+    bool for_all = false;
   };
   // Takes out those whose time is over, or all; the alarm is set for the rest, at `next` at the
   // latest.

@@ -296,7 +296,7 @@ void Daemon::start_wait(FolderId folder, const std::string& path, const WaitRequ
                                                              : WaitGoal::Who::count;
   const auto id = replica_->start_wait(folder, path, goal, now());
   if (!id) return answer(tl::unexpected(id.error()));
-  waits_[*id] = {std::move(answer), deadline};
+  waits_[*id] = {std::move(answer), deadline, goal.who == WaitGoal::Who::all};
   tell(Tick{});
   check_wait_deadlines();
 }

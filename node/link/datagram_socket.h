@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <vector>
 
 #include "node/link/datagram_address.h"
 
@@ -48,6 +49,17 @@ class DatagramSocket {
   virtual const Received*
   peek() = 0;  // nullptr: nothing was waiting; after that, look again only when woken()
   virtual void pop() = 0;
+
+  // An ICMP "port unreachable". Anybody can forge one.
+  struct Bounce {
+    Endpoint to;  // the destination of the datagram that bounced
+    Bytes head;   // its first bytes as the report quotes them, at most kBounceBytes
+  };
+  static constexpr std::size_t kBounceBytes = 16;
+  // Returns a bounded number of waiting reports. fd() stays readable until all are taken.
+  virtual std::vector<Bounce> take_bounces() = 0;
+  // Returns whether fd() is readable now.
+  virtual bool readable() const = 0;
 
   // Makes fd() readable at that time, or already at an earlier one asked for before, if it has come
   // or is near.

@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <linux/errqueue.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
+#include <poll.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
@@ -47,6 +49,28 @@ bool set(int fd, int level, int name, int value) {
   return setsockopt(fd, level, name, &value, sizeof value) == 0;
 }
 
+// Runs a send or receive call. With IP_RECVERR, an ICMP error about one peer fails the next call on
+// the socket, whichever peer that call is for. So a failed call is repeated.
+template <class Call>
+auto retrying(Call call) {
+  constexpr int max_attempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    const auto result = call();
+    if (result >= 0 || errno == EAGAIN || errno == ENOBUFS || attempt == max_attempts)
+      return result;
+  }
+}
+
+bool is_port_unreachable(msghdr& report) {
+  for (cmsghdr* c = CMSG_FIRSTHDR(&report); c; c = CMSG_NXTHDR(&report, c)) {
+    if (c->cmsg_type != (c->cmsg_level == IPPROTO_IP ? IP_RECVERR : IPV6_RECVERR)) continue;
+    sock_extended_err error;
+    std::memcpy(&error, CMSG_DATA(c), sizeof error);
+    return error.ee_errno == ECONNREFUSED;
+  }
+  return false;
+}
+
 void set_buffers(int fd) {
 #ifdef SO_RCVBUFFORCE
   if (!set(fd, SOL_SOCKET, SO_RCVBUFFORCE, kBufferBytes))
@@ -88,6 +112,8 @@ class PosixSocket final : public DatagramSocket {
   void pop() override { received_.bytes = {}; }
   void wake_at(std::chrono::steady_clock::time_point time) override;
   void woken() override;
+  std::vector<Bounce> take_bounces() override;
+  bool readable() const override;
 
  private:
   struct Incoming {
@@ -135,6 +161,8 @@ PosixSocket::PosixSocket(Fd socket, Fd epoll, Fd timer, int family, const Option
       in_(kReceiveMessages * kReceiveBytes) {
   const int fd = fd_;
   set_buffers(fd);
+  set(fd, IPPROTO_IP, IP_RECVERR, 1);
+  if (family == AF_INET6) set(fd, IPPROTO_IPV6, IPV6_RECVERR, 1);
   if (options.batches) {
 #ifdef UDP_SEGMENT
     int probe = 0;
@@ -162,8 +190,10 @@ bool PosixSocket::send_whole(const Endpoint& to, std::span<const std::uint8_t> d
   sockaddr_storage address;
   const socklen_t size = to_sockaddr(to, family_, address);
   allow_fragments(false);
-  const auto sent = sendto(fd_, datagram.data(), datagram.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
-                           reinterpret_cast<sockaddr*>(&address), size);
+  const auto sent = retrying([&] {
+    return sendto(fd_, datagram.data(), datagram.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
+                  reinterpret_cast<sockaddr*>(&address), size);
+  });
   const int error = errno;
   allow_fragments(true);
   return sent >= 0 || error != EMSGSIZE;  // else as good as lost
@@ -188,6 +218,33 @@ void PosixSocket::woken() {
   if (wake_at_ && *wake_at_ <= std::chrono::steady_clock::now() &&
       read(timer_.get(), &times, sizeof times) == static_cast<ssize_t>(sizeof times))
     wake_at_.reset();
+}
+
+bool PosixSocket::readable() const {
+  pollfd wanted{fd(), POLLIN, 0};
+  return poll(&wanted, 1, 0) > 0;
+}
+
+std::vector<DatagramSocket::Bounce> PosixSocket::take_bounces() {
+  constexpr int max_reports = 64;
+  std::vector<Bounce> bounces;
+  for (int n = 0; n < max_reports; ++n) {
+    sockaddr_storage address{};
+    std::array<char, kBounceBytes> head;
+    alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(sock_extended_err) + sizeof address)>
+        control;
+    iovec part{head.data(), head.size()};
+    msghdr report{};
+    report.msg_name = &address, report.msg_namelen = sizeof address;
+    report.msg_iov = &part, report.msg_iovlen = 1;
+    report.msg_control = control.data(), report.msg_controllen = control.size();
+    const auto size = recvmsg(fd_, &report, MSG_ERRQUEUE | MSG_DONTWAIT);
+    if (size < 0) break;
+    const auto to = from_sockaddr(reinterpret_cast<const sockaddr&>(address));
+    if (to && is_port_unreachable(report))
+      bounces.push_back({*to, Bytes(head.data(), static_cast<std::size_t>(size))});
+  }
+  return bounces;
 }
 
 Endpoint PosixSocket::local() const {
@@ -260,10 +317,8 @@ std::size_t PosixSocket::send_runs(std::size_t from, Sent& outcome) {
     }
 #endif
   }
-  int sent = 0;
-  do {
-    sent = sendmmsg(fd_, messages.data(), options_.batches ? count : 1, MSG_NOSIGNAL);
-  } while (sent < 0 && errno == EINTR);
+  const int sent = retrying(
+      [&] { return sendmmsg(fd_, messages.data(), options_.batches ? count : 1, MSG_NOSIGNAL); });
   if (sent > 0) return static_cast<std::size_t>(sent);
   outcome = failed_run(runs_[from], errno);
   return outcome == Sent::yes ? 1 : 0;
@@ -272,8 +327,8 @@ std::size_t PosixSocket::send_runs(std::size_t from, Sent& outcome) {
 // What to make of the first run, which the kernel did not take. Sent::yes: lost like any datagram
 // (no route, no permission).
 PosixSocket::Sent PosixSocket::failed_run(const Run& run, int error) {
-  if (error == EAGAIN || error == EWOULDBLOCK || error == ENOBUFS) return Sent::full;
-  if (run.count == 1) return Sent::yes;
+  if (error == EAGAIN) return Sent::full;
+  if (run.count == 1 || error == ENOBUFS) return Sent::yes;  // ENOBUFS: the device dropped it
   if (error == EIO)
     segments_ = false;  // the device cannot checksum: never try again. Anything else is this
                         // route's, or this moment's
@@ -285,10 +340,11 @@ bool PosixSocket::send_split(Run& run) {
   const socklen_t to_size = to_sockaddr(run.to, family_, to);
   while (run.count > 0) {
     const std::size_t size = std::min(run.segment, run.bytes);
-    const auto sent = sendto(fd_, out_.data() + run.begin, size, MSG_NOSIGNAL,
-                             reinterpret_cast<sockaddr*>(&to), to_size);
-    if (sent < 0 && errno == EINTR) continue;
-    if (sent < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == ENOBUFS)) return false;
+    const auto sent = retrying([&] {
+      return sendto(fd_, out_.data() + run.begin, size, MSG_NOSIGNAL,
+                    reinterpret_cast<sockaddr*>(&to), to_size);
+    });
+    if (sent < 0 && errno == EAGAIN) return false;
     run.begin += size;
     run.bytes -= size;
     --run.count;
@@ -335,11 +391,10 @@ bool PosixSocket::refill() {
     header.msg_control = incoming_[i].control.bytes.data();
     header.msg_controllen = incoming_[i].control.bytes.size();
   }
-  int got = 0;
-  do {
-    got = recvmmsg(fd_, messages.data(), options_.batches ? kReceiveMessages : 1, MSG_DONTWAIT,
-                   nullptr);
-  } while (got < 0 && errno == EINTR);
+  const int got = retrying([&] {
+    return recvmmsg(fd_, messages.data(), options_.batches ? kReceiveMessages : 1, MSG_DONTWAIT,
+                    nullptr);
+  });
   incoming_at_ = incoming_end_ = 0;
   drained_ = got <= 0;
   if (drained_) return false;

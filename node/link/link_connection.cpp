@@ -119,6 +119,7 @@ void LinkConnection::enet_send(std::span<const BytesView> pieces) {
   }
   if (!pieces.empty()) fetch_next(pieces.back());
   const std::size_t sealed = channel_.seal(room, size);
+  std::memcpy(sent_head_.data(), room.data(), sent_head_.size());
   owner_.socket().commit(identity_.remote, sealed);
   sent_bytes_ += sealed;
 }
@@ -139,6 +140,7 @@ void LinkConnection::heard(const Endpoint& from, std::size_t bytes,
                            const SecureChannel::Opened& opened) {
   confirmed_ = true;
   last_heard_ = now_;
+  detector_.heard();
   unanswered_since_ = Clock::time_point::max();
   received_bytes_ += bytes;
   if (opened.newest)
@@ -163,6 +165,30 @@ void LinkConnection::service(Clock::time_point now) {
   channel_.tick(to_ms(now));
   if (probes_ && up_ && !over()) watch_lanes(), probe_path();
   set_due(now);
+}
+
+// The receiver index is random: a forger who cannot see the link's datagrams must guess 32 bits.
+void LinkConnection::bounced(const DatagramSocket::Bounce& bounce) {
+  const BytesView head(sent_head_.data(), sent_head_.size());
+  if (bounce.to == remote() && bounce.head.starts_with(head)) detector_.report_port_closed();
+}
+
+void LinkConnection::watch_peer(bool urgent, Clock::time_point now) {
+  if (up_ && identity_.role == Role::member) detector_.expect_answer(urgent || !enet_->idle(), now);
+}
+
+void LinkConnection::check_peer(bool urgent, Clock::time_point now) {
+  if (over()) return;
+  switch (detector_.check(now, std::chrono::microseconds(rtt_us()), urgent)) {
+    case FailureDetector::Verdict::wait:
+      return;
+    case FailureDetector::Verdict::ping:
+      return ping();
+    case FailureDetector::Verdict::port_closed:
+      return end(LinkEnd::none, "its port is closed; is synclined running there?", now);
+    case FailureDetector::Verdict::timed_out:
+      return end(LinkEnd::none, "no answer to pings while a request was waiting", now);
+  }
 }
 
 void LinkConnection::peer_closed(std::uint32_t code) {

@@ -1,10 +1,12 @@
 #pragma once
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <string>
 
 #include "node/link/datagram_socket.h"
 #include "node/link/enet_link.h"
+#include "node/link/failure_detector.h"
 #include "node/link/link_lane.h"
 #include "node/link/link_rate.h"
 #include "node/link/link_window.h"
@@ -119,6 +121,15 @@ class LinkConnection final : private EnetWire {
   // When service() must be called even if no datagram comes.
   Clock::time_point due() const { return due_; }
 
+  // Failure detection. `urgent`: see Transport::set_urgent().
+  // Takes the report as a hint if it quotes a datagram of this link.
+  void bounced(const DatagramSocket::Bounce& bounce);
+  // Starts or stops counting the peer's silence. Call after pump().
+  void watch_peer(bool urgent, Clock::time_point now);
+  // Pings a silent peer, or ends the link. Call at peer_check_due(), after reading the socket.
+  void check_peer(bool urgent, Clock::time_point now);
+  Clock::time_point peer_check_due() const { return detector_.due(); }
+
  private:
   LinkConnection(const Identity& identity, const HandshakeDone& done, const Tuning& tuning,
                  LinkOwner& owner, std::size_t datagram_bytes, Clock::time_point now);
@@ -136,6 +147,7 @@ class LinkConnection final : private EnetWire {
   static bool is_beside(std::uint8_t first_byte);  // of a content: not ENet's
   void watch_lanes();
   void probe_path();
+  void ping();
   std::size_t seal_beside(std::span<std::uint8_t> room, std::uint8_t kind, std::size_t probed,
                           std::size_t datagram_bytes);
   void take_beside(BytesView content);
@@ -158,6 +170,8 @@ class LinkConnection final : private EnetWire {
   std::array<bool, kLanes> refused_{};
   LinkWindow window_;
   PathMtu mtu_;
+  FailureDetector detector_;
+  std::array<char, 5> sent_head_{};  // type and receiver index of the last datagram sent
   struct Delivery {
     std::uint64_t bytes = 0;
     Clock::time_point since{};

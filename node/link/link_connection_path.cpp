@@ -57,6 +57,13 @@ void LinkConnection::probe_path() {
   }
 }
 
+// Sends the shortest possible probe, which the peer answers at once.
+void LinkConnection::ping() {
+  constexpr std::size_t bytes = kSealBytes + kBesideBytes;
+  if (channel_.can_send())
+    owner_.socket().commit(remote(), seal_beside(owner_.socket().reserve(), kProbe, bytes, bytes));
+}
+
 // Writes a whole datagram of our own, filled up with zeros. Returns its size.
 std::size_t LinkConnection::seal_beside(std::span<std::uint8_t> room, std::uint8_t kind,
                                         std::size_t probed, std::size_t datagram_bytes) {

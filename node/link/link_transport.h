@@ -10,6 +10,7 @@
 
 #include "node/link/link_connection.h"
 #include "node/link/link_dialler.h"
+#include "node/link/stall_guard.h"
 #include "node/link/transport.h"
 #include "protocol/crypto/handshake_gate.h"
 
@@ -51,6 +52,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   int fd() const override { return socket_->fd(); }
   Clock::time_point service(Clock::time_point now) override;
   void flush() override;
+  void set_urgent(bool urgent) override { urgent_ = urgent; }
 
  private:
   using Id = std::uint64_t;  // of a connection; a join link's is its JoinLinkId
@@ -110,6 +112,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   void receive();
   void serve(Id id);
   void run_timers();
+  bool send_heartbeats();
   void check_age(LinkConnection& link);
   void pump_all(bool tell);
   void pump_in_turns();
@@ -184,6 +187,10 @@ class LinkTransport final : public Transport, private LinkOwner {
   Clock::time_point now_{};
   Clock::time_point
       promised_{};  // when service() asked to be called again at the latest, or was called
+  bool urgent_ = false;
+  // Guards the socket and the connections against guard_. Recursive, because handlers call back.
+  mutable std::recursive_mutex mutex_;
+  std::optional<StallGuard> guard_{std::in_place, mutex_, [this] { return send_heartbeats(); }};
 };
 
 }  // namespace syncline

@@ -50,6 +50,7 @@ LinkTransport::LinkTransport(const Options& options, const Tuning& tuning,
       cookies_(options.keys.public_key, fill_random) {}
 
 LinkTransport::~LinkTransport() {
+  guard_.reset();
   const auto now = moment();
   for (auto& [id, slot] : slots_) slot.link->end(LinkEnd::stopping, "stopping", now);
   socket_->flush();
@@ -62,6 +63,7 @@ static std::vector<std::string> called_at(const LinkPeer& peer) {
 }
 
 void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
+  const std::lock_guard lock(mutex_);
   const auto now = moment();
   std::unordered_map<NodeId, const LinkPeer*> wanted;
   for (const LinkPeer& peer : peers)
@@ -100,6 +102,7 @@ void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
 }
 
 bool LinkTransport::send(const NodeId& peer, Lane lane, const SharedParts& message) {
+  const std::lock_guard lock(mutex_);
   LinkConnection* link = link_to(peer);
   if (!link) return false;
   const bool taken = link->push(lane, message, moment());
@@ -108,6 +111,7 @@ bool LinkTransport::send(const NodeId& peer, Lane lane, const SharedParts& messa
 }
 
 void LinkTransport::set_upload_rate(std::uint64_t bytes_per_second) {
+  const std::lock_guard lock(mutex_);
   rate_.set(bytes_per_second, moment());
   socket_->wake_at(moment());  // what waits for the old rate
 }
@@ -118,6 +122,7 @@ std::size_t LinkTransport::queued_bytes(const NodeId& peer, Lane lane) const {
 }
 
 LinkStats LinkTransport::stats(const NodeId& peer) const {
+  const std::lock_guard lock(mutex_);
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return {};
   LinkStats out = found->second.past;
@@ -133,6 +138,7 @@ LinkStats LinkTransport::stats(const NodeId& peer) const {
 }
 
 JoinLinkId LinkTransport::join(const JoinTarget& target) {
+  const std::lock_guard lock(mutex_);
   constexpr std::chrono::seconds kPatience{10};
   const Id id = next_id_++;
   const auto now = moment();
@@ -142,12 +148,14 @@ JoinLinkId LinkTransport::join(const JoinTarget& target) {
 }
 
 bool LinkTransport::join_send(JoinLinkId link, BytesView message) {
+  const std::lock_guard lock(mutex_);
   LinkConnection* found = live(link);
   return found && found->identity().role != LinkConnection::Role::member &&
          found->push(Lane::control, {Bytes(message)}, moment());
 }
 
 void LinkTransport::join_close(JoinLinkId link) {
+  const std::lock_guard lock(mutex_);
   if (joining_.contains(link)) return close_join(link, "closed");
   LinkConnection* found = live(link);
   if (found && found->identity().role != LinkConnection::Role::member) found->finish();
@@ -155,6 +163,7 @@ void LinkTransport::join_close(JoinLinkId link) {
 }
 
 void LinkTransport::flush() {
+  const std::lock_guard lock(mutex_);
   set_time(moment());
   pump_all(false);
   socket_->wake_at(promised_ = next_time(socket_->flush()));

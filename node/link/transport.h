@@ -110,6 +110,9 @@ class Transport {
   // What the small and the bulk lanes of all links together may send, bytes a second; 0: no limit.
   // Control is never held back.
   virtual void set_upload_rate(std::uint64_t bytes_per_second) = 0;
+  // Says whether a client is waiting for an answer from every member. While one is, a silent peer
+  // loses its link within a second instead of 4 to 9 seconds. Takes effect at the next flush().
+  virtual void set_urgent(bool urgent) = 0;
   // Accepted by send() and not yet handed to the network.
   virtual std::size_t queued_bytes(const NodeId& peer, Lane lane) const = 0;
   virtual LinkStats stats(const NodeId& peer) const = 0;

@@ -25,9 +25,13 @@ constexpr milliseconds kReconnect{50};
 }  // namespace
 
 Clock::time_point LinkTransport::service(Clock::time_point now) {
+  const std::lock_guard lock(mutex_);
+  guard_->progress();
   set_time(now);
   budget_ = kBudget;
   socket_->woken();
+  for (const DatagramSocket::Bounce& bounce : socket_->take_bounces())
+    for (auto& [id, slot] : slots_) slot.link->bounced(bounce);
   receive();
   run_timers();
   renew_keys();
@@ -123,10 +127,20 @@ void LinkTransport::run_timers() {
   std::vector<Id> due;
   for (auto& [id, slot] : slots_) {
     check_age(*slot.link);
+    if (budget_ > 0) slot.link->check_peer(urgent_, now_);  // else its answer may still be unread
     if (!slot.link->over() && slot.link->due() <= now_) due.push_back(id);
   }
   for (Id id : due)
     if (live(id)) serve(id);
+}
+
+// Runs on the StallGuard's thread. Returns false if no work is waiting for service().
+bool LinkTransport::send_heartbeats() {
+  if (!socket_->readable()) return false;
+  for (auto& [id, slot] : slots_)
+    if (slot.link->up() && !slot.link->over()) slot.link->keep_alive();
+  socket_->flush();
+  return true;
 }
 
 void LinkTransport::check_age(LinkConnection& link) {
@@ -148,6 +162,7 @@ void LinkTransport::pump_all(bool tell) {
     pump_in_turns();
   else
     for (auto& [id, slot] : slots_) slot.link->pump(now_);
+  for (auto& [id, slot] : slots_) slot.link->watch_peer(urgent_, now_);
   if (!tell) return;
   std::vector<Id> ids;
   for (auto& [id, slot] : slots_) ids.push_back(id);
@@ -207,7 +222,7 @@ Clock::time_point LinkTransport::next_time(bool flushed) {
   if (!flushed) next = now_ + milliseconds(1);
   for (auto& [id, slot] : slots_) {
     const LinkConnection& link = *slot.link;
-    next = std::min({next, link.due(), link.last_heard() + kSilence});
+    next = std::min({next, link.due(), link.peer_check_due(), link.last_heard() + kSilence});
     if (link.up() && link.unanswered_since() != Clock::time_point::max())
       next = std::min(next, link.unanswered_since() + kUnanswered);
     if (!link.confirmed()) next = std::min(next, link.born() + kUnproven);

@@ -36,7 +36,10 @@ void Replica::Impl::greet(const NodeId& node) {
 void Replica::Impl::link_down(const NodeId& node) {
   const auto link = links.find(node);
   if (link == links.end()) return;
-  if (link->second.ready) not_ready_any_more(node);
+  // A member without a link cannot confirm anything. Waits allow only for a link being replaced.
+  constexpr std::uint64_t relink_ms = 200;
+  std::uint64_t& counts_until = leaving_until[node];
+  if (link->second.ready || counts_until > now.mono_ms) counts_until = now.mono_ms + relink_ms;
   links.erase(link);
   linked_known.reset();
   choose_near();

@@ -388,18 +388,18 @@ TEST_F(CutOff, who_is_evicted_counts_no_more_after_a_thousand_others) {
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;  // one of two
 }
 
-TEST_F(CutOff, wait_counts_who_was_ready_a_moment_ago) {
+TEST_F(CutOff, wait_gives_an_unlinked_member_only_the_time_to_reconnect) {
   start();
   farm_.cut(0, 1), farm_.cut(1, 2);
   farm_.upload(0, "a", "x");
   farm_.run();
   const auto wait = replica(0).start_wait(1, "a", {}, farm_.now());
   ASSERT_TRUE(wait) << wait.error().message;
-  farm_.advance(2'000);
+  farm_.advance(100);
   WaitView view = replica(0).wait_state(*wait);
-  EXPECT_FALSE(view.over) << "a balancer may still send readers to the second";
+  EXPECT_FALSE(view.over) << "a new link may be replacing the old one";
   EXPECT_THAT(view.lacking, ElementsAre(farm_.node(1)));
-  farm_.advance(1'600);
+  farm_.advance(150);
   view = replica(0).wait_state(*wait);
   EXPECT_TRUE(view.done);
   EXPECT_THAT(view.absent, ElementsAre(farm_.node(1)));
