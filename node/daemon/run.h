@@ -7,8 +7,8 @@ struct RunOptions {
   std::string home;  // absolute
 };
 
-// `synclined run`: runs the node of this home until SIGTERM or SIGINT. Returns the exit status: 0
-// asked to stop, 1 refused or failed with one line on standard error.
+// Runs the node until SIGTERM or SIGINT, and returns 0. On failure, prints one line to standard
+// error and returns 1.
 int run_node(const RunOptions& options);
 
 }  // namespace syncline

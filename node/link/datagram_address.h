@@ -22,24 +22,23 @@ struct Endpoint {
   bool is_v4() const;
   bool is_loopback() const;
   bool is_any() const;  // 0.0.0.0 or ::
-  // What one host has only one of, for rate limits: the IPv4 address or the IPv6 /64.
+  // Returns the key for per-host rate limits: the IPv4 address or the IPv6 /64.
   Bytes rate_source() const;
-  Bytes key() const;  // every bit that tells two endpoints apart
+  Bytes key() const;  // a unique encoding of the endpoint
 };
 
 std::string to_string(const Endpoint& endpoint);  // "1.2.3.4:5" or "[2001:db8::1]:5"
 
-// "HOST:PORT" or "[V6]:PORT"; an empty host or "*" means every address. Error: one line naming
-// `text`.
+// A parsed "HOST:PORT" or "[V6]:PORT". An empty host or "*" means every address.
 struct HostPort {
   std::string host;
   std::uint16_t port = 0;
 };
 Result<HostPort> parse_host_port(const std::string& text);
 
-// nullopt: a host name, not a number. Never blocks.
+// Returns nullopt if the host is a name rather than an IP address. Never blocks.
 std::optional<Endpoint> numeric_endpoint(const HostPort& address);
-// Asks the system's resolver, which may block for many seconds. At most limits::resolved_addresses.
+// Returns at most limits::resolved_addresses from the system's resolver. May block for seconds.
 Result<std::vector<Endpoint>> resolve(const HostPort& address);
 
 }  // namespace syncline

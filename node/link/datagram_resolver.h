@@ -10,18 +10,16 @@
 
 namespace syncline {
 
-// Host names to addresses without blocking the thread that asks. A number is answered at once; a
-// name by a thread of its own, which outlives the resolver if the system's resolver hangs. One
-// thread asks.
+// Resolves host names without blocking. Each query has its own thread, which outlives the resolver
+// if DNS hangs. IP addresses are answered at once. Not thread-safe.
 class Resolver {
  public:
   using LookUp = std::function<Result<std::vector<Endpoint>>(const HostPort&)>;
   explicit Resolver(LookUp look_up = resolve) : look_up_(std::move(look_up)) {}
 
-  // nullopt: not known yet, ask again later. At most limits::resolver_queries names are looked up
-  // at once.
+  // Returns nullopt until the answer is ready. At most limits::resolver_queries run at once.
   std::optional<Result<std::vector<Endpoint>>> ask(const std::string& address);
-  // Nobody will ask for it any more; what was found out by then would be old when somebody does.
+  // Drops the query, so that a later ask() gets no stale answer.
   void forget(const std::string& address) { queries_.erase(address); }
 
  private:
@@ -29,8 +27,9 @@ class Resolver {
   void start(const std::shared_ptr<Query>& query, const HostPort& host);
   const LookUp look_up_;
   std::map<std::string, std::shared_ptr<Query>> queries_;
+  // The number of running threads, including those of dropped queries.
   const std::shared_ptr<std::atomic<std::size_t>> threads_ =
-      std::make_shared<std::atomic<std::size_t>>(0);  // forgotten ones, too
+      std::make_shared<std::atomic<std::size_t>>(0);
 };
 
 }  // namespace syncline

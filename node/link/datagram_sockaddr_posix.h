@@ -6,11 +6,11 @@
 
 #include "node/link/datagram_address.h"
 
-// Between our addresses and the system's; for the *_posix.cpp files only.
+// Converts between Endpoint and sockaddr. Only for *_posix.cpp files.
 namespace syncline {
 
-std::optional<Endpoint> from_sockaddr(const sockaddr& address);  // nullopt: neither IPv4 nor IPv6
-// For a socket of `family`. 0: an IPv6 address on an IPv4 socket.
+std::optional<Endpoint> from_sockaddr(const sockaddr& address);  // nullopt unless IPv4 or IPv6
+// Fills `out` for a socket of `family`. Returns its length, or 0 for IPv6 on an IPv4 socket.
 socklen_t to_sockaddr(const Endpoint& endpoint, int family, sockaddr_storage& out);
 
 }  // namespace syncline

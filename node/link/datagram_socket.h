@@ -9,45 +9,40 @@
 
 namespace syncline {
 
-// One non-blocking UDP socket that sends and receives in batches: one system call carries dozens of
-// datagrams where the kernel can (UDP_SEGMENT, UDP_GRO, sendmmsg, recvmmsg), and everything works,
-// slower, where it cannot. One thread. What the kernel does not take is dropped, as the network
-// would.
+// A non-blocking UDP socket. It batches datagrams where the kernel can (UDP_SEGMENT, UDP_GRO,
+// sendmmsg, recvmmsg). Datagrams that the kernel rejects are dropped. Not thread-safe.
 class DatagramSocket {
  public:
-  static constexpr std::size_t kDatagramBytes =
-      4352;  // the longest that is sent; what comes may be longer
+  static constexpr std::size_t kDatagramBytes = 4352;  // the limit for sending only
 
   struct Options {
-    bool batches = true;  // false: one system call a datagram, the plain path (tests)
+    bool batches = true;  // tests turn this off to get one system call per datagram
   };
-  // Error: not an address of this host, in use, or no permission: one line naming `listen`.
+  // Fails if the address is not local, in use or forbidden. The message names `listen`.
   static Result<std::unique_ptr<DatagramSocket>> bind(const HostPort& listen,
                                                       const Options& options);
   virtual ~DatagramSocket() = default;
 
-  // Readable when a datagram waits or the time of wake_at() has come.
+  // Becomes readable when a datagram or bounce waits, or at the time given to wake_at().
   virtual int fd() const = 0;
   virtual Endpoint local() const = 0;
-  virtual bool can_reach(
-      const Endpoint& to) const = 0;  // false: an IPv6 address from an IPv4 socket
+  virtual bool can_reach(const Endpoint& to) const = 0;  // false for IPv6 from an IPv4 socket
 
-  // Room for one datagram of up to kDatagramBytes, to be filled and committed before the next call.
+  // Returns a buffer of kDatagramBytes. Fill it and commit() before any other call.
   virtual std::span<std::uint8_t> reserve() = 0;
   virtual void commit(const Endpoint& to, std::size_t size) = 0;
-  // Sends one datagram at once, and never in fragments. False: it is longer than this host's own
-  // interface takes.
-  virtual bool send_whole(const Endpoint& to, std::span<const std::uint8_t> datagram) = 0;
-  // Gives what was committed to the kernel. False: its buffer is full; call again soon (what is
-  // left is kept, and dropped only when room for more is needed).
+  // Sends one datagram now with "don't fragment". Returns false if it exceeds the local MTU.
+  virtual bool send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) = 0;
+  // Sends the committed datagrams. Returns false if the kernel's buffer is full; call again soon.
+  // Unsent datagrams are kept until reserve() needs their space.
   virtual bool flush() = 0;
 
   struct Received {
     BytesView bytes;  // valid until pop()
     Endpoint from;
   };
-  virtual const Received*
-  peek() = 0;  // nullptr: nothing was waiting; after that, look again only when woken()
+  // Returns the next datagram. After returning null once, it returns null until woken().
+  virtual const Received* peek() = 0;
   virtual void pop() = 0;
 
   // An ICMP "port unreachable". Anybody can forge one.
@@ -61,8 +56,8 @@ class DatagramSocket {
   // Returns whether fd() is readable now.
   virtual bool readable() const = 0;
 
-  // Makes fd() readable at that time, or already at an earlier one asked for before, if it has come
-  // or is near.
+  // Makes fd() readable at `time`. An earlier request stays in force if it is due or close to
+  // `time`.
   virtual void wake_at(std::chrono::steady_clock::time_point time) = 0;
   virtual void woken() = 0;  // call when fd() was readable
 };

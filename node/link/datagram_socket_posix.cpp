@@ -51,8 +51,8 @@ bool set(int fd, int level, int name, int value) {
 
 // Runs a send or receive call. With IP_RECVERR, an ICMP error about one peer fails the next call on
 // the socket, whichever peer that call is for. So a failed call is repeated.
-template <class Call>
-auto retrying(Call call) {
+template <class Dial>
+auto retrying(Dial call) {
   constexpr int max_attempts = 3;
   for (int attempt = 1;; ++attempt) {
     const auto result = call();
@@ -106,7 +106,7 @@ class PosixSocket final : public DatagramSocket {
   bool can_reach(const Endpoint& to) const override { return family_ == AF_INET6 || to.is_v4(); }
   std::span<std::uint8_t> reserve() override;
   void commit(const Endpoint& to, std::size_t size) override;
-  bool send_whole(const Endpoint& to, std::span<const std::uint8_t> datagram) override;
+  bool send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) override;
   bool flush() override;
   const Received* peek() override;
   void pop() override { received_.bytes = {}; }
@@ -186,7 +186,7 @@ void PosixSocket::allow_fragments(bool allowed) {
 #endif
 }
 
-bool PosixSocket::send_whole(const Endpoint& to, std::span<const std::uint8_t> datagram) {
+bool PosixSocket::send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) {
   sockaddr_storage address;
   const socklen_t size = to_sockaddr(to, family_, address);
   allow_fragments(false);

@@ -13,10 +13,9 @@
 namespace syncline {
 namespace {
 
-// On an idle link. The initiator's ping and its acknowledgement tell both sides: the other one asks
-// only where none has come.
+// Ping intervals of an idle link. The responder pings only if the initiator's ping is late.
 constexpr std::uint32_t kPingMs = 4000, kLatePingMs = 5000;
-constexpr std::uint32_t kMeasureMs = 30'000;  // but so often it measures the round trip itself
+constexpr std::uint32_t kMeasureMs = 30'000;  // the responder still measures the RTT this often
 constexpr std::uint32_t kTimeoutMs = 10'000;  // without an acknowledgement; the transport is faster
 // ENet would send again after RTT + 4 * variance, and both fall to 1-2 ms on a LAN: a peer that is
 // scheduled 5 ms late then has its whole window sent twice. A floor under the variance keeps the
@@ -42,7 +41,7 @@ struct EnetLink::Host {
   ENetHost* host;
 };
 
-struct EnetLink::Handed {
+struct EnetLink::Chunk {
   EnetLink* link;
   SharedBytes chunk;
   std::size_t lane, bytes;
@@ -66,7 +65,7 @@ std::unique_ptr<EnetLink> EnetLink::create(const Options& options, EnetWire& wir
   host->intercept = [](ENetHost* h, ENetEvent*) {
     EnetLink& self = *static_cast<EnetLink*>(h->peers[0].data);
     self.read_acks({reinterpret_cast<const char*>(h->receivedData), h->receivedDataLength});
-    self.put_off_ping();
+    self.defer_ping();
     return 0;  // ENet goes on with it
   };
   if (options.initiator) {
@@ -76,33 +75,32 @@ std::unique_ptr<EnetLink> EnetLink::create(const Options& options, EnetWire& wir
   return link;
 }
 
-void EnetLink::widen(std::size_t datagram_bytes) {
+void EnetLink::raise_mtu(std::size_t datagram_bytes) {
   enet_uint32& mtu = host_->peer().mtu;
   mtu = std::max(mtu, static_cast<enet_uint32>(
                           std::min<std::size_t>(datagram_bytes, ENET_PROTOCOL_MAXIMUM_MTU)));
 }
 
-std::uint32_t EnetLink::enet_time(Clock::time_point now) const { return enet_ms(now - excused_); }
+std::uint32_t EnetLink::enet_time(Clock::time_point now) const { return enet_ms(now - stalled_); }
 
 // Before every call: ENet itself changes these.
-void EnetLink::assert_settings() {
+void EnetLink::reapply_settings() {
   ENetPeer& peer = host_->peer();
   peer.windowSize = static_cast<enet_uint32>(window_bytes_);
   peer.roundTripTimeVariance = std::max(peer.roundTripTimeVariance, kVarianceFloorMs);
 }
 
-// ENet looks for time-outs before it receives. Where this process did not run for a while, the
-// acknowledgements are waiting: they go first.
-void EnetLink::hear_first(std::uint32_t now_ms) {
+// ENet checks timeouts before it receives. After a stall, the waiting acknowledgements must be read
+// first.
+void EnetLink::defer_timeouts(std::uint32_t now_ms) {
   ENetPeer& peer = host_->peer();
   const bool due = !enet_list_empty(&peer.sentReliableCommands) &&
                    ENET_TIME_GREATER_EQUAL(now_ms, peer.nextTimeout);
-  heard_first_ = due && !heard_first_;
-  if (heard_first_) peer.nextTimeout = now_ms + 1;
+  timeouts_deferred_ = due && !timeouts_deferred_;
+  if (timeouts_deferred_) peer.nextTimeout = now_ms + 1;
 }
 
-// A datagram begins with its acknowledgements, each with the time at which was sent what it is for:
-// whatever went before and is not acknowledged has been overtaken.
+// Reads the acknowledgements at the start of a datagram. Each echoes a send time, for find_lost().
 void EnetLink::read_acks(BytesView datagram) {
   ENetProtocolHeader header;
   if (datagram.size() < sizeof header) return;
@@ -125,18 +123,17 @@ void EnetLink::read_acks(BytesView datagram) {
   }
 }
 
-// ENet pings when nothing was acknowledged for a while; who answers needs no ping of its own while
-// the other side's come. Zero: ENet has not measured a round trip yet.
-void EnetLink::put_off_ping() {
+// Suppresses the responder's ping while the initiator's pings arrive. lastReceiveTime is zero until
+// ENet has measured a round trip.
+void EnetLink::defer_ping() {
   ENetPeer& peer = host_->peer();
   const enet_uint32 now = host_->host->serviceTime;
   if (ping_ms_ == kLatePingMs && peer.lastReceiveTime != 0 && now - measured_ms_ < kMeasureMs)
     peer.lastReceiveTime = now;
 }
 
-// What was sent clearly before something that has arrived is lost, and sent again at the next
-// service(). A time-out of ENet takes more than another round trip, for which all that follows in
-// the lane would wait at the peer.
+// Fast retransmit: a datagram is lost if a clearly later one was acknowledged. Waiting for ENet's
+// timeout would block the lane for another round trip.
 void EnetLink::find_lost() {
   if (!newest_acked_) return;
   ENetPeer& peer = host_->peer();
@@ -160,7 +157,7 @@ void EnetLink::count_path() {
   last_lost_ = peer.packetsLost;
   unsent_bytes_ = 0;
   if (lost > 0) limit_back_off();
-  acked_bytes_ = std::max(acked_bytes_, handed_bytes_ - in_flight_bytes());
+  acked_bytes_ = std::max(acked_bytes_, enqueued_bytes_ - in_flight_bytes());
 }
 
 // ENet doubles a command's time-out with every loss of it, and looks at the others only when that
@@ -182,9 +179,9 @@ void EnetLink::limit_back_off() {
 }
 
 void EnetLink::service(Clock::time_point now, const Events& events) {
-  assert_settings();
+  reapply_settings();
   least_ms_ = 0;
-  hear_first(enet_time(now));
+  defer_timeouts(enet_time(now));
   const EnetScope scope(wire_, enet_time(now));
   ENetEvent event;
   int more = enet_host_service(host_->host, &event, 0);
@@ -220,7 +217,7 @@ bool EnetLink::dispatch(const ENetEvent& event, const Events& events) {
 }
 
 void EnetLink::flush(Clock::time_point now) {
-  assert_settings();
+  reapply_settings();
   const EnetScope scope(wire_, enet_time(now));
   enet_host_flush(host_->host);
   count_path();
@@ -242,29 +239,29 @@ Clock::time_point EnetLink::next_timer(Clock::time_point now) const {
   return connected ? in_ms(peer.lastReceiveTime + ping_ms_) : in_ms(at + ping_ms_);
 }
 
-void EnetLink::hand(std::size_t lane, SharedBytes chunk) {
-  auto handed = std::make_unique<Handed>(Handed{this, std::move(chunk), lane, 0});
+void EnetLink::enqueue(std::size_t lane, SharedBytes chunk) {
+  auto handed = std::make_unique<Chunk>(Chunk{this, std::move(chunk), lane, 0});
   handed->bytes = handed->chunk.size();
   ENetPacket* packet = enet_packet_create(handed->chunk.data(), handed->bytes,
                                           ENET_PACKET_FLAG_RELIABLE | ENET_PACKET_FLAG_NO_ALLOCATE);
   assert(packet);  // ENet aborts when memory ends
   packet->userData = handed.get();
   packet->freeCallback = [](ENetPacket* p) {
-    auto& done = *static_cast<Handed*>(p->userData);
+    auto& done = *static_cast<Chunk*>(p->userData);
     done.link->chunk_acked(done);
   };
   unsent_bytes_ += handed->bytes;
-  handed_bytes_ += handed->bytes;
+  enqueued_bytes_ += handed->bytes;
   undelivered_[lane] += handed->bytes;
-  handed_[lane].push_back(std::move(handed));
+  chunks_[lane].push_back(std::move(handed));
   if (enet_peer_send(&host_->peer(), static_cast<enet_uint8>(lane), packet) != 0)
     enet_packet_destroy(packet);
 }
 
-void EnetLink::chunk_acked(Handed& handed) {
+void EnetLink::chunk_acked(Chunk& handed) {
   handed.done = true;
   handed.chunk = {};
-  auto& lane = handed_[handed.lane];
+  auto& lane = chunks_[handed.lane];
   const std::size_t at = handed.lane;
   while (!lane.empty() && lane.front()->done) {
     undelivered_[at] -= lane.front()->bytes;

@@ -6,21 +6,19 @@
 
 namespace syncline {
 
-// What ENet has instead of a socket. One per connection.
+// Replaces ENet's socket. One per connection.
 class EnetWire {
  public:
   virtual ~EnetWire() = default;
-  // One datagram in pieces.
+  // Sends the pieces as one datagram.
   virtual void enet_send(std::span<const BytesView> pieces) = 0;
-  // The next datagram, already proven to be the peer's, into `out`; returns its size, 0 when there
-  // is none.
+  // Copies the next authenticated datagram into `out`. Returns its size, or 0 if there is none.
   virtual std::size_t enet_receive(std::span<std::uint8_t> out) = 0;
 };
 
-// ENet reaches the world through a few functions that the dynamic linker looks up in the executable
-// first; enet_socket.cpp defines them. While a scope lives, the ENet calls of this thread send and
-// receive through `wire` and see `now_ms` as the time. ENet must not be called outside of one. A
-// scope within a scope takes over until it ends.
+// Routes this thread's ENet calls through `wire`, with `now_ms` as their clock. This works because
+// enet_socket.cpp overrides ENet's socket and time functions. ENet may only send or receive inside
+// a scope. Scopes nest.
 class EnetScope {
  public:
   EnetScope(EnetWire& wire, std::uint32_t now_ms);
@@ -33,11 +31,11 @@ class EnetScope {
   std::uint32_t outer_ms_;
 };
 
-// True when libenet really calls our functions. It does not where it was linked with
-// -Bsymbolic-functions; then nothing may be sent, because it would leave in clear.
+// Returns whether libenet calls our overrides. It does not if it was linked with
+// -Bsymbolic-functions. Nothing may be sent then, because it would be unencrypted.
 bool enet_is_ours();
 
-// The only address an ENet peer ever has here: the connection is the address.
+// A dummy address for every ENet peer. The wire knows the real one.
 inline constexpr std::uint32_t kEnetHost = 1;
 inline constexpr std::uint16_t kEnetPort = 1;
 

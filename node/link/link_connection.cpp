@@ -14,8 +14,7 @@ constexpr std::size_t kSmall = static_cast<std::size_t>(Lane::small);
 constexpr std::size_t kBulk = static_cast<std::size_t>(Lane::bulk);
 constexpr std::chrono::milliseconds kPaceStep{1};
 
-// What the faster lanes may put on top of a full window, so that they never wait for bulk data to
-// be acknowledged.
+// Bytes that each lane may add to a full window, so that it never waits for bulk data.
 constexpr std::array<std::size_t, kLanes> kReserve{512 * 1024, 256 * 1024, 0};
 constexpr std::array<std::size_t, kLanes> kQueueBytes{limits::link_control_queue_bytes,
                                                       limits::link_small_queue_bytes,
@@ -33,21 +32,21 @@ std::uint64_t to_ms(Clock::time_point t) {
 const char* describe(std::uint32_t code) {
   switch (static_cast<LinkEnd>(code)) {
     case LinkEnd::none:
-      return "the other side stopped answering";
+      return "the peer stopped answering";
     case LinkEnd::stopping:
-      return "the other side is stopping";
+      return "the peer is stopping";
     case LinkEnd::not_member:
-      return "the other side does not list this node as a member";
+      return "the peer does not list this node as a member";
     case LinkEnd::replaced:
-      return "the other side has a newer link";
+      return "the peer has a newer link";
     case LinkEnd::finished:
-      return "the other side is done";
+      return "the peer is done";
     case LinkEnd::overflow:
-      return "the other side's queue to this node overflowed";
+      return "the peer's queue to this node overflowed";
     case LinkEnd::broken:
-      return "the other side could not read what this node sent";
+      return "the peer could not read what this node sent";
   }
-  return "closed by the other side";
+  return "closed by the peer";
 }
 
 }  // namespace
@@ -56,8 +55,7 @@ std::unique_ptr<LinkConnection> LinkConnection::create(const Identity& identity,
                                                        const HandshakeDone& done,
                                                        const Tuning& tuning, LinkOwner& owner,
                                                        Clock::time_point now) {
-  const std::size_t thought =
-      identity.remote.is_loopback() ? PathMtu::kLongest : PathMtu::kEverywhere;
+  const std::size_t thought = identity.remote.is_loopback() ? PathMtu::kLongest : PathMtu::kBase;
   const std::size_t bytes = tuning.datagram_bytes == 0 ? thought : tuning.datagram_bytes;
   std::unique_ptr<LinkConnection> self(
       new LinkConnection(identity, done, tuning, owner, bytes, now));
@@ -98,8 +96,8 @@ void LinkConnection::renew(const HandshakeDone& done, bool initiator, Clock::tim
 
 void LinkConnection::keep_alive() { enet_send({}); }
 
-// What follows the end of a chunk is as a rule the next one, which another processor has read: it
-// comes while this one is sealed.
+// Prefetches the bytes after the chunk. They are usually sent next, and are in another core's
+// cache.
 static void fetch_next(BytesView chunk) {
   constexpr std::size_t line_bytes = 64, worth_it = 512;
   if (chunk.size() < worth_it) return;
@@ -130,8 +128,8 @@ std::size_t LinkConnection::enet_receive(std::span<std::uint8_t> out) {
     if (opened) heard(datagram->from, datagram->bytes.size(), *opened);
     owner_.socket().pop();
     if (!opened || opened->size == 0) continue;
-    if (!is_beside(out[0])) return opened->size;
-    take_beside({reinterpret_cast<const char*>(out.data()), opened->size});
+    if (!is_probe(out[0])) return opened->size;
+    receive_probe({reinterpret_cast<const char*>(out.data()), opened->size});
   }
   return 0;
 }
@@ -149,7 +147,7 @@ void LinkConnection::heard(const Endpoint& from, std::size_t bytes,
 
 void LinkConnection::service(Clock::time_point now) {
   now_ = now;
-  touched_ = true;
+  dirty_ = true;
   const EnetLink::Events events{
       .connected =
           [this] {
@@ -207,8 +205,7 @@ void LinkConnection::take_chunk(std::size_t lane, BytesView chunk) {
     owner_.link_message(*this, static_cast<Lane>(lane), *std::move(message));
     if (over()) return;
   }
-  if (receiver.broken())
-    end(LinkEnd::broken, "the other side sent a message longer than allowed", now_);
+  if (receiver.broken()) end(LinkEnd::broken, "the peer sent a message longer than allowed", now_);
 }
 
 bool LinkConnection::push(Lane lane, const SharedParts& message, Clock::time_point now) {
@@ -223,21 +220,21 @@ bool LinkConnection::push(Lane lane, const SharedParts& message, Clock::time_poi
     return false;
   }
   lanes_[at].push(message);
-  touched_ = true;
+  dirty_ = true;
   return true;
 }
 
 void LinkConnection::pump(Clock::time_point now) {
   now_ = now;
-  if (over() || !up_ || (!touched_ && paced_until_ > now)) return;
-  touched_ = false;
+  if (over() || !up_ || (!dirty_ && paced_until_ > now)) return;
+  dirty_ = false;
   const bool waits = lanes_[kBulk].bytes() > 0 || (lanes_[kSmall].bytes() > 0 && is_stream(kSmall));
   const bool limited =
       waits && (enet_->in_flight_bytes() >= window_.bytes() || window_.paced_until() > now);
   window_.update(enet_->path(), limited, now);
-  enet_->set_window(window_.bytes() +
-                    2 * kReserve[0]);  // never what holds data back: our own account is
-  hand_over();
+  // Keep ENet's window wider than ours, so that only ours limits.
+  enet_->set_window(window_.bytes() + 2 * kReserve[0]);
+  fill_window();
   enet_->flush(now);
   if (!enet_->idle()) unanswered_since_ = std::min(unanswered_since_, now);
   const bool idle = enet_->idle() && lanes_[0].bytes() + lanes_[1].bytes() + lanes_[2].bytes() == 0;
@@ -248,14 +245,13 @@ void LinkConnection::pump(Clock::time_point now) {
   set_due(now);
 }
 
-// More than a few messages: it has to take its time, and to make the window its own. Thousands of
-// small files are as good as a large one.
+// Returns whether the lane carries enough to be paced. Many small files count like a large one.
 bool LinkConnection::is_stream(std::size_t lane) const {
   return lane == kBulk || (lane == kSmall && enet_->undelivered_bytes(lane) >= kReserve[lane]);
 }
 
-// The faster lane first.
-void LinkConnection::hand_over() {
+// Moves chunks from the lanes to ENet, in order of priority.
+void LinkConnection::fill_window() {
   paced_until_ = Clock::time_point::max();
   for (std::size_t lane = 0; lane < kLanes; ++lane) {
     const std::size_t most =
@@ -274,12 +270,12 @@ void LinkConnection::hand_over() {
       if (paced) window_.count_sent(chunk.size(), now_);
       if (lane == kSmall) window_.count_small(now_);
       if (enet_->undelivered_bytes(lane) == 0) deliveries_[lane].since = now_;
-      enet_->hand(lane, std::move(chunk));
+      enet_->enqueue(lane, std::move(chunk));
     }
   }
 }
 
-bool LinkConnection::tell_writable() {
+bool LinkConnection::notify_writable() {
   bool told = false;
   for (std::size_t lane = 0; lane < kLanes; ++lane) {
     if (over()) break;
@@ -291,8 +287,7 @@ bool LinkConnection::tell_writable() {
   return told;
 }
 
-// Only after something was done: a time that is computed anew from `now` at every look is never
-// reached.
+// Call only after doing work. A deadline recomputed from `now` on every turn would never arrive.
 void LinkConnection::set_due(Clock::time_point now) {
   due_ = std::min(enet_->next_timer(now), paced_until_);
   if (probes_ && up_) due_ = std::min(due_, mtu_.next());

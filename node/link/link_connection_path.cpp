@@ -1,5 +1,4 @@
-// How long the datagrams of a link are: what they make of PathMtu, and what is said beside ENet for
-// it (LINKS.md, "How long datagrams are").
+// Path MTU probes and pings (LINKS.md, "Path MTU").
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,15 +10,14 @@
 namespace syncline {
 namespace {
 
-// The content of a datagram is ENet's unless this bit of its first byte is set, by which ENet says
-// that it has compressed it: ours never does.
-constexpr std::uint8_t kBeside = 0x40, kProbe = kBeside | 1, kProbeAnswer = kBeside | 2;
-constexpr std::size_t kBesideBytes = 5;
-constexpr std::chrono::seconds kDoubtful{3};  // without a chunk arriving
+// This bit of the first byte marks our own payloads. In ENet it means compression, which is off.
+constexpr std::uint8_t kProbeFlag = 0x40, kProbe = kProbeFlag | 1, kProbeAnswer = kProbeFlag | 2;
+constexpr std::size_t kProbeBytes = 5;
+constexpr std::chrono::seconds kLaneStall{3};  // without a chunk arriving
 
 }  // namespace
 
-bool LinkConnection::is_beside(std::uint8_t first_byte) { return (first_byte & kBeside) != 0; }
+bool LinkConnection::is_probe(std::uint8_t first_byte) { return (first_byte & kProbeFlag) != 0; }
 
 std::size_t LinkConnection::chunk_bytes(std::size_t datagram_bytes) {
   constexpr std::size_t fragment_head_bytes = 28;  // of ENet, in a datagram that is one fragment
@@ -28,18 +26,18 @@ std::size_t LinkConnection::chunk_bytes(std::size_t datagram_bytes) {
   return (datagram_bytes - kSealBytes - fragment_head_bytes) * fragments;
 }
 
-// Where long datagrams vanish on the way, short ones go on to say that the link is well.
+// Detects an MTU black hole. Timeouts cannot, because short datagrams still get through.
 void LinkConnection::watch_lanes() {
   for (std::size_t lane = 0; lane < kLanes; ++lane) {
     Delivery& last = deliveries_[lane];
     const std::uint64_t bytes = enet_->delivered_bytes(lane);
     if (enet_->undelivered_bytes(lane) == 0 || bytes != last.bytes) {
       last = {bytes, now_};
-      if (doubtful_lane_ == lane) mtu_.believe();
-    } else if (now_ - last.since >= kDoubtful) {
+      if (stalled_lane_ == lane) mtu_.confirm();
+    } else if (now_ - last.since >= kLaneStall) {
       last.since = now_;
-      doubtful_lane_ = lane;
-      mtu_.doubt(now_);
+      stalled_lane_ = lane;
+      mtu_.revalidate(now_);
     }
   }
   if (mtu_.is_broken())
@@ -47,26 +45,26 @@ void LinkConnection::watch_lanes() {
         now_);
 }
 
-// Asks with a datagram of the length in question whether the path carries it.
+// Sends the MTU probe that is due.
 void LinkConnection::probe_path() {
   std::array<std::uint8_t, DatagramSocket::kDatagramBytes> room;
   for (auto bytes = mtu_.due(now_); bytes; bytes = mtu_.due(now_)) {
-    const std::size_t sealed = seal_beside(room, kProbe, *bytes, *bytes);
-    if (owner_.socket().send_whole(identity_.remote, std::span(room).first(sealed))) return;
+    const std::size_t sealed = seal_probe(room, kProbe, *bytes, *bytes);
+    if (owner_.socket().send_unfragmented(identity_.remote, std::span(room).first(sealed))) return;
     mtu_.refused();
   }
 }
 
 // Sends the shortest possible probe, which the peer answers at once.
 void LinkConnection::ping() {
-  constexpr std::size_t bytes = kSealBytes + kBesideBytes;
+  constexpr std::size_t bytes = kSealBytes + kProbeBytes;
   if (channel_.can_send())
-    owner_.socket().commit(remote(), seal_beside(owner_.socket().reserve(), kProbe, bytes, bytes));
+    owner_.socket().commit(remote(), seal_probe(owner_.socket().reserve(), kProbe, bytes, bytes));
 }
 
-// Writes a whole datagram of our own, filled up with zeros. Returns its size.
-std::size_t LinkConnection::seal_beside(std::span<std::uint8_t> room, std::uint8_t kind,
-                                        std::size_t probed, std::size_t datagram_bytes) {
+// Seals a probe or an answer, padded with zeros. Returns its size.
+std::size_t LinkConnection::seal_probe(std::span<std::uint8_t> room, std::uint8_t kind,
+                                       std::size_t probed, std::size_t datagram_bytes) {
   Writer content;
   content.u8(kind), content.u32(static_cast<std::uint32_t>(probed));
   const std::span<std::uint8_t> into = room.subspan(kSealHeadBytes, datagram_bytes - kSealBytes);
@@ -77,16 +75,16 @@ std::size_t LinkConnection::seal_beside(std::span<std::uint8_t> room, std::uint8
   return sealed;
 }
 
-void LinkConnection::take_beside(BytesView content) {
+void LinkConnection::receive_probe(BytesView content) {
   Reader r(content);
   const std::uint8_t kind = r.u8();
   const std::size_t bytes = r.u32();
   if (!r.ok()) return;
   if (kind == kProbe && channel_.can_send()) {
-    owner_.socket().commit(identity_.remote, seal_beside(owner_.socket().reserve(), kProbeAnswer,
-                                                         bytes, kSealBytes + kBesideBytes));
+    owner_.socket().commit(identity_.remote, seal_probe(owner_.socket().reserve(), kProbeAnswer,
+                                                        bytes, kSealBytes + kProbeBytes));
   } else if (kind == kProbeAnswer && mtu_.answered(bytes)) {
-    enet_->widen(bytes - kSealBytes);
+    enet_->raise_mtu(bytes - kSealBytes);
     for (LaneSender& lane : lanes_) lane.set_chunk_bytes(chunk_bytes(bytes));
   }
 }

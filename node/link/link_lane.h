@@ -8,21 +8,19 @@
 
 namespace syncline {
 
-// The messages of one lane as a stream: each is its length (u32, little-endian), then its bytes;
-// the stream is cut into chunks wherever a chunk is full. A chunk is one ENet packet. Small
-// messages share one, large ones span several.
+// A lane is a byte stream of messages, each preceded by its length (u32, little-endian). The stream
+// is cut into chunks, one per ENet packet, regardless of message boundaries.
 
-// The messages that wait to be handed to ENet.
+// Queues messages and cuts them into chunks.
 class LaneSender {
  public:
   explicit LaneSender(std::size_t chunk_bytes) : chunk_bytes_(chunk_bytes) {}
-  void set_chunk_bytes(std::size_t bytes) {
-    chunk_bytes_ = std::max(chunk_bytes_, bytes);
-  }  // from the next chunk on; it only grows
+  // Raises the size of future chunks. A smaller size is ignored.
+  void set_chunk_bytes(std::size_t bytes) { chunk_bytes_ = std::max(chunk_bytes_, bytes); }
 
-  // Whole chunks of a part are not copied.
+  // Appends a message. Chunks that lie within one part are shared, not copied.
   void push(const SharedParts& message);
-  SharedBytes pop();  // the next chunk; empty: nothing waits
+  SharedBytes pop();  // returns the next chunk, or an empty one
   std::size_t bytes() const { return bytes_; }
 
  private:
@@ -30,24 +28,24 @@ class LaneSender {
 
   std::size_t chunk_bytes_;
   std::deque<SharedBytes> full_;
-  Bytes last_;  // not full
+  Bytes last_;  // the chunk being filled
   std::size_t bytes_ = 0;
 };
 
-// Puts the messages together again.
+// Reassembles messages from chunks.
 class LaneReceiver {
  public:
-  // Adds one chunk.
+  // Adds one chunk, which must stay valid until next() returns nullopt.
   void feed(BytesView chunk) { chunk_ = chunk; }
-  // The next whole message of what was fed. nullopt: none, feed more.
+  // Returns the next complete message, or nullopt if it needs another chunk.
   std::optional<SharedBytes> next();
-  // A length above limits::message_bytes was announced: the other end is broken.
+  // Returns whether the peer announced a length above limits::message_bytes.
   bool broken() const { return broken_; }
 
  private:
   BytesView chunk_;
   Bytes head_,
-      partial_;  // of a message begun in an earlier chunk: its length, and what has come of it
+      partial_;  // an incomplete message: its length field and its bytes so far
   bool broken_ = false;
 };
 

@@ -8,8 +8,9 @@
 #include <unordered_map>
 #include <vector>
 
-#include "node/link/link_connection.h"
-#include "node/link/link_dialler.h"
+#include "node/link/clone_detector.h"
+#include "node/link/connection_table.h"
+#include "node/link/dialer.h"
 #include "node/link/stall_guard.h"
 #include "node/link/transport.h"
 #include "protocol/crypto/handshake_gate.h"
@@ -23,15 +24,15 @@ inline noise::DhKeys new_ephemeral() {
   return noise::dh_keys(secret);
 }
 
-// Transport over one UDP socket. Who calls whom, which of two links between the same two nodes
-// lives, and when a link is given up; the links themselves are LinkConnection.
+// Implements Transport on one UDP socket. Runs the handshakes, keeps one LinkConnection per peer,
+// and ends those that time out.
 class LinkTransport final : public Transport, private LinkOwner {
  public:
-  // Beyond Transport::Options, for tests.
+  // Extra options for tests.
   struct Tuning {
     SecureChannel::Limits keys;
     DatagramSocket::Options socket;
-    std::uint8_t ciphers = 0;        // 0: all that this CPU has
+    std::uint8_t ciphers = 0;        // a bit set; 0 means all that this CPU supports
     std::size_t datagram_bytes = 0;  // as in LinkConnection::Tuning
     bool probes = true;
     Resolver::LookUp look_up = resolve;
@@ -55,43 +56,30 @@ class LinkTransport final : public Transport, private LinkOwner {
   void set_urgent(bool urgent) override { urgent_ = urgent; }
 
  private:
-  using Id = std::uint64_t;  // of a connection; a join link's is its JoinLinkId
+  using Id = std::uint64_t;  // names a connection; also used as JoinLinkId
 
-  // Two nodes with the same keys, as of a machine that was copied, would replace each other's links
-  // for ever.
-  struct Rivals {
-    unsigned times = 0;    // a living link was replaced from another address
-    Endpoint kept, other;  // once that is too often: whose link stays, and who is sent away
-    Clock::time_point seen{}, told{};
-  };
   struct Peer {
     LinkPeer config;
-    LinkDialler dialler;
-    Id link = 0;                   // the one that counts; 0: none
-    std::deque<Id> unproven{};     // answers to its calls, of which it will go on with one; at most
-                                   // limits::pending_inits
-    std::uint64_t last_stamp = 0;  // of its inits
-    unsigned passed_over = 0;      // its inits that were left to our own call
-    std::string reported;          // to dial_failed
-    LinkStats past;                // of links that are gone
-    Rivals rivals{};
+    Dialer dialer;
+    Id link = 0;  // the current connection, or 0
+    // Handshakes that we answered and the peer has not used yet; at most limits::pending_inits.
+    std::deque<Id> unconfirmed{};
+    std::uint64_t last_stamp = 0;  // the newest timestamp in its inits
+    unsigned ignored_inits = 0;    // inits ignored in favour of our own dial
+    std::string reported;          // the last reason given to dial_failed()
+    LinkStats past;                // totals of closed links
+    CloneDetector clones{};
   };
-  struct Joining {  // on the newcomer's side, until there is a connection
+  struct Joining {  // a newcomer's dial in progress
     JoinTarget target;
-    LinkDialler dialler;
+    Dialer dialer;
     Clock::time_point deadline;
     std::string problem;
   };
-  struct Slot {
-    std::unique_ptr<LinkConnection> link;
-    std::vector<std::uint32_t> indices;  // of it in by_index_
-    std::uint64_t changes = 0;
-    Clock::time_point renew_at{};
-  };
-  struct Call {
+  struct Dial {
     enum class For : std::uint8_t { link, renewal, join } what;
-    NodeId node;  // link, renewal
-    Id id = 0;    // renewal: of the connection; join: its id
+    NodeId node;  // unset for a join
+    Id id = 0;    // the connection to rekey, or the join
     Clock::time_point sent;
     HandshakeInitiator handshake;
   };
@@ -101,61 +89,54 @@ class LinkTransport final : public Transport, private LinkOwner {
 
   // LinkOwner
   DatagramSocket& socket() override { return *socket_; }
-  LinkRate& upload_rate() override { return rate_; }
+  RateLimiter& upload_rate() override { return rate_; }
   const DatagramSocket::Received* next_for(const LinkConnection& connection) override;
   void link_connected(LinkConnection& connection) override;
   void link_message(LinkConnection& connection, Lane lane, SharedBytes message) override;
   void link_writable(LinkConnection& connection, Lane lane) override;
 
-  // transport_service.cpp: the loop, and the life of connections
+  // transport_service.cpp: receiving, timers, and the lifetime of connections
   void set_time(Clock::time_point now);
   void receive();
   void serve(Id id);
   void run_timers();
   bool send_heartbeats();
-  void check_age(LinkConnection& link);
+  void check_timeouts(LinkConnection& link);
   void pump_all(bool tell);
-  void pump_in_turns();
   void sweep();
   void report_end(LinkConnection& link);
   Clock::time_point next_time(bool flushed);
-  Slot* slot(Id id);
-  LinkConnection* live(Id id);      // nullptr: no such connection, or it is over
-  bool is_alone(const Peer& peer);  // neither linked nor about to be
-  void end_unproven(Peer& peer, const std::string& reason);
+  bool needs_dial(const Peer& peer);  // no link and no answered handshake
+  void end_unconfirmed(Peer& peer, const std::string& reason);
   LinkConnection* link_to(const NodeId& node) const;
   LinkConnection* add_link(const LinkConnection::Identity& identity, const HandshakeDone& done);
-  void sync_indices(Slot& slot);
-  void on_proven(LinkConnection& link);
+  void on_confirmed(LinkConnection& link);
 
-  // transport_calls.cpp: our own inits
-  void call_all();
-  void call_again(const NodeId& but);
-  void call_peer(const NodeId& node, Peer& peer);
-  void call_inviter(Id id, Joining& joining);
+  // transport_initiator.cpp: handshakes that this node starts
+  void dial_all();
+  void redial_others(const NodeId& but);
+  void dial_peer(const NodeId& node, Peer& peer);
+  void dial_inviter(Id id, Joining& joining);
   void renew_keys();
-  Status send_init(Call::For what, const NodeId& node, Id id, HandshakeInitiator::Options options,
-                   const Endpoint& to, LinkDialler& dialler);
+  Status send_init(Dial::For what, const NodeId& node, Id id, HandshakeInitiator::Options options,
+                   const Endpoint& to, Dialer& dialer);
   void take_answer(const DatagramSocket::Received& datagram);
-  void call_done(const Call& call, const HandshakeDone& done, const Endpoint& from);
-  void call_refused(const Call& call, const std::string& reason);
-  void keep_cookie(const Call& call, const Mac& cookie);
-  void forget_calls(LinkDialler& dialler);
+  void dial_done(const Dial& call, const HandshakeDone& done, const Endpoint& from);
+  void dial_refused(const Dial& call, const std::string& reason);
+  void keep_cookie(const Dial& call, const Mac& cookie);
+  void cancel_dials(Dialer& dialer);
   void report_dial(NodeId node, const std::string& reason);
   void close_join(Id id, const std::string& reason);
   std::uint32_t new_index();
 
-  // transport_answers.cpp: the inits of others
+  // transport_responder.cpp: handshakes that other nodes start
   void answer(const DatagramSocket::Received& datagram);
   void answer_member(HandshakeResponder& responder, const DatagramSocket::Received& datagram);
   void answer_newcomer(HandshakeResponder& responder, const DatagramSocket::Received& datagram);
-  bool leave_to_our_call(const Peer& peer) const;
-  void count_replaced(Rivals& rivals, const Endpoint& old, const Endpoint& by) const;
-  bool are_two(const Rivals& rivals) const;
-  void send_second_away(Rivals& rivals, const DatagramSocket::Received& datagram);
+  bool our_dial_wins(const Peer& peer) const;
+  void refuse_clone(CloneDetector& clones, const DatagramSocket::Received& datagram);
   void refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why);
   void reply(const Endpoint& to, BytesView datagram);
-  bool has_room_for_newcomer();
 
   Options options_;
   const Tuning tuning_;
@@ -168,25 +149,21 @@ class LinkTransport final : public Transport, private LinkOwner {
   CookieJar cookies_;
   HandshakeGate gate_;
   TokenBucket refusals_told_{1, 1};
-  LinkRate rate_;
-  std::size_t turn_ = 0;  // of the link that is served first where a rate is shared
+  RateLimiter rate_;
 
   std::unordered_map<NodeId, Peer> peers_;
   std::unordered_map<Key32, NodeId> node_of_key_;
   std::map<Id, Joining> joining_;
-  std::vector<std::pair<Id, std::string>> joins_failed_;  // to be told in service()
-  std::unordered_map<Id, Slot> slots_;
-  std::unordered_map<std::uint32_t, Id> by_index_;  // receiver index of data datagrams
-  std::unordered_map<std::uint32_t, Call> calls_;   // receiver index of answers
+  std::vector<std::pair<Id, std::string>> joins_failed_;  // reported by the next service()
+  ConnectionTable connections_;
+  std::unordered_map<std::uint32_t, Dial> dials_;  // by the receiver index of the response
   Id next_id_ = 1;
   std::uint64_t last_stamp_ = 0;
-  std::size_t budget_ = 0;  // datagrams that this service() may still look at
-  Clock::time_point moment() const {
-    return std::max(now_, Clock::now());
-  }  // never before what service() was told
+  std::size_t budget_ = 0;  // datagrams that this service() may still read
+  // Returns the time, but no earlier than the `now` of the last service().
+  Clock::time_point moment() const { return std::max(now_, Clock::now()); }
   Clock::time_point now_{};
-  Clock::time_point
-      promised_{};  // when service() asked to be called again at the latest, or was called
+  Clock::time_point service_due_{};  // when service() is next due; a much later call means a stall
   bool urgent_ = false;
   // Guards the socket and the connections against guard_. Recursive, because handlers call back.
   mutable std::recursive_mutex mutex_;

@@ -22,7 +22,7 @@ PathMtu::PathMtu(std::size_t first, const Endpoint& remote)
 
 std::optional<std::size_t> PathMtu::due(Clock::time_point now) {
   if (now < next_) return std::nullopt;
-  if (state_ == State::doubting && tries_ < kTries) {
+  if (state_ == State::revalidating && tries_ < kTries) {
     ++tries_;
     next_ = now + kDoubtAgain;
     return bytes_;
@@ -46,25 +46,25 @@ std::optional<std::size_t> PathMtu::due(Clock::time_point now) {
 void PathMtu::begin_next() { ++at_, tries_ = 0; }
 
 void PathMtu::refused() {
-  state_ == State::doubting ? void(tries_ = kTries) : begin_next();
+  state_ == State::revalidating ? void(tries_ = kTries) : begin_next();
   next_ = {};
 }
 
-void PathMtu::doubt(Clock::time_point now) {
+void PathMtu::revalidate(Clock::time_point now) {
   if (bytes_ == first_ || state_ != State::looking) return;
-  state_ = State::doubting;
+  state_ = State::revalidating;
   tries_ = 0;
   next_ = now;
 }
 
-void PathMtu::believe() {
-  if (state_ != State::doubting) return;
+void PathMtu::confirm() {
+  if (state_ != State::revalidating) return;
   state_ = State::looking;
   at_ = tries_ = 0;
 }
 
 bool PathMtu::answered(std::size_t bytes) {
-  if (bytes == bytes_) believe();
+  if (bytes == bytes_) confirm();
   if (bytes <= bytes_ || std::find(lengths_.begin(), lengths_.end(), bytes) == lengths_.end())
     return false;
   bytes_ = bytes;

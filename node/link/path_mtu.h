@@ -9,32 +9,29 @@
 
 namespace syncline {
 
-// How long a datagram one end of a link may send: what every path carries at first, and more where
-// a probe of that length was answered, as in RFC 8899. Only upwards: where a path has become
-// narrower, and does not cut datagrams into fragments either, the link ends and the next one begins
-// anew. Lengths are those of UDP payloads.
+// Path MTU discovery for one direction of a link (RFC 8899), in bytes of UDP payload. The MTU only
+// grows. If the path starts to drop datagrams of that size, the link ends and the next one starts
+// small.
 class PathMtu {
  public:
-  static constexpr std::size_t kEverywhere =
-      1232;  // IPv6 asks so much of every path (RFC 8200, 5), and tunnels offer no more
-  static constexpr std::size_t kLongest = 4125;  // ENet can make no use of more
+  static constexpr std::size_t kBase = 1232;     // the IPv6 minimum (RFC 8200, section 5)
+  static constexpr std::size_t kLongest = 4125;  // ENet's maximum
 
   PathMtu(std::size_t first, const Endpoint& remote);
 
   std::size_t bytes() const { return bytes_; }
-  // The length of the probe to send now; nullopt: none is due.
+  // Returns the size of the probe to send now, or nullopt.
   std::optional<std::size_t> due(Clock::time_point now);
-  Clock::time_point next() const { return next_; }  // when due() may have one; max(): never
-  void refused();  // the probe that was due is longer than this host's own interface takes
-  bool answered(std::size_t bytes);  // true: bytes() has grown
-  // Long datagrams may not arrive any more: asks again whether they do. And: they do, as has shown
-  // itself.
-  void doubt(Clock::time_point now);
-  void believe();
-  bool is_broken() const { return state_ == State::broken; }  // they do not
+  Clock::time_point next() const { return next_; }  // when to call due() again, or max()
+  void refused();                    // records that the probe exceeded the local interface's MTU
+  bool answered(std::size_t bytes);  // returns whether bytes() has grown
+  // revalidate() starts probing the current MTU again; confirm() records that it still works.
+  void revalidate(Clock::time_point now);
+  void confirm();
+  bool is_broken() const { return state_ == State::broken; }  // revalidation failed
 
  private:
-  enum class State : std::uint8_t { looking, doubting, broken };
+  enum class State : std::uint8_t { looking, revalidating, broken };
   void begin_next();
 
   const std::array<std::size_t, 3> lengths_;  // the longest first

@@ -52,7 +52,7 @@ LinkTransport::LinkTransport(const Options& options, const Tuning& tuning,
 LinkTransport::~LinkTransport() {
   guard_.reset();
   const auto now = moment();
-  for (auto& [id, slot] : slots_) slot.link->end(LinkEnd::stopping, "stopping", now);
+  for (auto& [id, slot] : connections_) slot.link->end(LinkEnd::stopping, "stopping", now);
   socket_->flush();
   sodium_memzero(&options_.cluster_psk, Key32::size);
   sodium_memzero(&options_.keys.secret, Key32::size);
@@ -76,15 +76,15 @@ void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
       ++at;
       continue;
     }
-    // Only to one that is gone it is said, for it believes it: who leaves takes all the others off
-    // its list.
+    // A peer believes `not_member`, so only former members get it. A leaving node also removes all
+    // peers from its list.
     const LinkEnd code =
         found != wanted.end() && found->second->gone ? LinkEnd::not_member : LinkEnd::finished;
-    std::deque<Id> all = peer.unproven;
+    std::deque<Id> all = peer.unconfirmed;
     all.push_back(peer.link);
     for (Id id : all)
-      if (LinkConnection* link = live(id)) link->end(code, "no longer a member", now);
-    forget_calls(peer.dialler);
+      if (LinkConnection* link = connections_.live(id)) link->end(code, "no longer a member", now);
+    cancel_dials(peer.dialer);
     node_of_key_.erase(peer.config.public_key);
     at = peers_.erase(at);
   }
@@ -92,10 +92,10 @@ void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
     const auto found = peers_.find(node);
     if (found != peers_.end()) {
       found->second.config = *peer;
-      found->second.dialler.set_addresses(called_at(*peer), resolver_);
+      found->second.dialer.set_addresses(called_at(*peer), resolver_);
       continue;
     }
-    peers_.emplace(node, Peer{*peer, LinkDialler(called_at(*peer)), 0, {}, 0, 0, {}, {}});
+    peers_.emplace(node, Peer{*peer, Dialer(called_at(*peer)), 0, {}, 0, 0, {}, {}});
     node_of_key_[peer->public_key] = node;
   }
   socket_->wake_at(now);
@@ -106,14 +106,14 @@ bool LinkTransport::send(const NodeId& peer, Lane lane, const SharedParts& messa
   LinkConnection* link = link_to(peer);
   if (!link) return false;
   const bool taken = link->push(lane, message, moment());
-  if (link->over()) socket_->wake_at(moment());  // service() tells
+  if (link->over()) socket_->wake_at(moment());  // service() reports it
   return taken;
 }
 
 void LinkTransport::set_upload_rate(std::uint64_t bytes_per_second) {
   const std::lock_guard lock(mutex_);
   rate_.set(bytes_per_second, moment());
-  socket_->wake_at(moment());  // what waits for the old rate
+  socket_->wake_at(moment());  // chunks may be waiting for the old rate
 }
 
 std::size_t LinkTransport::queued_bytes(const NodeId& peer, Lane lane) const {
@@ -126,8 +126,8 @@ LinkStats LinkTransport::stats(const NodeId& peer) const {
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return {};
   LinkStats out = found->second.past;
-  const Rivals& rivals = found->second.rivals;
-  if (are_two(rivals)) out.second_address = to_string(rivals.other);
+  const CloneDetector& clones = found->second.clones;
+  if (clones.detected(moment())) out.second_address = to_string(clones.other);
   if (const LinkConnection* link = link_to(peer)) {
     out.sent_bytes += link->sent_bytes();
     out.received_bytes += link->received_bytes();
@@ -142,14 +142,14 @@ JoinLinkId LinkTransport::join(const JoinTarget& target) {
   constexpr std::chrono::seconds kPatience{10};
   const Id id = next_id_++;
   const auto now = moment();
-  joining_.emplace(id, Joining{target, LinkDialler(target.addresses), now + kPatience, {}});
+  joining_.emplace(id, Joining{target, Dialer(target.addresses), now + kPatience, {}});
   socket_->wake_at(now);
   return id;
 }
 
 bool LinkTransport::join_send(JoinLinkId link, BytesView message) {
   const std::lock_guard lock(mutex_);
-  LinkConnection* found = live(link);
+  LinkConnection* found = connections_.live(link);
   return found && found->identity().role != LinkConnection::Role::member &&
          found->push(Lane::control, {Bytes(message)}, moment());
 }
@@ -157,7 +157,7 @@ bool LinkTransport::join_send(JoinLinkId link, BytesView message) {
 void LinkTransport::join_close(JoinLinkId link) {
   const std::lock_guard lock(mutex_);
   if (joining_.contains(link)) return close_join(link, "closed");
-  LinkConnection* found = live(link);
+  LinkConnection* found = connections_.live(link);
   if (found && found->identity().role != LinkConnection::Role::member) found->finish();
   socket_->wake_at(moment());
 }
@@ -166,7 +166,7 @@ void LinkTransport::flush() {
   const std::lock_guard lock(mutex_);
   set_time(moment());
   pump_all(false);
-  socket_->wake_at(promised_ = next_time(socket_->flush()));
+  socket_->wake_at(service_due_ = next_time(socket_->flush()));
 }
 
 }  // namespace syncline

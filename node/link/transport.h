@@ -23,13 +23,13 @@ struct LinkKeys {
 struct LinkPeer {
   NodeId node;
   Key32 public_key;  // X25519, certified by the member list
-  std::vector<std::string>
-      addresses;  // "HOST:PORT" or "[V6]:PORT", tried in turn; may be empty (then it must call us)
-  bool gone = false;  // no member any more: it is not called, and when it calls it gets no link,
-                      // but proof that it is gone (disowned())
+  // "HOST:PORT" or "[V6]:PORT", tried in turn. If there are none, the peer must dial us.
+  std::vector<std::string> addresses;
+  // A former member is never dialed. If it dials us, it gets disowned() instead of a link.
+  bool gone = false;
 };
 
-// One use of `cluster join`: what the newcomer's side of the link needs, from the token.
+// The part of a join token that a newcomer needs to reach its inviter.
 struct JoinTarget {
   Key32 inviter_public_key;  // X25519
   std::array<std::uint8_t, 8> token_id{};
@@ -38,38 +38,31 @@ struct JoinTarget {
 };
 
 struct LinkStats {
-  std::uint64_t sent_bytes = 0, received_bytes = 0;  // whole UDP payloads, this process's lifetime
+  std::uint64_t sent_bytes = 0, received_bytes = 0;  // UDP payloads, since the process started
   std::uint32_t rtt_us = 0;
-  std::string address;  // where the peer's datagrams come from
-  std::string
-      second_address;  // where a second node with the peer's keys calls from; empty: there is none
+  std::string address;         // where the peer's datagrams come from
+  std::string second_address;  // where a clone with the peer's keys dials from, or empty
 };
 
-// A link to a newcomer (not yet a member) or, on the newcomer's side, to its inviter. Valid until
-// its `closed`.
+// Names a link between a newcomer and its inviter. Valid until join_closed().
 using JoinLinkId = std::uint64_t;
 
-// What the transport tells its owner. Called from inside Transport::service and nowhere else, on
-// the same thread.
+// Receives the transport's events. Called only inside Transport::service(), on its thread.
 class TransportHandler {
  public:
   virtual ~TransportHandler() = default;
   virtual void link_up(const NodeId& peer) = 0;
   virtual void link_down(const NodeId& peer, const std::string& reason) = 0;
-  // The member has ended a link, which proved that it is who it is, because it does not list this
-  // node as a member any more.
+  // Reports that an authenticated peer no longer lists this node as a member.
   virtual void disowned(const NodeId& /*peer*/) {}
-  // A call to a member led nowhere, and why (one line); it is called again all the same. Said once
-  // per reason.
+  // Reports why dialing failed, in one line, once per reason. Dialing continues.
   virtual void dial_failed(const NodeId& /*peer*/, const std::string& /*reason*/) {}
-  // Somebody who knows this node's key called and was sent away (not a member, wrong token, ...).
-  // At most one a second.
+  // Reports a refused handshake, such as one with a wrong token. At most one call a second.
   virtual void caller_refused(const std::string& /*address*/, const std::string& /*reason*/) {}
   virtual void received(const NodeId& peer, Lane lane, SharedBytes message) = 0;
-  // The lane's queue fell below half of its bound after a send() had been refused.
+  // Reports that a lane which refused a send() is at most half full again.
   virtual void writable(const NodeId& peer, Lane lane) = 0;
-  // A newcomer asks with this token: its secret if the token is known, unexpired and unused, else
-  // nullopt.
+  // Returns the token's secret, or nullopt if the token is unknown, expired or used.
   virtual std::optional<Key32> token_secret(const std::array<std::uint8_t, 8>& token_id) = 0;
   virtual void join_opened(JoinLinkId link, const Key32& newcomer_public_key,
                            const std::array<std::uint8_t, 8>& token_id,
@@ -78,10 +71,9 @@ class TransportHandler {
   virtual void join_closed(JoinLinkId link, const std::string& reason) = 0;
 };
 
-// Encrypted, authenticated, ordered message links to the members, over one UDP port: ENet above a
-// secure datagram layer (PROTOCOL.md, "Links"). Messages of one lane arrive whole, once and in
-// order while a link is up; what was in flight when it goes down is lost. Not thread-safe: one
-// thread owns it.
+// Encrypted, authenticated message links to the members, over one UDP port (protocol/LINKS.md).
+// While a link is up, the messages of a lane arrive whole, once and in order. Messages in flight
+// are lost when it goes down. Not thread-safe.
 class Transport {
  public:
   struct Options {
@@ -90,44 +82,38 @@ class Transport {
     Key32 cluster_psk;   // PSK of Noise IKpsk2 between members
     LinkKeys keys;
   };
-  // Error: address malformed or in use (one line naming it).
+  // Fails if the address is malformed or in use. `handler` must outlive the transport.
   static Result<std::unique_ptr<Transport>> create(const Options& options,
                                                    TransportHandler& handler);
   virtual ~Transport() = default;
 
-  virtual std::string local_address() const = 0;  // HOST:PORT really bound
-  // Replaces the list: new ones are dialled (again and again, with back-off and jitter), links of
-  // removed ones closed.
+  virtual std::string local_address() const = 0;  // the HOST:PORT actually bound
+  // Replaces the peer list. Dials new peers with back-off, and closes the links of removed peers.
   virtual void set_peers(const std::vector<LinkPeer>& peers) = 0;
-  // Queues one message (at most limits::message_bytes). False when there is no link or the lane's
-  // bound is reached: the message was not taken. The control lane is never refused while the link
-  // is up, short of a bound that closes the link. Its large parts are held until they have arrived,
-  // not copied.
+  // Queues a message of at most limits::message_bytes. Large parts are shared, not copied. Returns
+  // false if there is no link or the lane is full. A full control lane also closes the link.
   virtual bool send(const NodeId& peer, Lane lane, const SharedParts& message) = 0;
   bool send(const NodeId& peer, Lane lane, Bytes message) {
     return send(peer, lane, SharedParts{std::move(message)});
   }
-  // What the small and the bulk lanes of all links together may send, bytes a second; 0: no limit.
-  // Control is never held back.
+  // Limits the small and bulk lanes of all links together; 0 means no limit.
   virtual void set_upload_rate(std::uint64_t bytes_per_second) = 0;
   // Says whether a client is waiting for an answer from every member. While one is, a silent peer
   // loses its link within a second instead of 4 to 9 seconds. Takes effect at the next flush().
   virtual void set_urgent(bool urgent) = 0;
-  // Accepted by send() and not yet handed to the network.
+  // Returns the bytes that send() has accepted and that have not been transmitted yet.
   virtual std::size_t queued_bytes(const NodeId& peer, Lane lane) const = 0;
   virtual LinkStats stats(const NodeId& peer) const = 0;
 
-  virtual JoinLinkId join(
-      const JoinTarget& target) = 0;  // newcomer's side; the outcome comes to the handler
+  // Dials an inviter. The handler gets join_opened() or join_closed().
+  virtual JoinLinkId join(const JoinTarget& target) = 0;
   virtual bool join_send(JoinLinkId link, BytesView message) = 0;
-  virtual void join_close(JoinLinkId link) = 0;  // after everything queued has gone
+  virtual void join_close(JoinLinkId link) = 0;  // delivers the queued messages first
 
-  virtual int fd() const = 0;  // readable: call service()
-  // Receives, retransmits, dials, sends; calls the handler. Returns when it must next be called
-  // even without a datagram.
+  virtual int fd() const = 0;  // call service() when it is readable
+  // Receives, retransmits, dials, sends and calls the handler. Returns the time of its next timer.
   virtual Clock::time_point service(Clock::time_point now) = 0;
-  // Sends what is queued without receiving: call after a burst of send(). After it fd() becomes
-  // readable when service() is due, too.
+  // Sends queued messages, and arms fd() for the next timer. Dial after a burst of send().
   virtual void flush() = 0;
 };
 

@@ -10,15 +10,13 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr std::size_t kBudget = 2048;  // datagrams of one service(): some milliseconds
-constexpr seconds kSilence{
-    9};  // without one authentic datagram the peer is gone: two pings and more
-constexpr seconds kUnanswered{4};  // the same while it owes acknowledgements: readers may be sent
-                                   // to it, and `wait` waits for it
-constexpr seconds kStall{1};       // later than asked for: it was we who did not run
+constexpr std::size_t kBudget = 2048;  // datagrams per service(): a few milliseconds
+constexpr seconds kSilence{9};         // timeout of an idle link: more than two ENet pings
+constexpr seconds kUnanswered{4};      // timeout while data is unacknowledged
+constexpr seconds kStall{1};           // a service() this late means that we stalled
 constexpr seconds kAfterStall{3};
-constexpr seconds kUnproven{2};    // for the caller's first datagram after our answer
-constexpr seconds kConnecting{5};  // from the handshake to a link that is up
+constexpr seconds kUnconfirmed{2};  // from our response to the peer's first datagram
+constexpr seconds kConnecting{5};   // from the handshake to a link that is up
 constexpr std::chrono::minutes kJoinFor{2};
 constexpr milliseconds kReconnect{50};
 
@@ -31,28 +29,27 @@ Clock::time_point LinkTransport::service(Clock::time_point now) {
   budget_ = kBudget;
   socket_->woken();
   for (const DatagramSocket::Bounce& bounce : socket_->take_bounces())
-    for (auto& [id, slot] : slots_) slot.link->bounced(bounce);
+    for (auto& [id, slot] : connections_) slot.link->bounced(bounce);
   receive();
   run_timers();
   renew_keys();
-  call_all();
+  dial_all();
   pump_all(true);
   sweep();
-  return promised_ = next_time(socket_->flush());
+  return service_due_ = next_time(socket_->flush());
 }
 
-// A process that was stopped, swapped out or held up by its disk has no word of its peers' silence:
-// what they said may be waiting in the socket. That time is taken out of the links' clocks, before
-// they have seen it: they must never run backwards. After a long stall the peers are likely to have
-// given up, and have only a moment to show that they have not.
+// Takes a stall of this process out of the links' timeouts: the peers' datagrams may be waiting in
+// the socket. This must happen before the links see `now`, because their clocks must not run
+// backwards. After a long stall the peers have probably given up, so they get only kAfterStall.
 void LinkTransport::set_time(Clock::time_point now) {
   now_ = now;
-  const auto stall = now_ - promised_;
-  if (promised_ != Clock::time_point{} && stall >= kStall) {
+  const auto stall = now_ - service_due_;
+  if (service_due_ != Clock::time_point{} && stall >= kStall) {
     const auto heard_at_most = stall < kSilence ? now_ : now_ - kSilence + kAfterStall;
-    for (auto& [id, slot] : slots_) slot.link->excuse(stall, heard_at_most);
+    for (auto& [id, slot] : connections_) slot.link->discount_stall(stall, heard_at_most);
   }
-  promised_ = std::max(promised_, now_);
+  service_due_ = std::max(service_due_, now_);
 }
 
 void LinkTransport::receive() {
@@ -63,9 +60,8 @@ void LinkTransport::receive() {
     const bool data =
         index && byte_at(datagram->bytes, 0) == static_cast<std::uint8_t>(DatagramType::data);
     const bool whole = data && datagram->bytes.size() >= kSealBytes;
-    const auto found = whole ? by_index_.find(*index) : by_index_.end();
-    if (found != by_index_.end() && live(found->second)) {
-      serve(found->second);
+    if (const Id id = whole ? connections_.id_of(*index) : 0; connections_.live(id)) {
+      serve(id);
       continue;
     }
     --budget_;
@@ -83,117 +79,95 @@ const DatagramSocket::Received* LinkTransport::next_for(const LinkConnection& co
   if (!datagram || datagram->bytes.size() < kSealBytes ||
       byte_at(datagram->bytes, 0) != static_cast<std::uint8_t>(DatagramType::data))
     return nullptr;
-  const auto found = by_index_.find(u32_at(datagram->bytes, 1));
-  if (found == by_index_.end() || found->second != connection.identity().id) return nullptr;
+  if (connections_.id_of(u32_at(datagram->bytes, 1)) != connection.identity().id) return nullptr;
   --budget_;
   return datagram;
 }
 
-// Lets one connection take what is for it, and draws the consequences.
+// Lets one connection read its datagrams, then handles its confirmation or its end.
 void LinkTransport::serve(Id id) {
-  LinkConnection& link = *slots_.at(id).link;
+  LinkConnection& link = *connections_.live(id);
   const bool proven = link.confirmed();
   const std::size_t before = budget_;
   link.service(now_);
   if (budget_ == before && next_for(link))
-    socket_->pop();  // ENet did not ask: rather lose one than ask for ever
-  if (!proven && link.confirmed() && !link.over()) on_proven(link);
-  if (Slot* s = slot(id)) sync_indices(*s);
+    socket_->pop();  // ENet read nothing: drop the datagram, or we would loop for ever
+  if (!proven && link.confirmed() && !link.over()) on_confirmed(link);
+  connections_.reindex(id);
   if (link.over()) sweep();
 }
 
-// The caller has shown that it is alive: its link replaces the one there was. A peer that calls
-// after it has answered our own call is another process by then and knows nothing of that link;
-// calls at the same time were settled by leave_to_our_call().
-void LinkTransport::on_proven(LinkConnection& link) {
+// A confirmed link replaces the peer's old one, which the peer has evidently lost. Simultaneous
+// dials were settled earlier, by our_dial_wins().
+void LinkTransport::on_confirmed(LinkConnection& link) {
   if (link.identity().role != LinkConnection::Role::member) return;
   const auto found = peers_.find(link.identity().node);
   if (found == peers_.end()) return link.end(LinkEnd::finished, "no longer a member", now_);
   if (found->second.config.gone) return link.end(LinkEnd::not_member, "no longer a member", now_);
   Peer& peer = found->second;
-  std::erase(peer.unproven, link.identity().id);
-  end_unproven(peer, "the other side went on with another answer");
-  LinkConnection* other = live(peer.link);
+  std::erase(peer.unconfirmed, link.identity().id);
+  end_unconfirmed(peer, "the peer finished another handshake");
+  LinkConnection* other = connections_.live(peer.link);
   if (other) {
-    count_replaced(peer.rivals, other->remote(), link.remote());
-    other->end(LinkEnd::replaced, "the other side started a new link", now_);
+    peer.clones.replaced(other->remote(), link.remote(), now_);
+    other->end(LinkEnd::replaced, "the peer started a new link", now_);
   }
   peer.link = link.identity().id;
-  forget_calls(peer.dialler);
+  cancel_dials(peer.dialer);
   sweep();  // link_down of the old one comes before link_up of this
 }
 
 void LinkTransport::run_timers() {
   std::vector<Id> due;
-  for (auto& [id, slot] : slots_) {
-    check_age(*slot.link);
+  for (auto& [id, slot] : connections_) {
+    check_timeouts(*slot.link);
     if (budget_ > 0) slot.link->check_peer(urgent_, now_);  // else its answer may still be unread
     if (!slot.link->over() && slot.link->due() <= now_) due.push_back(id);
   }
   for (Id id : due)
-    if (live(id)) serve(id);
+    if (connections_.live(id)) serve(id);
 }
 
 // Runs on the StallGuard's thread. Returns false if no work is waiting for service().
 bool LinkTransport::send_heartbeats() {
   if (!socket_->readable()) return false;
-  for (auto& [id, slot] : slots_)
+  for (auto& [id, slot] : connections_)
     if (slot.link->up() && !slot.link->over()) slot.link->keep_alive();
   socket_->flush();
   return true;
 }
 
-void LinkTransport::check_age(LinkConnection& link) {
+void LinkTransport::check_timeouts(LinkConnection& link) {
   using Role = LinkConnection::Role;
   const auto age = now_ - link.born();
-  if (!link.confirmed() && age >= kUnproven)
-    return link.end(LinkEnd::none, "the caller did not go on", now_);
+  if (!link.confirmed() && age >= kUnconfirmed)
+    return link.end(LinkEnd::none, "the peer did not finish the handshake", now_);
   if (!link.up() && age >= kConnecting) return link.end(LinkEnd::none, "no answer", now_);
   if (now_ - link.last_heard() >= kSilence)
     return link.end(LinkEnd::none, "no answer for 9 seconds", now_);
   if (link.up() && link.unanswered_since() <= now_ - kUnanswered)
     return link.end(LinkEnd::none, "no acknowledgement for 4 seconds", now_);
   if (link.identity().role != Role::member && age >= kJoinFor)
-    link.end(LinkEnd::finished, "took too long", now_);
+    link.end(LinkEnd::finished, "the join timed out", now_);
 }
 
 void LinkTransport::pump_all(bool tell) {
   if (rate_.limited())
-    pump_in_turns();
+    connections_.pump_round_robin(now_);
   else
-    for (auto& [id, slot] : slots_) slot.link->pump(now_);
-  for (auto& [id, slot] : slots_) slot.link->watch_peer(urgent_, now_);
+    for (auto& [id, slot] : connections_) slot.link->pump(now_);
+  for (auto& [id, slot] : connections_) slot.link->watch_peer(urgent_, now_);
   if (!tell) return;
   std::vector<Id> ids;
-  for (auto& [id, slot] : slots_) ids.push_back(id);
+  for (auto& [id, slot] : connections_) ids.push_back(id);
   for (Id id : ids)
-    if (LinkConnection* link = live(id); link && link->tell_writable()) link->pump(now_);
+    if (LinkConnection* link = connections_.live(id); link && link->notify_writable())
+      link->pump(now_);
 }
 
-// Another link first each time: what the rate lets out would else all be that of the first.
-void LinkTransport::pump_in_turns() {
-  std::vector<LinkConnection*> links;
-  for (auto& [id, slot] : slots_) links.push_back(slot.link.get());
-  if (links.empty()) return;
-  std::rotate(links.begin(), links.begin() + static_cast<std::ptrdiff_t>(++turn_ % links.size()),
-              links.end());
-  for (LinkConnection* link : links) link->pump(now_);
-}
-
-// Takes out the connections that are over, then tells. The handler may call anything, so nothing is
-// held meanwhile.
+// Removes all ended connections before reporting them, because the handler may call back.
 void LinkTransport::sweep() {
-  std::vector<std::unique_ptr<LinkConnection>> ended;
-  for (auto it = slots_.begin(); it != slots_.end();) {
-    if (!it->second.link->over()) {
-      ++it;
-      continue;
-    }
-    for (std::uint32_t index : it->second.indices) by_index_.erase(index);
-    ended.push_back(std::move(it->second.link));
-    it = slots_.erase(it);
-  }
-  for (auto& link : ended) report_end(*link);
+  for (auto& link : connections_.take_ended()) report_end(*link);
 }
 
 void LinkTransport::report_end(LinkConnection& link) {
@@ -208,9 +182,9 @@ void LinkTransport::report_end(LinkConnection& link) {
     Peer& peer = found->second;
     peer.past.sent_bytes += link.sent_bytes();
     peer.past.received_bytes += link.received_bytes();
-    std::erase(peer.unproven, who.id);
+    std::erase(peer.unconfirmed, who.id);
     if (peer.link == who.id) peer.link = 0;
-    if (link.up()) peer.dialler.restart(now_, kReconnect);
+    if (link.up()) peer.dialer.restart(now_, kReconnect);
   }
   if (link.disowned()) handler_.disowned(who.node);
   if (link.up()) handler_.link_down(who.node, link.reason());
@@ -220,69 +194,47 @@ Clock::time_point LinkTransport::next_time(bool flushed) {
   if (budget_ == 0 && socket_->peek()) return now_;
   Clock::time_point next = now_ + seconds(10);
   if (!flushed) next = now_ + milliseconds(1);
-  for (auto& [id, slot] : slots_) {
+  for (auto& [id, slot] : connections_) {
     const LinkConnection& link = *slot.link;
     next = std::min({next, link.due(), link.peer_check_due(), link.last_heard() + kSilence});
     if (link.up() && link.unanswered_since() != Clock::time_point::max())
       next = std::min(next, link.unanswered_since() + kUnanswered);
-    if (!link.confirmed()) next = std::min(next, link.born() + kUnproven);
+    if (!link.confirmed()) next = std::min(next, link.born() + kUnconfirmed);
     if (!link.up()) next = std::min(next, link.born() + kConnecting);
   }
   for (auto& [node, peer] : peers_)
-    if (is_alone(peer)) next = std::min(next, peer.dialler.next());
+    if (needs_dial(peer)) next = std::min(next, peer.dialer.next());
   for (auto& [id, joining] : joining_)
-    next = std::min({next, joining.dialler.next(), joining.deadline});
+    next = std::min({next, joining.dialer.next(), joining.deadline});
   if (!joins_failed_.empty()) next = now_;
   return std::max(next, now_);
 }
 
-LinkTransport::Slot* LinkTransport::slot(Id id) {
-  const auto found = slots_.find(id);
-  return found == slots_.end() ? nullptr : &found->second;
+bool LinkTransport::needs_dial(const Peer& peer) {
+  return !connections_.live(peer.link) &&
+         std::none_of(peer.unconfirmed.begin(), peer.unconfirmed.end(),
+                      [this](Id id) { return connections_.live(id) != nullptr; });
 }
 
-LinkConnection* LinkTransport::live(Id id) {
-  const Slot* found = slot(id);
-  return found && !found->link->over() ? found->link.get() : nullptr;
+void LinkTransport::end_unconfirmed(Peer& peer, const std::string& reason) {
+  for (const Id id : std::exchange(peer.unconfirmed, {}))
+    if (LinkConnection* unconfirmed = connections_.live(id))
+      unconfirmed->end(LinkEnd::none, reason, now_);
 }
 
-bool LinkTransport::is_alone(const Peer& peer) {
-  return !live(peer.link) && std::none_of(peer.unproven.begin(), peer.unproven.end(),
-                                          [this](Id id) { return live(id) != nullptr; });
-}
-
-void LinkTransport::end_unproven(Peer& peer, const std::string& reason) {
-  for (const Id id : std::exchange(peer.unproven, {}))
-    if (LinkConnection* unproven = live(id)) unproven->end(LinkEnd::none, reason, now_);
-}
-
-// The link that is up to this node, or nullptr.
+// Returns the link to this node if it is up, else null.
 LinkConnection* LinkTransport::link_to(const NodeId& node) const {
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return nullptr;
-  const auto found = slots_.find(peer->second.link);
-  if (found == slots_.end() || found->second.link->over() || !found->second.link->up())
-    return nullptr;
-  return found->second.link.get();
+  LinkConnection* link = connections_.live(peer->second.link);
+  return link && link->up() ? link : nullptr;
 }
 
 LinkConnection* LinkTransport::add_link(const LinkConnection::Identity& identity,
                                         const HandshakeDone& done) {
   auto link = LinkConnection::create(
       identity, done, {tuning_.keys, tuning_.datagram_bytes, tuning_.probes}, *this, now_);
-  if (!link) return nullptr;
-  Slot& slot = slots_[identity.id];
-  slot.link = std::move(link);
-  sync_indices(slot);
-  return slot.link.get();
-}
-
-void LinkTransport::sync_indices(Slot& slot) {
-  if (slot.changes == slot.link->channel().changes()) return;
-  slot.changes = slot.link->channel().changes();
-  for (std::uint32_t index : slot.indices) by_index_.erase(index);
-  slot.indices = slot.link->channel().indices();
-  for (std::uint32_t index : slot.indices) by_index_[index] = slot.link->identity().id;
+  return link ? connections_.add(std::move(link)) : nullptr;
 }
 
 void LinkTransport::link_connected(LinkConnection& link) {
@@ -291,17 +243,16 @@ void LinkTransport::link_connected(LinkConnection& link) {
     return handler_.join_opened(who.id, who.peer_key, who.token_id, to_string(link.remote()));
   const auto found = peers_.find(who.node);
   if (found == peers_.end() || found->second.link != who.id) return;
-  found->second.passed_over = 0;
+  found->second.ignored_inits = 0;
   found->second.reported.clear();
-  call_again(who.node);
+  redial_others(who.node);
   handler_.link_up(who.node);
 }
 
-// What had cut this node off from one member had likely cut it off from the others, too: they are
-// not left to their back-off.
-void LinkTransport::call_again(const NodeId& but) {
+// One link coming back suggests that the network is back. Skips the back-off for the other peers.
+void LinkTransport::redial_others(const NodeId& but) {
   for (auto& [node, peer] : peers_) {
-    if (node != but && peer.dialler.rounds() > 1 && is_alone(peer)) peer.dialler.restart(now_, {});
+    if (node != but && peer.dialer.rounds() > 1 && needs_dial(peer)) peer.dialer.restart(now_, {});
   }
 }
 

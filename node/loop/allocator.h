@@ -2,14 +2,11 @@
 
 namespace syncline {
 
-// Tells the allocator that pieces of contents come and go all the time: it then keeps their memory
-// for the next ones, up to some 64 MiB, instead of getting each from the kernel, page by page, and
-// giving it back. To be called once, before there are threads. tcmalloc, with which the node is
-// built where there is one, does so by itself.
+// Makes malloc keep up to about 64 MiB of freed buffers, which saves page faults during transfers.
+// tcmalloc does this by itself. Call once, before starting threads.
 void tune_allocator();
 
-// Gives the kernel what the allocator keeps, but for what the next burst will want. Thread-safe; to
-// be called now and then, not often.
+// Returns most cached free memory to the kernel. Thread-safe but slow: call it rarely.
 void release_memory();
 
 }  // namespace syncline

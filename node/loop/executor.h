@@ -12,21 +12,19 @@
 
 namespace syncline {
 
-// Worker threads for file work. Tasks of one strand run in the order they were given, one at a
-// time; an empty strand orders nothing. Bulk tasks never take the last free thread, so that an
-// upload does not wait for a large file. Queues are bounded by the callers (the replica's works,
-// the intake's looks in flight). Tasks are given by one thread.
+// Worker threads for file IO. Tasks with the same non-empty strand run one at a time, in order.
+// Bulk tasks never take the last free thread, so an upload does not wait for a large file. Only one
+// thread may submit tasks, and it must bound their number.
 class Executor {
  public:
   explicit Executor(std::size_t threads);  // at least 2
   ~Executor() { join(); }
-  void drop();  // what has not begun by now never will
-  void join();  // returns when all that was given has ended; no more may be given
+  void drop();  // cancels the tasks that have not started
+  void join();  // waits for all tasks; run() must not be called afterwards
 
   void run(std::string strand, bool bulk, std::function<void()> task);
 
-  // What is given while one lives is handed to the threads when the last one ends: they are
-  // disturbed once, and not with each task.
+  // Holds submitted tasks back until the outermost scope ends, so that workers are woken only once.
   class Together {
    public:
     explicit Together(Executor& executor) : executor_(executor) { ++executor_.together_; }
@@ -54,19 +52,18 @@ class Executor {
   bool bulk_may() const { return !bulk_ready_.empty() && bulk_running_ + 1 < threads_.size(); }
   bool must_wake();
 
-  std::vector<Task> given_;  // and not handed over yet
+  std::vector<Task> given_;  // submitted, but held back
   std::size_t together_ = 0;
 
   std::mutex mutex_;
   std::condition_variable work_;
   std::size_t asleep_ = 0;
-  bool waking_ = false;  // one was told to, and will see to it that others are if there is more
-                         // than it can take
+  bool waking_ = false;  // a worker is waking up, and will wake others if needed
   std::deque<Task> ready_, bulk_ready_;
-  std::unordered_map<std::string, std::list<Task>>
-      strands_;  // a strand in here has a task ready or running
+  // The waiting tasks of each strand that has a task ready or running.
+  std::unordered_map<std::string, std::list<Task>> strands_;
   std::size_t bulk_running_ = 0;
-  std::size_t overtaken_ = 0;  // tasks that went before a bulk one, since the last of those
+  std::size_t overtaken_ = 0;  // tasks that have overtaken the oldest bulk task
   bool stopping_ = false, dropping_ = false;
   std::vector<std::thread> threads_;
 };

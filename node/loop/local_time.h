@@ -3,10 +3,10 @@
 
 namespace syncline {
 
-// The minute of the day on this machine's wall, 0 to 1439.
+// Returns the minute of the day in local time, 0 to 1439.
 std::uint32_t local_minute_of_day();
 
-// How long the machine has been up, sleep included; 0: unknown.
+// Returns the machine's uptime including sleep, or 0 if unknown.
 std::uint64_t machine_up_ms();
 
 }  // namespace syncline

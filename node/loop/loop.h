@@ -11,8 +11,7 @@
 
 namespace syncline {
 
-// The node's event loop: one thread that owns the replica, the index's writing side and the links.
-// A thin face over libuv.
+// A thin wrapper of libuv's event loop. Its thread owns the replica, index writes and the links.
 class Loop {
  public:
   Loop();
@@ -24,12 +23,12 @@ class Loop {
 
   // Calls `fn` whenever `fd` is readable, until the loop ends.
   void watch(int fd, std::function<void()> fn);
-  void unwatch(int fd);        // before it is closed
-  void heed(int fd, bool on);  // off: what it says waits until it is on again
+  void unwatch(int fd);        // call before closing `fd`
+  void heed(int fd, bool on);  // pauses or resumes a watch
   // Calls `fn` each time before the loop waits for something to happen.
   void before_wait(std::function<void()> fn);
-  // One alarm each: calls `fn` at the time set last; setting again replaces, nullopt-like
-  // `Clock::time_point::max()` clears.
+  // A one-shot timer that lives as long as the loop. set() replaces the previous time;
+  // time_point::max() cancels it.
   class Alarm {
    public:
     void set(std::chrono::steady_clock::time_point when);

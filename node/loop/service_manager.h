@@ -2,8 +2,7 @@
 
 namespace syncline {
 
-// Tells whoever started this process and wants to know that it serves from now on (systemd:
-// Type=notify, by sd_notify(3)'s protocol).
+// Tells systemd that the node is serving (Type=notify). Does nothing without a service manager.
 void notify_ready();
 
 }  // namespace syncline

@@ -9,22 +9,20 @@ typedef struct uv_loop_s uv_loop_t;
 
 namespace syncline {
 
-// Answers HAProxy's agent-check: whoever connects gets one line and is hung up on. Inside the
-// node's loop; at most limits::agent_clients at once, one more gets nothing. SIGPIPE must be
-// ignored by the process.
+// Answers HAProxy's agent-check with one line per connection, on the loop thread. Connections
+// beyond limits::agent_clients get no answer. The process must ignore SIGPIPE.
 class AgentServer {
  public:
-  // `line` is asked for each, on the loop's thread; without its newline. `listen` is HOST:PORT, an
-  // address or localhost; port 0 = any. Error::busy: the port is in use; other errors: the address
-  // cannot be had. The loop must run until the server's handles are closed (uv_run after
-  // destruction).
+  // `listen` is IP:PORT or localhost:PORT; port 0 picks a free port. `line` returns the reply
+  // without a newline. Returns Error::busy if the port is in use. Run the loop once more after
+  // destroying the server, to close its handles.
   static Result<std::unique_ptr<AgentServer>> start(uv_loop_t* loop, const std::string& listen,
                                                     std::function<std::string()> line);
   ~AgentServer();
   AgentServer(const AgentServer&) = delete;
   AgentServer& operator=(const AgentServer&) = delete;
 
-  std::string local_address() const;  // HOST:PORT really bound
+  std::string local_address() const;  // the HOST:PORT actually bound
 
  private:
   struct Impl;

@@ -16,22 +16,22 @@ using ControlAnswer = std::function<void(Result<ControlReply>)>;
 class ControlHandler {
  public:
   virtual ~ControlHandler() = default;
-  // On the loop's thread. Calls `answer` exactly once, now or later, on the same thread; harmless
-  // after the one who asked is gone. For a WaitRequest that is no later than its timeout.
+  // Calls `answer` exactly once, now or later, on the loop thread. Answering a client that has gone
+  // is harmless. A WaitRequest is answered by its timeout.
   virtual void handle(const ControlRequest& request, ControlAnswer answer) = 0;
 };
 
-// Serves protocol/control/control.h on HOME/control.sock inside the node's loop. One request of a
-// client at a time; what it sends meanwhile stays in the kernel. At most limits::control_clients;
-// one more is told so and hung up on. SIGPIPE must be ignored by the process.
+// Serves protocol/control/control.h on HOME/control.sock, on the loop thread. Reads one request per
+// client at a time. Clients beyond limits::control_clients get an error. The process must ignore
+// SIGPIPE.
 class ControlServer {
  public:
-  // Takes the place of a socket left behind: the caller holds the home's lock. Error: the path is
-  // too long for a socket, or the system's reason. The loop must run until the server's handles are
-  // closed (uv_run after destruction); handler must live until then.
+  // Replaces a stale socket, so the caller must hold the home's lock. Fails if the path is too long
+  // or cannot be bound. Run the loop once more after destroying the server, to close its handles;
+  // `handler` must live until then.
   static Result<std::unique_ptr<ControlServer>> start(uv_loop_t* loop, const std::string& path,
                                                       ControlHandler& handler);
-  ~ControlServer();  // hangs up on every client and removes the socket
+  ~ControlServer();  // disconnects all clients and removes the socket
   ControlServer(const ControlServer&) = delete;
   ControlServer& operator=(const ControlServer&) = delete;
 

@@ -3,13 +3,13 @@
 
 #include "protocol/error.h"
 
-// What differs between the systems about a local stream socket with a name in the file system.
+// Platform-specific helpers for the control socket's file.
 namespace syncline {
 
-// Error::refused when the system's address structure cannot hold the path (POSIX: some 107 bytes).
-// libuv 1.44 would cut it off in silence.
+// Returns Error::refused if the path is too long for a socket (107 bytes on Linux). libuv 1.44
+// would truncate it silently.
 Status check_socket_path(const std::string& path);
-Status make_socket_private(const std::string& path);  // 0600
-void remove_socket(const std::string& path);          // only a socket; anything else stays
+Status make_socket_private(const std::string& path);  // sets mode 0600
+void remove_socket(const std::string& path);          // leaves other kinds of file alone
 
 }  // namespace syncline

@@ -9,12 +9,11 @@
 
 namespace syncline {
 
-// Opens what a reader may have of a folder: FileSource::open() on any file system and whatever
-// knows the paths.
+// Implements FileSource::open(), with the same errors, on a file system and an index lookup.
 struct FileOpener {
   FileSystem& fs;
   std::function<std::optional<PathEntry>(const std::string& path)> entry_of;
-  const Key32& secret;  // of the cluster: makes the ETags
+  const Key32& secret;  // the cluster's key for ETags
 
   Result<OpenedFile> open(std::string& path) const;
 

@@ -8,32 +8,31 @@
 
 namespace syncline {
 
-// A file of the folder, held open: what is sent of it is one version, whatever becomes of the path
-// meanwhile.
+// An open file of the folder. It stays the same version even if its path is replaced.
 struct OpenedFile {
   std::unique_ptr<File> file;
   FileStat stat;
-  std::string etag;  // quoted, as in the header; the same on every member. Begins with W/ where the
-                     // bytes are too young to be sure of
+  // Quoted, and equal on all members. Weak (W/) if the file is too new to trust its hash.
+  std::string etag;
 };
 
 struct FoundFile {
   enum class Where : std::uint8_t { here, nowhere, unavailable } where = Where::unavailable;
-  std::string reason;  // unavailable: one line
+  std::string reason;  // one line, if unavailable
 };
 using FindAnswer = std::function<void(FoundFile)>;
 
-// Where GET /v1/file gets files from: the node, or a fake in tests.
+// Supplies the files for GET /v1/file.
 class FileSource {
  public:
   virtual ~FileSource() = default;
-  // Any thread. What this node shows at the path in the folder of this name ("": the first), if
-  // that is the newest version it knows of. Symlinks that stay inside the folder are followed:
-  // `path` is then where they led. Error::not_found: not here, find() may bring it; Error::refused:
-  // never to be served (a directory, outside, the node's own); Error::busy: being written.
+  // Opens the local file if it is the newest known version. Thread-safe. An empty `folder` means
+  // the first. Follows symlinks inside the folder, and sets `path` to their target.
+  // Error::not_found: find() may fetch it. Error::refused: it is never served. Error::busy: it is
+  // being written.
   virtual Result<OpenedFile> open(const std::string& folder, std::string& path) = 0;
-  // On the loop's thread. Looks for the path everywhere and brings it here. Calls `answer` once,
-  // there, now or later.
+  // Asks all members for the path and fetches it. Runs on the loop thread, and calls `answer` there
+  // exactly once.
   virtual void find(const std::string& folder, const std::string& path, FindAnswer answer) = 0;
 };
 

@@ -11,14 +11,14 @@
 
 namespace syncline {
 
-// Between the HTTP threads and the loop: questions go over, answers come back, until it is closed.
+// Lets HTTP threads make blocking calls into the loop thread.
 class HttpBridge : public std::enable_shared_from_this<HttpBridge> {
  public:
   HttpBridge(ControlHandler& handler, HttpServer::Post post)
       : handler_(handler), post_(std::move(post)) {}
 
-  // Any thread but the loop's, where `question` runs and is answered. nullopt: no answer in time,
-  // or closed.
+  // Runs `question` on the loop and waits for its answer. Returns nullopt on timeout or after
+  // close(). Must not be called on the loop thread.
   template <class T>
   std::optional<T> call(std::function<void(std::function<void(T)>)> question,
                         std::chrono::milliseconds patience) {
@@ -26,7 +26,7 @@ class HttpBridge : public std::enable_shared_from_this<HttpBridge> {
     post_([self = shared_from_this(), question = std::move(question), slot] {
       {
         const std::lock_guard lock(self->mutex_);
-        if (self->closed_) return;  // who would answer may be gone
+        if (self->closed_) return;  // the handler may be destroyed
       }
       question([self, slot](T answer) {
         const std::lock_guard lock(self->mutex_);
@@ -60,7 +60,7 @@ class HttpBridge : public std::enable_shared_from_this<HttpBridge> {
   bool closed_ = false;
 };
 
-// One of a bounded number of places, for as long as it lives; got: there was one.
+// Holds one of `max` permits until destroyed. Never blocks: check got().
 class HttpPlace {
  public:
   HttpPlace(std::atomic<std::size_t>& taken, std::size_t max)

@@ -11,9 +11,8 @@
 
 namespace syncline {
 
-// GET and HEAD /v1/file/PATH (DESIGN.md, section 6), in any folder /v1/folder/NAME/PATH: the file
-// as this node has it, at once; else it is fetched first; 404 only when the source says that it is
-// nowhere. Called on the HTTP threads.
+// Serves GET and HEAD of /v1/file/PATH and /v1/folder/NAME/PATH, on the HTTP threads. A missing
+// file is fetched first. It is 404 only if no member has it.
 class HttpFiles {
  public:
   static constexpr std::string_view kPrefix = "/v1/file/", kFolderPrefix = "/v1/folder/";
@@ -24,8 +23,8 @@ class HttpFiles {
   HttpFiles(FileSource& source, std::shared_ptr<HttpBridge> bridge)
       : source_(source), bridge_(std::move(bridge)) {}
 
-  // `request` is one of these. Its ranges are taken away, so that the library leaves the answer as
-  // it is.
+  // Requires is_of(request.target). Clears the request's ranges, so that httplib does not apply
+  // them again.
   void answer(httplib::Request& request, httplib::Response& response);
   std::string metrics_text() const;
 

@@ -9,17 +9,15 @@
 
 namespace syncline {
 
-// httplib's server with connections of our own: the library's take whatever they are sent, begin
-// their time-outs anew with every byte, and come to an end at the first one that cannot be
-// accepted.
+// httplib's server with our own connection handling. The library's has no size limit, restarts its
+// timeouts with every byte, and stops at the first failed accept().
 class HttpListener final : public httplib::Server {
  public:
   ~HttpListener() override { end(); }
 
-  // After the library's bind, in place of its listen.
+  // Starts accepting. Call after bind_to_port(), instead of listen().
   void begin();
-  // From now on nobody is waited for: not for the rest of a request, nor until an answer has been
-  // taken.
+  // Stops the server without waiting for slow clients.
   void end();
 
  private:
@@ -29,7 +27,7 @@ class HttpListener final : public httplib::Server {
 
   HttpPool pool_;
   std::atomic<bool> ending_{false};
-  std::mutex listening_;  // held while the socket is made to listen, or to stop for good
+  std::mutex listening_;  // serializes listen() and the final shutdown of the socket
   std::thread accepting_;
 };
 

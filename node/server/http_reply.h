@@ -7,7 +7,7 @@
 
 namespace syncline {
 
-// Refusals over HTTP: the same one line as on the control socket, as JSON.
+// Error replies over HTTP. The body is the control socket's one-line error, as JSON.
 int http_status_of(Error::Code code);
 void http_reply_error(httplib::Response& response, int status, Error::Code code,
                       std::string message);

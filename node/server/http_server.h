@@ -10,31 +10,30 @@ namespace syncline {
 
 class FileSource;
 
-// Health checks, metrics, status, wait and files over HTTP/1.1 (DESIGN.md, section 6). Every
-// request but those of files is answered by the same ControlHandler as the command line, on the
-// loop's thread. Every connection carries one request: an idle one would hold a thread.
+// Serves health checks, metrics, status, wait and files over HTTP/1.1. The ControlHandler answers
+// all but file requests. Each connection carries one request, because an idle one would hold a
+// thread.
 class HttpServer {
  public:
   struct Options {
     std::string listen;  // HOST:PORT, port 0 = any
-    std::string token;   // wanted as "Authorization: Bearer" where listen is not loopback (/healthz
-                         // and /readyz excepted)
+    // The bearer token. Required unless `listen` is loopback; /healthz and /readyz never need it.
+    std::string token;
   };
   // Runs a function on the loop's thread soon. Called from any thread.
   using Post = std::function<void(std::function<void()>)>;
 
-  // Listens at once; `files` null: there is no /v1/file. Error::busy: the port is in use; other
-  // errors: the address cannot be had.
+  // Starts listening. Without `files` there is no /v1/file. Returns Error::busy if the port is in
+  // use. `handler` and `files` must outlive the server.
   static Result<std::unique_ptr<HttpServer>> start(const Options& options, ControlHandler& handler,
                                                    Post post, FileSource* files = nullptr);
-  // On the loop's thread, or after the loop has ended. Requests in progress are answered 503; slow
-  // clients are not waited for. What was posted and has not run yet may still be run: it does
-  // nothing.
+  // Call on the loop thread, or after the loop has ended. Requests in progress get 503. Functions
+  // that are already posted may still run, and do nothing.
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  std::string local_address() const;  // HOST:PORT really bound
+  std::string local_address() const;  // the HOST:PORT actually bound
 
  private:
   struct Impl;
@@ -42,7 +41,7 @@ class HttpServer {
   std::unique_ptr<Impl> impl_;
 };
 
-// The Prometheus text format, 0.0.4.
+// Returns the status in the Prometheus text format, version 0.0.4.
 std::string metrics_text(const StatusReply& status);
 
 }  // namespace syncline

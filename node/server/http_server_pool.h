@@ -11,17 +11,16 @@
 
 namespace syncline {
 
-// Threads for connections, made when they are needed, at most limits::http_threads. httplib's own
-// pool queues without a bound; here a full queue blocks the accepting thread, and the kernel's
-// backlog bounds the rest.
+// Connection threads, started on demand up to limits::http_threads. Unlike httplib's pool, the
+// queue is bounded: when it is full, the accepting thread blocks.
 class HttpPool {
  public:
-  // Kept for the next connections; what a burst took beyond them ends.
+  // Idle threads beyond this number exit.
   static constexpr std::size_t kIdleThreads = 16;
 
   ~HttpPool() { shutdown(); }
 
-  // False: there is no thread, and the system gives none. One caller at a time.
+  // Returns false if no thread exists and none can be started. One caller at a time.
   bool enqueue(std::function<void()> job) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] { return jobs_.size() < limits::http_queue; });
@@ -36,7 +35,7 @@ class HttpPool {
     return true;
   }
 
-  // Runs what is queued, then ends the threads. After the last enqueue.
+  // Finishes the queued jobs and joins the threads. Call after the last enqueue().
   void shutdown() {
     std::unique_lock lock(mutex_);
     ending_ = true;
@@ -52,7 +51,7 @@ class HttpPool {
     const auto self = threads_.emplace(threads_.end());
     try {
       *self = std::thread([this, self] { work(self); });
-    } catch (const std::system_error&) {  // a limit of processes: those that there are must do
+    } catch (const std::system_error&) {  // a process limit: use the existing threads
       threads_.erase(self);
     }
   }
@@ -75,16 +74,15 @@ class HttpPool {
     changed_.notify_one();
   }
 
-  // They have let go of the mutex for good.
+  // Safe with the mutex held, because ended threads never lock it again.
   void join_ended() {
     for (auto& thread : ended_) thread.join();
     ended_.clear();
   }
 
   std::mutex mutex_;
-  std::condition_variable work_;  // for the threads: a job, or the end
-  std::condition_variable
-      changed_;  // for the caller: room in the queue, or a thread that has ended
+  std::condition_variable work_;     // signals a new job or the shutdown
+  std::condition_variable changed_;  // signals space in the queue or an ended thread
   std::deque<std::function<void()>> jobs_;
   Threads threads_, ended_;
   std::size_t idle_ = 0;

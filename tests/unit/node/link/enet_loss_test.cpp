@@ -48,7 +48,7 @@ class EnetLossTest : public ::testing::Test {
     arrived_.clear();
   }
   void send(const std::string& text) {
-    from_->hand(0, Bytes(text));
+    from_->enqueue(0, Bytes(text));
     from_->flush(a_.now);
   }
   void pass(milliseconds time) {

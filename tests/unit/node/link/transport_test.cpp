@@ -223,7 +223,7 @@ TEST_F(TransportTest, DatagramsBecomeAsLongAsThePathCarries) {
                                      {9000, 4125}}) {
     Node a(1), b(2);
     nodes_.clear();
-    for (Node* node : {&a, &b}) node->tuning.datagram_bytes = PathMtu::kEverywhere;
+    for (Node* node : {&a, &b}) node->tuning.datagram_bytes = PathMtu::kBase;
     start({&a, &b});
     relay_ = std::make_unique<Relay>(port_of(b.address()));
     relay_->mtu = mtu;
@@ -246,7 +246,7 @@ TEST_F(TransportTest, DatagramsBecomeAsLongAsThePathCarries) {
 // Small messages go on to arrive, so that the link passes for well.
 TEST_F(TransportTest, APathThatBecomesNarrowerGetsALinkThatFits) {
   Node a(1), b(2);
-  for (Node* node : {&a, &b}) node->tuning.datagram_bytes = PathMtu::kEverywhere;
+  for (Node* node : {&a, &b}) node->tuning.datagram_bytes = PathMtu::kBase;
   start({&a, &b});
   relay_ = std::make_unique<Relay>(port_of(b.address()));
   connect(a, b);

@@ -30,63 +30,63 @@ std::uint32_t LinkTransport::new_index() {
   std::uint32_t index = 0;
   do {
     index = randombytes_random();
-  } while (index == 0 || by_index_.contains(index) || calls_.contains(index));
+  } while (index == 0 || connections_.id_of(index) != 0 || dials_.contains(index));
   return index;
 }
 
-void LinkTransport::call_all() {
+void LinkTransport::dial_all() {
   std::vector<NodeId> alone;
   for (auto& [node, peer] : peers_)
-    if (is_alone(peer)) alone.push_back(node);
+    if (needs_dial(peer)) alone.push_back(node);
   for (const NodeId& node : alone)  // a report may change the list
-    if (const auto found = peers_.find(node); found != peers_.end()) call_peer(node, found->second);
+    if (const auto found = peers_.find(node); found != peers_.end()) dial_peer(node, found->second);
 
   std::vector<Id> joins;
   for (auto& [id, joining] : joining_) joins.push_back(id);
   for (Id id : joins)
     if (const auto found = joining_.find(id); found != joining_.end())
-      call_inviter(id, found->second);
+      dial_inviter(id, found->second);
   for (auto& [id, reason] : std::exchange(joins_failed_, {})) handler_.join_closed(id, reason);
 }
 
-void LinkTransport::call_peer(const NodeId& node, Peer& peer) {
+void LinkTransport::dial_peer(const NodeId& node, Peer& peer) {
   std::string problem;
-  if (const auto to = peer.dialler.due(now_, resolver_, *socket_)) {
+  if (const auto to = peer.dialer.due(now_, resolver_, *socket_)) {
     HandshakeInitiator::Options options;
     options.kind = HandshakeKind::member;
     options.responder = peer.config.public_key;
     options.cluster = options_.cluster;
     options.psk = options_.cluster_psk;
-    const Status sent = send_init(Call::For::link, node, 0, options, *to, peer.dialler);
+    const Status sent = send_init(Dial::For::link, node, 0, options, *to, peer.dialer);
     if (!sent) problem = sent.error().message;
   }
-  if (problem.empty()) problem = peer.dialler.problem();
-  if (problem.empty() && peer.dialler.rounds() > kRoundsBeforeComplaint && peer.reported.empty())
-    problem = no_answer(peer.dialler.addresses());
+  if (problem.empty()) problem = peer.dialer.problem();
+  if (problem.empty() && peer.dialer.rounds() > kRoundsBeforeComplaint && peer.reported.empty())
+    problem = no_answer(peer.dialer.addresses());
   if (!problem.empty())
     report_dial(node, problem);  // last: the handler may take the peer off the list
 }
 
-void LinkTransport::call_inviter(Id id, Joining& joining) {
+void LinkTransport::dial_inviter(Id id, Joining& joining) {
   if (now_ >= joining.deadline) {
     const std::string& problem =
-        joining.problem.empty() ? joining.dialler.problem() : joining.problem;
-    return close_join(id, problem.empty() ? no_answer(joining.dialler.addresses()) : problem);
+        joining.problem.empty() ? joining.dialer.problem() : joining.problem;
+    return close_join(id, problem.empty() ? no_answer(joining.dialer.addresses()) : problem);
   }
-  const auto to = joining.dialler.due(now_, resolver_, *socket_);
+  const auto to = joining.dialer.due(now_, resolver_, *socket_);
   if (!to) return;
   HandshakeInitiator::Options options;
   options.kind = HandshakeKind::join;
   options.responder = joining.target.inviter_public_key;
   options.psk = joining.target.token_secret;
   options.token_id = joining.target.token_id;
-  const Status sent = send_init(Call::For::join, {}, id, options, *to, joining.dialler);
+  const Status sent = send_init(Dial::For::join, {}, id, options, *to, joining.dialer);
   if (!sent) close_join(id, sent.error().message);
 }
 
-// The side that called asks for new keys; datagrams go on with the old ones until it has them.
+// The initiator rekeys. Data flows with the old keys meanwhile.
 void LinkTransport::renew_keys() {
-  for (auto& [id, slot] : slots_) {
+  for (auto& [id, slot] : connections_) {
     LinkConnection& link = *slot.link;
     const LinkConnection::Identity& who = link.identity();
     const auto ms =
@@ -102,51 +102,51 @@ void LinkTransport::renew_keys() {
     options.psk = options_.cluster_psk;
     options.session = link.session();
     if (const auto peer = peers_.find(who.node); peer != peers_.end())
-      (void)send_init(Call::For::renewal, who.node, id, options, link.remote(),
-                      peer->second.dialler);
+      (void)send_init(Dial::For::renewal, who.node, id, options, link.remote(),
+                      peer->second.dialer);
   }
 }
 
-Status LinkTransport::send_init(Call::For what, const NodeId& node, Id id,
+Status LinkTransport::send_init(Dial::For what, const NodeId& node, Id id,
                                 HandshakeInitiator::Options options, const Endpoint& to,
-                                LinkDialler& dialler) {
+                                Dialer& dialer) {
   options.own = own_;
   options.index = new_index();
   options.timestamp = last_stamp_ = std::max(last_stamp_ + 1, wall_ns());
   options.ciphers = ciphers_;
   options.ephemeral = new_ephemeral();
-  auto handshake = HandshakeInitiator::start(options, dialler.cookie(now_));
+  auto handshake = HandshakeInitiator::start(options, dialer.cookie(now_));
   sodium_memzero(&options.psk, sizeof options.psk);
   if (!handshake) return tl::unexpected(handshake.error());
   reply(to, handshake->message());
-  calls_.emplace(options.index, Call{what, node, id, now_, std::move(*handshake)});
-  const auto oldest = dialler.add_pending(options.index);
-  if (oldest) calls_.erase(*oldest);
+  dials_.emplace(options.index, Dial{what, node, id, now_, std::move(*handshake)});
+  const auto oldest = dialer.add_pending(options.index);
+  if (oldest) dials_.erase(*oldest);
   return {};
 }
 
 void LinkTransport::take_answer(const DatagramSocket::Received& datagram) {
-  const auto found = calls_.find(*receiver_index(datagram.bytes));
-  if (found == calls_.end()) return;
+  const auto found = dials_.find(*receiver_index(datagram.bytes));
+  if (found == dials_.end()) return;
   auto outcome = found->second.handshake.receive(datagram.bytes);
   if (auto* done = std::get_if<HandshakeDone>(&outcome)) {
-    const Call call = std::move(found->second);
-    calls_.erase(found);
-    call_done(call, *done, datagram.from);
+    const Dial call = std::move(found->second);
+    dials_.erase(found);
+    dial_done(call, *done, datagram.from);
   } else if (auto* refused = std::get_if<HandshakeInitiator::Refused>(&outcome)) {
-    call_refused(found->second, refused->reason);
+    dial_refused(found->second, refused->reason);
   } else if (auto* cookie = std::get_if<Mac>(&outcome)) {
     keep_cookie(found->second, *cookie);
   }
 }
 
-void LinkTransport::call_done(const Call& call, const HandshakeDone& done, const Endpoint& from) {
+void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const Endpoint& from) {
   using Role = LinkConnection::Role;
-  if (call.what == Call::For::join) {
+  if (call.what == Dial::For::join) {
     const auto found = joining_.find(call.id);
     if (found == joining_.end()) return;
     const JoinTarget target = found->second.target;
-    forget_calls(found->second.dialler);
+    cancel_dials(found->second.dialer);
     joining_.erase(found);
     add_link({call.id, Role::join_out, true, {}, target.inviter_public_key, target.token_id, from},
              done);
@@ -155,42 +155,42 @@ void LinkTransport::call_done(const Call& call, const HandshakeDone& done, const
   const auto found = peers_.find(call.node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
-  LinkConnection* link = live(peer.link);
-  if (call.what == Call::For::renewal && !done.fresh) {
+  LinkConnection* link = connections_.live(peer.link);
+  if (call.what == Dial::For::renewal && !done.fresh) {
     if (link && link->identity().id == call.id) {
       link->renew(done, true, now_);
-      sync_indices(*slot(call.id));
+      connections_.reindex(call.id);
     }
     return;
   }
-  if (link && call.what == Call::For::link) return;  // another link came first
-  if (link) link->end(LinkEnd::none, "the other side has lost the link", now_);
-  end_unproven(peer, "our own call came first");
-  forget_calls(peer.dialler);
+  if (link && call.what == Dial::For::link) return;  // another link came first
+  if (link) link->end(LinkEnd::none, "the peer has lost the link", now_);
+  end_unconfirmed(peer, "our own handshake finished first");
+  cancel_dials(peer.dialer);
   const Id id = next_id_++;
   if (add_link({id, Role::member, true, call.node, peer.config.public_key, {}, from}, done))
     peer.link = id;
 }
 
-// A refusal is not authentic, so a member is called again all the same; a newcomer's call is over.
-void LinkTransport::call_refused(const Call& call, const std::string& reason) {
-  if (call.what == Call::For::join) return close_join(call.id, reason);
+// A refusal can be forged, so members are dialed again. A newcomer gives up.
+void LinkTransport::dial_refused(const Dial& call, const std::string& reason) {
+  if (call.what == Dial::For::join) return close_join(call.id, reason);
   report_dial(call.node, reason);
 }
 
-void LinkTransport::keep_cookie(const Call& call, const Mac& cookie) {
-  if (call.what == Call::For::join) {
+void LinkTransport::keep_cookie(const Dial& call, const Mac& cookie) {
+  if (call.what == Dial::For::join) {
     if (const auto found = joining_.find(call.id); found != joining_.end())
-      found->second.dialler.keep_cookie(cookie, now_);
+      found->second.dialer.keep_cookie(cookie, now_);
   } else if (const auto found = peers_.find(call.node); found != peers_.end()) {
-    found->second.dialler.keep_cookie(cookie, now_);
+    found->second.dialer.keep_cookie(cookie, now_);
   }
 }
 
-void LinkTransport::forget_calls(LinkDialler& dialler) {
-  for (std::uint32_t index : dialler.pending()) calls_.erase(index);
-  dialler.forget_pending();
-  dialler.forget_names(resolver_);
+void LinkTransport::cancel_dials(Dialer& dialer) {
+  for (std::uint32_t index : dialer.pending()) dials_.erase(index);
+  dialer.forget_pending();
+  dialer.forget_names(resolver_);
 }
 
 void LinkTransport::report_dial(NodeId node, const std::string& reason) {
@@ -200,11 +200,11 @@ void LinkTransport::report_dial(NodeId node, const std::string& reason) {
   handler_.dial_failed(node, reason);
 }
 
-// Told at the end of service().
+// The handler is told at the end of service().
 void LinkTransport::close_join(Id id, const std::string& reason) {
   const auto found = joining_.find(id);
   if (found == joining_.end()) return;
-  forget_calls(found->second.dialler);
+  cancel_dials(found->second.dialer);
   joins_failed_.emplace_back(id, reason);
   joining_.erase(found);
 }

@@ -1,4 +1,4 @@
-#include "node/link/link_rate.h"
+#include "node/link/rate_limiter.h"
 
 #include <algorithm>
 
@@ -9,13 +9,13 @@ constexpr double kBurstSeconds = 0.1;
 double to_seconds(Clock::duration d) { return std::chrono::duration<double>(d).count(); }
 }  // namespace
 
-double LinkRate::burst() const { return static_cast<double>(rate_) * kBurstSeconds; }
+double RateLimiter::burst() const { return static_cast<double>(rate_) * kBurstSeconds; }
 
-double LinkRate::level(Clock::time_point now) const {
+double RateLimiter::level(Clock::time_point now) const {
   return std::min(burst(), level_ + static_cast<double>(rate_) * to_seconds(now - at_));
 }
 
-void LinkRate::set(std::uint64_t bytes_per_second, Clock::time_point now) {
+void RateLimiter::set(std::uint64_t bytes_per_second, Clock::time_point now) {
   if (bytes_per_second == rate_) return;
   const double owed = rate_ == 0 ? 0 : std::min(0.0, level(now));
   rate_ = bytes_per_second;
@@ -23,7 +23,7 @@ void LinkRate::set(std::uint64_t bytes_per_second, Clock::time_point now) {
   at_ = now;
 }
 
-Clock::time_point LinkRate::free_at(Clock::time_point now) const {
+Clock::time_point RateLimiter::free_at(Clock::time_point now) const {
   if (rate_ == 0) return now;
   const double owed = -level(now);
   if (owed <= 0) return now;
@@ -32,7 +32,7 @@ Clock::time_point LinkRate::free_at(Clock::time_point now) const {
   return now + std::chrono::duration_cast<Clock::duration>(wait) + std::chrono::microseconds(1);
 }
 
-void LinkRate::count_sent(std::size_t bytes, Clock::time_point now) {
+void RateLimiter::count_sent(std::size_t bytes, Clock::time_point now) {
   if (rate_ == 0) return;
   level_ = level(now) - static_cast<double>(bytes);
   at_ = now;

@@ -1,6 +1,6 @@
 // What a node may send: the bucket, the schedule, and links that keep to it while time is skipped.
+#include "node/link/rate_limiter.h"
 #include "node/home/bandwidth.h"
-#include "node/link/link_rate.h"
 #include "tests/unit/node/link/transport_fixture.h"
 
 namespace syncline::rate_cases {
@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 constexpr Clock::time_point kStart{1000h};
 
 // Sends chunks as soon as they may go; returns how many bytes went until `end`.
-std::uint64_t send_all(LinkRate& rate, Clock::time_point& now, Clock::time_point end,
+std::uint64_t send_all(RateLimiter& rate, Clock::time_point& now, Clock::time_point end,
                        std::size_t chunk) {
   std::uint64_t sent = 0;
   while (now < end) {
@@ -29,8 +29,8 @@ std::uint64_t send_all(LinkRate& rate, Clock::time_point& now, Clock::time_point
   return sent;
 }
 
-TEST(LinkRate, keeps_to_the_rate_and_bounds_bursts) {
-  LinkRate rate;
+TEST(RateLimiter, keeps_to_the_rate_and_bounds_bursts) {
+  RateLimiter rate;
   auto now = kStart;
   rate.set(1'000'000, now);
   EXPECT_NEAR(static_cast<double>(send_all(rate, now, kStart + 10s, 65'000)), 10e6, 150e3);
@@ -38,8 +38,8 @@ TEST(LinkRate, keeps_to_the_rate_and_bounds_bursts) {
   EXPECT_LE(send_all(rate, now, now + 1ms, 10'000), 110'000u);
 }
 
-TEST(LinkRate, none_is_no_limit_and_a_change_holds_at_once) {
-  LinkRate rate;
+TEST(RateLimiter, none_is_no_limit_and_a_change_holds_at_once) {
+  RateLimiter rate;
   auto now = kStart;
   rate.count_sent(1 << 30, now);
   EXPECT_EQ(rate.free_at(now), now);

@@ -6,15 +6,14 @@
 
 namespace syncline {
 
-// How much a node may send, on all links together: a token bucket that may be overdrawn by one
-// chunk, which the next one then waits for. Its burst is what a tenth of a second brings, so that
-// no more than that goes out at once after a pause. Time comes in.
-class LinkRate {
+// A token bucket for the uploads of all links together. It holds 100 ms of traffic, and may be
+// overdrawn by one chunk.
+class RateLimiter {
  public:
-  // Bytes a second; 0: no limit.
+  // Sets the rate; 0 means no limit.
   void set(std::uint64_t bytes_per_second, Clock::time_point now);
   bool limited() const { return rate_ > 0; }
-  // From when on the next chunk may be sent: `now` or before if at once.
+  // Returns the earliest time for the next chunk, which may be in the past.
   Clock::time_point free_at(Clock::time_point now) const;
   void count_sent(std::size_t bytes, Clock::time_point now);
 
@@ -23,7 +22,7 @@ class LinkRate {
   double burst() const;
 
   std::uint64_t rate_ = 0;
-  double level_ = 0;  // bytes; below 0: owed
+  double level_ = 0;  // in bytes; negative when overdrawn
   Clock::time_point at_{};
 };
 

@@ -9,17 +9,11 @@
 namespace syncline {
 namespace {
 
-// A call of ours that young may still be answered.
-constexpr std::chrono::seconds kOwnCallFor{1};
-// So often a peer's init is left to our own call, then it is answered: perhaps only the peer can
-// reach us.
-constexpr unsigned kPassOver = 3;
-// A node that moves or is restarted does not do that so often. Even, so that the one that was there
-// first stays.
-constexpr unsigned kReplacedTimes = 4;
-constexpr std::chrono::seconds kRivalsFor{
-    30};  // since the last sign of the second one, which calls every 5 s or so
-constexpr std::chrono::minutes kTellRivals{1};
+// How long we expect a response to our own init.
+constexpr std::chrono::seconds kOwnDialTimeout{1};
+// After this many ignored inits we respond: perhaps our own inits cannot reach the peer.
+constexpr unsigned kMaxIgnoredInits = 3;
+constexpr std::chrono::minutes kCloneLogInterval{1};
 
 const char* describe(HandshakeRefusal why) {
   switch (why) {
@@ -32,7 +26,7 @@ const char* describe(HandshakeRefusal why) {
     case HandshakeRefusal::token:
       return "has no valid token";
     case HandshakeRefusal::stale:
-      return "has a clock that went backwards, or somebody replays its calls";
+      return "has a clock that went backwards, or somebody replays its handshakes";
     case HandshakeRefusal::second:
       return "runs with the keys of a node that is linked already";
   }
@@ -78,73 +72,57 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
   if (responder.timestamp() <= peer.last_stamp) return refuse(datagram, HandshakeRefusal::stale);
   peer.last_stamp = responder.timestamp();
 
-  LinkConnection* link = live(peer.link);
+  LinkConnection* link = connections_.live(peer.link);
   const bool renewal = link && link->confirmed() && responder.session() == link->session();
-  if (!renewal && link && are_two(peer.rivals) && datagram.from != peer.rivals.kept &&
+  if (!renewal && link && peer.clones.detected(now_) && datagram.from != peer.clones.kept &&
       datagram.from != link->remote())
-    return send_second_away(peer.rivals, datagram);
-  if (!renewal && leave_to_our_call(peer)) {
-    if (++peer.passed_over == 1)
-      peer.dialler.restart(now_, {});  // it is there now, which it may not have been when we called
+    return refuse_clone(peer.clones, datagram);
+  if (!renewal && our_dial_wins(peer)) {
+    if (++peer.ignored_inits == 1)
+      peer.dialer.restart(now_, {});  // the peer may have been down when we dialed
     return;
   }
   auto accepted = responder.accept(new_index(), ciphers_, !renewal, new_ephemeral());
   if (!accepted) return;
   if (renewal) {
     link->renew(accepted->done, false, now_);
-    sync_indices(*slot(peer.link));
+    connections_.reindex(peer.link);
   } else {
-    forget_calls(peer.dialler);
-    if (peer.unproven.size() == limits::pending_inits) {
-      if (LinkConnection* oldest = live(peer.unproven.front()))
-        oldest->end(LinkEnd::none, "called again", now_);
-      peer.unproven.pop_front();
+    cancel_dials(peer.dialer);
+    if (peer.unconfirmed.size() == limits::pending_inits) {
+      if (LinkConnection* oldest = connections_.live(peer.unconfirmed.front()))
+        oldest->end(LinkEnd::none, "the peer dialed again", now_);
+      peer.unconfirmed.pop_front();
     }
     const Id id = next_id_++;
     const LinkConnection::Identity who{id,           LinkConnection::Role::member, false,
                                        node->second, responder.caller(),           {},
                                        datagram.from};
     if (!add_link(who, accepted->done)) return;
-    peer.unproven.push_back(id);
+    peer.unconfirmed.push_back(id);
   }
   reply(datagram.from, accepted->response);
 }
 
-// Both call at once: the call of the smaller key goes on, so the other's init is left unanswered
-// for a while.
-bool LinkTransport::leave_to_our_call(const Peer& peer) const {
-  if (!(own_.public_key < peer.config.public_key) || peer.passed_over >= kPassOver) return false;
-  const auto link = slots_.find(peer.link);
-  if (link != slots_.end() && !link->second.link->over())
-    return link->second.link->identity().initiator && !link->second.link->up() &&
-           now_ - link->second.link->born() < kOwnCallFor;
-  return std::any_of(peer.dialler.pending().begin(), peer.dialler.pending().end(),
+// If both nodes dial at once, the one with the smaller key ignores the other's init for a while.
+bool LinkTransport::our_dial_wins(const Peer& peer) const {
+  if (!(own_.public_key < peer.config.public_key) || peer.ignored_inits >= kMaxIgnoredInits)
+    return false;
+  if (const LinkConnection* link = connections_.live(peer.link))
+    return link->identity().initiator && !link->up() && now_ - link->born() < kOwnDialTimeout;
+  return std::any_of(peer.dialer.pending().begin(), peer.dialer.pending().end(),
                      [&](std::uint32_t index) {
-                       const auto call = calls_.find(index);
-                       return call != calls_.end() && now_ - call->second.sent < kOwnCallFor;
+                       const auto call = dials_.find(index);
+                       return call != dials_.end() && now_ - call->second.sent < kOwnDialTimeout;
                      });
 }
 
-void LinkTransport::count_replaced(Rivals& rivals, const Endpoint& old, const Endpoint& by) const {
-  if (old == by) return;
-  if (now_ - rivals.seen >= kRivalsFor) rivals.times = 0;
-  rivals.seen = now_;
-  if (++rivals.times != kReplacedTimes) return;
-  const bool as_before = old == rivals.kept;  // it had been away for a while
-  rivals.kept = as_before ? old : by;
-  rivals.other = as_before ? by : old;
-}
-
-bool LinkTransport::are_two(const Rivals& rivals) const {
-  return rivals.times >= kReplacedTimes && moment() - rivals.seen < kRivalsFor;
-}
-
-void LinkTransport::send_second_away(Rivals& rivals, const DatagramSocket::Received& datagram) {
-  rivals.seen = now_;
-  rivals.other = datagram.from;
-  if (now_ - rivals.told < kTellRivals)
+void LinkTransport::refuse_clone(CloneDetector& clones, const DatagramSocket::Received& datagram) {
+  clones.seen = now_;
+  clones.other = datagram.from;
+  if (now_ - clones.logged < kCloneLogInterval)
     return reply(datagram.from, refusal_reply(datagram.bytes, HandshakeRefusal::second));
-  rivals.told = now_;
+  clones.logged = now_;
   refuse(datagram, HandshakeRefusal::second);
 }
 
@@ -152,7 +130,7 @@ void LinkTransport::answer_newcomer(HandshakeResponder& responder,
                                     const DatagramSocket::Received& datagram) {
   const std::optional<Key32> secret = handler_.token_secret(responder.token_id());
   if (!secret || !responder.read_payload(*secret)) return refuse(datagram, HandshakeRefusal::token);
-  if (!has_room_for_newcomer()) return;
+  if (!connections_.reserve_join_link(now_)) return;
   auto accepted = responder.accept(new_index(), ciphers_, true, new_ephemeral());
   if (!accepted) return;
   const LinkConnection::Identity who{
@@ -160,22 +138,6 @@ void LinkTransport::answer_newcomer(HandshakeResponder& responder,
       responder.caller(), responder.token_id(),          datagram.from};
   if (!add_link(who, accepted->done)) return;
   reply(datagram.from, accepted->response);
-}
-
-// The oldest that has not gone on yet makes room: whoever replays recorded inits would else keep
-// everybody out.
-bool LinkTransport::has_room_for_newcomer() {
-  std::size_t newcomers = 0;
-  LinkConnection* oldest = nullptr;
-  for (auto& [id, slot] : slots_) {
-    LinkConnection& link = *slot.link;
-    if (link.identity().role != LinkConnection::Role::join_in || link.over()) continue;
-    ++newcomers;
-    if (!link.confirmed() && (!oldest || id < oldest->identity().id)) oldest = &link;
-  }
-  if (newcomers < limits::join_links) return true;
-  if (oldest) oldest->end(LinkEnd::none, "others called", now_);
-  return oldest != nullptr;
 }
 
 void LinkTransport::refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why) {

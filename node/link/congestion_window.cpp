@@ -1,4 +1,4 @@
-#include "node/link/link_window.h"
+#include "node/link/congestion_window.h"
 
 #include <algorithm>
 #include <utility>
@@ -28,27 +28,27 @@ constexpr unsigned kSilentRounds = 3;
 
 }  // namespace
 
-bool LinkWindow::is_far() const { return lowest_rtt_ms_ >= kNearMs; }
+bool CongestionWindow::is_far() const { return lowest_rtt_ms_ >= kNearMs; }
 
 // How long a round trip may take before it is said to wait in a queue. Busy hosts answer some
 // milliseconds late.
-std::uint32_t LinkWindow::unqueued_ms() const {
+std::uint32_t CongestionWindow::unqueued_ms() const {
   return lowest_rtt_ms_ + kLateMs + lowest_rtt_ms_ / 8;
 }
 
 // By the shortest of a round, since a process that runs late sees many that are too long, but
 // hardly all.
-bool LinkWindow::is_queued(std::uint32_t least_ms) const {
+bool CongestionWindow::is_queued(std::uint32_t least_ms) const {
   return lowest_rtt_ms_ > 0 && least_ms > unqueued_ms();
 }
 
-std::size_t LinkWindow::bulk_bytes(Clock::time_point now) const {
+std::size_t CongestionWindow::bulk_bytes(Clock::time_point now) const {
   return !is_far() && now < shared_until_ ? std::min(window_, kLargestShared) : window_;
 }
 
-void LinkWindow::count_small(Clock::time_point now) { shared_until_ = now + kSharedFor; }
+void CongestionWindow::count_small(Clock::time_point now) { shared_until_ = now + kSharedFor; }
 
-void LinkWindow::update(const EnetLink::Path& path, bool limited, Clock::time_point now) {
+void CongestionWindow::update(const EnetLink::Path& path, bool limited, Clock::time_point now) {
   if (round_begin_ == Clock::time_point{}) {
     round_begin_ = now;
     at_begin_ = path;
@@ -60,7 +60,7 @@ void LinkWindow::update(const EnetLink::Path& path, bool limited, Clock::time_po
     least_ms_ = least_ms_ == 0 ? path.least_ms : std::min(least_ms_, path.least_ms);
     look_for_queue(path.least_ms, now);
   }
-  if (starting_ && limited_) window_ += path.acked_bytes - last_acked_;
+  if (slow_start_ && limited_) window_ += path.acked_bytes - last_acked_;
   last_acked_ = path.acked_bytes;
   if (now - round_begin_ >= std::max(kShortestRound, milliseconds(path.rtt_ms)))
     end_round(path, now);
@@ -68,22 +68,22 @@ void LinkWindow::update(const EnetLink::Path& path, bool limited, Clock::time_po
 }
 
 // While the window doubles, a queue shows a round trip late: half of the window has made it.
-void LinkWindow::look_for_queue(std::uint32_t least_ms, Clock::time_point now) {
-  if (!starting_ || !limited_ || !is_far() || !is_queued(least_ms)) {
+void CongestionWindow::look_for_queue(std::uint32_t least_ms, Clock::time_point now) {
+  if (!slow_start_ || !limited_ || !is_far() || !is_queued(least_ms)) {
     queued_since_.reset();
   } else if (now - queued_since_.value_or(now) >= milliseconds(lowest_rtt_ms_ / 4)) {
-    starting_ = false;
+    slow_start_ = false;
     window_ /= 2;
   } else if (!queued_since_) {
     queued_since_ = now;
   }
 }
 
-void LinkWindow::count_sent(std::size_t bytes, Clock::time_point now) {
+void CongestionWindow::count_sent(std::size_t bytes, Clock::time_point now) {
   if ((lowest_rtt_ms_ > 0 ? lowest_rtt_ms_ : rtt_ms_) < kNearMs)
     return;  // a busy host answers late on a short path, too
   // A window in less than a round trip, so that it is the window that counts; while doubling, two.
-  const std::uint64_t percent = starting_ ? 200 : 120;
+  const std::uint64_t percent = slow_start_ ? 200 : 120;
   const std::uint64_t ns = bytes * rtt_ms_ * 1'000'000 / window_ * 100 / percent;
   paced_until_ = std::max(paced_until_, now - kBurst) + std::chrono::nanoseconds(ns);
   // A debt from a time when the window was smaller is not paid to the end.
@@ -92,18 +92,18 @@ void LinkWindow::count_sent(std::size_t bytes, Clock::time_point now) {
 
 // Routes change, and a queue that stays though this window holds no more than the path is somebody
 // else's: he would get it all.
-void LinkWindow::measure_lowest(std::uint32_t least_ms, Clock::time_point now) {
+void CongestionWindow::measure_lowest(std::uint32_t least_ms, Clock::time_point now) {
   queued_rounds_ = is_queued(least_ms) ? queued_rounds_ + 1 : 0;
   const bool again = queued_rounds_ > kQueuedRounds || now - lowest_at_ > kLowestFor;
   if (lowest_rtt_ms_ != 0 && least_ms > lowest_rtt_ms_ && !again) return;
-  if (again && limited_ && !starting_)
+  if (again && limited_ && !slow_start_)
     settle(bdp() * 3 / 4,
            is_far() ? 50 : 0);  // if it is ours, the next round shows the path without it
   lowest_rtt_ms_ = std::max<std::uint32_t>(1, least_ms);
   lowest_at_ = now;
 }
 
-void LinkWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
+void CongestionWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
   if (least_ms_ > 0) measure_lowest(least_ms_, now);
   const auto us = std::chrono::duration_cast<std::chrono::microseconds>(now - round_begin_).count();
   const std::uint64_t rate =
@@ -119,7 +119,7 @@ void LinkWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
   const bool silent = lost > 0 && rate == 0;
   if (silent) ++silent_rounds_;
   if (silent_rounds_ >= kSilentRounds) {  // the line was cut
-    starting_ = true;
+    slow_start_ = true;
     window_ = kInitialWindow;
     rate_ = 0;
   } else if (silent) {  // or this process has not run for a while
@@ -129,7 +129,7 @@ void LinkWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
     settle(bdp(), 70);
   } else if (queued) {
     settle(rate_ * unqueued_ms() / 1000, 90);
-  } else if (limited_ && !starting_) {
+  } else if (limited_ && !slow_start_) {
     const bool near_full = is_far() && least_ms_ >= lowest_rtt_ms_ + 2 + lowest_rtt_ms_ / 16;
     window_ += near_full ? window_ / 64 : std::max(kStep, window_ / 16);
   }
@@ -141,8 +141,8 @@ void LinkWindow::end_round(const EnetLink::Path& path, Clock::time_point now) {
 }
 
 // Down to what the path holds, but by no more than a share at a time.
-void LinkWindow::settle(std::uint64_t bytes, std::size_t keep_percent) {
-  starting_ = false;
+void CongestionWindow::settle(std::uint64_t bytes, std::size_t keep_percent) {
+  slow_start_ = false;
   window_ =
       std::min<std::size_t>(window_, std::max<std::size_t>(bytes, window_ * keep_percent / 100));
 }

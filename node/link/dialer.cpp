@@ -1,4 +1,4 @@
-#include "node/link/link_dialler.h"
+#include "node/link/dialer.h"
 
 #include <fmt/format.h>
 #include <sodium.h>
@@ -20,7 +20,7 @@ constexpr std::chrono::seconds kCookieFor{120};
 
 }  // namespace
 
-void LinkDialler::set_addresses(std::vector<std::string> addresses, Resolver& resolver) {
+void Dialer::set_addresses(std::vector<std::string> addresses, Resolver& resolver) {
   if (addresses == addresses_) return;
   forget_names(resolver);
   addresses_ = std::move(addresses);
@@ -30,15 +30,15 @@ void LinkDialler::set_addresses(std::vector<std::string> addresses, Resolver& re
   next_ = {};
 }
 
-void LinkDialler::restart(Clock::time_point now, Clock::duration delay) {
+void Dialer::restart(Clock::time_point now, Clock::duration delay) {
   found_.clear();
   at_ = rounds_ = 0;
   next_ = now + delay;
   problem_.clear();
 }
 
-std::optional<Endpoint> LinkDialler::due(Clock::time_point now, Resolver& resolver,
-                                         const DatagramSocket& socket) {
+std::optional<Endpoint> Dialer::due(Clock::time_point now, Resolver& resolver,
+                                    const DatagramSocket& socket) {
   if (addresses_.empty()) {
     next_ = Clock::time_point::max();
     return std::nullopt;
@@ -64,7 +64,7 @@ std::optional<Endpoint> LinkDialler::due(Clock::time_point now, Resolver& resolv
 
 // Finds out where the address whose turn it is leads to. False: its name is being looked up for the
 // first time.
-bool LinkDialler::look_up(Resolver& resolver, const DatagramSocket& socket) {
+bool Dialer::look_up(Resolver& resolver, const DatagramSocket& socket) {
   const std::string& address = addresses_[at_];
   const auto answer = resolver.ask(address);
   if (answer && !*answer) {
@@ -84,28 +84,28 @@ bool LinkDialler::look_up(Resolver& resolver, const DatagramSocket& socket) {
 
 // Doubles, with a quarter of jitter either way, so that nodes that lost each other do not call in
 // step.
-void LinkDialler::back_off(Clock::time_point now) {
+void Dialer::back_off(Clock::time_point now) {
   const milliseconds base =
       std::min(kLongest, milliseconds(kFirst.count() << std::min<std::size_t>(rounds_, 10)));
   ++rounds_;
   next_ = now + base * (75 + randombytes_uniform(51)) / 100;
 }
 
-void LinkDialler::keep_cookie(const Mac& cookie, Clock::time_point now) {
+void Dialer::keep_cookie(const Mac& cookie, Clock::time_point now) {
   cookie_ = cookie;
   cookie_until_ = now + kCookieFor;
   next_ = std::min(next_, now + kNextAddress);
 }
 
-void LinkDialler::forget_names(Resolver& resolver) const {
+void Dialer::forget_names(Resolver& resolver) const {
   for (const std::string& address : addresses_) resolver.forget(address);
 }
 
-std::optional<Mac> LinkDialler::cookie(Clock::time_point now) const {
+std::optional<Mac> Dialer::cookie(Clock::time_point now) const {
   return now < cookie_until_ ? cookie_ : std::nullopt;
 }
 
-std::optional<std::uint32_t> LinkDialler::add_pending(std::uint32_t index) {
+std::optional<std::uint32_t> Dialer::add_pending(std::uint32_t index) {
   pending_.push_back(index);
   if (pending_.size() <= limits::pending_inits) return std::nullopt;
   const std::uint32_t oldest = pending_.front();

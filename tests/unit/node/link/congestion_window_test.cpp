@@ -5,7 +5,7 @@
 #include <deque>
 #include <random>
 
-#include "node/link/link_window.h"
+#include "node/link/congestion_window.h"
 #include "protocol/limits.h"
 
 namespace syncline::window_cases {
@@ -28,7 +28,7 @@ struct Line {
 
 // A sender that always has more to send.
 struct Flow {
-  LinkWindow window;
+  CongestionWindow window;
   EnetLink::Path path{.datagram_bytes = kDatagram};
   std::uint64_t in_flight = 0, arrived = 0;
   double smoothed_ms = 0;
@@ -140,7 +140,7 @@ class Road {
   std::mt19937 random_{1};
 };
 
-TEST(LinkWindow, a_long_line_is_full_soon_and_stays_so_whatever_it_loses) {
+TEST(CongestionWindow, a_long_line_is_full_soon_and_stays_so_whatever_it_loses) {
   for (const double loss : {0.0, 0.001, 0.01, 0.03}) {
     Road road({.mbit = 1000, .loss = loss});
     EXPECT_GT(road.run(milliseconds(500)), 45) << loss;
@@ -150,7 +150,7 @@ TEST(LinkWindow, a_long_line_is_full_soon_and_stays_so_whatever_it_loses) {
   }
 }
 
-TEST(LinkWindow, a_queue_before_the_bottleneck_stays_short) {
+TEST(CongestionWindow, a_queue_before_the_bottleneck_stays_short) {
   for (const int queue_ms : {20, 500}) {
     Road road({.mbit = 100, .queue = milliseconds(queue_ms)});
     road.run(seconds(1));
@@ -162,7 +162,7 @@ TEST(LinkWindow, a_queue_before_the_bottleneck_stays_short) {
 }
 
 // What is taken for the path's own round trip must not come to be that with a queue of ours.
-TEST(LinkWindow, it_stays_short_for_as_long_as_a_transfer_lasts) {
+TEST(CongestionWindow, it_stays_short_for_as_long_as_a_transfer_lasts) {
   Road road({.mbit = 100, .queue = milliseconds(500)});
   road.run(std::chrono::minutes(5));
   road.longest_queue();
@@ -170,7 +170,7 @@ TEST(LinkWindow, it_stays_short_for_as_long_as_a_transfer_lasts) {
   EXPECT_LT(road.longest_queue(), milliseconds(20));
 }
 
-TEST(LinkWindow, a_line_that_changes_is_followed) {
+TEST(CongestionWindow, a_line_that_changes_is_followed) {
   Road road({.mbit = 500, .loss = 0.001});
   road.run(seconds(2));
   road.line.mbit = 100;
@@ -186,7 +186,7 @@ TEST(LinkWindow, a_line_that_changes_is_followed) {
   EXPECT_GT(road.run(seconds(2)), 97);
 }
 
-TEST(LinkWindow, a_line_that_was_cut_is_full_again_soon) {
+TEST(CongestionWindow, a_line_that_was_cut_is_full_again_soon) {
   Road road({.mbit = 1000});
   road.run(seconds(2));
   road.line.loss = 1;
@@ -198,7 +198,7 @@ TEST(LinkWindow, a_line_that_was_cut_is_full_again_soon) {
 
 // The sender does not run for a while: what has arrived meanwhile is heard of all at once, and is
 // no sign of a faster line.
-TEST(LinkWindow, pauses_cost_what_they_last_and_fill_no_queue) {
+TEST(CongestionWindow, pauses_cost_what_they_last_and_fill_no_queue) {
   Road road({.mbit = 1000, .loss = 0.001, .pause = milliseconds(10)});
   road.run(seconds(2));
   EXPECT_GT(road.run(seconds(10)), 88);
@@ -206,14 +206,14 @@ TEST(LinkWindow, pauses_cost_what_they_last_and_fill_no_queue) {
 }
 
 // Nor are hosts that have no time to answer at once.
-TEST(LinkWindow, late_answers_are_no_queue) {
+TEST(CongestionWindow, late_answers_are_no_queue) {
   Road road({.mbit = 1000, .late = milliseconds(8)});
   road.run(seconds(2));
   EXPECT_GT(road.run(seconds(10)), 95);
   EXPECT_LT(road.lost_percent(), 0.5);
 }
 
-TEST(LinkWindow, a_short_line_may_become_a_longer_one) {
+TEST(CongestionWindow, a_short_line_may_become_a_longer_one) {
   for (const int ms : {3, 7, 10, 20, 40}) {
     Road road({.mbit = 1000, .rtt = milliseconds(1)});
     road.run(seconds(3));
@@ -223,25 +223,25 @@ TEST(LinkWindow, a_short_line_may_become_a_longer_one) {
   }
 }
 
-TEST(LinkWindow, a_short_line_stays_one_for_as_long_as_a_transfer_lasts) {
+TEST(CongestionWindow, a_short_line_stays_one_for_as_long_as_a_transfer_lasts) {
   Road road({.mbit = 1000, .rtt = milliseconds(1)});
   road.run(seconds(3));
   for (int i = 0; i < 12; ++i) {
     EXPECT_GT(road.run(seconds(10)), 95);
-    LinkWindow& window = road.flow(0).window;
+    CongestionWindow& window = road.flow(0).window;
     window.count_small(road.now());
     EXPECT_LE(window.bulk_bytes(road.now()), 1u << 20) << i;
   }
 }
 
-TEST(LinkWindow, after_a_silence_it_is_full_as_soon) {
+TEST(CongestionWindow, after_a_silence_it_is_full_as_soon) {
   Road road({.mbit = 1000, .late = milliseconds(20), .idle = true});
   road.run(seconds(30));
   road.line.idle = false, road.line.late = milliseconds(0);
   EXPECT_GT(road.run(milliseconds(500)), 45);
 }
 
-TEST(LinkWindow, links_that_share_a_line_all_get_something) {
+TEST(CongestionWindow, links_that_share_a_line_all_get_something) {
   Road road({.mbit = 1000, .loss = 0.001}, 4);
   EXPECT_GT(road.run(seconds(20)), 95);
   EXPECT_LT(road.lost_percent(), 1);
@@ -250,7 +250,7 @@ TEST(LinkWindow, links_that_share_a_line_all_get_something) {
   for (std::size_t i = 0; i < 4; ++i) EXPECT_GT(road.flow(i).arrived, all / 10) << i;
 }
 
-TEST(LinkWindow, beside_tcp_neither_is_starved) {
+TEST(CongestionWindow, beside_tcp_neither_is_starved) {
   Road road({.mbit = 100, .queue = milliseconds(50)}, 2);
   road.flow(1).tcp = 500'000;
   road.run(seconds(30));
@@ -259,7 +259,7 @@ TEST(LinkWindow, beside_tcp_neither_is_starved) {
   EXPECT_GT(road.flow(1).arrived, all / 3);
 }
 
-TEST(LinkWindow, a_short_line_is_filled_and_the_window_stays_small) {
+TEST(CongestionWindow, a_short_line_is_filled_and_the_window_stays_small) {
   Road road({.mbit = 1000, .rtt = milliseconds(1), .queue = milliseconds(100)});
   road.run(seconds(1));
   EXPECT_GT(road.run(seconds(5)), 99);
@@ -270,7 +270,7 @@ TEST(LinkWindow, a_short_line_is_filled_and_the_window_stays_small) {
   EXPECT_LT(slow.lost_percent(), 10);
 }
 
-TEST(LinkWindow, a_short_line_is_not_paced_where_busy_hosts_answer_late) {
+TEST(CongestionWindow, a_short_line_is_not_paced_where_busy_hosts_answer_late) {
   Road road({.mbit = 10'000,
              .rtt = milliseconds(1),
              .queue = milliseconds(100),
@@ -283,18 +283,18 @@ TEST(LinkWindow, a_short_line_is_not_paced_where_busy_hosts_answer_late) {
   EXPECT_LE(flow.window.paced_until(), road.now());
 }
 
-TEST(LinkWindow, a_long_line_is_paced_from_the_first_window_on) {
-  LinkWindow window;
+TEST(CongestionWindow, a_long_line_is_paced_from_the_first_window_on) {
+  CongestionWindow window;
   const auto now = Clock::now();
   window.update({.rtt_ms = 100}, true, now);
   window.count_sent(window.bytes(), now);
   EXPECT_GT(window.paced_until(), now + milliseconds(20));
 }
 
-TEST(LinkWindow, bulk_data_takes_less_of_a_short_line_beside_small_things) {
+TEST(CongestionWindow, bulk_data_takes_less_of_a_short_line_beside_small_things) {
   Road near({.mbit = 10'000, .rtt = milliseconds(1), .queue = milliseconds(100)});
   near.run(seconds(2));
-  LinkWindow& window = near.flow(0).window;
+  CongestionWindow& window = near.flow(0).window;
   ASSERT_GT(window.bytes(), 2'000'000u);
   EXPECT_EQ(window.bulk_bytes(near.now()), window.bytes());
   window.count_small(near.now());
