@@ -89,10 +89,17 @@ bool IgnoreRules::excludes(std::string_view path, bool is_directory) const {
 }
 
 bool IgnoreRules::ignores(std::string_view path, bool is_directory) const {
-  if (rules_.empty()) return is_own_path(path);
-  for (std::size_t slash = path.find('/'); slash != path.npos; slash = path.find('/', slash + 1))
-    if (excludes(path.substr(0, slash), true)) return true;
-  return excludes(path, is_directory);
+  if (is_own_path(path)) return true;
+  if (path.empty() || path == kRootPath) return false;
+  std::vector<bool> included;  // by the length of the prefix: an earlier rule has decided
+  for (const Rule& rule : rules_) {
+    for (const std::size_t length : rule.pattern.matching_prefixes(path, is_directory)) {
+      included.resize(path.size() + 1);
+      if (rule.include || path.substr(0, length) == kIgnoreFile) included[length] = true;
+      if (!included[length]) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace syncline

@@ -5,8 +5,13 @@
 #include <cctype>
 #include <utility>
 
+#include "protocol/limits.h"
+
 namespace syncline {
 namespace {
+
+constexpr std::size_t kBlockStates = 64;
+constexpr std::size_t kBlocksMax = limits::path_bytes / kBlockStates + 1;
 
 using Set = std::bitset<256>;
 std::size_t index_of(char c) { return static_cast<unsigned char>(c); }
@@ -47,17 +52,6 @@ bool begins_class(std::string_view text, std::size_t at) {
   return end != text.npos && end > at + 2 && text[end - 1] == ':';
 }
 
-// The last `names` names of the path; the whole of it if there are no more. Empty: there are fewer.
-std::string_view last_names(std::string_view path, std::size_t names) {
-  std::size_t at = path.size();
-  while (names > 0 && at != std::string_view::npos) {
-    at = at == 0 ? path.npos : path.rfind('/', at - 1);
-    --names;
-  }
-  if (at != path.npos) return path.substr(at + 1);
-  return names == 0 ? path : std::string_view{};
-}
-
 }  // namespace
 
 Result<IgnorePattern> IgnorePattern::parse(std::string_view text) {
@@ -72,31 +66,40 @@ Result<IgnorePattern> IgnorePattern::parse(std::string_view text) {
     return bad_pattern("has an empty name, \".\" or \"..\" between slashes");
   const auto slashes = static_cast<std::size_t>(std::ranges::count(text, '/'));
   if (text.front() == '/') {
-    out.where_ = Where::root;
+    out.start_ = Start::root;
     text.remove_prefix(1);
   } else if (text.starts_with("**")) {
-    out.where_ = Where::below_root;
-  } else if (stars) {
-    out.where_ = Where::anywhere;
-  } else if (slashes > 0) {
-    out.where_ = Where::end;
-    out.names_ = slashes + 1;
+    out.start_ = Start::before_root;
   }
+  out.last_name_only_ = !stars && slashes == 0;
   if (const Status compiled = out.compile(text); !compiled) return tl::unexpected(compiled.error());
+  // rsync counts a '/' inside a set as one more name, which the pattern then cannot match.
+  if (out.start_ == Start::any_name && !stars && out.slashes_ != slashes)
+    out.start_ = Start::nowhere;
   return out;
 }
 
+void IgnorePattern::add_state(const Set& bytes) {
+  const std::uint64_t bit = std::uint64_t{1} << final_state_ % kBlockStates;
+  for (std::size_t byte = 0; byte < bytes.size(); ++byte)
+    if (bytes[byte]) blocks_.back().advance[byte] |= bit;
+  slashes_ += bytes[index_of('/')];
+  if (++final_state_ % kBlockStates == 0) blocks_.emplace_back();
+}
+
 Status IgnorePattern::compile(std::string_view text) {
-  using Kind = Token::Kind;
+  blocks_.resize(1);
   const bool wild = text.find_first_of("*?[") != text.npos;
   for (std::size_t at = 0; at < text.size(); ++at) {
     char c = text[at];
     if (wild && c == '*') {
       const std::size_t end = std::min(text.find_first_not_of('*', at), text.size());
-      tokens_.push_back({end - at > 1 ? Kind::stars : Kind::star});
+      Block& block = blocks_.back();
+      (end - at > 1 ? block.double_star : block.star) |= std::uint64_t{1}
+                                                         << final_state_ % kBlockStates;
       at = end - 1;
     } else if (wild && c == '?') {
-      tokens_.push_back({Kind::one});
+      add_state(Set().set().reset(index_of('/')));
     } else if (wild && c == '[') {
       if (const Status set = compile_set(text, at); !set) return set;
     } else {
@@ -104,8 +107,9 @@ Status IgnorePattern::compile(std::string_view text) {
         if (at + 1 == text.size()) return bad_pattern("ends with a \\ that nothing follows");
         c = text[++at];
       }
-      tokens_.push_back({Kind::literal, c});
+      add_state(Set().set(index_of(c)));
     }
+    if (blocks_.size() > kBlocksMax) return bad_pattern("is longer than any path");
   }
   return {};
 }
@@ -141,8 +145,7 @@ Status IgnorePattern::compile_set(std::string_view text, std::size_t& at) {
   } while (c != ']');
   if (inverted) set.flip();
   set.reset(index_of('/'));
-  tokens_.push_back({Token::Kind::set, 0, static_cast<std::uint16_t>(sets_.size())});
-  sets_.push_back(set);
+  add_state(set);
   return {};
 }
 
@@ -159,80 +162,43 @@ Status IgnorePattern::compile_class(std::string_view text, std::size_t& at, Set&
   return {};
 }
 
-bool IgnorePattern::takes(const Token& token, char c) const {
-  switch (token.kind) {
-    case Token::Kind::literal:
-      return c == token.literal;
-    case Token::Kind::one:
-    case Token::Kind::star:
-      return c != '/';
-    case Token::Kind::set:
-      return sets_[token.set].test(index_of(c));
-    case Token::Kind::stars:
-      return true;
+void IgnorePattern::step(std::span<std::uint64_t> states, char byte) const {
+  std::uint64_t carry = byte == '/' && start_ == Start::any_name;
+  const Block* block = blocks_.data();
+  for (std::uint64_t& active : states) {
+    const std::uint64_t advancing = active & block->advance[index_of(byte)];
+    const std::uint64_t looping = active & (block->double_star | (byte == '/' ? 0 : block->star));
+    active = advancing << 1 | carry | looping;
+    carry = advancing >> (kBlockStates - 1);
+    ++block;
   }
-  return false;
 }
 
-// Where a star has taken too little it takes one character more; only the last of each kind can
-// help, for what lies before it has been matched as early as it can be.
-bool IgnorePattern::matches_text(std::string_view text) const {
-  struct Retry {
-    std::size_t token = SIZE_MAX, at = 0;  // the token behind the star, and what it takes next
-  };
-  Retry star, stars;
-  std::size_t token = 0, at = 0;
-  while (true) {
-    if (token < tokens_.size() && tokens_[token].kind == Token::Kind::stars) {
-      stars = {++token, at};
-      star = {};
-    } else if (token < tokens_.size() && tokens_[token].kind == Token::Kind::star) {
-      star = {++token, at};
-    } else if (token == tokens_.size() && at == text.size()) {
-      return true;
-    } else if (token < tokens_.size() && at < text.size() && takes(tokens_[token], text[at])) {
-      ++token, ++at;
-    } else if (star.token != SIZE_MAX && star.at < text.size() && text[star.at] != '/') {
-      token = star.token, at = ++star.at;
-    } else if (stars.token != SIZE_MAX && stars.at < text.size()) {
-      star = {};
-      token = stars.token, at = ++stars.at;
-    } else {
-      return false;
-    }
+std::vector<std::size_t> IgnorePattern::matching_prefixes(std::string_view path,
+                                                          bool is_directory) const {
+  std::vector<std::size_t> lengths;
+  if (start_ == Start::nowhere) return lengths;
+  std::array<std::uint64_t, kBlocksMax> buffer;
+  const std::span states(buffer.data(), blocks_.size());
+  std::ranges::fill(states, 0);
+  states[0] = 1;
+  if (start_ == Start::before_root) step(states, '/');
+  const auto accepts = [&] { return (states.back() >> final_state_ % kBlockStates & 1) != 0; };
+  for (std::size_t at = 0; at <= path.size(); ++at) {
+    for (; at < path.size() && path[at] != '/'; ++at) step(states, path[at]);
+    const bool directory = at < path.size() || is_directory;
+    bool matched = accepts();
+    step(states, '/');
+    if (directory && below_too_) matched = accepts();
+    if (matched && (directory || !directory_only_)) lengths.push_back(at);
   }
+  return lengths;
 }
 
 bool IgnorePattern::matches(std::string_view path, bool is_directory) const {
-  if (directory_only_ && !is_directory) return false;
-  const bool with_slash = is_directory && below_too_;
-  std::string made;  // where the path alone will not do
-  if (with_slash || where_ == Where::below_root) {
-    made.reserve(path.size() + 2);
-    if (where_ == Where::below_root) made += '/';
-    made += path;
-    if (with_slash) made += '/';
-    path = made;
-  }
-  switch (where_) {
-    case Where::name:
-      return matches_text(path.substr(path.rfind('/') + 1));
-    case Where::root:
-    case Where::below_root:
-      return matches_text(path);
-    case Where::end: {
-      const std::string_view end = last_names(path, names_);
-      return !end.empty() && matches_text(end);
-    }
-    case Where::anywhere:
-      break;
-  }
-  while (!matches_text(path)) {
-    const std::size_t slash = path.find('/');
-    if (slash == path.npos) return false;
-    path.remove_prefix(slash + 1);
-  }
-  return true;
+  if (last_name_only_) path.remove_prefix(path.rfind('/') + 1);
+  const auto lengths = matching_prefixes(path, is_directory);
+  return !lengths.empty() && lengths.back() == path.size();
 }
 
 }  // namespace syncline

@@ -1,6 +1,8 @@
 #pragma once
+#include <array>
 #include <bitset>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,32 +23,38 @@ class IgnorePattern {
  public:
   // Error::invalid, the text being what is wrong.
   static Result<IgnorePattern> parse(std::string_view text);
-  // `path` is canonical.
+  // Returns whether the pattern matches the canonical `path`.
   bool matches(std::string_view path, bool is_directory) const;
+  // Returns the lengths of the prefixes of `path` that match, ascending. The prefixes are the
+  // directories above `path`, and `path` itself.
+  std::vector<std::size_t> matching_prefixes(std::string_view path, bool is_directory) const;
 
  private:
-  struct Token {
-    enum class Kind : std::uint8_t { literal, one, set, star, stars } kind = Kind::literal;
-    char literal = 0;
-    std::uint16_t set = 0;  // of sets_
+  // Applications choose both patterns and paths, so matching never backtracks. The pattern is an
+  // automaton that reads each byte of the path once (the shift-and algorithm). State N means that N
+  // characters of the pattern have matched; a star is a loop on its state.
+  struct Block {                               // 64 states, one bit each
+    std::array<std::uint64_t, 256> advance{};  // by byte: the states that it leads on from
+    std::uint64_t star = 0;                    // loop on any byte but '/'
+    std::uint64_t double_star = 0;             // loop on any byte
   };
-  enum class Where : std::uint8_t {
-    name,        // the last name of the path
-    root,        // the whole path
-    below_root,  // the whole path with a '/' in front
-    end,         // as many names at the end as the pattern has
-    anywhere,    // from any name on
+  enum class Start : std::uint8_t {
+    root,         // at the first byte of the path
+    before_root,  // at a '/' imagined in front of the path
+    any_name,
+    nowhere,
   };
   Status compile(std::string_view text);
   Status compile_set(std::string_view text, std::size_t& at);
   Status compile_class(std::string_view text, std::size_t& at, std::bitset<256>& set) const;
-  bool matches_text(std::string_view text) const;
-  bool takes(const Token& token, char c) const;
+  void add_state(const std::bitset<256>& bytes);
+  void step(std::span<std::uint64_t> states, char byte) const;
 
-  std::vector<Token> tokens_;
-  std::vector<std::bitset<256>> sets_;
-  Where where_ = Where::name;
-  std::size_t names_ = 1;  // Where::end
+  std::vector<Block> blocks_;
+  std::size_t final_state_ = 0;
+  std::size_t slashes_ = 0;  // outside of sets
+  Start start_ = Start::any_name;
+  bool last_name_only_ = false;
   bool directory_only_ = false;
   bool below_too_ = false;  // ends with "***": a directory counts as if its path ended with '/'
 };

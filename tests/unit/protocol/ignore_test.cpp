@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <ctime>
 
 #include "protocol/limits.h"
 
@@ -118,6 +119,18 @@ TEST(Ignore, what_is_left_out_besides_is_so_by_its_very_name_and_before_all_rule
   for (const char* path : {"a", "disk", "b/a/disk", "wx123", "a/disk2"})
     EXPECT_FALSE(rules.ignores(path, true)) << path;
   EXPECT_NE(rules.text(), IgnoreRules::parse("+ *\n").text());
+}
+
+// A matcher that backtracks needs minutes for the first of these rules.
+TEST(Ignore, the_deepest_path_is_matched_in_one_pass) {
+  std::string path;
+  while (path.size() < 4000) path += "a/";
+  const std::clock_t start = std::clock();
+  for (const char* rule : {"a/**/a/**/a*b", "**/a/a/a/a*ab", "a**a*a*a*b"}) {
+    EXPECT_FALSE(IgnoreRules::parse(rule).ignores(path + "a", false)) << rule;
+    EXPECT_TRUE(IgnoreRules::parse(rule).ignores(path + "aaab", false)) << rule;
+  }
+  EXPECT_LT(std::clock() - start, CLOCKS_PER_SEC / 2);
 }
 
 // Many stars must not take many times as long.
