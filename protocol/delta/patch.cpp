@@ -201,11 +201,4 @@ Status DeltaPatcher::finish() {
   return failed_;
 }
 
-Status apply_delta(BytesView delta, const DeltaHeader& expected, const ReadAt& base,
-                   const PatchOutput& output, const HashKey& key) {
-  DeltaPatcher patcher(expected, base, output, &key);
-  if (const Status status = patcher.update(delta); !status) return status;
-  return patcher.finish();
-}
-
 }  // namespace syncline

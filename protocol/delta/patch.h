@@ -68,8 +68,4 @@ class DeltaPatcher {
   Status failed_;
 };
 
-// The whole at once, hash checked.
-Status apply_delta(BytesView delta, const DeltaHeader& expected, const ReadAt& base,
-                   const PatchOutput& output, const HashKey& key);
-
 }  // namespace syncline

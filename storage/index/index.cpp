@@ -127,11 +127,6 @@ bool PathEntry::behind() const {
 }
 
 void Index::Impl::load() {
-  batch.clear();
-  batch_bytes = 0;
-  entries.clear();
-  counts.clear();
-  vector = {};
   const Bytes prefix(1, static_cast<char>(Table::vector)), last = prefix_end(prefix);
   for (const auto& [key, value] : kv.range(prefix, last, limits::vector_entries)) {
     Reader r(value);
@@ -455,7 +450,5 @@ Result<std::uint64_t> Index::commit() {
 }
 
 std::size_t Index::uncommitted_bytes() const { return impl_->batch_bytes; }
-
-void Index::rollback() { impl_->load(); }
 
 }  // namespace syncline

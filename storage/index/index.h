@@ -143,11 +143,10 @@ class Index {
 
   IndexCounts counts(FolderId folder) const;
   // Ends the batch. Returns its number (Kv::applied), or the error of the disk; then nothing is
-  // stored and the batch stays open, to be committed again or rolled back. Error::invalid: some
+  // stored and the batch stays open, to be committed again. Error::invalid: some
   // read met damage, and the batch may rest on it.
   Result<std::uint64_t> commit();
   std::size_t uncommitted_bytes() const;  // of the batch's values, or a little more
-  void rollback();                        // forgets everything since the last commit
 
  private:
   struct Impl;

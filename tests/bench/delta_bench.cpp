@@ -109,7 +109,8 @@ void patch_1_percent(benchmark::State& state) {
     const PatchOutput swallow = [](BytesView piece) {
       return benchmark::DoNotOptimize(piece), Status{};
     };
-    if (!apply_delta(delta, header, read, swallow, key())) state.SkipWithError("patch failed");
+    DeltaPatcher patcher(header, read, swallow, &key());
+    if (!patcher.update(delta) || !patcher.finish()) state.SkipWithError("patch failed");
   }
   state.SetBytesProcessed(state.iterations() * static_cast<std::int64_t>(kBytes));
 }

@@ -499,7 +499,8 @@ TEST(DeltaPatch, StopsWithTheErrorOfItsOutput) {
   Bytes base, target;
   const Made made = small_delta(base, target);
   const PatchOutput full = [](BytesView) -> Status { return fail(Error::Code::full, "no space"); };
-  EXPECT_EQ(apply_delta(made.delta, made.header, reader_of(base), full, key()).error().code,
+  DeltaPatcher patcher(made.header, reader_of(base), full, &key());
+  EXPECT_EQ(patcher.update(made.delta).and_then([&] { return patcher.finish(); }).error().code,
             Error::Code::full);
 }
 

@@ -205,7 +205,7 @@ void random_step(Index& index, Model& model, Rng& rng, Dots& dots) {
             found == model.entries.end() ? std::nullopt : std::optional(found->second));
 }
 
-TEST(Index, EqualsThePlainModelUnderRandomChangesCommitsRollbacksAndReopens) {
+TEST(Index, EqualsThePlainModelUnderRandomChangesCommitsAndReopens) {
   for (unsigned seed = 1; seed <= 12; ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     Rng rng(seed);
@@ -224,10 +224,6 @@ TEST(Index, EqualsThePlainModelUnderRandomChangesCommitsRollbacksAndReopens) {
         EXPECT_EQ(*number, kv->applied());
         committed = model;
       } else if (rng() % 40 == 0) {
-        index->rollback();
-        model = committed;
-        ASSERT_NO_FATAL_FAILURE(expect_same(*index, model, rng)) << "rolled back at step " << step;
-      } else if (rng() % 100 == 0) {
         index = must_open(*kv);  // what was not committed is gone
         model = committed;
         ASSERT_NO_FATAL_FAILURE(expect_same(*index, model, rng)) << "reopened at step " << step;
