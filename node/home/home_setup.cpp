@@ -9,6 +9,7 @@
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "storage/folder/folder.h"
+#include "storage/folder/names.h"
 
 namespace syncline {
 namespace {
@@ -140,9 +141,11 @@ HomeSetup::~HomeSetup() {
   if (!lock_ && made_.empty() && written_.empty()) return;
   std::error_code ignored;
   if (marked_) {
-    const fs::path own = fs::path(config_.folder.path) / ".syncline";
-    for (const char* name : {"folder", "staging", "versions", ""})
-      fs::remove(own / name, ignored);  // empty ones
+    if (const auto files = open_file_system(config_.folder.path)) {
+      (*files)->remove_file(folder_names::kMarker);
+      for (const auto directory : {folder_names::kStaging, folder_names::kVersions, kOwnDirectory})
+        (*files)->remove_directory(directory);
+    }
   }
   for (auto file = written_.rbegin(); file != written_.rend(); ++file) fs::remove(*file, ignored);
   for (auto directory = made_.rbegin(); directory != made_.rend(); ++directory)

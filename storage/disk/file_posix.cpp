@@ -69,7 +69,7 @@ constexpr Meaning kMeanings[] = {
     {EMLINK, Error::Code::unsupported, ": too many links to one file"},
     {EACCES, Error::Code::io, ": let the node's user read and write it"},
     {EPERM, Error::Code::io, ": not the node's own, or marked immutable (lsattr tells)"},
-    {EROFS, Error::Code::io, ": mount it read-write"},
+    {EROFS, Error::Code::io, kReadOnlyAdvice},
     {EIO, Error::Code::io, ": the disk has an error (dmesg tells)"},
     {EMFILE, Error::Code::io, ": raise the limit of open files (LimitNOFILE)"},
     {ENFILE, Error::Code::io, ": raise fs.file-max"},

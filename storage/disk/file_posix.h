@@ -35,6 +35,11 @@ class Fd {
 // do about it.
 tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path);
 
+// The end of a message about EROFS.
+inline constexpr const char* kReadOnlyAdvice =
+    ": mount it read-write; if only the service cannot write, add the folder to ReadWritePaths= "
+    "with `systemctl edit synclined` and restart the service";
+
 FileStat to_file_stat(const struct stat& raw);
 FileType type_of(int directory, const dirent& item);
 dev_t device_of(int fd);  // the file system's; 0: not to be known

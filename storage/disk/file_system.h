@@ -20,10 +20,12 @@ struct FileStat {
   std::uint32_t mode = 0;  // permission bits (07777)
   std::uint32_t uid = 0, gid = 0;
   std::uint32_t links = 1;
-  // What others get of `mode`. A file that runs as its owner or group would run as somebody else
-  // there: owners are not synced.
-  std::uint32_t synced_mode() const { return type == FileType::file ? mode & ~kSetIdBits : mode; }
-  static constexpr std::uint32_t kSetIdBits = 06000;
+  // Returns the bits of `mode` that other nodes get.
+  std::uint32_t synced_mode() const {
+    return mode & (type == FileType::file ? kFileModeBits : kDirectoryModeBits);
+  }
+  // Owners are not synced, so a set-ID program would run as somebody else on another node.
+  static constexpr std::uint32_t kFileModeBits = 01777, kDirectoryModeBits = 03777;
 };
 
 struct DirectoryItem {
@@ -119,6 +121,8 @@ class FileSystem {
   virtual std::int64_t stamp_tick_ns() const { return kStampTickNs; }
   // This process may give files to other users.
   virtual bool can_set_owner() const { return false; }
+  // True if users can make hard links only to files that they may change (fs.protected_hardlinks).
+  virtual bool restricts_hard_links() const { return true; }
   // While the result lives, operations of this thread look up a path's directory once: an
   // application that renames one meanwhile has done so after them. For the few operations of one
   // change, or of several that are made in one go.

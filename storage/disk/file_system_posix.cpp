@@ -2,62 +2,40 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <linux/fs.h>
-#include <linux/openat2.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <csignal>
-#include <map>
-#include <mutex>
 
 #include "protocol/limits.h"
 #include "protocol/record.h"
 #include "storage/disk/file_posix.h"
 #include "storage/disk/file_system.h"
+#include "storage/disk/resolver_posix.h"
 
 namespace syncline {
 namespace {
 
 using posix::Fd;
 using posix::os_error;
+using posix::Place;
 
-// A directory, open, and a name in it: what the *at() system calls want. Directories of the tree
-// are opened afresh for every operation (or HeldDirectories), because an application may rename
-// them at any time and a descriptor would follow; those below .syncline/ are ours.
-struct Place {
-  std::shared_ptr<Fd> directory;
-  std::string name;
-  int fd() const { return directory->get(); }
-  const char* c_name() const { return name.c_str(); }
-};
-
-struct HeldDirectories final : FileSystem::Hold {
-  explicit HeldDirectories(const FileSystem& fs) : of(fs), before(current) { current = this; }
-  ~HeldDirectories() override { current = before; }
-  HeldDirectories(const HeldDirectories&) = delete;
-  HeldDirectories& operator=(const HeldDirectories&) = delete;
-  void renew() override { open.clear(); }
-
-  static thread_local HeldDirectories* current;
-  const FileSystem& of;
-  HeldDirectories* const before;
-  std::vector<std::pair<std::string, std::shared_ptr<Fd>>> open;  // by path
-};
-thread_local HeldDirectories* HeldDirectories::current = nullptr;
+bool read_protected_hardlinks() {
+  const Fd fd(::open("/proc/sys/fs/protected_hardlinks", O_RDONLY | O_CLOEXEC));
+  char value = 0;
+  return fd.valid() && ::read(fd.get(), &value, 1) == 1 && value == '1';
+}
 
 class PosixFileSystem : public FileSystem {
  public:
   PosixFileSystem(Fd root, std::string path, bool use_openat2)
-      : root_(std::make_shared<Fd>(std::move(root))),
-        root_path_(std::move(path)),
-        has_openat2_(use_openat2) {}
+      : paths_(std::move(root), use_openat2), root_path_(std::move(path)) {}
 
   Result<FileStat> stat(std::string_view path) override;
   Result<std::vector<DirectoryItem>> list(std::string_view directory) override;
@@ -90,152 +68,34 @@ class PosixFileSystem : public FileSystem {
   void interrupt() override { *interrupted_ = true; }
   std::int64_t now_ns() override;
   bool can_set_owner() const override { return privileged_; }
-  std::unique_ptr<Hold> hold_directories() override {
-    return std::make_unique<HeldDirectories>(*this);
-  }
+  std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
+  bool restricts_hard_links() const override { return restricts_hard_links_; }
 
  private:
   Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode,
                                            int more_flags);
-  Result<Place> place(std::string_view path);
-  Result<std::shared_ptr<Fd>> own_directory(std::string_view path);
-  void forget_own_directories();
-  // Opens relative to the root without following a symlink in any component, nor into another file
-  // system. -1 and errno on failure.
-  int open_beneath(std::string_view path, int flags);
-  int unless_elsewhere(int fd, std::string_view path);
+  Result<Place> place(std::string_view path) { return paths_.place(path); }
+  Result<Fd> open_for_reading(std::string_view path);
+  bool is_site_file(const struct stat& file) const;
+  Result<Fd> open_directory_or_symlink(const Place& at, std::string_view path, int flags,
+                                       struct stat& raw);
   Result<FileStat> to_file_stat(const struct stat& raw, std::string_view path) const;
-  int open_step_by_step(std::string_view path, int flags);
   Status rename(std::string_view from, std::string_view to, unsigned flags, std::string_view verb);
   Status rename_new_by_link(const Place& from, const Place& to, std::string_view path);
 
-  const std::shared_ptr<Fd> root_;
+  posix::Resolver paths_;
   const std::string root_path_;
-  const dev_t device_ = posix::device_of(root_->get());
-  const bool has_parts_ =
-      major(device_) == 0;  // there may be subvolumes, as in Btrfs: RESOLVE_NO_XDEV lets them pass
   const std::shared_ptr<std::atomic<bool>> interrupted_ =
       std::make_shared<std::atomic<bool>>(false);
   const bool privileged_ = ::geteuid() == 0;
-  std::atomic<bool> has_openat2_;
-  std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<Fd>, std::less<>>
-      own_directories_;  // .syncline and its few children
+  const bool restricts_hard_links_ = read_protected_hardlinks();
 };
-
-bool is_own(std::string_view path) {
-  return path.starts_with(kOwnDirectory) &&
-         (path.size() == kOwnDirectory.size() || path[kOwnDirectory.size()] == '/');
-}
-
-// One of the few directories that are always there, and not a new one that is being filled in one
-// of them.
-bool is_kept_open(std::string_view directory) {
-  constexpr std::ptrdiff_t depth = 2;  // .syncline/staging/3f
-  return is_own(directory) && std::count(directory.begin(), directory.end(), '/') <= depth;
-}
-
-int PosixFileSystem::open_beneath(std::string_view path, int flags) {
-  flags |= O_CLOEXEC | O_NOFOLLOW;
-  if ((flags & O_PATH) == 0)
-    flags |= O_NONBLOCK;  // a FIFO must not hold us up; openat2() refuses it with O_PATH
-  if (path.empty()) path = ".";
-  if (has_openat2_.load(std::memory_order_relaxed)) {
-    open_how how{};
-    how.flags = static_cast<std::uint64_t>(flags);
-    how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV;
-    const std::string name(path);
-    long fd = -1;
-    do {
-      fd = ::syscall(SYS_openat2, root_->get(), name.c_str(), &how, sizeof how);
-    } while (fd < 0 && errno == EINTR);
-    // ENOSYS before Linux 5.6; old container runtimes answer EPERM to system calls that they do not
-    // know.
-    if (fd >= 0 || (errno != ENOSYS && errno != EPERM))
-      return has_parts_ ? unless_elsewhere(static_cast<int>(fd), path) : static_cast<int>(fd);
-    if (errno == ENOSYS) has_openat2_.store(false, std::memory_order_relaxed);
-  }
-  return unless_elsewhere(open_step_by_step(path, flags), path);
-}
-
-// What is mounted in the folder may be gone tomorrow, and its files are deleted nowhere for that:
-// they never count as here. The same of a Btrfs subvolume. (Overlays give files, not directories,
-// devices of their own.)
-int PosixFileSystem::unless_elsewhere(int fd, std::string_view path) {
-  struct stat raw;
-  if (fd < 0 || ::fstat(fd, &raw) != 0 || raw.st_dev == device_) return fd;
-  const std::string_view parent = parent_path(path);
-  if (!S_ISDIR(raw.st_mode) &&
-      (parent.empty() || Fd(open_beneath(parent, O_PATH | O_DIRECTORY)).valid()))
-    return fd;
-  ::close(fd);
-  errno = EXDEV;
-  return -1;
-}
 
 Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw,
                                                std::string_view path) const {
-  if (S_ISDIR(raw.st_mode) && raw.st_dev != device_) return os_error(EXDEV, "look into", path);
+  if (S_ISDIR(raw.st_mode) && raw.st_dev != paths_.device())
+    return os_error(EXDEV, "look into", path);
   return posix::to_file_stat(raw);
-}
-
-int PosixFileSystem::open_step_by_step(std::string_view path, int flags) {
-  Fd at;
-  int directory = root_->get();
-  while (true) {
-    const std::size_t slash = path.find('/');
-    const std::string name(path.substr(0, slash));
-    if (slash == std::string_view::npos) return ::openat(directory, name.c_str(), flags);
-    Fd next(::openat(directory, name.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-    if (!next.valid()) return -1;
-    if (posix::device_of(next.get()) != device_) return errno = EXDEV, -1;
-    at = std::move(next);
-    directory = at.get();
-    path.remove_prefix(slash + 1);
-  }
-}
-
-Result<std::shared_ptr<Fd>> PosixFileSystem::own_directory(std::string_view path) {
-  const std::lock_guard lock(mutex_);
-  const auto found = own_directories_.find(path);
-  if (found != own_directories_.end()) return found->second;
-  Fd fd(open_beneath(path, O_PATH | O_DIRECTORY));
-  if (!fd.valid()) return os_error(errno, "open", path);
-  return own_directories_.emplace(path, std::make_shared<Fd>(std::move(fd))).first->second;
-}
-
-void PosixFileSystem::forget_own_directories() {
-  const std::lock_guard lock(mutex_);
-  own_directories_.clear();
-}
-
-Result<Place> PosixFileSystem::place(std::string_view path) {
-  const std::string_view parent = parent_path(path);
-  Place out;
-  out.name = parent.empty() ? path : path.substr(parent.size() + 1);
-  if (parent.empty()) {
-    if (out.name.empty()) out.name = ".";
-    out.directory = root_;
-    return out;
-  }
-  if (is_kept_open(parent)) {
-    auto own = own_directory(parent);
-    if (!own) return tl::unexpected(own.error());
-    out.directory = *std::move(own);
-    return out;
-  }
-  HeldDirectories* held = HeldDirectories::current;
-  if (held && &held->of != this) held = nullptr;
-  if (held) {
-    const auto found = std::find_if(held->open.begin(), held->open.end(),
-                                    [&](const auto& d) { return d.first == parent; });
-    if (found != held->open.end()) return out.directory = found->second, out;
-  }
-  Fd fd(open_beneath(parent, O_PATH | O_DIRECTORY));
-  if (!fd.valid()) return os_error(errno, "open the directory of", path);
-  out.directory = std::make_shared<Fd>(std::move(fd));
-  if (held) held->open.emplace_back(parent, out.directory);
-  return out;
 }
 
 Result<FileStat> PosixFileSystem::stat(std::string_view path) {
@@ -248,11 +108,11 @@ Result<FileStat> PosixFileSystem::stat(std::string_view path) {
 }
 
 Result<std::vector<DirectoryItem>> PosixFileSystem::list(std::string_view directory) {
-  Fd fd(open_beneath(directory, O_RDONLY | O_DIRECTORY));
-  if (!fd.valid()) return os_error(errno, "list", directory);
-  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(fd.get()), ::closedir);
+  auto fd = paths_.open(directory, O_RDONLY | O_DIRECTORY, "list");
+  if (!fd) return tl::unexpected(fd.error());
+  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(fd->get()), ::closedir);
   if (!stream) return os_error(errno, "list", directory);
-  fd.release();  // the stream's now
+  fd->release();  // the stream's now
   std::vector<DirectoryItem> items;
   while (true) {
     errno = 0;
@@ -267,14 +127,13 @@ Result<std::vector<DirectoryItem>> PosixFileSystem::list(std::string_view direct
 
 std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view directory,
                                                          std::span<const DirectoryItem> items) {
-  const Fd fd(open_beneath(directory, O_PATH | O_DIRECTORY));
-  if (!fd.valid())
-    return std::vector<Result<FileStat>>(items.size(), os_error(errno, "look into", directory));
+  const auto fd = paths_.open(directory, O_PATH | O_DIRECTORY, "look into");
+  if (!fd) return std::vector<Result<FileStat>>(items.size(), tl::unexpected(fd.error()));
   std::vector<Result<FileStat>> out;
   out.reserve(items.size());
   for (const DirectoryItem& item : items) {
     struct stat raw;
-    if (::fstatat(fd.get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) == 0)
+    if (::fstatat(fd->get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) == 0)
       out.push_back(to_file_stat(raw, item.name));
     else
       out.emplace_back(os_error(errno, "look at", item.name));
@@ -292,26 +151,54 @@ Result<std::string> PosixFileSystem::read_link(std::string_view path) {
   return target;
 }
 
+// True if the application owns the file, or can read it without our help.
+bool PosixFileSystem::is_site_file(const struct stat& file) const {
+  if ((file.st_mode & S_IROTH) != 0 || (restricts_hard_links_ && file.st_uid != 0)) return true;
+  struct stat folder;
+  if (::fstat(paths_.root(), &folder) != 0) return false;
+  if (file.st_uid != 0 && file.st_uid == folder.st_uid) return true;
+  return file.st_gid != 0 && file.st_gid == folder.st_gid &&
+         (file.st_uid != 0 || (file.st_mode & S_IRGRP) != 0);
+}
+
+// Every read goes through here, so that a hard link to a file like /etc/shadow is never published.
+Result<Fd> PosixFileSystem::open_for_reading(std::string_view path) {
+  auto fd = paths_.open(path, O_RDONLY | (privileged_ ? O_NOATIME : 0), "open");
+  // The marker is never published, and a backup by `cp -al` gives it a second name.
+  if (!fd || !privileged_ || parent_path(path) == kOwnDirectory) return fd;
+  struct stat raw;
+  if (::fstat(fd->get(), &raw) != 0) return os_error(errno, "look at", path);
+  if (S_ISDIR(raw.st_mode) || (raw.st_nlink <= 1 && restricts_hard_links_) || is_site_file(raw))
+    return fd;
+  if (raw.st_nlink > 1)
+    return fail(Error::Code::refused, fmt::format("'{}' is a hard link to a private file of user "
+                                                  "{}, and is not synced: replace it with a copy",
+                                                  path, raw.st_uid));
+  // The application may have removed its link between open() and fstat().
+  const auto named = stat(path);
+  if (!named) return tl::unexpected(named.error());
+  if (named->links == 1 && named->print == posix::to_file_stat(raw).print) return fd;
+  return fail(Error::Code::busy, fmt::format("'{}' changed while it was opened", path));
+}
+
 Result<std::unique_ptr<File>> PosixFileSystem::open(std::string_view path) {
-  if (is_own(parent_path(path))) {  // the directory is open already
-    auto at = place(path);
-    if (!at) return tl::unexpected(at.error());
-    Fd fd(::openat(at->fd(), at->c_name(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-    if (!fd.valid()) return os_error(errno, "open", path);
-    return posix::make_file(std::move(fd), std::string(path), interrupted_);
-  }
-  // What we read is nobody's use of it; to note that would also write to the disk.
-  Fd fd(open_beneath(path, O_RDONLY | (privileged_ ? O_NOATIME : 0)));
-  if (!fd.valid() && errno == EPERM)
-    fd = Fd(open_beneath(path, O_RDONLY));  // root in a container, and the file is not its own
-  if (!fd.valid()) return os_error(errno, "open", path);
-  return posix::make_file(std::move(fd), std::string(path), interrupted_);
+  auto fd = open_for_reading(path);
+  if (!fd) return tl::unexpected(fd.error());
+  return posix::make_file(*std::move(fd), std::string(path), interrupted_);
 }
 
 Result<std::unique_ptr<File>> PosixFileSystem::open_write(std::string_view path, std::uint32_t mode,
                                                           int more_flags) {
   auto at = place(path);
   if (!at) return tl::unexpected(at.error());
+  // A hard link or FIFO may have been planted before the private directory was taken back.
+  struct stat raw;
+  if ((more_flags & O_EXCL) == 0 && posix::is_private_path(path) &&
+      ::fstatat(at->fd(), at->c_name(), &raw, AT_SYMLINK_NOFOLLOW) == 0 &&
+      (!S_ISREG(raw.st_mode) || raw.st_nlink > 1)) {
+    ::unlinkat(at->fd(), at->c_name(), 0);
+    more_flags |= O_EXCL;
+  }
   constexpr int flags = O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
   Fd fd(::openat(at->fd(), at->c_name(), flags | more_flags, static_cast<mode_t>(mode)));
   if (!fd.valid()) return os_error(errno, "write", path);
@@ -332,7 +219,7 @@ Status PosixFileSystem::make_directory(std::string_view path, std::uint32_t mode
 // millisecond. Groups of their own keep that apart. Measured, 5,000 files made after as many were
 // deleted: 47 to 204 us a file instead of 470 to 565.
 void PosixFileSystem::spread(std::string_view directory) {
-  const Fd fd(open_beneath(directory, O_RDONLY | O_DIRECTORY));
+  const Fd fd = paths_.open(directory, O_RDONLY | O_DIRECTORY, "open").value_or(Fd());
   int flags = 0;
   if (!fd.valid() || ::ioctl(fd.get(), FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_TOPDIR_FL) != 0)
     return;
@@ -360,7 +247,7 @@ Status PosixFileSystem::rename(std::string_view from, std::string_view to, unsig
   const int error = errno;
   if (flags == RENAME_NOREPLACE && (error == EINVAL || error == ENOSYS))
     return rename_new_by_link(*source, *target, to);
-  return os_error(error, verb, is_own(to) ? from : to);
+  return os_error(error, verb, posix::is_private_path(to) ? from : to);
 }
 
 // For file systems without RENAME_NOREPLACE (NFS, some FUSE).
@@ -420,57 +307,76 @@ Status PosixFileSystem::remove_directory(std::string_view path) {
   return {};
 }
 
+// The application can put anything at a name at any time. A directory's mode on a file could make a
+// set-ID program, and on .syncline it would open staging. So the descriptor is checked, not the
+// name.
+Result<Fd> PosixFileSystem::open_directory_or_symlink(const Place& at, std::string_view path,
+                                                      int flags, struct stat& raw) {
+  Fd fd(::openat(at.fd(), at.c_name(), flags | O_NOFOLLOW | O_CLOEXEC));
+  if (!fd.valid() || ::fstat(fd.get(), &raw) != 0) return os_error(errno, "change", path);
+  if (S_ISLNK(raw.st_mode)) return fd;
+  if (!S_ISDIR(raw.st_mode)) return os_error(ENOTDIR, "change", path);
+  if (raw.st_dev != paths_.device()) return os_error(EXDEV, "change", path);
+  if (!posix::is_private_path(path) && paths_.is_private_directory(raw.st_ino))
+    return os_error(ENOENT, "change", path);
+  return fd;
+}
+
 Status PosixFileSystem::set_attributes(std::string_view path, std::optional<std::uint32_t> mode,
                                        std::optional<std::int64_t> mtime_ns) {
-  auto at = place(path);
+  const auto at = place(path);
   if (!at) return tl::unexpected(at.error());
-  if (mode) {
-    // fchmodat() would follow a symlink put there meanwhile; a descriptor does not.
-    const Fd fd(::openat(at->fd(), at->c_name(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-    if (!fd.valid()) return os_error(errno, "set the mode of", path);
-    if (::fchmod(fd.get(), static_cast<mode_t>(*mode)) != 0)
-      return os_error(errno, "set the mode of", path);
-  }
-  if (mtime_ns && !(posix::is_out_of_range(*mtime_ns) &&
-                    stat(path).value_or(FileStat{}).print.mtime_ns == *mtime_ns)) {
-    const timespec times[2] = {{0, UTIME_OMIT}, posix::to_timespec(*mtime_ns)};
-    if (::utimensat(at->fd(), at->c_name(), times, AT_SYMLINK_NOFOLLOW) != 0) {
-      return os_error(errno, "set the time of", path);
-    }
-  }
-  return {};
+  struct stat raw;
+  const auto fd = open_directory_or_symlink(*at, path, mode ? O_RDONLY | O_DIRECTORY : O_PATH, raw);
+  if (!fd) return tl::unexpected(fd.error());
+  if (mode && ::fchmod(fd->get(), static_cast<mode_t>(*mode)) != 0)
+    return os_error(errno, "set the mode of", path);
+  if (!mtime_ns) return {};
+  if (posix::is_out_of_range(*mtime_ns) && posix::to_file_stat(raw).print.mtime_ns == *mtime_ns)
+    return {};
+  const timespec times[2] = {{0, UTIME_OMIT}, posix::to_timespec(*mtime_ns)};
+  if (::utimensat(fd->get(), "", times, AT_EMPTY_PATH) == 0) return {};
+  // Linux before 5.8 has no AT_EMPTY_PATH here. The link in /proc names the same inode.
+  if (errno == EINVAL &&
+      ::utimensat(AT_FDCWD, fmt::format("/proc/self/fd/{}", fd->get()).c_str(), times, 0) == 0)
+    return {};
+  return os_error(errno, "set the time of", path);
 }
 
 Status PosixFileSystem::set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid) {
-  auto at = place(path);
+  const auto at = place(path);
   if (!at) return tl::unexpected(at.error());
-  if (::fchownat(at->fd(), at->c_name(), uid, gid, AT_SYMLINK_NOFOLLOW) != 0) {
+  struct stat raw;
+  const auto fd = open_directory_or_symlink(*at, path, O_PATH, raw);
+  if (!fd) return tl::unexpected(fd.error());
+  if (raw.st_uid != ::geteuid() && raw.st_uid != uid)
+    return os_error(EPERM, "set the owner of", path);
+  if (::fchownat(fd->get(), "", uid, gid, AT_EMPTY_PATH) != 0)
     return os_error(errno, "set the owner of", path);
-  }
   return {};
 }
 
 Status PosixFileSystem::clone(std::string_view from, std::string_view to) {
-  const Fd source(open_beneath(from, O_RDONLY));
-  if (!source.valid()) return os_error(errno, "copy", from);
+  const auto source = open_for_reading(from);
+  if (!source) return tl::unexpected(source.error());
   auto at = place(to);
   if (!at) return tl::unexpected(at.error());
   const Fd target(
       ::openat(at->fd(), at->c_name(), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!target.valid()) return os_error(errno, "copy to", to);
-  auto copied = posix::copy_content(source.get(), target.get(), to, *interrupted_);
+  auto copied = posix::copy_content(source->get(), target.get(), to, *interrupted_);
   if (!copied) ::unlinkat(at->fd(), at->c_name(), 0);
   return copied;
 }
 
 Status PosixFileSystem::sync_all() {
-  if (::syncfs(root_->get()) != 0) return os_error(errno, "sync", root_path_);
+  if (::syncfs(paths_.root()) != 0) return os_error(errno, "sync", root_path_);
   return {};
 }
 
 Result<std::uint64_t> PosixFileSystem::free_bytes() {
   struct statvfs raw;
-  if (::fstatvfs(root_->get(), &raw) != 0)
+  if (::fstatvfs(paths_.root(), &raw) != 0)
     return os_error(errno, "ask the free space of", root_path_);
   return std::uint64_t{raw.f_bavail} * raw.f_frsize;
 }
@@ -478,9 +384,9 @@ Result<std::uint64_t> PosixFileSystem::free_bytes() {
 Status PosixFileSystem::check_root() {
   // Whoever removed or moved .syncline: later operations must see it, not the descriptors of what
   // it was.
-  forget_own_directories();
+  paths_.close_private_directories();
   struct stat held, named;
-  if (::fstat(root_->get(), &held) != 0) return os_error(errno, "look at", root_path_);
+  if (::fstat(paths_.root(), &held) != 0) return os_error(errno, "look at", root_path_);
   if (::stat(root_path_.c_str(), &named) != 0) {
     return fail(Error::Code::refused,
                 fmt::format("the folder '{}' is gone: mount it or put it back", root_path_));

@@ -94,16 +94,9 @@ bool Applier::make_parents() {
     const std::string directory = r_.path.substr(0, slash);
     auto stat = f_.fs.stat(directory);
     if (!stat && stat.error().code == Error::Code::not_found) {
-      constexpr std::uint32_t mode = 0755;
-      auto made = f_.fs.make_directory(directory, mode);
+      const Status made = make_parent(directory);
       if (!made && made.error().code != Error::Code::exists) return fail_with(made.error()), false;
-      if (made) {
-        out_.made_parents.push_back(directory);
-        if (const auto owner = f_.owner_in(parent_path(directory)))
-          f_.fs.set_owner(directory, owner->uid, owner->gid);
-        f_.fs.set_attributes(directory, mode, std::nullopt);  // whatever the umask
-        mark_directory(directory, directory, {}, {.kind = Kind::directory, .mode = mode});
-      }
+      if (made) out_.made_parents.push_back(directory);
       stat = f_.fs.stat(directory);
     }
     if (!stat) return fail_with(stat.error()), false;
@@ -111,6 +104,22 @@ bool Applier::make_parents() {
       return set(Outcome::blocked, fmt::format("'{}' is no directory", directory)), false;
   }
   return true;
+}
+
+// The directory gets its owner in staging. In the tree, the application could swap in a directory
+// of root's and would be given that one.
+Status Applier::make_parent(const std::string& directory) {
+  constexpr std::uint32_t mode = 0755;
+  const std::string at = names::building(f_.staging.next_number());
+  Status done = f_.fs.make_directory(at, mode);
+  if (!done) return done;
+  if (const auto owner = f_.owner_in(parent_path(directory)))
+    done = f_.fs.set_owner(at, owner->uid, owner->gid);
+  if (done) done = f_.fs.set_attributes(at, mode, std::nullopt);  // whatever the umask
+  mark_directory(at, directory, {}, {.kind = Kind::directory, .mode = mode});
+  if (done) done = f_.fs.rename_new(at, directory);
+  if (!done) f_.fs.remove_directory(at);
+  return done;
 }
 
 bool hides_a_write(const Fingerprint& print) { return print.mtime_ns == print.ctime_ns; }
@@ -156,6 +165,10 @@ void Applier::apply_present() {
     if (!items) return fail_with(items.error());
     if (!items->empty()) return set(Outcome::not_empty);
   }
+  replace(current);
+}
+
+void Applier::replace(Current& current) {
   Built built;
   std::optional<Folder::Impl::Owner> owner;
   if (f_.fs.can_set_owner()) owner = {current.stat.uid, current.stat.gid};
@@ -223,8 +236,9 @@ void Applier::change_attributes() {
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
   if (!stat || !is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed);
   const bool is_directory = r_.content.kind == Kind::directory;
-  const std::optional<std::uint32_t> mode =
-      is_directory && stat->mode != r_.content.mode ? std::optional(r_.content.mode) : std::nullopt;
+  const std::optional<std::uint32_t> mode = is_directory && stat->synced_mode() != r_.content.mode
+                                                ? std::optional(r_.content.mode)
+                                                : std::nullopt;
   auto changed = f_.fs.set_attributes(r_.path, mode, r_.content.mtime_ns);
   if (!changed && changed.error().code == Error::Code::not_found) return set(Outcome::changed);
   if (!changed) return fail_with(changed.error());
@@ -244,6 +258,16 @@ void Applier::change_attributes() {
   set(Outcome::applied);
 }
 
+// A hard link may lead out of the folder, to /etc/passwd for example. Where anybody can link any
+// file, the link count proves nothing: the application can remove its link once we have opened the
+// file.
+bool Applier::may_have_other_names(const FileStat& stat) const {
+  if (stat.links > 1) return true;
+  if (f_.fs.restricts_hard_links()) return false;
+  const auto owner = f_.owner_in(parent_path(r_.path));
+  return owner && (stat.uid == 0 || stat.uid != owner->uid);
+}
+
 void Applier::change_file_attributes() {
   Current current;
   if (!look(current)) return;
@@ -254,6 +278,11 @@ void Applier::change_file_attributes() {
   }
   if (!current.file)
     return set(Outcome::failed, fmt::format("cannot open '{}' to change its attributes", r_.path));
+  if (may_have_other_names(current.stat)) {
+    if (!f_.limbo.has_room())
+      return set(Outcome::busy, "too many replaced files are still open for writing");
+    return replace(current);
+  }
   if (!guard(current)) return;
   auto changed = current.file->set_attributes(r_.content.mode, r_.content.mtime_ns);
   if (!changed) return fail_with(changed.error());

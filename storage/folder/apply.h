@@ -55,13 +55,15 @@ class Applier {
  private:
   using Outcome = ApplyResult::Outcome;
 
-  // Older nodes send such. The owner is chosen here, and may be root.
-  static bool has_set_id(const Content& content) {
-    return content.kind == Kind::file && (content.mode & FileStat::kSetIdBits) != 0;
+  // Only a hostile or outdated member sends other bits. The owner is chosen here, and may be root.
+  static std::uint32_t safe_mode(const Content& content) {
+    return content.mode &
+           (content.kind == Kind::file ? FileStat::kFileModeBits : FileStat::kDirectoryModeBits);
   }
+  static bool has_set_id(const Content& content) { return safe_mode(content) != content.mode; }
   const ApplyRequest& without_set_id(const ApplyRequest& request) {
     plain_ = request;
-    plain_->content.mode &= ~FileStat::kSetIdBits;
+    plain_->content.mode = safe_mode(request.content);
     return *plain_;
   }
 
@@ -86,6 +88,8 @@ class Applier {
   void remove_directory();
   void change_attributes();
   void change_file_attributes();
+  bool may_have_other_names(const FileStat& stat) const;
+  void replace(Current& current);
   bool only_attributes_differ() const;
 
   bool look(Current& current);  // false: an outcome is set
@@ -93,6 +97,7 @@ class Applier {
   bool build(Built& built, const std::optional<Folder::Impl::Owner>& owner);
   std::string next_place() const;
   bool build_file(Built& built);
+  bool copy_visible_file(Built& built);
   bool take_file(Built& built);
   void give_back(Built& built);
   void note_given_back(const Built& built);
@@ -108,6 +113,7 @@ class Applier {
   void discard(Built& built);
   void create(Built& built);
   bool make_parents();
+  Status make_parent(const std::string& directory);
   void settle_new(Built& built);  // it is visible: fills in the result
 
   void swap_in(Built& built, Current& current);

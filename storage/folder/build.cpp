@@ -20,7 +20,7 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
       return owner_;
   }
   const auto stat = fs.stat(directory);
-  if (!stat)
+  if (!stat || stat->type != FileType::directory)
     return directory.empty() ? std::nullopt
                              : owner_in(parent_path(directory));  // it is going to be made
   const std::lock_guard lock(mutex_);
@@ -72,25 +72,33 @@ bool Applier::build_file(Built& built) {
     if (!written) return fail_with(written.error()), false;
     return true;
   }
-  const std::string staged = names::staged(r_.content.hash);
-  if (r_.keep_staged) {
-    const std::string at = names::building(f_.staging.next_number());
-    auto cloned = f_.fs.clone(staged, at);
-    if (!cloned && cloned.error().code == Error::Code::not_found)
-      return set(Outcome::no_content), false;
-    if (!cloned) return fail_with(cloned.error()), false;
-    built.at = at;
-  } else {
-    built.at = staged;
-    built.was_staged = true;
-  }
+  if (only_attributes_differ()) return copy_visible_file(built);
+  built.at = names::staged(r_.content.hash);
+  built.was_staged = true;
   auto file = f_.fs.open(built.at);
   if (!file && file.error().code == Error::Code::not_found) {
     built.at.clear();
     return set(Outcome::no_content), false;
   }
+  const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
+  if (!stat && stat.error().code != Error::Code::refused) return fail_with(stat.error()), false;
+  if (!stat || stat->type != FileType::file || stat->links > 1) {
+    built.was_staged = false;  // planted while staging was open to others: discard() removes it
+    return set(Outcome::no_content), false;
+  }
+  built.file = *std::move(file);
+  return true;
+}
+
+bool Applier::copy_visible_file(Built& built) {
+  built.at = next_place();
+  auto file = f_.fs.clone(r_.path, built.at).and_then([&] { return f_.fs.open(built.at); });
+  if (!file && file.error().code == Error::Code::not_found) return set(Outcome::changed), false;
   if (!file) return fail_with(file.error()), false;
   built.file = *std::move(file);
+  const auto hashed = hash_file(*built.file, r_.content.size, f_.key);
+  if (!hashed) return fail_with(hashed.error()), false;
+  if (hashed->hash != r_.content.hash) return set(Outcome::changed), false;
   return true;
 }
 

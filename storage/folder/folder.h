@@ -57,10 +57,6 @@ struct ApplyRequest {
       bytes;                    // a file's bytes, or null: take the staged content of content.hash
   bool keep_displaced = false;  // file its old bytes under versions/<hash> (a conflict's loser)
   std::optional<Record> loser{};  // which one: written on them (Folder::loser)
-  // The staged content is moved to the path: the next path that wants it has `no_content` until
-  // stage_copy() from the first. With keep_staged it stays (cloned: no cost where the file system
-  // can share blocks).
-  bool keep_staged = false;
   // What an application has written between the check and the exchange is put back, and the path
   // `changed`: nobody would be told of a version that is `displaced`.
   bool yields = false;

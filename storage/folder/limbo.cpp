@@ -78,6 +78,10 @@ std::vector<LateWrite> Limbo::settle(bool at_once) {
 
 Limbo::Verdict Limbo::settle_one(const Entry& entry, std::vector<LateWrite>& late) {
   auto file = fs_.open(entry.at);
+  // A hard link to somebody's private file: the file lives on under its other name.
+  if (!file && file.error().code == Error::Code::refused && !entry.keep &&
+      entry.at.starts_with(folder_names::kStaging))
+    return fs_.remove_file(entry.at) ? Verdict::done : Verdict::waits;
   if (!file) return file.error().code == Error::Code::not_found ? Verdict::done : Verdict::waits;
   if ((*file)->open_for_writing().value_or(false)) return Verdict::waits;
   auto stat = (*file)->stat();

@@ -51,10 +51,11 @@ Result<Folder::Identity> read_marker(FileSystem& fs) {
 }
 
 Status no_marker() {
-  return fail(Error::Code::refused, fmt::format("the marker '{}' is missing: the folder's file "
-                                                "system is not mounted, or the folder was emptied "
-                                                "or replaced; nothing is synced until it is back",
-                                                names::kMarker));
+  return fail(Error::Code::refused,
+              fmt::format("the marker '{}' is missing, so nothing is synced: mount the folder's "
+                          "file system; or, if a program such as `rsync --delete` removed the "
+                          "marker, stop that program and run `syncline folder resume`",
+                          names::kMarker));
 }
 
 Status check_identity(FileSystem& fs, const Folder::Identity& wanted) {

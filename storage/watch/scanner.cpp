@@ -39,7 +39,7 @@ bool differs(const PathEntry* known, const FileStat& found) {
              !same_print(state.print, found.print);
     case FileType::directory:  // its size, ctime and so on change with its entries, which is
                                // nobody's business
-      return state.content.kind != Kind::directory || state.content.mode != found.mode ||
+      return state.content.kind != Kind::directory || state.content.mode != found.synced_mode() ||
              state.content.mtime_ns != found.print.mtime_ns;
     case FileType::symlink:
       return state.content.kind != Kind::symlink || !same_print(state.print, found.print);

@@ -216,7 +216,9 @@ void InotifyWatcher::handle_root(const Raw& raw, const Sink& sink) {
   if (raw.mask & IN_DELETE_SELF) reason = "the folder was deleted";
   if (raw.mask & IN_MOVE_SELF) reason = "the folder was renamed";
   if (raw.name == kOwnDirectory && (raw.mask & (IN_DELETE | IN_MOVED_FROM)))
-    reason = "the folder's .syncline was removed";
+    reason =
+        "the folder's .syncline was removed: stop what removed it, and run `syncline folder "
+        "resume`";
   if (reason != nullptr) sink({EventKind::root_lost, "", {}, true, false, reason});
 }
 

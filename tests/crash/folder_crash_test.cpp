@@ -34,7 +34,6 @@ void stage(Machine& m, const std::string& bytes) {
 }
 
 const Machine::How kStaged{.inline_bytes = false};
-const Machine::How kStagedAndKept{.inline_bytes = false, .keep_staged = true};
 const Machine::How kKeepOld{.keep_displaced = true};
 
 Content a_directory() {
@@ -105,7 +104,8 @@ void a_new_directory(Machine& m) {
 void copies(Machine& m) {
   old_file(m);
   EXPECT_TRUE(m.folder().stage_copy(m.hash(bytes_of('o')), 1700, "p"));
-  m.apply_file("copy", bytes_of('o'), kStagedAndKept);
+  m.apply_file("copy", bytes_of('o'), kStaged);
+  EXPECT_TRUE(m.folder().stage_copy(m.hash(bytes_of('o')), 1700, "copy"));
   m.apply_file("copy2", bytes_of('o'), kStaged);
   m.group();
 }

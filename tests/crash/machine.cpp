@@ -102,7 +102,6 @@ void Machine::apply_file(const std::string& path, const std::string& bytes, How 
   request.content = file(bytes);
   if (how.inline_bytes) request.bytes = SharedBytes(bytes);
   request.keep_displaced = how.keep_displaced;
-  request.keep_staged = how.keep_staged;
   run(std::move(request));
 }
 

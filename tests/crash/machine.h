@@ -36,7 +36,7 @@ class Machine {
   void look(const std::string& path);  // and publishes what it sees
   struct How {
     bool inline_bytes = true;  // else what is staged
-    bool keep_displaced = false, keep_staged = false;
+    bool keep_displaced = false;
   };
   void apply_file(const std::string& path, const std::string& bytes, How how);
   void apply_file(const std::string& path, const std::string& bytes) {

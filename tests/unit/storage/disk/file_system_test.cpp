@@ -125,6 +125,7 @@ TEST_P(FileSystemTest, Renames) {
 
 TEST_P(FileSystemTest, LinksShareAnInodeAndClonesDoNot) {
   write("a", "1");
+  ASSERT_TRUE((*fs_->open("a"))->set_attributes(0644, std::nullopt));  // or root refuses the link
   ASSERT_TRUE(fs_->link("a", "b"));
   EXPECT_EQ(code(fs_->link("a", "b")), Code::exists);
   EXPECT_EQ(fs_->stat("b")->print.inode, fs_->stat("a")->print.inode);

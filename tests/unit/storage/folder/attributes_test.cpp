@@ -21,7 +21,9 @@ TEST_P(FolderAttributesTest, OnlyAttributesChange) {
   const DiskState before = known("a");
   const ApplyResult changed = put("a", file("same", 0600), before);
   ASSERT_EQ(changed.outcome, Outcome::applied) << changed.problem;
-  EXPECT_EQ(changed.disk.print.inode, before.print.inode) << "no bytes were written";
+  if (world->fs().restricts_hard_links()) {
+    EXPECT_EQ(changed.disk.print.inode, before.print.inode) << "no bytes were written";
+  }
   EXPECT_EQ(folder->observe("a", {}).disk.content, file("same", 0600));
   const ApplyResult again = put("a", file("same", 0600), changed.disk);
   EXPECT_EQ(again.outcome, Outcome::applied);

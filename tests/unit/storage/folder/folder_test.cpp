@@ -315,21 +315,11 @@ TEST_P(FolderTest, StagedContentIsTakenOnce) {
   const Content content = file("staged");
   ASSERT_TRUE(folder->stage_write(content.hash, 0, "staged"));
   ASSERT_TRUE(folder->stage_finish(content.hash, 6));
-  EXPECT_EQ(folder
-                ->apply({.path = "a",
-                         .content = content,
-                         .expect = {},
-                         .bytes = std::nullopt,
-                         .keep_staged = true})
-                .outcome,
-            Outcome::applied)
-      << "kept";
   EXPECT_EQ(put("b", content).outcome, Outcome::applied) << "taken";
   EXPECT_EQ(put("c", content).outcome, Outcome::no_content);
   ASSERT_TRUE(folder->stage_copy(content.hash, 6, "b"));
   EXPECT_EQ(put("c", content).outcome, Outcome::applied);
-  for (const char* path : {"a", "b", "c"})
-    EXPECT_EQ(folder->observe(path, {}).disk.content, content);
+  for (const char* path : {"b", "c"}) EXPECT_EQ(folder->observe(path, {}).disk.content, content);
 }
 
 TEST_P(FolderTest, StagedContentSurvivesAFailedApply) {

@@ -52,7 +52,7 @@ TEST_P(FolderPowerTest, AMarkTellsWhoHasWrittenSince) {
   world->write("a", "torn");
   ASSERT_TRUE(mark("a"));
   EXPECT_FALSE(mark("a")->untouched || mark("a")->whole);
-  ASSERT_TRUE(world->fs().set_attributes("a", 0644, file("").mtime_ns));
+  ASSERT_TRUE((*world->fs().open("a"))->set_attributes(0644, file("").mtime_ns));
   EXPECT_TRUE(mark("a")->untouched && !mark("a")->whole)
       << "so looks a file whose bytes never came to the disk";
   EXPECT_TRUE(mark("a")->as_long);

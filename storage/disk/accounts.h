@@ -1,0 +1,29 @@
+#pragma once
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "storage/disk/file_system.h"
+
+// The users and groups of this machine. Thread-safe. A lookup may wait for a directory service.
+namespace syncline {
+
+struct Account {
+  static constexpr std::uint32_t kRead = 4, kWrite = 2, kSearch = 1;
+  std::uint32_t uid = 0;
+  std::vector<std::uint32_t> groups;  // empty for a user without a name
+
+  // Returns whether the mode bits give this user all of `rights`. ACLs are not read.
+  bool may(std::uint32_t rights, const FileStat& file) const;
+};
+Account account_of(std::uint32_t uid);
+
+// Return the name, or the decimal number where there is no name.
+std::string user_name(std::uint32_t uid);
+std::string group_name(std::uint32_t gid);
+// Take a name or a decimal number. Return nullopt for an unknown name.
+std::optional<std::uint32_t> user_id(const std::string& name);
+std::optional<std::uint32_t> group_id(const std::string& name);
+
+}  // namespace syncline

@@ -1,0 +1,203 @@
+#include "storage/disk/resolver_posix.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <linux/openat2.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "protocol/record.h"
+
+namespace syncline::posix {
+namespace {
+
+struct HeldDirectories final : FileSystem::Hold {
+  explicit HeldDirectories(const Resolver& resolver) : of(resolver), before(current) {
+    current = this;
+  }
+  ~HeldDirectories() override { current = before; }
+  HeldDirectories(const HeldDirectories&) = delete;
+  HeldDirectories& operator=(const HeldDirectories&) = delete;
+  void renew() override { open.clear(); }
+
+  static thread_local HeldDirectories* current;
+  const Resolver& of;
+  HeldDirectories* const before;
+  std::vector<std::pair<std::string, std::shared_ptr<Fd>>> open;  // by path
+};
+thread_local HeldDirectories* HeldDirectories::current = nullptr;
+
+// True for .syncline, .syncline/staging and .syncline/staging/3f. False for directories that only
+// pass through staging: they have longer names, and belong to the application.
+bool is_fixed_private_directory(std::string_view path) {
+  if (!is_private_path(path)) return false;
+  const auto depth = std::ranges::count(path, '/');
+  return depth < 2 || (depth == 2 && path.substr(path.rfind('/') + 1).size() <= 2);
+}
+
+}  // namespace
+
+bool is_private_path(std::string_view path) {
+  return path.substr(0, path.find('/')) == kOwnDirectory;
+}
+
+Resolver::Resolver(Fd root, bool use_openat2)
+    : root_(std::make_shared<Fd>(std::move(root))),
+      device_(device_of(root_->get())),
+      user_(::geteuid()),
+      has_openat2_(use_openat2) {}
+
+Result<Fd> Resolver::open(std::string_view path, int flags, std::string_view verb) {
+  std::shared_ptr<Fd> base = root_;
+  std::string_view rest = path;
+  if (std::string_view above = parent_path(path); is_private_path(above)) {
+    while (!is_fixed_private_directory(above)) above = parent_path(above);
+    auto checked = private_directory(above);
+    if (!checked) return tl::unexpected(checked.error());
+    base = *std::move(checked);
+    rest.remove_prefix(above.size() + 1);
+  }
+  int fd = open_beneath(base->get(), rest, flags);
+  // Root in a container may not use O_NOATIME on the files of unmapped users.
+  if (fd < 0 && errno == EPERM) fd = open_beneath(base->get(), rest, flags & ~O_NOATIME);
+  if (fd < 0) return os_error(errno, verb, path);
+  return Fd(fd);
+}
+
+int Resolver::open_beneath(int base, std::string_view path, int flags) {
+  flags |= O_CLOEXEC | O_NOFOLLOW;
+  // A FIFO must not block us. openat2() refuses these flags together with O_PATH.
+  if ((flags & O_PATH) == 0) flags |= O_NONBLOCK | O_NOCTTY;
+  if (path.empty()) path = ".";
+  if (has_openat2_.load(std::memory_order_relaxed)) {
+    open_how how{};
+    how.flags = static_cast<std::uint64_t>(flags);
+    how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV;
+    const std::string name(path);
+    int fd = -1;
+    do {
+      fd = static_cast<int>(::syscall(SYS_openat2, base, name.c_str(), &how, sizeof how));
+    } while (fd < 0 && errno == EINTR);
+    const bool may_have_subvolumes = major(device_) == 0;  // RESOLVE_NO_XDEV lets them pass
+    // Linux before 5.6 answers ENOSYS. Old container runtimes answer EPERM to unknown calls.
+    if (fd >= 0 || (errno != ENOSYS && errno != EPERM))
+      return may_have_subvolumes ? unless_mounted(fd, base, path) : fd;
+    if (errno == ENOSYS) has_openat2_.store(false, std::memory_order_relaxed);
+  }
+  return unless_mounted(open_step_by_step(base, path, flags), base, path);
+}
+
+// A mount or Btrfs subvolume inside the folder may be gone tomorrow, which must not delete its
+// files on other nodes. Only directories are compared: overlayfs gives files devices of their own.
+int Resolver::unless_mounted(int fd, int base, std::string_view path) {
+  struct stat raw;
+  if (fd < 0 || ::fstat(fd, &raw) != 0 || raw.st_dev == device_) return fd;
+  const std::string_view parent = parent_path(path);
+  if (!S_ISDIR(raw.st_mode) &&
+      (parent.empty() || Fd(open_beneath(base, parent, O_PATH | O_DIRECTORY)).valid()))
+    return fd;
+  ::close(fd);
+  errno = EXDEV;
+  return -1;
+}
+
+int Resolver::open_step_by_step(int base, std::string_view path, int flags) const {
+  Fd at;
+  while (true) {
+    const std::size_t slash = path.find('/');
+    const std::string name(path.substr(0, slash));
+    if (slash == std::string_view::npos) return ::openat(base, name.c_str(), flags);
+    Fd next(::openat(base, name.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    if (!next.valid()) return -1;
+    if (device_of(next.get()) != device_) return errno = EXDEV, -1;
+    at = std::move(next);
+    base = at.get();
+    path.remove_prefix(slash + 1);
+  }
+}
+
+Result<std::shared_ptr<Fd>> Resolver::private_directory(std::string_view path) {
+  std::shared_ptr<Fd> fd;
+  {
+    const std::lock_guard lock(mutex_);
+    const auto found = private_directories_.find(path);
+    if (found != private_directories_.end()) fd = found->second.fd;
+  }
+  const bool was_open = fd != nullptr;
+  if (!was_open) {
+    auto opened = open(path, O_RDONLY | O_DIRECTORY, "open");
+    if (!opened) return tl::unexpected(opened.error());
+    fd = std::make_shared<Fd>(*std::move(opened));
+  }
+  struct stat raw;
+  if (::fstat(fd->get(), &raw) != 0) return os_error(errno, "look at", path);
+  if (raw.st_uid != user_ || (raw.st_mode & 077) != 0) {
+    if (const Status taken = take_back(fd->get(), raw.st_uid, path); !taken)
+      return tl::unexpected(taken.error());
+  }
+  if (!was_open) {
+    const std::lock_guard lock(mutex_);
+    private_directories_[std::string(path)] = {fd, raw.st_ino};
+  }
+  return fd;
+}
+
+Status Resolver::take_back(int directory, uid_t owner, std::string_view path) const {
+  struct stat folder, after;
+  if (::fstat(root(), &folder) != 0) return os_error(errno, "look at", ".");
+  // In a sticky directory such as /var/tmp anybody can plant a marker. Accepting it would give that
+  // user the files of all others.
+  const bool is_stranger =
+      (folder.st_mode & S_ISVTX) != 0 && owner != user_ && owner != folder.st_uid;
+  // The owner changes first, or the old owner could change the mode back.
+  if (!is_stranger && ::fchown(directory, user_, static_cast<gid_t>(-1)) == 0)
+    (void)::fchmod(directory, 0700);
+  if (::fstat(directory, &after) != 0) return os_error(errno, "look at", path);
+  if (after.st_uid == user_ && (after.st_mode & 022) == 0) return {};
+  return fail(Error::Code::refused,
+              fmt::format("other users can write to '{0}' (owner {1}, mode {2:o}); in the folder, "
+                          "run: chown -h {3} {0} && chmod 700 {0}",
+                          path, after.st_uid, after.st_mode & 07777, user_));
+}
+
+bool Resolver::is_private_directory(ino_t inode) {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(private_directories_,
+                             [&](const auto& item) { return item.second.inode == inode; });
+}
+
+void Resolver::close_private_directories() {
+  const std::lock_guard lock(mutex_);
+  for (auto& [path, directory] : private_directories_) directory.fd.reset();
+}
+
+Result<Place> Resolver::place(std::string_view path) {
+  const std::string_view parent = parent_path(path);
+  if (parent.empty()) return Place{root_, std::string(path.empty() ? "." : path)};
+  const auto in = [&](std::shared_ptr<Fd> directory) {
+    return Place{std::move(directory), std::string(path.substr(parent.size() + 1))};
+  };
+  if (is_fixed_private_directory(parent)) return private_directory(parent).map(in);
+  HeldDirectories* held = HeldDirectories::current;
+  if (held && &held->of != this) held = nullptr;
+  if (held) {
+    for (const auto& [name, directory] : held->open)
+      if (name == parent) return in(directory);
+  }
+  auto fd = open(parent, O_PATH | O_DIRECTORY, "open the directory");
+  if (!fd) return tl::unexpected(fd.error());
+  Place out = in(std::make_shared<Fd>(*std::move(fd)));
+  if (held) held->open.emplace_back(parent, out.directory);
+  return out;
+}
+
+std::unique_ptr<FileSystem::Hold> Resolver::hold_directories() const {
+  return std::make_unique<HeldDirectories>(*this);
+}
+
+}  // namespace syncline::posix
