@@ -9,6 +9,7 @@
 #include "node/daemon/run.h"
 #include "node/loop/allocator.h"
 #include "node/loop/local_time.h"
+#include "node/loop/log.h"
 #include "node/loop/service_manager.h"
 #include "node/replica/event_batch.h"
 
@@ -418,7 +419,7 @@ int run_node(const RunOptions& options) {
   static constexpr spdlog::level::level_enum levels[] = {spdlog::level::debug, spdlog::level::info,
                                                          spdlog::level::warn, spdlog::level::err};
   spdlog::set_level(levels[static_cast<int>(home->config.log)]);
-  spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e %^%l%$ %v");
+  set_log_format();
   auto daemon = Daemon::create(std::move(*home));
   if (!daemon) return refuse(daemon.error());
   const Status ended = (*daemon)->run();

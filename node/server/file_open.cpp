@@ -61,6 +61,13 @@ Result<OpenedFile> FileOpener::open_here(const std::string& path) const {
   // Not what was looked at last: either a new file, or one in the middle of being written.
   if (out.etag.starts_with("W/") && out.file->open_for_writing() == true)
     return fail(Error::Code::busy, fmt::format("'{}' is being written", path));
+  if ((stat->mode & 0444) != 0444) out.restrictions.push_back(*stat);
+  for (std::string_view above = path; !above.empty();) {
+    above = parent_path(above);
+    const auto directory = fs.stat(above);
+    if (!directory) return tl::unexpected(directory.error());
+    if ((directory->mode & 0111) != 0111) out.restrictions.push_back(*directory);
+  }
   return out;
 }
 

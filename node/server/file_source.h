@@ -14,6 +14,8 @@ struct OpenedFile {
   FileStat stat;
   // Quoted, and equal on all members. Weak (W/) if the file is too new to trust its hash.
   std::string etag;
+  // The file and the directories above it, as far as their modes keep some users out.
+  std::vector<FileStat> restrictions{};
 };
 
 struct FoundFile {

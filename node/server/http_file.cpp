@@ -7,7 +7,9 @@
 
 #include "node/server/http_reply.h"
 #include "node/server/http_words.h"
+#include "node/server/tcp_peer.h"
 #include "protocol/limits.h"
+#include "storage/disk/accounts.h"
 
 namespace syncline {
 namespace {
@@ -63,6 +65,17 @@ class Sending {
   std::size_t size_ = 0;
   std::vector<char> piece_;
 };
+
+// The node is root, but a client gets only the files that its own user could open.
+bool client_may_read(const httplib::Request& request, const OpenedFile& opened) {
+  if (opened.restrictions.empty()) return true;
+  const auto uid = tcp_client_user({request.remote_addr, request.remote_port},
+                                   {request.local_addr, request.local_port});
+  const Account client = uid ? account_of(*uid) : Account{UINT32_MAX, {}};  // else one of "others"
+  return std::ranges::all_of(opened.restrictions, [&](const FileStat& stat) {
+    return client.may(stat.type == FileType::file ? Account::kRead : Account::kSearch, stat);
+  });
+}
 
 std::int64_t seconds_of(std::int64_t ns) { return ns >= 0 ? ns / 1'000'000'000 : 0; }
 
@@ -174,6 +187,10 @@ void HttpFiles::reply(const httplib::Request& request, httplib::Response& respon
   }
   for (unsigned round = 0; round < kRounds; ++round) {
     auto opened = source_.open(folder, *path);
+    if (opened && !client_may_read(request, *opened))
+      return refuse(
+          {Error::Code::refused, "the permissions of this file do not let your user read it"},
+          response);
     if (opened) {
       count(round == 0 ? served : fetched);
       return answer_file(request, response, *path, *std::move(opened), std::move(place));

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <netdb.h>
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -59,11 +60,29 @@ class Connection final : public httplib::Stream {
     return sent < 0 && errno == EAGAIN ? 0 : sent;
   }
 
-  void get_remote_ip_and_port(std::string&, int&) const override {}
-  void get_local_ip_and_port(std::string&, int&) const override {}
+  void get_remote_ip_and_port(std::string& ip, int& port) const override {
+    read_endpoint(::getpeername, ip, port);
+  }
+  void get_local_ip_and_port(std::string& ip, int& port) const override {
+    read_endpoint(::getsockname, ip, port);
+  }
   socket_t socket() const override { return socket_; }
 
  private:
+  void read_endpoint(int (*get_name)(int, sockaddr*, socklen_t*), std::string& ip,
+                     int& port) const {
+    sockaddr_storage storage{};
+    auto* address = reinterpret_cast<sockaddr*>(&storage);
+    socklen_t size = sizeof storage;
+    char host[NI_MAXHOST], service[NI_MAXSERV];
+    if (get_name(socket_, address, &size) != 0 ||
+        ::getnameinfo(address, size, host, sizeof host, service, sizeof service,
+                      NI_NUMERICHOST | NI_NUMERICSERV) != 0)
+      return;
+    ip = host;
+    port = std::atoi(service);
+  }
+
   // What is possible at once is so at any time.
   bool wait(short what, Clock::time_point until) const {
     for (;;) {
