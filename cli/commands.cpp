@@ -120,6 +120,7 @@ int tell(const Command& command, const FolderReply& reply) {
   print(command.json ? json_text(reply) + "\n"
                      : fmt::format("{}: {}{}\n", printable(reply.name), printable(reply.path),
                                    reply.founded ? "; new to the cluster" : ""));
+  if (!command.json && !reply.note.empty()) print(printable(reply.note) + "\n");
   return kDone;
 }
 int tell(const Command& command, const RevertReply& reply) {

@@ -8,8 +8,10 @@
 #include <string>
 
 #include "node/daemon/run.h"
+#include "node/home/folder_owner.h"
 #include "node/home/home_setup.h"
 #include "node/home/join.h"
+#include "node/home/service_access.h"
 #include "node/link/transport.h"
 #include "node/loop/allocator.h"
 #include "protocol/control/text.h"
@@ -79,7 +81,12 @@ int run_command(const CLI::App& app, Arguments& a) {
   const bool founding = app.got_subcommand("init");
   const auto made = founding ? init_home(a.setup)
                              : join_cluster(read_token(a.token), a.setup, &Transport::create);
-  return made ? report(*made, a.json, founding) : failed(made.error());
+  if (!made) return failed(made.error());
+  const HomeFolder& folder = made->folders.front();
+  for (const std::string& note : {grant_service_access(made->path, folder.config.path),
+                                  folder_owner_warning(made->path, folder)})
+    if (!note.empty()) fmt::print(stderr, "syncline: {}\n", note);
+  return report(*made, a.json, founding);
 }
 
 }  // namespace

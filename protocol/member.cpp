@@ -44,6 +44,17 @@ bool verify_it(const T& v, const ClusterId& cluster) {
                                      v.node.bytes.data()) == 0;
 }
 
+void write(Writer& w, const FolderOwner& owner) {
+  w.bytes(owner.user), w.bytes(owner.group), w.u32(owner.mode);
+}
+
+FolderOwner read_folder_owner(Reader& r) {
+  FolderOwner owner;
+  owner.user = r.bytes(limits::name_bytes), owner.group = r.bytes(limits::name_bytes);
+  owner.mode = r.u32();
+  return owner;
+}
+
 void write(Writer& w, const Member& m) {
   w.u8(m.http.empty() ? kFormat : kFormatHttp), w.id(m.node), w.id(m.link_key), w.id(m.signature);
   w.bytes(m.name), w.varint(m.addresses.size());
@@ -188,7 +199,7 @@ Result<Departure> decode_departure(BytesView bytes) {
 
 Bytes encode_folder(const ClusterFolder& folder) {
   Writer w;
-  w.u8(kFormat), w.u32(folder.id), w.bytes(folder.name);
+  w.u8(kFormat), w.u32(folder.id), w.bytes(folder.name), write(w, folder.owner);
   return w.take();
 }
 
@@ -197,6 +208,7 @@ Result<ClusterFolder> decode_folder(BytesView bytes) {
   if (r.u8() != kFormat) r.fail();
   ClusterFolder folder;
   folder.id = r.u32(), folder.name = r.bytes(limits::name_bytes);
+  if (!r.done()) folder.owner = read_folder_owner(r);  // older records end here
   if (!r.done() || !valid_folder_name(folder.name) || folder.id != folder_id_of(folder.name))
     return tl::unexpected(malformed("folder").error());
   return folder;
@@ -229,6 +241,7 @@ Bytes encode_join_reply(const JoinReply& reply) {
   for (const auto& f : reply.folders) w.u32(f.id), w.bytes(f.name);
   w.varint(reply.members.size());
   for (const auto& m : reply.members) write(w, m);
+  write(w, reply.owner);
   return w.take();
 }
 
@@ -246,6 +259,7 @@ Result<JoinReply> decode_join_reply(BytesView bytes) {
   }
   for (std::size_t n = r.count(limits::join_members); n > 0 && r.ok(); --n)
     reply.members.push_back(read_member(r));
+  reply.owner = read_folder_owner(r);
   if (!r.done()) return tl::unexpected(malformed("answer to the join request").error());
   for (const Member& m : reply.members)
     if (const Status good = check(m); !good) return tl::unexpected(good.error());

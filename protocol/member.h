@@ -40,11 +40,20 @@ struct Departure {
   bool operator==(const Departure&) const = default;
 };
 
+// Who owns a folder's root directory on one member. By name, because numbers differ between
+// machines.
+struct FolderOwner {
+  std::string user, group;  // at most limits::name_bytes each; empty: not known
+  std::uint32_t mode = 0;   // permission bits
+  bool operator==(const FolderOwner&) const = default;
+};
+
 // A folder of the cluster beyond the one that it was founded with: the value "folders/<id, 8 hex
 // digits>" of kClusterFolder.
 struct ClusterFolder {
   FolderId id = 0;
-  std::string name;  // valid_folder_name()
+  std::string name;     // valid_folder_name()
+  FolderOwner owner{};  // on the member that added the folder first
   bool operator==(const ClusterFolder&) const = default;
 };
 
@@ -110,7 +119,8 @@ struct JoinReply {
   Member you;                       // as admitted, with the addresses that the others will use
   std::vector<JoinFolder> folders;  // at most limits::folders
   std::vector<Member>
-      members;  // whom to call first, the inviter among them; at most limits::join_members
+      members;          // whom to call first, the inviter among them; at most limits::join_members
+  FolderOwner owner{};  // of the inviter's first folder
   bool operator==(const JoinReply&) const = default;
 };
 Bytes encode_join_request(const JoinRequest& request);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/daemon/daemon.h"
+#include "node/home/folder_owner.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -108,6 +109,8 @@ Result<ControlReply> Daemon::on(const StatusRequest&) {
     const std::string blind = f->runner ? f->runner->watch_problem() : "";
     const std::string name = folders_.size() > 1 ? f->home.name : "";
     if (!blind.empty()) s.problems.push_back({name, "", blind, s.now});
+    if (std::string warning = folder_owner_warning(home_.path, f->home); !warning.empty())
+      s.problems.push_back({name, "", std::move(warning), s.now});
     for (const std::string& path : f->runner ? f->runner->elsewhere() : std::vector<std::string>{})
       if (s.problems.size() < limits::status_problems)
         s.problems.push_back(

@@ -5,6 +5,8 @@
 #include <filesystem>
 
 #include "node/daemon/daemon.h"
+#include "node/folder/marker_repair.h"
+#include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -229,9 +231,13 @@ Result<ControlReply> Daemon::on(const FolderAddRequest& request) {
     names_.erase(f.home.name), open_folders_->erase(f.id()), folders_.pop_back();
     return tl::unexpected(saved.error());
   }
-  const ClusterFolder known{f.id(), f.home.name};
+  ClusterFolder known{f.id(), f.home.name, read_folder_owner(f.path())};
+  for (const ClusterFolder& other : cluster_folders())
+    if (other.id == f.id()) known = other;
+  adopt_folder_owner(home_.path, f.home, known.owner);
   FolderReply reply{f.home.name, f.path(),
-                    !replica_->values("folders").contains(folder_path(f.id()))};
+                    !replica_->values("folders").contains(folder_path(f.id())),
+                    folder_owner_warning(home_.path, f.home)};
   replica_->put_value(folder_path(f.id()), encode_folder(known), now());
   replica_->add_folder(f.id(), f.home.config.mode, now());
   f.runner->start();
@@ -265,8 +271,11 @@ Result<ControlReply> Daemon::on(const FolderPauseRequest& request) {
 Result<ControlReply> Daemon::on(const FolderResumeRequest& request) {
   const auto f = set_paused(request.name, false);
   if (!f) return tl::unexpected(f.error());
-  (*f)->runner->resume(request.accept_deletions);
-  return FolderReply{(*f)->home.name, (*f)->path(), false};
+  const auto restored = restore_marker((*f)->path(), {home_.cluster.cluster, (*f)->id()}, *index_);
+  if (restored.value_or(false)) (*f)->runner->pause();  // it may not have noticed the loss yet
+  (*f)->runner->resume(request.accept_deletions && restored);
+  if (!restored) return tl::unexpected(restored.error());
+  return FolderReply{(*f)->home.name, (*f)->path(), false, *restored ? kMarkerRestored : ""};
 }
 
 // Answered when nothing of this node works in it any more, and the index has been told that nothing

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "node/daemon/daemon.h"
+#include "node/home/folder_owner.h"
 
 namespace syncline {
 
@@ -148,9 +149,10 @@ void Daemon::join_received(JoinLinkId link, BytesView message) {
   if (it == join_links_.end()) return;
   const AdmitContext context{home_.cluster, home_.identity.node, members_, *invites_,
                              WallTime{now().wall_ms}};
-  const Admission admission =
+  Admission admission =
       admit(message, it->second.key, it->second.token_id, it->second.address, context);
   if (admission.admitted) {
+    admission.reply.owner = read_folder_owner(first_folder().path());
     replica_->put_value(member_path(admission.admitted->node), encode_member(*admission.admitted),
                         now());
     tell(Tick{});

@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "node/home/home_file.h"
+#include "storage/disk/file_posix.h"
 
 namespace syncline {
 namespace {
@@ -145,7 +146,8 @@ Status check_writable_directory(const std::string& path) {
   if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is no directory");
   if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0)
     return fail(Error::Code::refused,
-                fmt::format("{}: not writable: {}", path, std::strerror(errno)));
+                fmt::format("{}: not writable: {}{}", path, std::strerror(errno),
+                            errno == EROFS ? posix::kReadOnlyAdvice : ""));
   return {};
 }
 

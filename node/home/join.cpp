@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "node/home/folder_owner.h"
 #include "node/home/join_wait.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
@@ -138,7 +139,9 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   members.push_back(reply->you);
   if (const Status done = setup->finish(identity, cluster, members); !done)
     return tl::unexpected(done.error());
-  return load_home(options.home);
+  auto home = load_home(options.home);
+  if (home) adopt_folder_owner(home->path, home->folders.front(), reply->owner);
+  return home;
 }
 
 }  // namespace syncline

@@ -245,6 +245,7 @@ struct FolderReply {
   std::string name;
   std::string path;      // here
   bool founded = false;  // the cluster had none of this name before
+  std::string note{};    // one line about a repair, or a warning; usually empty
   bool operator==(const FolderReply&) const = default;
 };
 // Takes part in the cluster's folder of this name, or founds it.

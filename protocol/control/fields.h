@@ -236,7 +236,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<FolderReply> T>
 void fields(Io& io, T& v) {
   io("name", v.name, limits::name_bytes), io("path", v.path, limits::control_path_bytes),
-      io("founded", v.founded);
+      io("founded", v.founded), io("note", v.note, limits::control_request_bytes);
 }
 template <class Io, json::Is<WaitRequest> T>  // without "nodes", which is a word or a number
 void fields(Io& io, T& v) {

@@ -50,6 +50,7 @@ class Refusal(e2e_case.ClusterTest):
         first.folder.mkdir()  # the empty mount point
         (first.folder / "mark").write_text("x")
         self.wait_stopped(first)
+        self.assert_refused(first.cli("folder", "resume"), 1, "does not recognise", "mount")
         self.assertEqual(["mark"], os.listdir(first.folder), "the mount point is left alone")
 
         def mount_again():
@@ -119,6 +120,15 @@ class Refusal(e2e_case.ClusterTest):
         self.assertEqual(before.keys() - {"disk/2"} | {"after", "from second"}, tree.contents(second.folder).keys())
         self.assertEqual("second", (second.folder / "disk" / "1").read_text())
         self.assertEqual([], second.status()["problems"])
+
+    def test_resume_repairs_what_an_old_rsync_job_removed(self):
+        first = self.farm.nodes[0]
+        shutil.rmtree(first.folder / tree.OWN_DIRECTORY)
+        (first.folder / "picture-7").unlink()
+        self.wait_stopped(first)
+        self.assertIn("syncline folder resume", first.status()["folders"][0]["reason"])
+        self.nothing_is_deleted_and_sync_goes_on(
+            lambda: self.assertIn("Repaired", first.command("folder", "resume")))
 
     def test_everything_removed_with_the_marker(self):
         first = self.farm.nodes[0]

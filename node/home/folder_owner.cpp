@@ -1,0 +1,92 @@
+#include "node/home/folder_owner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <sstream>
+
+#include "protocol/control/text.h"
+#include "protocol/limits.h"
+#include "storage/disk/accounts.h"
+
+namespace syncline {
+namespace {
+
+std::string owner_file(const std::string& home, const HomeFolder& folder) {
+  return fmt::format("{}/owner-{:08x}", home, folder.id);
+}
+
+Result<FileStat> stat_root(const std::string& path) {
+  return open_file_system(path).and_then([](const auto& files) { return files->stat(""); });
+}
+
+bool only_root_writes(const FileStat& directory) {
+  return directory.uid == 0 && (directory.mode & (directory.gid == 0 ? 002 : 022)) == 0;
+}
+
+bool has_no_files(FileSystem& files) {
+  const auto items = files.list("");
+  return items && std::ranges::all_of(*items, [](const DirectoryItem& item) {
+           return item.name == kOwnDirectory || item.name == "lost+found";
+         });
+}
+
+bool site_can_write(const FileStat& here, const FolderOwner& there) {
+  const auto uid = user_id(there.user);
+  if (uid && *uid != 0) return account_of(*uid).may(Account::kWrite | Account::kSearch, here);
+  // The site's user has another name here, or writes through a group. Trust any choice but root.
+  FileStat other;
+  other.uid = uid.value_or(UINT32_MAX), other.gid = group_id(there.group).value_or(UINT32_MAX);
+  other.mode = there.mode;
+  return only_root_writes(other) || !only_root_writes(here);
+}
+
+}  // namespace
+
+FolderOwner read_folder_owner(const std::string& path) {
+  const auto root = stat_root(path);
+  if (!root) return {};
+  return {user_name(root->uid).substr(0, limits::name_bytes),
+          group_name(root->gid).substr(0, limits::name_bytes), root->synced_mode()};
+}
+
+void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
+                        const FolderOwner& wanted) {
+  std::error_code ignored;
+  std::filesystem::remove(owner_file(home, folder), ignored);
+  const auto opened = open_file_system(folder.config.path);
+  if (!opened || wanted.user.empty()) return;
+  FileSystem& files = **opened;
+  const std::uint32_t mode = wanted.mode & FileStat::kDirectoryModeBits;
+  const auto uid = user_id(wanted.user), gid = group_id(wanted.group);
+  const auto before = files.stat("");
+  if (uid && gid && before && only_root_writes(*before) && has_no_files(files) &&
+      files.set_owner("", *uid, *gid))
+    (void)files.set_attributes("", mode, std::nullopt);
+  if (const auto after = files.stat(""); after && site_can_write(*after, wanted)) return;
+  (void)write_private(
+      owner_file(home, folder),
+      fmt::format("{}\n{}\n{:o}\n", printable(wanted.user), printable(wanted.group), mode));
+}
+
+std::string folder_owner_warning(const std::string& home, const HomeFolder& folder) {
+  const auto text = read_private(owner_file(home, folder), limits::home_file_bytes);
+  if (!text) return "";
+  std::istringstream lines(*text);
+  FolderOwner wanted;
+  std::getline(lines, wanted.user);
+  std::getline(lines, wanted.group);
+  lines >> std::oct >> wanted.mode;
+  const auto root = stat_root(folder.config.path);
+  if (!lines || !root || site_can_write(*root, wanted)) return "";
+  const std::string owner = shell_word(wanted.user + ":" + wanted.group);
+  const bool exists = user_id(wanted.user) && group_id(wanted.group);
+  return fmt::format(
+      "the site may not be able to write to {0}: on the other server it belongs to {1}{2}; run: "
+      "chown -R {3} {0} && chmod {4:o} {0}",
+      shell_word(folder.config.path), owner, exists ? "" : ", unknown here",
+      exists ? owner : "USER:GROUP", wanted.mode);
+}
+
+}  // namespace syncline

@@ -1,0 +1,24 @@
+#pragma once
+#include <string>
+
+#include "node/home/home.h"
+#include "protocol/member.h"
+
+// Lets the site write to a folder on a new server. Files that arrive get the owner of their
+// directory, so the owner of the folder's root decides for all of them. These functions read the
+// disk and the user database.
+namespace syncline {
+
+// Returns the owner and mode of the directory `path`, with empty names if it cannot be read.
+FolderOwner read_folder_owner(const std::string& path);
+
+// Gives `folder` the owner and mode that it has on another member, provided that it is empty and
+// only root can write to it. If the site cannot write afterwards, saves `wanted` in HOME/owner-ID
+// for folder_owner_warning().
+void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
+                        const FolderOwner& wanted);
+
+// Returns one line with the cure while that saved owner cannot write to `folder`, otherwise "".
+std::string folder_owner_warning(const std::string& home, const HomeFolder& folder);
+
+}  // namespace syncline

@@ -1,0 +1,116 @@
+"""The node runs as root beside the site's user and other users: who owns and reads what."""
+import os
+import pwd
+import shlex
+import subprocess
+import sys
+import unittest
+
+import e2e_case
+
+GET = """import http.client, sys
+for path in sys.argv[2:]:
+    connection = http.client.HTTPConnection("127.0.0.1", int(sys.argv[1]))
+    connection.request("GET", "/v1/file/" + path)
+    print(connection.getresponse().status)"""
+
+
+@unittest.skipUnless(os.geteuid() == 0, "needs root")
+class Permissions(e2e_case.ClusterTest):
+    nodes = 1
+
+    def setUp(self):
+        super().setUp()
+        self.site = pwd.getpwnam("www-data")
+        self.first = self.farm.nodes[0]
+        self.give_to_site(self.first.folder)
+
+    def give_to_site(self, folder):
+        subprocess.run(["chown", "-R", "www-data:www-data", folder], check=True)
+        folder.chmod(0o2775)
+
+    def assert_is_sites(self, folder):
+        stat = folder.stat()
+        self.assertEqual((self.site.pw_uid, self.site.pw_gid, 0o2775),
+                         (stat.st_uid, stat.st_gid, stat.st_mode & 0o7777))
+
+    def wait_for(self, condition, what):
+        e2e_case.wait_until(condition, what, self.deadline(20))
+
+    def test_http_gives_a_user_only_what_that_user_could_open(self):
+        modes = {"public": 0o644, "group": 0o640, "root": 0o600, "closed/public": 0o644}
+        (self.first.folder / "closed").mkdir(0o700)
+        for path, mode in modes.items():
+            (self.first.folder / path).write_text(path)
+            (self.first.folder / path).chmod(mode)
+        (self.first.folder / "link").symlink_to("closed/public")
+        for user, expected in {"root": "200 200 200 200 200", "www-data": "200 200 404 404 404",
+                               "nobody": "200 404 404 404 404"}.items():
+            command = ["/usr/bin/python3", "-c", GET, str(self.first.http_port), *modes, "link"]
+            answers = subprocess.check_output(command, user=user, cwd="/", text=True)
+            self.assertEqual(expected.split(), answers.split(), user)
+
+    def test_a_name_cannot_forge_a_log_line(self):
+        folder = self.farm.directory / "x\nforged" / "media"
+        folder.mkdir(parents=True)
+        self.first.command("folder", "add", folder)
+        self.wait_for(lambda: "forged" in self.first.log.read_text(), "the name is logged")
+        self.assertNotIn("\nforged", self.first.log.read_text())
+
+    def test_an_empty_folder_gets_the_owner_that_it_has_elsewhere(self):
+        (self.first.folder / "picture").write_text("x")
+        media = self.first.folder.with_name("media")
+        media.mkdir()
+        self.give_to_site(media)
+        self.first.command("folder", "add", media)
+        second = self.farm.new_node()
+        second.join(self.first.invite())
+        self.assert_is_sites(second.folder)
+        second.start()
+        self.wait_for((second.folder / "picture").exists, "the picture arrives")
+        self.assertEqual(self.site.pw_uid, (second.folder / "picture").stat().st_uid)
+        self.wait_for(lambda: second.status()["elsewhere"], "the second folder is known")
+        media = second.folder.with_name("media")
+        media.mkdir()
+        second.command("folder", "add", media)
+        self.assert_is_sites(media)
+
+    def test_join_and_status_warn_while_the_site_cannot_write(self):
+        second = self.farm.new_node()
+        (second.folder / "old").write_text("x")
+        done = second.cli("cluster", "join", self.first.invite(), second.folder,
+                          *second._addresses())
+        self.assertIn("chown -R www-data:www-data", done.stderr)
+        self.assertEqual(0, second.folder.stat().st_uid)
+        second.start()
+        second.wait_ready(self.deadline(20))
+        self.assertIn("chown -R www-data:www-data", second.command("status"))
+        self.give_to_site(second.folder)
+        self.assertNotIn("chown", second.command("status"))
+        (self.first.folder / "new").write_text("x")
+        self.wait_for((second.folder / "new").exists, "files arrive after the chown")
+
+    def test_init_lets_the_service_write_to_the_folder(self):
+        folder = self.farm.directory / "100% html"
+        folder.mkdir()
+        init = shlex.join([str(self.farm.binaries / "syncline"), "init", str(folder),
+                           "--home", "/var/lib/syncline"])
+        script = ("mount -t tmpfs none /var/lib && mount -t tmpfs none /etc/systemd && "
+                  f"mkdir /etc/systemd/system && {init} && "
+                  "cat /etc/systemd/system/synclined.service.d/*")
+        output = subprocess.check_output(["unshare", "--mount", "sh", "-c", script], text=True)
+        self.assertIn(f'[Service]\nReadWritePaths="-{self.farm.directory}/100%% html"\n', output)
+
+    def test_a_folder_that_is_read_only_for_the_node_names_the_units_setting(self):
+        node = self.farm.new_node()
+        node.found()
+        script = (f"mount --bind -o ro {node.folder} {node.folder} && "
+                  f"exec {self.farm.binaries / 'syncline'} run --home {node.home}")
+        node.process = node.host.popen(["unshare", "--mount", "sh", "-c", script],
+                                       stdout=sys.stderr)
+        self.wait_for(lambda: "ReadWritePaths" in node.cli("status").stdout, "status names it")
+        self.assert_refused(node.cli("folder", "resume"), 1, "ReadWritePaths")
+
+
+if __name__ == "__main__":
+    e2e_case.main()
