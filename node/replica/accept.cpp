@@ -35,6 +35,13 @@ static std::string in_the_way(const Index& index, FolderId folder, const std::st
                                                 : "";
 }
 
+// The directory that a repair puts in the place of `was`.
+static Content repair_content(const Record& was) {
+  return {.kind = Kind::directory,
+          .mode = 0755,
+          .mtime_ns = static_cast<std::int64_t>(was.hlc.ms()) * 1'000'000};
+}
+
 Hlc Replica::Impl::next_time(Hlc above) {
   clock.observe(above);
   return clock.tick(now.wall_ms);
@@ -97,7 +104,7 @@ void Replica::Impl::accept(Record record, std::optional<Entries::Attachment> att
   PathEntry entry = index.get(folder, path).value_or(PathEntry{});
   Merged merged{.incoming_wins = true};
   if (entry.live) {
-    if (entry.live->dot == record.dot) return;
+    if (entry.live->dot == record.dot || undo_needless_repair(record, entry)) return;
     merged = merge(*entry.live, record);
     const Record& winner = merged.incoming_wins ? record : *entry.live;
     if (merged.loser_unseen) raise_conflict(merged.incoming_wins ? *entry.live : record, winner);
@@ -106,6 +113,11 @@ void Replica::Impl::accept(Record record, std::optional<Entries::Attachment> att
   }
   resolve_dominated(record);
   if (!merged.incoming_wins) return;
+  // If this undoes a repair, the removal of the entries is probably on its way. A second repair
+  // waits until an apply fails: at once, two nodes would answer each other without end.
+  const bool undoes_repair = entry.live && record.content.kind != Kind::directory &&
+                             record.hlc <= entry.live->hlc.next() &&
+                             index.has_live_child(folder, path);
   drop_replaced(entry, record.content);
   entry.live = record;
   if (!heal_unpublished(entry) && !adopt_time(entry)) entry.held = due_hold(folder, path, entry);
@@ -115,7 +127,7 @@ void Replica::Impl::accept(Record record, std::optional<Entries::Attachment> att
     effects.push_back(MembersChanged{});
     return;
   }
-  repair_around(folder, path);
+  if (!undoes_repair) repair_around(folder, path);
   if (attachment && record.content.kind == Kind::directory) {
     hear_rename({folder, path}, std::string(BytesView(attachment->bytes)));
     attachment.reset();
@@ -284,11 +296,11 @@ void Replica::Impl::repair_around(FolderId folder, const std::string& path, unsi
   const PathEntry* entry = index.peek(folder, path);
   if (!entry || !entry->live) return;
   const Kind kind = entry->live->content.kind;
-  if (kind != Kind::directory && index.has_live_child(folder, path)) {
+  if (kind != Kind::directory && has_synced_child(folder, path)) {
     make_directory(folder, path, depth);
     return;
   }
-  if (kind == Kind::deleted) return;
+  if (kind == Kind::deleted || is_ignored(folder, path, kind)) return;
   // The directories in between may have no records: who made them may have lost them before he
   // told.
   for (std::string_view parent = parent_path(path); !parent.empty(); parent = parent_path(parent)) {
@@ -300,13 +312,57 @@ void Replica::Impl::repair_around(FolderId folder, const std::string& path, unsi
   }
 }
 
+// Returns whether a live path below `directory` needs it. An ignored path does not: its record
+// stays live when the application removes it.
+bool Replica::Impl::has_synced_child(FolderId folder, const std::string& directory) const {
+  constexpr std::size_t page_entries = 256;
+  if (!index.has_live_child(folder, directory)) return false;
+  if (!has_rules(folder)) return true;
+  for (std::string after;;) {
+    const auto page = index.below(folder, directory, after, page_entries);
+    if (page.empty()) return false;
+    for (const auto& [path, entry] : page) {
+      const Kind kind = entry.live ? entry.live->content.kind : Kind::deleted;
+      if (kind != Kind::deleted && !is_ignored(folder, path, kind)) return true;
+    }
+    after = page.back().first;
+  }
+}
+
+// Logs of different actors arrive in any order. A peer that hears of a directory's removal before
+// the removal of its entries repairs the directory. If `repair` is such a record and nothing below
+// is live here, writes the replaced version again and returns true. If something below is live
+// after all, whoever knows of it repairs once more.
+bool Replica::Impl::undo_needless_repair(const Record& repair, const PathEntry& entry) {
+  const Record& was = *entry.live;
+  const bool is_repair = was.content.kind != Kind::directory && repair.hlc == was.hlc.next() &&
+                         repair.content == repair_content(was) && !repair.context.covers(was.dot);
+  if (!is_repair || mode(was.folder) == FolderMode::receive_only ||
+      index.has_live_child(was.folder, was.path))
+    return false;
+  const bool is_tombstone = was.content.kind == Kind::deleted;
+  // Only its writer renews a file or link, so that there is one new version and its bytes exist.
+  if (!is_tombstone && (entry.behind() || node_of(was.dot.actor) != options.self)) return false;
+  Record again = was;
+  again.context.raise(was.dot);
+  again.context.raise(repair.dot);
+  again.hlc = repair.hlc.next();
+  clock.observe(again.hlc);
+  stamp(again);
+  std::optional<OnDisk> disk = entry.disk;
+  if (!is_tombstone) {
+    again.base = was.content.hash;  // ends the conflict that the repair has listed
+    disk = OnDisk{disk->state, again.dot, again.context, again.hlc};
+  }
+  accept_own(std::move(again), entry, std::move(disk), std::nullopt);
+  return true;
+}
+
 void Replica::Impl::make_directory(FolderId folder, const std::string& path, unsigned depth) {
   PathEntry entry = *index.get(folder, path);
   const Record was = *entry.live;
   Record repair{.folder = folder, .path = path};
-  repair.content = {.kind = Kind::directory,
-                    .mode = 0755,
-                    .mtime_ns = static_cast<std::int64_t>(was.hlc.ms()) * 1'000'000};
+  repair.content = repair_content(was);
   // It has not "seen" what it replaces: the merge then lists a file that had to give way, the same
   // entry on every node.
   repair.context = was.context;

@@ -258,6 +258,7 @@ void Replica::Impl::sweep() {
           entry.held != Held::ignored && due_hold(folder, path, entry) == Held::ignored;
       if (other || (pass.release && entry.held == Held::ignored)) hold_back({folder, path}, entry);
       if (pass.release && entry.held == Held::kept) wake_directory(folder, path);
+      if (pass.release) repair_around(folder, path);  // ignored paths kept no directory alive
     }
     if (!part.empty()) {
       pass.cursor = part.back().first;

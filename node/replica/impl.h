@@ -274,6 +274,8 @@ struct Replica::Impl {
   void resolve_dominated(const Record& by);
   void repair_around(FolderId folder, const std::string& path, unsigned depth = 0);
   void make_directory(FolderId folder, const std::string& path, unsigned depth);
+  bool has_synced_child(FolderId folder, const std::string& directory) const;
+  bool undo_needless_repair(const Record& repair, const PathEntry& entry);
 
   // versions.cpp
   void ensure_version(const Conflict& entry);
@@ -298,6 +300,8 @@ struct Replica::Impl {
   void observed_absent(FolderId folder, const std::string& path, PathEntry& entry, bool at_start,
                        std::uint64_t as_of = UINT64_MAX);
   bool clear_above(FolderId folder, const std::string& path, bool at_start, std::uint64_t as_of);
+  bool is_gone_for_sure(const PathKey& directory, bool at_start, std::uint64_t as_of);
+  void imply_parents(FolderId folder, const Observation& child);
   void observed_present(FolderId folder, const Observation& observation, PathEntry& entry,
                         bool at_start, std::uint64_t as_of);
   void vanish_below(FolderId folder, const std::string& directory, bool at_start);

@@ -28,6 +28,13 @@ void Replica::Impl::observed(FolderId folder, const Observation& observation, st
   }
   PathEntry entry = index.get(folder, path).value_or(PathEntry{});
   const bool there = observation.state == Observation::State::present;
+  // A path that vanished while it was ignored was not deleted. Note that even if this look is
+  // dropped below: the next look may come after the scan's end has released the path.
+  if (observation.state == Observation::State::absent && entry.held == Held::ignored &&
+      entry.disk && !is_ignored(folder, path, entry)) {
+    entry.disk.reset();
+    index.put(folder, path, entry);
+  }
   const bool new_directory = there && observation.disk.content.kind == Kind::directory &&
                              !entry.disk;  // made for what is applied in it?
   // What is applied in a directory changes its time before it is known to be over.
@@ -160,6 +167,8 @@ void Replica::Impl::take_observation(const PathKey& key, const Observation& obse
   const bool at_start = !scanned.contains(folder);
   switch (observation.state) {
     case Observation::State::unchanged:
+      // An earlier look found the path absent after this one was ordered: it has come back.
+      if (!entry.disk) effects.push_back(LookAt{folder, path});
       if (planted(Fault::rescan_publishes) && entry.disk && entry.disk->state == observation.disk &&
           !entry.pending())
         publish(folder, observation, entry, at_start, std::nullopt);
@@ -196,17 +205,24 @@ void Replica::Impl::look_at_unread() {
   }
 }
 
+// Returns whether to believe a look that found no directory. The directory may have been made again
+// since, and its new entries reported first. If in doubt, orders a second look and returns false.
+bool Replica::Impl::is_gone_for_sure(const PathKey& directory, bool at_start, std::uint64_t as_of) {
+  std::uint64_t& doubted = disturbed[directory].doubted;
+  if (doubted == 0) doubted = ++applies_done;
+  if (as_of < doubted && !at_start && index.has_live_child(directory.folder, directory.path)) {
+    effects.push_back(LookAt{directory.folder, directory.path});
+    return false;
+  }
+  doubted = 0;
+  return true;
+}
+
 void Replica::Impl::observed_absent(FolderId folder, const std::string& path, PathEntry& entry,
                                     bool at_start, std::uint64_t as_of) {
   if (!entry.disk || !entry.disk->state.present()) return;
   if (entry.disk->state.content.kind == Kind::directory) {
-    // It may have been made anew since that look, and what is in it been looked at before this was
-    // told: one that begins from now on tells.
-    std::uint64_t& doubted = disturbed[{folder, path}].doubted;
-    if (doubted == 0) doubted = ++applies_done;
-    if (as_of < doubted && !at_start && index.has_live_child(folder, path))
-      return effects.push_back(LookAt{folder, path});
-    doubted = 0;
+    if (!is_gone_for_sure({folder, path}, at_start, as_of)) return;
     vanish_below(folder, path, at_start);
   }
   delete_local(folder, path, entry, at_start);
@@ -283,16 +299,17 @@ void Replica::Impl::delete_local(FolderId folder, const std::string& path, const
 // would come after the first scan, and date as of now what is long there.)
 bool Replica::Impl::clear_above(FolderId folder, const std::string& path, bool at_start,
                                 std::uint64_t as_of) {
-  if (const auto here = disturbed.find({folder, path}); here != disturbed.end())
-    here->second.doubted = 0;
   for (std::string_view above = parent_path(path); !above.empty() && path != kRootPath;
        above = parent_path(above)) {
     const PathKey key{folder, std::string(above)};
     auto parent = index.get(folder, above);
     if (works.contains(key)) continue;  // our own doing, not told yet
-    if (!parent || !parent->disk || !parent->disk->state.present() ||
-        parent->disk->state.content.kind == Kind::directory)
+    if (!parent || !parent->disk || !parent->disk->state.present()) continue;
+    if (parent->disk->state.content.kind == Kind::directory) {
+      // The directory was there just now: a look that is under way cannot prove it gone.
+      if (const auto it = disturbed.find(key); it != disturbed.end()) it->second.doubted = 0;
       continue;
+    }
     if (index.is_distrusted(folder,
                             above)) {  // the power may have taken it: nobody here has deleted it
       parent->disk.reset(), settle_leftover(key, *parent);
@@ -308,8 +325,13 @@ bool Replica::Impl::clear_above(FolderId folder, const std::string& path, bool a
 
 void Replica::Impl::observed_present(FolderId folder, const Observation& o, PathEntry& entry,
                                      bool at_start, std::uint64_t as_of) {
-  if (!clear_above(folder, o.path, at_start, as_of)) return;
   const bool is_directory = o.disk.content.kind == Kind::directory;
+  const bool was_directory = entry.disk && entry.disk->state.content.kind == Kind::directory;
+  if (was_directory && !is_directory && !is_gone_for_sure({folder, o.path}, at_start, as_of))
+    return;
+  if (const auto it = disturbed.find({folder, o.path}); it != disturbed.end())
+    it->second.doubted = 0;
+  if (!clear_above(folder, o.path, at_start, as_of)) return;
   if (entry.disk && entry.disk->state.present()) {
     DiskState& known = entry.disk->state;
     const bool only_mtime = same_but_for_mtime(known.content, o.disk.content);
@@ -411,8 +433,10 @@ void Replica::Impl::delta_made(JobId id, const Result<SharedBytes>& delta) {
   if (waiting == publishing.end()) return;
   const Publishing p = std::move(waiting->second);
   publishing.erase(waiting);
-  if (!delta && delta.error().code ==
-                    Error::Code::busy) {  // it changed meanwhile: that version never was whole
+  const PathEntry* known = index.peek(key.folder, key.path);
+  const bool went_with_directory = !known || !known->disk;
+  const bool changed_meanwhile = !delta && delta.error().code == Error::Code::busy;
+  if (went_with_directory || changed_meanwhile) {
     effects.push_back(LookAt{key.folder, key.path});
     return;
   }
@@ -446,6 +470,36 @@ bool Replica::Impl::has_spread(FolderId folder, const std::string& path, const H
     }
   }
   return false;
+}
+
+// Records the directories above `child` as being on disk, where no look has reported them yet.
+// Looks end in any order, but a path that was seen proves its directories. Without these records
+// repair_around() would order the directories to be made, perhaps after the application has
+// removed them. A look follows, which finds their real attributes or their removal.
+void Replica::Impl::imply_parents(FolderId folder, const Observation& child) {
+  std::vector<std::string> unknown;
+  for (std::string_view above = parent_path(child.path); !above.empty();
+       above = parent_path(above)) {
+    const PathEntry* entry = index.peek(folder, above);
+    if (entry && (entry->disk || entry->behind())) break;
+    unknown.emplace_back(above);
+  }
+  for (auto path = unknown.rbegin(); path != unknown.rend(); ++path) {
+    if (works.contains({folder, *path}) || index.is_distrusted(folder, *path)) return;
+    PathEntry entry = index.get(folder, *path).value_or(PathEntry{});
+    Record record{.folder = folder, .path = *path};
+    record.content = {.kind = Kind::directory, .mode = 0755};
+    if (entry.live) {
+      record.context = entry.live->context;
+      record.context.raise(entry.live->dot);
+    }
+    record.hlc = (entry.live ? entry.live->hlc : Hlc{}).next();  // any real write wins
+    clock.observe(record.hlc);
+    stamp(record);
+    const OnDisk disk{{record.content, {}}, record.dot, record.context, record.hlc};
+    accept_own(std::move(record), std::move(entry), disk, std::nullopt);
+    effects.push_back(LookAt{folder, *path});
+  }
 }
 
 // Makes a version of what was seen on disk.
@@ -496,6 +550,7 @@ void Replica::Impl::publish(FolderId folder, const Observation& o, const PathEnt
   } else {
     record.hlc = planted(Fault::clock_behind_seen) ? Hlc::at_ms(now.wall_ms) : next_time(above);
   }
+  if (!entry.live || record.hlc > entry.live->hlc) imply_parents(folder, o);
   stamp(record);
   keep_signature(o, entry);
   const OnDisk disk{o.disk, record.dot, record.context, record.hlc};

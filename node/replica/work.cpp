@@ -338,6 +338,10 @@ void Replica::Impl::applied_work(const PathKey& key, const ApplyResult& result) 
       retry_later(key, tuning::retry_max_ms);
       break;
   }
+  const bool tree_is_broken =
+      result.outcome == Outcome::not_empty || result.outcome == Outcome::blocked;
+  if ((tree_is_broken && retries.count(key) >= 3) || !result.made_parents.empty())
+    repair_around(key.folder, key.path);
   end_work(key);
 }
 

@@ -110,6 +110,7 @@ class Refusal(e2e_case.ClusterTest):
         (first.folder / "disk" / "2").unlink()
         (first.folder / "after").write_text("x")
         self.assertEqual(0, first.cli("wait", "after").returncode)
+        (second.folder / "disk" / "3").unlink()  # below the mount, where the node does not see it
         (second.folder / "from second").write_text("x")
         self.assertEqual(0, second.cli("wait", "from second").returncode)
         self.assertEqual(before.keys() - {"disk/2"} | {"after", "from second"}, tree.contents(first.folder).keys())

@@ -270,10 +270,12 @@ void check_resurrection(World& world, const NodeView& node, const Exemptions& ex
     const Write* made = nullptr;
     std::size_t count = 0;
     for (const Write& w : world.history.writes()) {
-      if (w.path == path && w.after == shown.state) made = &w, ++count;
+      if (w.path != path || !w.after) continue;
+      if (w.after == shown.state) made = &w;
+      count += is_version(w, shown.state);  // a racing write may have got the apply's mode
     }
     // None: check_fabricated; several: nobody can tell which one this is.
-    if (count != 1 || made->imaged_untold) continue;
+    if (count != 1 || !made || made->imaged_untold) continue;
     if (made->racing && made->exposed && made->after->type == FileType::symlink)
       continue;  // the power took the word that it was told of
     for (const Write& w : world.history.writes()) {
