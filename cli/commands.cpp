@@ -71,8 +71,25 @@ int run(const Command& command, const PrintLb& print_lb) {
   if (!status) return failed(status.error());
   const auto plan = make_lb_plan(print_lb.options, *members, *status);
   if (!plan) return failed(plan.error());
-  const auto parts = make_lb_parts(*plan, print_lb.explain);
-  print(command.json ? lb_json(*plan, parts) + "\n" : render(parts));
+  auto parts = make_lb_parts(*plan, print_lb.explain);
+  if (!print_lb.part.empty()) {
+    const auto part = find_lb_part(parts, print_lb.part);
+    if (!part) return failed(part.error());
+    parts = {*part};
+  }
+  std::string text = render(parts);
+  if (!print_lb.output_dir.empty()) {
+    const auto written = write_lb_parts(parts, print_lb.output_dir);
+    if (!written) return failed(written.error());
+    text = fmt::format("{}\nThe head of each file says how to install it.\n",
+                       fmt::join(*written, "\n"));
+  } else if (parts.size() > 1 && !command.json && writes_to_file()) {
+    fmt::print(stderr,
+               "syncline: this output holds {} files; for one of them add --part balancer, for all "
+               "--output-dir DIR\n",
+               parts.size());
+  }
+  print(command.json ? lb_json(*plan, parts) + "\n" : text);
   return kDone;
 }
 

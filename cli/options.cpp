@@ -324,7 +324,7 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 2;
   }
   if (v.home.empty())
-    v.home = default_home(running_as_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"))
+    v.home = default_home(user_is_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"))
                  .value_or("");
   if (v.home.empty()) {
     fmt::print(stderr, "syncline: no home directory is known: name one with --home DIR\n");

@@ -28,6 +28,8 @@ struct ShowDiff {
 struct PrintLb {
   LbOptions options;
   bool explain = false;
+  std::string part;        // print only this one; empty: all
+  std::string output_dir;  // write files there; empty: print
 };
 struct CheckLb {
   LbCheckOptions options;

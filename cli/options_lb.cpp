@@ -13,23 +13,23 @@ namespace {
 void add_print_options(CLI::App* c, LbCommands& lb) {
   LbOptions& o = lb.print.options;
   const CLI::Range port(1, 65535);
-  c->add_option("--app-port", o.app_port, "of the app servers' web server")
+  c->add_option("--app-port", o.app_port, "port of the app servers' web server")
       ->check(port)
       ->capture_default_str();
-  c->add_option("--http-port", o.http_port, "of the nodes (default: as they tell, else 7441)")
+  c->add_option("--http-port", o.http_port,
+                "HTTP port of the nodes (default: as they report, else 7441)")
       ->check(port);
   c->add_option("--agent-port", o.agent_port,
                 "haproxy: ask the nodes' agent as well (config.toml, [balancer])")
       ->check(port);
   c->add_option("--listen", o.listen, "port of the balancer")->check(port)->capture_default_str();
   c->add_option("--uri", o.uris,
-                "prefix of the first folder's files, and of no other's; NAME=/prefix/: of the "
-                "folder of that name "
-                "(default: all folders by their names, as in /uploads/)")
+                "NAME=/prefix/: the URL prefix of a folder (default: guessed from its path); a "
+                "bare /prefix/ selects the first folder alone")
       ->expected(1)
       ->take_all();
   c->add_option("--folder", o.paths,
-                "the same of where a folder is on the app servers (default: as on this node)")
+                "[NAME=]PATH of a folder on the app servers (default: as on this node)")
       ->expected(1)
       ->take_all();
   c->add_option("--site", o.site, "host name of the site (default: any)");
@@ -40,8 +40,14 @@ void add_print_options(CLI::App* c, LbCommands& lb) {
   c->add_option("--app-server", lb.app_server,
                 "web server of the app servers: nginx, apache, caddy, iis")
       ->check(CLI::IsMember({"nginx", "apache", "caddy", "iis"}));
-  c->add_option("--app-backend", o.app_backend,
-                "HOST:PORT of the application behind that web server");
+  auto* backend =
+      c->add_option("--app-backend", o.app_backend,
+                    "HOST:PORT of the application: prints a whole site that proxies to it");
+  c->add_flag("--serve-files", o.serve_files,
+              "that site serves the folders itself, every file to everybody")
+      ->needs(backend);
+  c->add_option("--part", lb.print.part, "print one file only: balancer, snippet, ...");
+  c->add_option("--output-dir", lb.print.output_dir, "write each file below this directory");
   c->add_option("--checks", lb.checks, "app: ask through the app server; node: ask the node's port")
       ->check(CLI::IsMember({"app", "node"}));
   c->add_flag("--explain", lb.print.explain, "say which line replaces which of a pinned set-up");

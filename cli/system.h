@@ -7,8 +7,10 @@
 // What the command line needs from the operating system.
 namespace syncline {
 
-bool running_as_root();
-bool writes_to_terminal();  // standard output
+bool user_is_root();
+// Whether standard output is a terminal, or a regular file.
+bool writes_to_terminal();
+bool writes_to_file();
 
 // Becomes synclined: the one beside this program, else the one in PATH. Returns only on failure.
 Error become_synclined(const std::vector<std::string>& arguments);

@@ -1,6 +1,7 @@
 #include "cli/system.h"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -9,8 +10,13 @@
 
 namespace syncline {
 
-bool running_as_root() { return ::geteuid() == 0; }
+bool user_is_root() { return ::geteuid() == 0; }
 bool writes_to_terminal() { return ::isatty(STDOUT_FILENO) == 1; }
+
+bool writes_to_file() {
+  struct stat output {};
+  return ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
+}
 
 Error become_synclined(const std::vector<std::string>& arguments) {
   std::string program = "synclined";

@@ -6,7 +6,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(syncline_node PRIVATE -Wno-maybe-uninitialized)
 endif()
 target_link_libraries(syncline_node PUBLIC syncline_storage PkgConfig::UV
-                      PRIVATE PkgConfig::ENET spdlog::spdlog nlohmann_json::nlohmann_json PkgConfig::HTTPLIB Threads::Threads)
+                      PRIVATE PkgConfig::ENET spdlog::spdlog nlohmann_json::nlohmann_json PkgConfig::HTTPLIB Threads::Threads
+                              PkgConfig::PROMETHEUS)
 
 if(TARGET PkgConfig::TCMALLOC)
   target_link_libraries(syncline_node PRIVATE PkgConfig::TCMALLOC)

@@ -3,148 +3,213 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
+#include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
+#include <set>
+#include <sstream>
 
+#include "cli/lb/template.h"
 #include "protocol/address.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
 namespace {
 
-std::vector<LbPart> balancer_parts(const LbPlan& plan, const LbExplain& explain) {
-  switch (plan.options.balancer) {
-    case LbProgram::nginx:
-      return {nginx_balancer(plan, explain)};
-    case LbProgram::haproxy:
-      return {haproxy_balancer(plan, explain)};
-    case LbProgram::apache:
-      return {apache_balancer(plan, explain)};
-    case LbProgram::caddy:
-      return {caddy_balancer(plan, explain)};
-    case LbProgram::traefik:
-      return traefik_balancer(plan, explain);
-    case LbProgram::iis:
-      break;
-  }
-  return {iis_balancer(plan, explain)};
+using Values = nlohmann::json;
+
+std::string_view program_name(LbProgram program) {
+  return kLbPrograms[static_cast<std::size_t>(program)];
 }
 
-std::vector<LbPart> app_parts(const LbOptions& o, const LbWords& words, const LbExplain& explain) {
-  switch (*o.app_server) {
-    case LbProgram::apache:
-      return apache_app(o, words, explain);
-    case LbProgram::caddy:
-      return caddy_app(o, words, explain);
-    case LbProgram::iis:
-      return iis_app(o, words, explain);
-    default:
-      return nginx_app(o, words, explain);
+std::string percent_encoded(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    out += std::isalnum(byte) || c == '-' || c == '_' ? std::string(1, c)
+                                                      : fmt::format("%{:02X}", byte);
   }
+  return out;
 }
 
-// App servers whose parts are the same, by what makes them differ.
-std::vector<std::vector<LbServer>> alike(const std::vector<LbServer>& servers) {
-  std::vector<std::vector<LbServer>> groups;
+// The dot is the only character of a valid prefix that regular expressions treat specially.
+std::string prefix_regex(std::string_view uri) {
+  std::string out;
+  for (const char c : uri) out += c == '.' ? "[.]" : std::string(1, c);
+  return out;
+}
+
+Values common_values(const LbOptions& o, bool explain) {
+  return {{"site", o.site},
+          {"ready_path", "/syncline-readyz"},
+          {"healthy_path", "/syncline-healthz"},
+          {"explain", explain},
+          {"why_pin", "every server may take an upload"},
+          {"why_affinity", "a client need not return to the server that took its upload"},
+          {"why_check", "a server gets requests only while its node has caught up"},
+          {"replaces_rsync",
+           "replaces `* * * * * rsync -az app1::uploads/ ...`: nodes send each upload at once"}};
+}
+
+Values balancer_values(const LbPlan& plan, bool explain) {
+  const LbOptions& o = plan.options;
+  Values values = common_values(o, explain);
+  values.update({{"listen", o.listen},
+                 {"listen_is_80", o.listen == 80},
+                 {"agent_port", o.agent_port},
+                 {"check_host", o.site.empty() ? "localhost" : o.site}});
+  for (const LbServer& server : plan.servers) {
+    const Address node = parse_address(server.node_outside).value_or(Address{});
+    values["servers"].push_back({{"name", server.name},
+                                 {"address", server.address()},
+                                 {"host", server.host},
+                                 {"port", server.port},
+                                 {"node_host", node.host},
+                                 {"node_port", node.port}});
+  }
+  if (o.checks == LbChecks::node)
+    values.update({{"ready_path", "/readyz"},
+                   {"healthy_path", "/healthz"},
+                   {"check_port", values["servers"][0]["node_port"]}});
+  return values;
+}
+
+Values app_values(const LbOptions& o, const LbServer& server, bool explain) {
+  const Address node = parse_address(server.node).value_or(Address{});
+  Values values = common_values(o, explain);
+  values.update({{"app_port", server.port},
+                 {"app_port_is_80", server.port == 80},
+                 {"backend", o.app_backend},
+                 {"serve_files", o.serve_files},
+                 {"node", server.node},
+                 {"node_host", node.host},
+                 {"node_port", node.port}});
+  int number = 0;
+  for (const LbFolder& folder : o.folders)
+    values["folders"].push_back({{"number", ++number},
+                                 {"uri", folder.uri},
+                                 {"uri_regex", prefix_regex(folder.uri)},
+                                 {"prefix", folder.uri.substr(0, folder.uri.size() - 1)},
+                                 {"path", folder.path},
+                                 {"url_name", percent_encoded(folder.name)}});
+  return values;
+}
+
+// Returns nullopt if the program has no part of this name.
+std::optional<LbPart> make_part(LbProgram program, std::string_view name, std::string_view machine,
+                                const Values& values) {
+  const auto text = render_template(fmt::format("{}-{}", program_name(program), name), values);
+  if (!text) return std::nullopt;
+  LbPart part;
+  part.name = name;
+  part.title = fmt::format("{} ({})", machine, program_name(program));
+  std::istringstream lines(*text);
+  std::getline(lines, part.file);
+  for (std::string line; std::getline(lines, line) && line != "---";) part.notes.push_back(line);
+  std::getline(lines, part.text, '\0');
+  return part;
+}
+
+// App servers that get the same files.
+struct ServerGroup {
+  LbServer example;
+  std::vector<std::string> names;
+};
+
+std::vector<ServerGroup> group_servers(const std::vector<LbServer>& servers) {
+  std::vector<ServerGroup> groups;
   for (const LbServer& server : servers) {
-    const auto same = [&](const auto& group) {
-      const LbServer& first = group.front();
-      return first.node == server.node && first.node_token == server.node_token &&
-             first.port == server.port;
-    };
-    const auto group = std::ranges::find_if(groups, same);
+    const auto group = std::ranges::find_if(groups, [&](const ServerGroup& known) {
+      return known.example.node == server.node && known.example.port == server.port;
+    });
     if (group == groups.end())
-      groups.push_back({server});
+      groups.push_back({server, {server.name}});
     else
-      group->push_back(server);
+      group->names.push_back(server.name);
   }
   return groups;
 }
 
-LbExplain explanations(bool explain, LbProgram program) {
-  return explain ? lb_explanations(program) : LbExplain{};
+void note_guessed_prefixes(const LbOptions& o, LbPart& part) {
+  if (o.app_server == LbProgram::iis) return;  // its part uses no prefix
+  for (const LbFolder& folder : o.folders) {
+    if (!folder.uri_is_guess) continue;
+    part.notes.push_back(
+        fmt::format("Assumed: the site serves {}/a.jpg as {}a.jpg", folder.path, folder.uri));
+    part.notes.push_back(fmt::format("If it does not, add: --uri {}",
+                                     shell_word(printable(folder.name) + "=/prefix/")));
+  }
 }
 
 std::string comment_of(const LbPart& part, std::string_view text) {
-  const std::size_t at = part.comment.find("@{}");
-  return part.comment.substr(0, at) + std::string(text) + part.comment.substr(at + 3) + "\n";
+  if (part.file.ends_with(".config")) return fmt::format("<!-- {} -->\n", text);
+  return fmt::format("{} {}\n", part.file.ends_with(".lua") ? "--" : "#", text);
+}
+
+// "/etc/a.conf" becomes "etc/a.conf". Of a Windows path only the last name stays.
+std::filesystem::path relative_file(const LbPart& part) {
+  return std::filesystem::path(part.file.substr(part.file.rfind('\\') + 1)).relative_path();
 }
 
 }  // namespace
 
-LbWords lb_words(const LbOptions& o) {
-  return {{"listen", std::to_string(o.listen)},
-          {"app_port", std::to_string(o.app_port)},
-          {"site", o.site},
-          {"check_host", o.site.empty() ? "localhost" : o.site},
-          {"backend", o.app_backend},
-          {"ready_path", o.checks == LbChecks::node ? "/readyz" : kLbReady},
-          {"healthy_path", o.checks == LbChecks::node ? "/healthz" : kLbHealthy}};
-}
-
-std::string lb_folders(std::string_view lines, const LbOptions& options, const LbWords& words,
-                       const LbExplain& explain, std::string_view comment) {
-  std::string out;
-  for (std::size_t i = 0; i < options.folders.size(); ++i) {
-    const LbFolder& f = options.folders[i];
-    LbWords here = words;
-    here["uri"] = f.uri, here["folder"] = f.path;
-    here["prefix"] = f.uri.substr(0, f.uri.size() - 1), here["relative"] = f.uri.substr(1);
-    here["miss"] = f.first ? "/v1/file/" : "/v1/folder/" + f.name + "/";
-    here["miss_prefix"] = here["miss"].substr(0, here["miss"].size() - 1);
-    here["tag"] = i == 0 ? "" : "_" + std::to_string(i + 1);
-    out += lb_fill(lines, here, i == 0 ? explain : LbExplain{}, comment);
-  }
-  if (!out.empty()) out.pop_back();
-  return out;
-}
-
-std::string lb_port(const std::string& address) {
-  const auto parsed = parse_address(address);
-  return parsed ? std::to_string(parsed->port) : "";
-}
-
-std::string lb_lines(const LbPlan& plan, std::string_view line) {
-  std::string out;
-  for (const LbServer& server : plan.servers) {
-    const auto node = parse_address(server.node_outside);
-    const LbWords words{{"name", server.name},
-                        {"address", server.address()},
-                        {"host", server.host},
-                        {"port", std::to_string(server.port)},
-                        {"node_host", node ? node->host : ""},
-                        {"node_port", node ? std::to_string(node->port) : ""}};
-    out += lb_fill(line, words, {}, "");
-  }
-  if (!out.empty()) out.pop_back();
-  return out;
-}
-
 std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain) {
   const LbOptions& o = plan.options;
-  std::vector<LbPart> out = balancer_parts(plan, explanations(explain, o.balancer));
-  for (LbPart& part : out)
-    part.title = fmt::format("the balancer ({})", kLbPrograms[static_cast<int>(o.balancer)]);
-  out.front().notes.push_back("Plain HTTP: the lines for your certificate are yours to add.");
-  LbExplain app_explain = explanations(explain, *o.app_server);
-  app_explain.erase("check");  // there was nothing to ask before
-  const auto groups = alike(plan.servers);
-  for (const auto& group : groups) {
-    LbOptions here = o;
-    here.checks = LbChecks::app, here.app_port = group.front().port;
-    LbWords words = lb_words(here);
-    words["node"] = group.front().node;
-    words["token"] = group.front().node_token ? "yes" : "";
-    std::vector<std::string> names;
-    for (const LbServer& server : group) names.push_back(server.name);
-    const std::string title =
-        fmt::format("{}: {} ({})", groups.size() == 1 ? "every app server" : "app server",
-                    fmt::join(names, ", "), kLbPrograms[static_cast<int>(*o.app_server)]);
-    for (LbPart& part : app_parts(here, words, app_explain)) {
-      part.title = title, part.nodes = names;
-      out.push_back(std::move(part));
+  std::vector<LbPart> parts;
+  for (const std::string_view name : {"static", "balancer"}) {
+    if (auto part = make_part(o.balancer, name, "the balancer", balancer_values(plan, explain)))
+      parts.push_back(*std::move(part));
+  }
+  parts.front().notes.push_back("This is plain HTTP: add the lines for your certificate.");
+  const auto groups = group_servers(plan.servers);
+  for (const ServerGroup& group : groups) {
+    const Values values = app_values(o, group.example, explain);
+    const std::string machine = fmt::format("{}app server: {}", groups.size() == 1 ? "every " : "",
+                                            fmt::join(group.names, ", "));
+    for (const std::string_view name : {"script", "http", "snippet", "site"}) {
+      if (name == "site" && o.app_backend.empty()) continue;
+      auto part = make_part(*o.app_server, name, machine, values);
+      if (!part) continue;
+      part->nodes = group.names;
+      if (name == "snippet") note_guessed_prefixes(o, *part);
+      parts.push_back(*std::move(part));
     }
   }
-  return out;
+  return parts;
+}
+
+Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view name) {
+  const auto count = std::ranges::count(parts, name, &LbPart::name);
+  if (count == 1) return *std::ranges::find(parts, name, &LbPart::name);
+  if (count > 1)
+    return fail(
+        Error::Code::invalid,
+        fmt::format("--part {}: it differs between the app servers; use --output-dir DIR", name));
+  std::set<std::string> names;
+  for (const LbPart& part : parts) names.insert(part.name);
+  return fail(Error::Code::invalid, fmt::format("--part {}: no such part; choose one of: {}", name,
+                                                fmt::join(names, ", ")));
+}
+
+Result<std::vector<std::string>> write_lb_parts(const std::vector<LbPart>& parts,
+                                                const std::string& directory) {
+  std::vector<std::string> written;
+  for (const LbPart& part : parts) {
+    std::vector<std::string> machines;
+    for (const std::string& node : part.nodes) machines.push_back("app/" + node);
+    if (machines.empty()) machines.push_back("balancer");
+    for (const std::string& machine : machines) {
+      const auto path = std::filesystem::path(directory) / machine / relative_file(part);
+      std::error_code error;
+      std::filesystem::create_directories(path.parent_path(), error);
+      if (error || !(std::ofstream(path) << render({part}) << std::flush))
+        return fail(Error::Code::io,
+                    fmt::format("cannot write {}; choose another --output-dir", path.string()));
+      written.push_back(path.string());
+    }
+  }
+  return written;
 }
 
 std::string render(const std::vector<LbPart>& parts) {
@@ -152,7 +217,8 @@ std::string render(const std::vector<LbPart>& parts) {
   for (const LbPart& part : parts) {
     const std::string rule(72, '=');
     out += (out.empty() ? "" : "\n") + comment_of(part, rule) +
-           comment_of(part, "For " + part.title) + comment_of(part, "File: " + part.file);
+           comment_of(part, "For " + part.title) + comment_of(part, "File: " + part.file) +
+           comment_of(part, "Part: " + part.name);
     for (const std::string& note : part.notes) out += comment_of(part, note);
     out += comment_of(part, rule) + part.text;
   }
@@ -161,14 +227,15 @@ std::string render(const std::vector<LbPart>& parts) {
 
 std::string lb_json(const LbPlan& plan, const std::vector<LbPart>& parts) {
   using Json = nlohmann::ordered_json;
-  Json out{{"balancer", kLbPrograms[static_cast<int>(plan.options.balancer)]},
-           {"app_server", kLbPrograms[static_cast<int>(*plan.options.app_server)]},
+  Json out{{"balancer", program_name(plan.options.balancer)},
+           {"app_server", program_name(*plan.options.app_server)},
            {"servers", Json::array()},
            {"parts", Json::array()}};
   for (const LbServer& s : plan.servers)
     out["servers"].push_back({{"name", s.name}, {"address", s.address()}, {"node", s.node}});
   for (const LbPart& p : parts)
-    out["parts"].push_back({{"for", p.title},
+    out["parts"].push_back({{"name", p.name},
+                            {"for", p.title},
                             {"nodes", p.nodes},
                             {"file", p.file},
                             {"notes", p.notes},

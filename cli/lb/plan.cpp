@@ -26,33 +26,43 @@ bool made_of(std::string_view text, std::string_view others) {
                              [&](char c) { return is_alnum(c) || others.find(c) != text.npos; });
 }
 
-// What goes into somebody else's configuration language is made of characters that mean nothing
-// there.
 bool is_windows_path(std::string_view path) {
   return path.size() > 3 && path.substr(1, 2) == ":\\";
 }
 
-// Programs escape it themselves on the way to the node.
-bool is_name_in_address(std::string_view name) {
-  constexpr std::string_view others = "._~- ";
-  return std::ranges::all_of(name, [&](char c) {
-    return is_alnum(c) || others.find(c) != others.npos || (c & 0x80) != 0;
-  });
+// Guesses the URL prefix of a folder from the layouts of common applications.
+std::string guess_uri(const LbFolder& folder) {
+  // A piece of the path, and the URL of that directory. The first match wins.
+  constexpr std::pair<std::string_view, std::string_view> layouts[] = {
+      {"/wp-content/", "/wp-content/"},        // WordPress
+      {"/sites/default/", "/sites/default/"},  // Drupal
+      {"/storage/app/public/", "/storage/"},   // Laravel
+      {"/pub/media/", "/media/"},              // Magento
+      {"/public/", "/"},
+      {"/public_html/", "/"},
+      {"/htdocs/", "/"},
+      {"/httpdocs/", "/"},
+      {"/wwwroot/", "/"},
+      {"/var/www/html/", "/"}};
+  const std::string path = folder.path + "/";
+  for (const auto& [piece, url] : layouts) {
+    const std::size_t at = path.rfind(piece);
+    if (at == std::string::npos) continue;
+    const std::string uri = std::string(url) + path.substr(at + piece.size());
+    if (uri != "/") return uri;
+  }
+  return "/" + folder.name + "/";
 }
 
+// Admits only characters that have no meaning in any of the configuration languages.
 Status check_folder(const LbOptions& o, const LbFolder& f) {
-  if (!f.first && !is_name_in_address(f.name))
-    return invalid(
-        fmt::format("the folder {}: its name cannot be part of an address; add it under another "
-                    "one (syncline folder add --name)",
-                    printable(f.name)));
-  if (f.uri == "/" + f.name + "/" && !made_of(f.name, "._~-"))
-    return invalid(fmt::format("the folder {}: its name is no prefix; say which it has: --uri {}",
+  if (f.uri_is_guess && !made_of(f.uri, "/._~-"))
+    return invalid(fmt::format("cannot guess the URL prefix of the folder {}; add --uri {}",
                                printable(f.name), shell_word(f.name + "=/prefix/")));
   if (!f.uri.starts_with('/') || !f.uri.ends_with('/') || f.uri.find("//") != std::string::npos ||
       !made_of(f.uri, "/._~-"))
     return invalid(fmt::format(
-        "--uri {}: a prefix like /uploads/ is wanted: letters, digits and ._~- between slashes",
+        "--uri {}: expected a prefix like /uploads/: letters, digits and ._~- between slashes",
         printable(f.uri)));
   if (f.uri == "/")
     return invalid("--uri /: the uploads need a prefix of their own, like /uploads/");
@@ -60,8 +70,9 @@ Status check_folder(const LbOptions& o, const LbFolder& f) {
   if ((!f.path.starts_with('/') && !windows) || f.path.size() > limits::path_bytes ||
       printable(f.path) != f.path ||
       f.path.find_first_of(windows ? "\"$<>&@{}" : "\"\\$<>&@{}") != std::string::npos)
-    return invalid(fmt::format(
-        "--folder {}: an absolute path without quotes and the like is wanted", printable(f.path)));
+    return invalid(
+        fmt::format("--folder {}: expected an absolute path without quotes or any of $<>&@{{}}",
+                    printable(f.path)));
   return {};
 }
 
@@ -76,13 +87,12 @@ Status check_words(const LbOptions& o) {
     }
   }
   if (!o.site.empty() && !parse_address(o.site + ":80"))
-    return invalid(fmt::format("--site {}: a host name is wanted", printable(o.site)));
+    return invalid(fmt::format("--site {}: expected a host name", printable(o.site)));
   if (!o.app_backend.empty()) {
     const auto backend = parse_address(o.app_backend);
     if (!backend) return invalid("--app-backend: " + backend.error().message);
     if (backend->port == 0 || backend->is_wildcard())
-      return invalid(
-          "--app-backend: the application's own HOST:PORT is wanted, like 127.0.0.1:8080");
+      return invalid("--app-backend: expected the application's HOST:PORT, like 127.0.0.1:8080");
   }
   return {};
 }
@@ -96,7 +106,7 @@ Status check_checks(const LbOptions& o) {
                   kLbPrograms[static_cast<std::size_t>(o.balancer)]));
 }
 
-// Of "/uploads/" and "NAME=/avatars/": the bare one, and the others by name.
+// The values of one option: a bare "/uploads/", and each "NAME=/avatars/".
 struct Named {
   std::string bare;
   std::map<std::string, std::string> by_name;
@@ -108,8 +118,8 @@ Result<Named> named(const std::vector<std::string>& values, std::string_view opt
     const bool bare = equals == std::string::npos || equals == 0 || value.starts_with('/') ||
                       is_windows_path(value);
     if (bare && !out.bare.empty())
-      return invalid(fmt::format("{} {}: of which folder? NAME={} is wanted", option,
-                                 printable(value), printable(value)));
+      return invalid(fmt::format("{} {}: name the folder, as in NAME={}", option, printable(value),
+                                 printable(value)));
     (bare ? out.bare : out.by_name[value.substr(0, equals)]) =
         bare ? value : value.substr(equals + 1);
   }
@@ -135,17 +145,21 @@ Result<std::vector<LbFolder>> folders_of(const LbOptions& o, const StatusReply& 
     if (!first && first_alone && !uris->by_name.contains(folder.name) &&
         !paths->by_name.contains(folder.name))
       continue;
-    out.push_back({folder.name, take(*uris, folder.name, first, "/" + folder.name + "/"),
-                   take(*paths, folder.name, first, folder.path), first});
+    out.push_back({folder.name, take(*uris, folder.name, first, ""),
+                   take(*paths, folder.name, first, folder.path)});
   }
-  if (status.folders.empty()) out.push_back({"", uris->bare, paths->bare, true});
+  if (status.folders.empty())
+    return invalid("this node has no folder; add one with: syncline folder add PATH");
   for (const Named* left : {&*uris, &*paths}) {
     if (!left->by_name.empty())
       return invalid(fmt::format("{}: this node has no such folder; see: syncline folder list",
                                  printable(left->by_name.begin()->first)));
   }
-  for (LbFolder& f : out)
+  for (LbFolder& f : out) {
     while (f.path.size() > 1 && f.path.ends_with('/')) f.path.pop_back();
+    f.uri_is_guess = f.uri.empty();
+    if (f.uri_is_guess) f.uri = guess_uri(f);
+  }
   return out;
 }
 
@@ -161,7 +175,7 @@ Result<std::map<std::string, Place>> places(const std::vector<std::string>& opti
     const std::size_t equals = text.find('=');
     const auto bad = [&] {
       return invalid(
-          fmt::format("--server {}: NAME=HOST or NAME=HOST:PORT is wanted", printable(text)));
+          fmt::format("--server {}: expected NAME=HOST or NAME=HOST:PORT", printable(text)));
     };
     if (equals == std::string::npos || equals == 0) return bad();
     const std::string where = text.substr(equals + 1);
@@ -190,7 +204,6 @@ void place_node(LbServer& server, const std::string& told, std::uint16_t port) {
   const auto http = parse_address(told);
   Address at = http ? *http : Address{"127.0.0.1", kHttpPort};
   if (port != 0) at.port = port;
-  server.node_token = !at.is_loopback();
   if (at.is_wildcard()) {
     server.node_outside = Address{server.host, at.port}.text();
     at.host = "127.0.0.1";
@@ -206,7 +219,7 @@ Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply&
   std::vector<LbServer> out;
   for (const MemberStatus& m : members.members) {
     if (m.state != "joined") continue;
-    LbServer server{m.name, host_of(m), o.app_port, "", false, ""};
+    LbServer server{m.name, host_of(m), o.app_port, "", ""};
     if (const auto at = told->find(m.name); at != told->end()) {
       server.host = at->second.host;
       if (at->second.port != 0) server.port = at->second.port;
@@ -249,7 +262,7 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
   if (!o.app_server) o.app_server = serves_files ? o.balancer : LbProgram::nginx;
   if (*o.app_server == LbProgram::haproxy || *o.app_server == LbProgram::traefik)
     return invalid(
-        "--app-server: haproxy and traefik serve no files; nginx, apache, caddy or iis is wanted");
+        "--app-server: haproxy and traefik serve no files; choose nginx, apache, caddy or iis");
   auto folders = folders_of(o, status);
   if (!folders) return tl::unexpected(folders.error());
   o.folders = *std::move(folders);

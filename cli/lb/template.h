@@ -1,24 +1,18 @@
 #pragma once
-#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 
+// The Mustache files of cli/lb/templates/, which the build compiles into the program.
+//
+// A file is named PROGRAM-PART.mustache. Its first line says where the result is installed. Notes
+// for the administrator follow, then a line "---", then the configuration.
 namespace syncline {
 
-// Lines of somebody else's configuration with our words in them:
-//   @{name}        the word; one of several lines brings its line's indent with it
-//   ?name TEXT     the line is there only where the word is not empty
-//   TEXT @@key     --explain says above this line what it replaces
-// A word that nobody gave is a bug (assert).
-using LbWords = std::map<std::string, std::string, std::less<>>;
-
-// What stood in the old set-up, and why it is not needed any more; empty: nothing to say about this
-// key.
-using LbExplain = std::map<std::string, std::string, std::less<>>;
-
-// `comment`: how a line of this language is made a comment, with @{} for its text: "# @{}" or "<!--
-// @{} -->". An empty `explain` explains nothing.
-std::string lb_fill(std::string_view lines, const LbWords& words, const LbExplain& explain,
-                    std::string_view comment);
+// Renders the template of this name ("nginx-snippet"); nullopt if there is no such template.
+// `values` is an object. An empty string and the number 0 count as false. Nothing is escaped:
+// make_lb_plan() admits only characters that are harmless in every configuration language.
+std::optional<std::string> render_template(std::string_view name, const nlohmann::json& values);
 
 }  // namespace syncline

@@ -39,6 +39,7 @@ void Daemon::end_find(std::uint64_t id) {
   const FindView view = replica_->find_state(id);
   replica_->end_find(id);
   FoundFile found;
+  found.member_silent = !view.silent.empty();
   if (view.state == FindView::State::here) {
     found.where = FoundFile::Where::here;
   } else if (view.state == FindView::State::nowhere) {

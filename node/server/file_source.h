@@ -20,7 +20,8 @@ struct OpenedFile {
 
 struct FoundFile {
   enum class Where : std::uint8_t { here, nowhere, unavailable } where = Where::unavailable;
-  std::string reason;  // one line, if unavailable
+  std::string reason;          // one line, if unavailable
+  bool member_silent = false;  // unavailable because a member could not be asked
 };
 using FindAnswer = std::function<void(FoundFile)>;
 

@@ -8,6 +8,7 @@
 #include "node/server/http_reply.h"
 #include "node/server/http_words.h"
 #include "node/server/tcp_peer.h"
+#include "protocol/ignore.h"
 #include "protocol/limits.h"
 #include "storage/disk/accounts.h"
 
@@ -15,6 +16,7 @@ namespace syncline {
 namespace {
 
 constexpr std::chrono::milliseconds kPatience{limits::find_patience_ms};
+constexpr const char* kNginxResume = "@syncline_resume";
 constexpr unsigned kRounds = 3;  // a path may change between being found and being opened
 
 // One answer under way: one descriptor, one buffer, and the place that it takes. Its body is made
@@ -201,22 +203,53 @@ void HttpFiles::reply(const httplib::Request& request, httplib::Response& respon
   refuse({Error::Code::busy, "the file changes faster than it can be opened; try again"}, response);
 }
 
-// True: it is here now. Otherwise the response says why not.
-bool HttpFiles::fetch(const std::string& folder, const std::string& path,
-                      httplib::Response& response) {
-  const HttpPlace place(finding_, limits::http_finds);
-  if (!place.got()) {
-    refuse({Error::Code::busy, "too many missing files are waited for; try again"}, response);
-    return false;
+void HttpFiles::answer_fetch(const httplib::Request& request, httplib::Response& response) {
+  // nginx continues in the named location that it gave, whatever the status is.
+  if (request.get_header_value("Syncline-Resume") == kNginxResume)
+    response.set_header("X-Accel-Redirect", kNginxResume);
+  response.status = 204;
+  auto target = http::decode_path(std::string_view(request.target).substr(kFetchPrefix.size()));
+  // Caddy's versions escape a rewritten path differently, but a query alike.
+  if (target && target->empty()) target = request.get_param_value("path");
+  const std::size_t slash = target ? target->find('/') : std::string::npos;
+  if (slash == std::string::npos) return count(missed);
+  const std::string folder = target->substr(0, slash);
+  std::string path = target->substr(slash + 1);
+  for (unsigned round = 0; round < kRounds; ++round) {
+    const std::string asked = path;
+    if (source_.open(folder, path)) return count(round == 0 ? served : fetched);
+    // Another round is needed only if what arrived is a symlink, and open() has followed it.
+    if (round > 0 && path == asked) return count(fetched);
+    if (!is_canonical_path(path) || is_own_path(path)) return count(missed);
+    const FoundFile found = find(folder, path);
+    if (found.where == FoundFile::Where::nowhere) return count(missed);
+    if (found.where == FoundFile::Where::unavailable) {
+      response.status = found.member_silent ? 504 : 503;
+      return count(unavailable);
+    }
   }
+}
+
+// Blocks until the node has brought the path to this disk, or has given up.
+FoundFile HttpFiles::find(const std::string& folder, const std::string& path) {
+  const HttpPlace place(finding_, limits::http_finds);
+  if (!place.got())
+    return {FoundFile::Where::unavailable, "too many missing files are waited for; try again"};
   const auto found = bridge_->call<FoundFile>(
       [this, folder, path](FindAnswer answer) { source_.find(folder, path, std::move(answer)); },
       kPatience);
-  if (found && found->where == FoundFile::Where::here) return true;
-  if (found && found->where == FoundFile::Where::nowhere)
+  return found.value_or(FoundFile{FoundFile::Where::unavailable, "the node does not answer"});
+}
+
+// Returns whether the file is here now. Otherwise the response says why not.
+bool HttpFiles::fetch(const std::string& folder, const std::string& path,
+                      httplib::Response& response) {
+  const FoundFile found = find(folder, path);
+  if (found.where == FoundFile::Where::here) return true;
+  if (found.where == FoundFile::Where::nowhere)
     refuse({Error::Code::not_found, "no member has this file"}, response);
   else
-    refuse({Error::Code::busy, found ? found->reason : "the node does not answer"}, response);
+    refuse({Error::Code::busy, found.reason}, response);
   return false;
 }
 
@@ -229,17 +262,11 @@ void HttpFiles::refuse(const Error& why, httplib::Response& response) {
                    why.message);
 }
 
-std::string HttpFiles::metrics_text() const {
-  static constexpr std::array<const char*, 4> kNames{"served", "fetched", "missed", "unavailable"};
-  std::string out =
-      "# HELP syncline_file_requests_total Requests of /v1/file: from disk at once, after a fetch, "
-      "404, "
-      "503.\n"
-      "# TYPE syncline_file_requests_total counter\n";
-  for (std::size_t i = 0; i < kNames.size(); ++i)
-    out += fmt::format("syncline_file_requests_total{{result=\"{}\"}} {}\n", kNames[i],
-                       counts_[i].load());
-  return out;
+std::vector<FileRequests> HttpFiles::requests() const {
+  return {{"served", counts_[served]},
+          {"fetched", counts_[fetched]},
+          {"missed", counts_[missed]},
+          {"unavailable", counts_[unavailable]}};
 }
 
 }  // namespace syncline

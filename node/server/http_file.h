@@ -8,6 +8,7 @@
 
 #include "node/server/file_source.h"
 #include "node/server/http_bridge.h"
+#include "node/server/metrics.h"
 
 namespace syncline {
 
@@ -26,13 +27,21 @@ class HttpFiles {
   // Requires is_of(request.target). Clears the request's ranges, so that httplib does not apply
   // them again.
   void answer(httplib::Request& request, httplib::Response& response);
-  std::string metrics_text() const;
+
+  // Answers GET /v1/fetch/NAME/PATH, by which a web server has a missing file brought to its disk.
+  // 204: the disk is up to date at that path; 504: a member could not be asked; 503: the file did
+  // not arrive. Tells neither the content nor whether the file exists, so it needs no permission.
+  static constexpr std::string_view kFetchPrefix = "/v1/fetch/";
+  void answer_fetch(const httplib::Request& request, httplib::Response& response);
+
+  std::vector<FileRequests> requests() const;
 
  private:
   enum Count : std::size_t { served, fetched, missed, unavailable };
   void reply(const httplib::Request& request, httplib::Response& response,
              std::shared_ptr<HttpPlace> place);
   bool fetch(const std::string& folder, const std::string& path, httplib::Response& response);
+  FoundFile find(const std::string& folder, const std::string& path);
   void refuse(const Error& why, httplib::Response& response);
   void count(Count what) { counts_[what].fetch_add(1, std::memory_order_relaxed); }
 

@@ -58,6 +58,11 @@ struct HttpServer::Impl {
       // The library's own variable, const only for handlers.
       auto& request = const_cast<httplib::Request&>(q);
       const auto admitted = admit(q, r);
+      if (admitted == httplib::Server::HandlerResponse::Unhandled && is_fetch(q)) {
+        request.ranges.clear();
+        files->answer_fetch(q, r);
+        return httplib::Server::HandlerResponse::Handled;
+      }
       if (admitted == httplib::Server::HandlerResponse::Handled || !files ||
           !HttpFiles::is_of(q.target)) {
         request.ranges.clear();  // the library would send an answer as many times as it is asked to
@@ -80,9 +85,21 @@ struct HttpServer::Impl {
     server.Post("/v1/wait", [this](Request q, Response r) { wait(q, r); });
   }
 
+  bool is_fetch(Request request) const {
+    return files && request.target.starts_with(HttpFiles::kFetchPrefix);
+  }
+
+  bool is_from_this_machine(Request request) const {
+    std::string host = request.remote_addr;
+    if (constexpr std::string_view mapped = "::ffff:"; host.starts_with(mapped))
+      host.erase(0, mapped.size());
+    return host == local.host || Address{host, 0}.is_loopback();
+  }
+
   httplib::Server::HandlerResponse admit(Request request, Response response) const {
     using enum httplib::Server::HandlerResponse;
     if (open || request.path == "/healthz" || request.path == "/readyz") return Unhandled;
+    if (is_fetch(request) && is_from_this_machine(request)) return Unhandled;
     const std::string given = request.get_header_value("Authorization");
     constexpr std::string_view scheme = "Bearer ";
     if (given.starts_with(scheme) && !options.token.empty() &&
@@ -130,8 +147,9 @@ struct HttpServer::Impl {
     const auto reply = bridge->ask(StatusRequest{}, kAnswer);
     const auto* status = reply && *reply ? std::get_if<StatusReply>(&**reply) : nullptr;
     if (!status) return http_reply_silent(response);
-    response.set_content(metrics_text(*status) + (files ? files->metrics_text() : ""),
-                         "text/plain; version=0.0.4; charset=utf-8");
+    response.set_content(
+        metrics_text(*status, files ? files->requests() : std::vector<FileRequests>{}),
+        "text/plain; version=0.0.4; charset=utf-8");
   }
 
   void show(const ControlRequest& request, Response response) {

@@ -41,7 +41,4 @@ class HttpServer {
   std::unique_ptr<Impl> impl_;
 };
 
-// Returns the status in the Prometheus text format, version 0.0.4.
-std::string metrics_text(const StatusReply& status);
-
 }  // namespace syncline

@@ -66,6 +66,22 @@ class FetchOnMiss(e2e_case.ClusterTest):
         part.write_bytes(data)
         part.rename(target)
 
+    def test_fetch_brings_a_file_to_the_disk_and_tells_nothing(self):
+        writer, reader, third = self.farm.nodes
+        for name in NAMES:
+            data = os.urandom(2 * MIB)
+            self.upload(writer, name, data, in_place=True)
+            self.assertEqual((204, b""), ask(reader.http_port, "/v1/fetch/uploads/" + name)[::2])
+            self.assertEqual(data, (reader.folder / name).read_bytes())
+        before = self.counted("served")
+        for name in NAMES:
+            reader.http("/v1/fetch/?" + urllib.parse.urlencode({"path": "uploads/" + name}))
+        self.assertEqual(before + len(NAMES), self.counted("served"), "the query names the same files")
+        for name in ("nowhere", "deep", "../home/config.toml", ".syncline/folder", ""):
+            self.assertEqual((204, b""), ask(reader.http_port, "/v1/fetch/uploads/" + name)[::2], name)
+        third.kill9()
+        self.assertEqual(504, ask(reader.http_port, "/v1/fetch/uploads/unknown")[0])
+
     def test_uploads_read_elsewhere_at_once(self):
         wrong, slowest = [], 0.0
         for i in range(400):

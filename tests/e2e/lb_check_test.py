@@ -115,7 +115,7 @@ class LbCheck(e2e_case.ClusterTest):
         with Example("upload.php", node.folder, f"http://127.0.0.1:{node.http_port}") as handler:
             others = [f"--server={other.name}=127.0.0.1:{9000 + other.number}" for other in self.farm.nodes[1:]]
             printed = self.printed("nginx", f"--server={node.name}=127.0.0.1:{port}", f"--folder={node.folder}",
-                                   "--app-backend", f"127.0.0.1:{handler.port}", *others)
+                                   "--app-backend", f"127.0.0.1:{handler.port}", "--serve-files", *others)
             self.serve("nginx", "php", parts_of(printed, node.name))
             url, how = f"http://127.0.0.1:{port}/upload/", ["--form", "file", "--upload-path", "/"]
             e2e_case.wait_until(lambda: self.check(url, *how, servers=[]).returncode == 0, "uploads are taken", self.deadline(15))

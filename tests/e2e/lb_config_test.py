@@ -2,9 +2,6 @@
 that is not ready, and a site that stays up when none is."""
 import http.client
 import http.server
-import shutil
-import stat
-import subprocess
 import threading
 import tomllib
 import urllib.parse
@@ -12,38 +9,38 @@ import xml.etree.ElementTree
 
 import e2e_case
 from farm.ports import free_port
-from lb_farm import Application, WebServer, parts_of
+from lb_farm import Application, SlowNode, WebServer, installed, parts_of
 
 NAMES = ["plain.jpg", "with a space.jpg", "100%.jpg", "käse.jpg", "a+b&c=d.jpg", "sub/folder/x.jpg", "semi;colon.jpg"]
-
-
-class StandIn(http.server.BaseHTTPRequestHandler):
-    """A node that has files which this server lacks: what the app servers ask it is kept."""
-
-    files, asked = {}, []
-
-    def answer(self):
-        path = urllib.parse.unquote(self.path.removeprefix("/v1/file/"))
-        self.asked.append((self.command, path))
-        body = b"ready" if self.path in ("/readyz", "/healthz") else self.files.get(path)
-        self.send_response(404 if body is None else 200)
-        self.send_header("Content-Length", str(len(body or b"")))
-        self.end_headers()
-        if self.command != "HEAD":
-            self.wfile.write(body or b"")
-
-    do_GET = do_HEAD = do_POST = do_PUT = answer
-
-    def log_message(self, *_):
-        pass
 
 
 BALANCERS = ("nginx", "haproxy", "apache", "caddy")
 APP_SERVERS = {"web1": "nginx", "web2": "apache", "web3": "caddy"}
 
 
-def installed(kind):
-    return kind != "caddy" or shutil.which("caddy") is not None  # not in every distribution
+class ReadyServer(http.server.ThreadingHTTPServer):
+    """An app server that passes the balancer's checks and answers the rest with one status."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            status = 503 if "fails-everywhere" in self.path else self.server.status
+            self.send_response(200 if self.path.startswith("/syncline-") else status)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+        do_POST = do_GET
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self, status):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.status = status
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
 
 
 class Printed(e2e_case.ClusterTest):
@@ -70,7 +67,7 @@ class Printed(e2e_case.ClusterTest):
         server.start()
         return server
 
-    def app_servers(self, *more):
+    def app_servers(self):
         """One of each kind, with the demo application behind it; the options that tell a balancer where they are."""
         options = []
         for node in self.farm.nodes:
@@ -79,7 +76,7 @@ class Printed(e2e_case.ClusterTest):
             kind = kind if installed(kind) else "nginx"
             others = [f"--server={other.name}=127.0.0.1:{9000 + other.number}" for other in self.farm.nodes if other is not node]
             printed = self.lb("nginx", "--app-server", kind, "--app-backend", f"127.0.0.1:{app.port}",
-                              f"--server={node.name}=127.0.0.1:{port}", f"--folder={node.folder}", *others, *more)
+                              f"--server={node.name}=127.0.0.1:{port}", f"--folder={node.folder}", *others)
             self.run_server(kind, node.name, parts_of(printed, node.name))
             options.append(f"--server={node.name}=127.0.0.1:{port}")
         return options
@@ -140,43 +137,74 @@ class Printed(e2e_case.ClusterTest):
                          [(s.get("address"), s.find("applicationRequestRouting").get("httpPort")) for s in farm.iter("server")])
         self.assertTrue(farm.find(".//healthCheck").get("url").endswith("/syncline-readyz"))
         self.assertEqual("http://syncline/{R:0}", balancer.find(".//globalRules/rule/action").get("url"))
-        self.assertIn("/v1/file/{R:1}", app.find(".//rule[@name='syncline miss']/action").get("url"))
+        self.assertEqual(["readyz", "healthz"], [a.get("url").rpartition("/")[2] for a in app.iterfind(".//action[@url]")],
+                         "nothing but the checks bypasses the site")
         whole = xml.etree.ElementTree.fromstring(
             "<all>" + self.farm.nodes[0].command("lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)], "--explain") + "</all>")
         self.assertEqual(4 if len({part["for"] for part in printed["parts"]}) > 2 else 2, len(whole.findall("configuration")))
 
     def test_misses_are_the_nodes_business(self):
-        node = http.server.ThreadingHTTPServer(("127.0.0.1", 0), StandIn)
-        threading.Thread(target=node.serve_forever, daemon=True).start()
-        self.addCleanup(node.server_close)
-        self.addCleanup(node.shutdown)
-        StandIn.files = {name: f"bytes of {name}".encode() for name in NAMES}
-        servers = self.app_servers("--http-port", str(node.server_port))
-        for server, option in zip(self.farm.nodes, servers):
-            self.ports = {"direct": int(option.rpartition(":")[2])}
-            kind = APP_SERVERS[server.name]
-            e2e_case.wait_until(lambda: self.takers("direct", "GET", 1) == {server.name}, f"{kind} serves", self.deadline(15))
+        node = self.farm.nodes[0]
+        for name in NAMES:
+            (node.folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (node.folder / name).write_text(f"bytes of {name}")
+        app = Application(node)
+        self.running.append(app)
+        for kind in filter(installed, APP_SERVERS.values()):
+            slow, self.ports = SlowNode(node, self.farm.directory / kind), {kind: free_port()}
+            self.running.append(slow)
+            slow.directory.mkdir()
+            printed = self.lb(kind, "--app-backend", f"127.0.0.1:{app.port}", "--serve-files", "--http-port", slow.port,
+                              "--app-port", self.ports[kind], "--folder", slow.directory, "--server=web2=b", "--server=web3=c")
+            self.run_server(kind, kind, parts_of(printed, node.name))
+            e2e_case.wait_until(lambda: self.takers(kind, "GET", 1) == {node.name}, f"{kind} serves", self.deadline(15))
             with self.subTest(kind):
-                self.misses(server)
+                self.misses(kind, slow)
             self.say(f"{kind} asks its node for what it has not")
 
-    def misses(self, server):
-        (server.folder / "here.txt").write_text("from the disk")
-        StandIn.asked.clear()
-        self.assertEqual((200, b"from the disk"), self.request("direct", "GET", "/upload/here.txt")[::2])
-        self.assertEqual(404, self.request("direct", "GET", "/upload/.syncline/folder")[0])
-        self.assertEqual([], StandIn.asked, "what is here is served without the node")
+    def misses(self, kind, slow):
         for name in NAMES:
             path = "/upload/" + urllib.parse.quote(name)
-            self.assertEqual((200, StandIn.files[name]), self.request("direct", "GET", path)[::2], name)
-            self.assertEqual((200, b""), self.request("direct", "HEAD", path)[::2], name)
-        self.assertEqual([(method, name) for name in NAMES for method in ("GET", "HEAD")], StandIn.asked)
-        self.assertEqual(404, self.request("direct", "GET", "/upload/nobody-has-it")[0])
-        StandIn.asked.clear()
-        self.assertEqual((201, server.name), self.request("direct", "POST", "/upload/new.txt", b"new")[:2])
-        self.assertEqual("new", (server.folder / "new.txt").read_text())
-        self.assertEqual(200, self.request("direct", "GET", "/syncline-readyz")[0])
-        self.assertEqual([("GET", "/readyz")], StandIn.asked)
+            self.assertEqual((200, b""), self.request(kind, "HEAD", path)[::2], name)
+            (slow.directory / name).unlink()
+            for _ in range(2):
+                self.assertEqual((200, f"bytes of {name}".encode()), self.request(kind, "GET", path)[::2], name)
+            self.assertEqual(2, slow.asked.count(name), "what is here is served without the node")
+        self.assertEqual(404, self.request(kind, "GET", "/upload/.syncline/folder")[0])
+        self.assertEqual(404, self.request(kind, "GET", "/upload/nobody-has-it")[0])
+        slow.asked.clear()
+        self.assertEqual((201, "web1"), self.request(kind, "POST", f"/upload/{kind}.txt", b"new")[:2])
+        self.assertEqual("new", (slow.node.folder / f"{kind}.txt").read_text())
+        self.assertEqual(200, self.request(kind, "GET", "/syncline-readyz")[0])
+        self.assertEqual([], slow.asked)
+        slow.status_of = lambda name: 504
+        self.assertEqual(503, self.request(kind, "GET", "/upload/a-silent-member-may-have-it")[0])
+
+    def test_a_read_of_a_cut_off_server_is_retried(self):
+        servers = [ReadyServer(status) for status in (503, 200, 200)]
+        self.running += servers
+        options = [f"--server=web{n}=127.0.0.1:{server.server_port}" for n, server in enumerate(servers, 1)]
+        for kind in ("nginx", "haproxy"):
+            self.ports = {kind: free_port()}
+            balancer = self.run_server(kind, kind, parts_of(self.lb(kind, *options, "--listen", self.ports[kind])))
+            e2e_case.wait_until(balancer.listening(self.ports[kind]), balancer.log, self.deadline(15))
+            self.assertEqual(503, self.request(kind, "GET", "/upload/fails-everywhere")[0])
+            self.assertEqual(12 * [200], [self.request(kind, "GET", "/upload/a.jpg")[0] for _ in range(12)], kind)
+            self.assertEqual({200, 503}, {self.request(kind, "POST", "/upload/a.jpg")[0] for _ in range(6)},
+                             f"{kind} sends a POST once")
+
+    def test_each_part_goes_to_its_own_file(self):
+        node, out = self.farm.nodes[0], self.farm.directory / "out"
+        command = ["lb", "haproxy", "--server=web2=127.0.0.2", "--server=web3=127.0.0.3"]
+        node.command(*command, "--output-dir", out)
+        text = node.command(*command, "--part", "balancer")
+        self.assertEqual(text, (out / "balancer/etc/haproxy/haproxy.cfg").read_text())
+        self.assertIn("user haproxy", text)
+        self.assert_accepted("haproxy", "part", [{"file": "haproxy.cfg", "text": text}])
+        for each in self.farm.nodes:
+            self.assertIn(f":{each.http_port}/readyz", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
+        self.assert_refused(node.cli(*command, "--part", "snippet"), 1, "--output-dir")
+        self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, http, snippet")
 
     def test_balancers_at_work(self):
         servers = self.app_servers()
@@ -247,11 +275,11 @@ class Printed(e2e_case.ClusterTest):
 
 
 class WithToken(e2e_case.ClusterTest):
-    """A node that listens on every interface wants its token for files, from its own web server, too."""
+    """A node that listens on every interface wants its token for files. Its own web server only fetches, and needs none."""
 
     nodes = 0
 
-    def test_the_web_server_shows_the_token(self):
+    def test_the_web_server_needs_no_token(self):
         node = self.farm.new_node()
         node.found()
         config = node.home / "config.toml"
@@ -261,24 +289,14 @@ class WithToken(e2e_case.ClusterTest):
         self.assertEqual(401, node.http("/v1/status")[0])
         self.assertEqual([f"0.0.0.0:{node.http_port}"], [member["http"] for member in node.json("cluster", "members")["members"]])
         for kind in filter(installed, ("nginx", "apache", "caddy")):
-            self.assertEqual(404, self.status_of_a_miss(node, kind, token=True), f"{kind}: the node says that it has no such file")
-            if kind == "caddy":  # the others do not start without their token file
-                self.assertIn(self.status_of_a_miss(node, kind, token=False), (401, 403))
-            self.say(f"{kind} shows the token")
+            self.assertEqual(404, self.status_of_a_miss(node, kind), f"{kind}: the node says that it has no such file")
+        self.assertEqual((401, 204), (node.http("/v1/file/a")[0], node.http("/v1/fetch/uploads/a")[0]))
 
-    def status_of_a_miss(self, node, kind, token):
+    def status_of_a_miss(self, node, kind):
         port = free_port()
         printed = node.json("lb", "nginx", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
-                            "--app-backend", f"127.0.0.1:{free_port()}")
-        parts = parts_of(printed, node.name)
-        directory = self.farm.directory / f"{kind}-{token}"
-        secret = (node.home / "http-token").read_text().splitlines()[-1] if token else "wrong"
-        server = WebServer(kind, directory, parts, env={"SYNCLINE_HTTP_TOKEN": secret})
-        # The command that the part's note gives, with this test's places in it.
-        for command in [note.strip() for part in parts for note in part["notes"] if "umask" in note]:
-            command = command.replace("/var/lib/syncline", str(node.home)).replace(f"/etc/{'apache2' if kind == 'apache' else kind}", str(directory))
-            subprocess.run(["sh", "-c", command], check=True)
-            self.assertEqual(0o600, stat.S_IMODE((directory / "syncline-token.conf").stat().st_mode))
+                            "--app-backend", f"127.0.0.1:{free_port()}", "--serve-files")
+        server = WebServer(kind, self.farm.directory / kind, parts_of(printed, node.name))
         server.start()
         try:
             return e2e_case.wait_until(lambda: status_at(port, "/uploads/nothing.jpg"), f"{kind} answers", self.deadline(15))
@@ -287,7 +305,7 @@ class WithToken(e2e_case.ClusterTest):
 
 
 class TwoFolders(e2e_case.ClusterTest):
-    """Each folder has a prefix of its own; what its directory lacks, the node serves by the folder's name."""
+    """Each folder has a prefix of its own; what its directory lacks, the node fetches by the folder's name."""
 
     nodes = 0
 
@@ -304,10 +322,14 @@ class TwoFolders(e2e_case.ClusterTest):
         (media / "a b.txt").write_text("second")
         node.wait_ready()
         e2e_case.wait_until(lambda: node.status()["totals"]["files"] == 2, "both files are noticed", self.deadline(15))
+        slow = SlowNode(node, empty, "my média", media)
+        self.addCleanup(slow.stop)
         for kind in filter(installed, ("nginx", "apache", "caddy")):
             port = free_port()
             printed = node.json("lb", "nginx", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
-                                "--app-backend", f"127.0.0.1:{free_port()}", "--folder", f"my média={empty}", "--uri", "my média=/m/")
+                                "--app-backend", f"127.0.0.1:{free_port()}", "--folder", f"my média={empty}", "--uri", "my média=/m/",
+                                "--serve-files", "--http-port", slow.port)
+            (empty / "a b.txt").unlink(missing_ok=True)
             server = WebServer(kind, self.farm.directory / kind, parts_of(printed, node.name))
             server.start()
             try:

@@ -3,6 +3,8 @@
 The printed text is taken as it is; only what names places of this machine is filled in: include files, the cache's folder, and
 the loopback ports of Apache and Caddy, of which one machine has only one pair.
 """
+import http.client
+import http.server
 import os
 import pathlib
 import shutil
@@ -10,6 +12,8 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
+import urllib.parse
 
 import e2e_case
 from farm.cluster import die_with_parent
@@ -17,7 +21,7 @@ from farm.ports import free_port
 
 APACHE_MODULES = pathlib.Path("/usr/lib/apache2/modules")
 _APACHE_WANTED = """mpm_event authz_core authz_host unixd alias rewrite headers mime proxy proxy_http proxy_balancer slotmem_shm
-lbmethod_byrequests watchdog proxy_hcheck""".split()
+lbmethod_byrequests watchdog proxy_hcheck lua proxy_fcgi""".split()
 _SPARE_PORTS = ("7480", "7481")  # on loopback, of Apache and Caddy
 _NGINX_FRAME = """{user}daemon off; worker_processes 1; pid {directory}/nginx.pid; error_log {directory}/error.log warn;
 events {{ worker_connections 4096; }}
@@ -33,6 +37,58 @@ def program(name):
     if found is None:
         raise FileNotFoundError(f"{name} is not installed: run scripts/install-deps test")
     return found
+
+
+def installed(kind):
+    return kind != "caddy" or shutil.which("caddy") is not None  # not in every distribution
+
+
+class SlowNode(http.server.ThreadingHTTPServer):
+    """Stands before a real node and makes every miss certain: a file of the node's folder reaches
+    `directory` only when the web server asks for it. `status_of(name)` may name a failure instead.
+    """
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            failure = self.server.bring(self.path)
+            connection = http.client.HTTPConnection("127.0.0.1", self.server.node.http_port)
+            connection.request("GET", self.path, headers=dict(self.headers))
+            answer = connection.getresponse()
+            self.send_response(failure or answer.status)
+            for header in answer.getheaders():
+                self.send_header(*header)
+            self.end_headers()
+            self.wfile.write(answer.read())
+            connection.close()
+
+        do_HEAD = do_GET
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self, node, directory, folder="uploads", source=None):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.node, self.directory, self.port = node, directory, self.server_port
+        self.prefix, self.source = f"/v1/fetch/{folder}/", source or node.folder
+        self.asked, self.status_of = [], lambda name: None
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def bring(self, target):
+        path, _, query = target.partition("?")
+        path = urllib.parse.unquote(path) + urllib.parse.parse_qs(query).get("path", [""])[0]
+        if not path.startswith(self.prefix):
+            return None
+        name = path.removeprefix(self.prefix)
+        self.asked.append(name)
+        failure = self.status_of(name)
+        if not failure and not {"", ".."} & set(name.split("/")) and (self.source / name).is_file():
+            (self.directory / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(self.source / name, self.directory / name)
+        return failure
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
 
 
 class WebServer:
@@ -65,7 +121,6 @@ class WebServer:
         for file, text in self.files.items():
             text = text.replace("/var/lib/nginx/syncline", str(self.directory / "cache"))
             text = text.replace("include snippets/", f"include {self.directory}/")
-            text = text.replace("/etc/nginx/", f"{self.directory}/")
             path = self._write(pathlib.Path(file).name if "snippets" not in file else "syncline.conf.snippet", text)
             text = path.read_text().replace("/syncline.conf;", "/syncline.conf.snippet;")
             path.write_text(text)
@@ -78,6 +133,8 @@ class WebServer:
 
     def _write_haproxy(self):
         (text,) = self.files.values()
+        # Only root may change user, and the change would cancel die_with_parent.
+        text = text.replace("    user haproxy\n    group haproxy\n", "")
         places = f"log stdout format raw local0\n    stats socket {self.directory / 's'} level admin expose-fd listeners"
         config = self._write("haproxy.cfg", text.replace("log /dev/log local0", places))
         self.command, self.checking = [program("haproxy"), "-db", "-f", config], [program("haproxy"), "-c", "-f", config]
@@ -90,13 +147,13 @@ class WebServer:
         lines += [f"LoadModule {name}_module {APACHE_MODULES}/mod_{name}.so" for name in _APACHE_WANTED
                   if f"mod_{name}.c" not in built_in]
         for file, text in self.files.items():
-            text = text.replace("Include conf-available/", f"Include {self.directory}/").replace("/etc/apache2/", f"{self.directory}/")
+            text = text.replace("Include conf-available/", f"Include {self.directory}/").replace("/etc/syncline/", f"{self.directory}/")
             path = self._write(pathlib.Path(file).name, text)
             if "sites-available" in file:
                 lines.append(f"Include {path}")
         config = self._write("apache2.conf", "\n".join(lines) + "\n")
         self.command = [program("apache2"), "-f", config, "-DFOREGROUND"]
-        self.checking = [program("apachectl"), "-f", config, "-t"]
+        self.checking = [program("apache2"), "-f", config, "-t"]
 
     def _write_caddy(self):
         for file, text in self.files.items():

@@ -16,7 +16,7 @@ from farm.ports import free_port  # noqa: E402
 from lb_farm import Application, WebServer, parts_of  # noqa: E402
 
 URI = "/upload/"
-_MISS, _NO_MISS = "try_files $uri @syncline;", "try_files $uri =404;"
+_MISS, _NO_MISS = "set $syncline_missing 1;", ""
 
 
 class Server:
@@ -46,7 +46,7 @@ class Server:
         others = [other.place() for other in self.site.servers if other is not self]
         teller = next(server.node for server in self.site.servers if server.node.running())
         printed = teller.json("lb", "nginx", "--uri", URI, "--app-backend", f"127.0.0.1:{self.application.port}",
-                              "--folder", self.node.folder, "--http-port", self.node.http_port, self.place(), *others)
+                              "--serve-files", "--folder", self.node.folder, "--http-port", self.node.http_port, self.place(), *others)
         parts = parts_of(printed, self.name)
         if self.site.mode == "barrier":
             found = sum(_MISS in part["text"] for part in parts)

@@ -75,20 +75,18 @@ TEST(Lb, options_say_what_the_node_cannot_know) {
   EXPECT_EQ(p.servers[0].node, "127.0.0.1:7000");
 }
 
-TEST(Lb, the_node_is_asked_where_it_listens_with_a_token_where_it_wants_one) {
+TEST(Lb, the_node_is_asked_where_it_listens) {
   const MembersReply members{{member("a", {"10.0.0.1:7440"}, ""),
                               member("b", {"10.0.0.2:7440"}, "0.0.0.0:7555"),
                               member("c", {"10.0.0.3:7440"}, "10.1.0.3:7441")}};
   const LbPlan p = plan({}, members);
   EXPECT_EQ(p.servers[0].node, "127.0.0.1:7441");
-  EXPECT_FALSE(p.servers[0].node_token);
   EXPECT_EQ(p.servers[1].node, "127.0.0.1:7555");
-  EXPECT_TRUE(p.servers[1].node_token);
   EXPECT_EQ(p.servers[1].node_outside, "10.0.0.2:7555");
   EXPECT_EQ(p.servers[2].node, "10.1.0.3:7441");
   const std::string all = render(make_lb_parts(p, false));
   EXPECT_THAT(all, HasSubstr("For app server: a (nginx)"));
-  EXPECT_THAT(all, HasSubstr("include /etc/nginx/syncline-token.conf;"));
+  EXPECT_THAT(all, HasSubstr("proxy_pass http://10.1.0.3:7441$syncline_fetch;"));
 }
 
 TEST(Lb, app_servers_that_are_alike_share_a_part) {
@@ -162,18 +160,19 @@ TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
 }
 
 TEST(Lb, what_a_folder_lacks_is_asked_for_by_its_name) {
-  for (const LbProgram program :
-       {LbProgram::nginx, LbProgram::apache, LbProgram::caddy, LbProgram::iis}) {
+  for (const LbProgram program : {LbProgram::nginx, LbProgram::apache, LbProgram::caddy}) {
     LbOptions o;
     o.balancer = program, o.app_backend = "127.0.0.1:8080";
     const auto made = make_lb_plan(o, three(), two_folders());
     ASSERT_TRUE(made) << made.error().message;
     const std::string all = render(make_lb_parts(*made, true));
     SCOPED_TRACE(all);
-    for (const char* word : {"/v1/file", "/v1/folder/avatars", "/srv/uploads", "/srv/avatars"})
-      EXPECT_THAT(all, HasSubstr(word));
-    EXPECT_THAT(all, Not(HasSubstr("@{")));
-    EXPECT_THAT(all, Not(HasSubstr("@@")));
+    for (const std::string name : {"uploads", "avatars"}) {
+      EXPECT_THAT(all, ::testing::ContainsRegex("/v1/fetch/([?]path=)?" + name));
+      EXPECT_THAT(all, HasSubstr("/srv/" + name));
+    }
+    EXPECT_THAT(all, Not(HasSubstr("{{")));
+    EXPECT_THAT(all, Not(HasSubstr("}}")));
   }
 }
 
@@ -186,12 +185,12 @@ TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
       o.site = explain ? "www.example.org" : "";
       const std::string all = text(o, explain);
       SCOPED_TRACE(all);
-      EXPECT_THAT(all, Not(HasSubstr("@{")));
-      EXPECT_THAT(all, Not(HasSubstr("@@")));
+      EXPECT_THAT(all, Not(HasSubstr("{{")));
+      EXPECT_THAT(all, Not(HasSubstr("}}")));
       EXPECT_THAT(all, HasSubstr("10.0.0.1"));
       EXPECT_THAT(all, HasSubstr("2001:db8::3"));
       EXPECT_THAT(all, HasSubstr("/syncline-readyz"));
-      EXPECT_THAT(all, HasSubstr("/v1/file"));
+      EXPECT_THAT(all, Not(HasSubstr("/v1/file"))) << "it would bypass the site's rules";
       EXPECT_EQ(all.find("replaces `") != std::string::npos, explain);
       if (!explain) {
         EXPECT_FALSE(
@@ -255,12 +254,22 @@ TEST(Lb, json_has_every_part) {
   EXPECT_EQ(json["parts"][2]["nodes"], (std::vector<std::string>{"web1", "web2", "web3"}));
 }
 
-TEST(LbTemplate, words_lines_and_explanations) {
-  const LbWords words{{"a", "1"}, {"none", ""}, {"list", "x\ny"}};
-  EXPECT_EQ(lb_fill("  @{a} @{a}\n?none   gone\n?a   here\n  [@{list}]\n", words, {}, "# @{}"),
-            "  1 1\n  here\n  [x\n  y]\n");
-  EXPECT_EQ(lb_fill("  new @@key\n  other @@nokey\n", words, {{"key", "old"}}, "<!-- @{} -->"),
-            "  <!-- old -->\n  new\n  other\n");
+TEST(Lb, the_prefix_is_guessed_from_common_layouts_and_the_guess_is_told) {
+  for (const auto& [path, uri] : {std::pair{"/srv/www/wp-content/uploads", "/wp-content/uploads/"},
+                                  {"/srv/web/sites/default/files/", "/sites/default/files/"},
+                                  {"/srv/shop/storage/app/public", "/storage/"},
+                                  {"/var/www/html/wiki/images", "/wiki/images/"},
+                                  {"/data/pictures", "/uploads/"}}) {
+    LbOptions o;
+    o.paths = {path};
+    EXPECT_THAT(text(o), HasSubstr(std::string("a.jpg as ") + uri + "a.jpg"));
+    o.uris = {"/given/"};
+    EXPECT_THAT(text(o), Not(HasSubstr("Assumed")));
+  }
+}
+
+TEST(Lb, a_skipped_section_leaves_no_blank_line) {
+  EXPECT_THAT(text({}), HasSubstr("    listen 80;\n    client_max_body_size 0;\n"));
 }
 
 }  // namespace

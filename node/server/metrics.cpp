@@ -1,0 +1,104 @@
+#include "node/server/metrics.h"
+
+#include <prometheus/text_serializer.h>
+
+#include "protocol/control/text.h"
+
+namespace syncline {
+namespace {
+
+using Families = std::vector<prometheus::MetricFamily>;
+using Labels = std::vector<prometheus::ClientMetric::Label>;
+constexpr auto kGauge = prometheus::MetricType::Gauge, kCounter = prometheus::MetricType::Counter;
+
+prometheus::ClientMetric sample(Labels labels, auto value) {
+  prometheus::ClientMetric metric;
+  metric.label = std::move(labels);
+  metric.counter.value = metric.gauge.value = static_cast<double>(value);
+  return metric;
+}
+
+// Two members can get the same name if two nodes admit at once. The id keeps their series apart.
+Labels labels_of(const PeerStatus& peer) {
+  return {{"peer", as_utf8(peer.name)}, {"id", to_hex(peer.id).substr(0, 16)}};
+}
+Labels labels_of(const FolderStatus& folder) { return {{"folder", as_utf8(folder.name)}}; }
+Labels labels_of(const FileRequests& requests) { return {{"result", requests.result}}; }
+
+// Adds a family with one sample for each item.
+void each(Families& out, const auto& items, const char* name, prometheus::MetricType type,
+          const char* help, auto value) {
+  out.push_back({name, help, type, {}});
+  for (const auto& item : items) out.back().metric.push_back(sample(labels_of(item), value(item)));
+}
+
+void add_node_metrics(Families& out, const StatusReply& s) {
+  const auto add = [&](const char* name, prometheus::MetricType type, const char* help, auto value,
+                       Labels labels = {}) {
+    out.push_back({name, help, type, {sample(std::move(labels), value)}});
+  };
+  add("syncline_info", kGauge, "Always 1; the labels say what runs here.", 1,
+      {{"node", as_utf8(s.node)}, {"version", as_utf8(s.version)}});
+  add("syncline_ready", kGauge, "1 when /readyz answers 200.", s.ready);
+  add("syncline_healthy", kGauge, "1 when /healthz answers 200.", s.healthy);
+  add("syncline_state", kGauge, "Always 1; the label says in which state the node is.", 1,
+      {{"state", std::string(state_name(s.state))}});
+  add("syncline_uptime_seconds", kGauge, "Since this process started.", s.uptime_seconds);
+  add("syncline_transfers", kGauge, "Large contents on their way here.", s.transfers.size());
+  add("syncline_problems", kGauge, "Things an administrator should look at.", s.totals.problems);
+  add("syncline_sent_bytes_total", kCounter, "UDP payload sent to all peers.", s.totals.sent_bytes);
+  add("syncline_received_bytes_total", kCounter, "UDP payload received from all peers.",
+      s.totals.received_bytes);
+}
+
+void add_peer_metrics(Families& out, const StatusReply& s) {
+  using P = const PeerStatus&;
+  each(out, s.peers, "syncline_peer_linked", kGauge, "1 while a link is up.",
+       [](P p) { return p.linked ? 1 : 0; });
+  each(out, s.peers, "syncline_peer_ready", kGauge, "1 when the peer says it has caught up.",
+       [](P p) { return p.ready ? 1 : 0; });
+  each(out, s.peers, "syncline_peer_behind_entries", kGauge,
+       "Log entries the peer is known to lack.", [](P p) { return p.behind; });
+  each(out, s.peers, "syncline_peer_rtt_seconds", kGauge, "Round-trip time of the link.",
+       [](P p) { return p.rtt_us / 1e6; });
+  each(out, s.peers, "syncline_peer_sent_bytes_total", kCounter, "UDP payload sent.",
+       [](P p) { return p.sent_bytes; });
+  each(out, s.peers, "syncline_peer_received_bytes_total", kCounter, "UDP payload received.",
+       [](P p) { return p.received_bytes; });
+}
+
+void add_folder_metrics(Families& out, const StatusReply& s) {
+  using F = const FolderStatus&;
+  each(out, s.folders, "syncline_folder_ok", kGauge, "0 while scanning, catching up or stopped.",
+       [](F f) { return f.state == FolderState::ok ? 1 : 0; });
+  each(out, s.folders, "syncline_folder_stopped", kGauge,
+       "1 when the node refuses to sync this folder.",
+       [](F f) { return f.state == FolderState::stopped ? 1 : 0; });
+  each(out, s.folders, "syncline_folder_files", kGauge, "Live files.", [](F f) { return f.files; });
+  each(out, s.folders, "syncline_folder_bytes", kGauge, "Bytes of live files.",
+       [](F f) { return f.bytes; });
+  each(out, s.folders, "syncline_folder_directories", kGauge, "Live directories.",
+       [](F f) { return f.directories; });
+  each(out, s.folders, "syncline_folder_pending", kGauge, "Versions known but not yet visible.",
+       [](F f) { return f.pending; });
+  each(out, s.folders, "syncline_folder_behind_seconds", kGauge,
+       "Age of the oldest pending version, not counting large transfers.",
+       [](F f) { return f.behind_seconds; });
+  each(out, s.folders, "syncline_folder_conflicts", kGauge, "Open conflicts.",
+       [](F f) { return f.conflicts; });
+}
+
+}  // namespace
+
+std::string metrics_text(const StatusReply& status, const std::vector<FileRequests>& requests) {
+  Families out;
+  add_node_metrics(out, status);
+  add_peer_metrics(out, status);
+  add_folder_metrics(out, status);
+  each(out, requests, "syncline_file_requests_total", kCounter,
+       "Requests of /v1/file and /v1/fetch, by result.",
+       [](const FileRequests& r) { return r.count; });
+  return prometheus::TextSerializer().Serialize(out);
+}
+
+}  // namespace syncline
