@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <dtl/dtl.hpp>
 #include <vector>
 
 #include "cli/diff.h"
@@ -10,7 +11,8 @@ namespace {
 
 using Lines = std::vector<std::string_view>;  // with their newlines
 
-constexpr int kMaxEdits = 2000;  // memory grows with the square: 16 MB
+// Counted in both texts, from the first change to the last. The time can grow with its square.
+constexpr std::size_t kMaxComparedLines = 40'000;
 constexpr std::size_t kContext = 3;
 
 Lines split(std::string_view text) {
@@ -28,52 +30,21 @@ enum class Op : std::uint8_t { keep, remove, add };
 // How to make `b` of `a`, in order.
 using Script = std::vector<Op>;
 
-// The furthest points reached on each diagonal, after each number of edits: diagonals are -d..d,
-// stored from 0.
-Script back_track(const std::vector<std::vector<int>>& trace, int x, int y) {
-  Script script;
-  for (int d = static_cast<int>(trace.size()) - 1; d > 0; --d) {
-    const auto& before = trace[static_cast<std::size_t>(d) - 1];
-    const auto reached = [&](int k) {
-      return k < -(d - 1) || k > d - 1 ? -1 : before[static_cast<std::size_t>(k + d - 1)];
-    };
-    const int k = x - y;
-    const bool down = k == -d || (k != d && reached(k - 1) < reached(k + 1));
-    const int from_k = down ? k + 1 : k - 1, from_x = reached(from_k), from_y = from_x - from_k;
-    for (; x > from_x && y > from_y; --x, --y) script.push_back(Op::keep);
-    script.push_back(down ? Op::add : Op::remove);
-    x = from_x, y = from_y;
-  }
-  for (; x > 0 && y > 0; --x, --y) script.push_back(Op::keep);
-  std::ranges::reverse(script);
-  return script;
-}
-
+// dtl finds the edits. Its own printer is not used: that numbers empty sides wrongly, and cannot
+// mark a missing last newline.
 Script compare(const Lines& a, const Lines& b) {
-  const int n = static_cast<int>(a.size()), m = static_cast<int>(b.size());
-  const auto same = [&](int x, int y) {
-    return a[static_cast<std::size_t>(x)] == b[static_cast<std::size_t>(y)];
-  };
-  std::vector<std::vector<int>> trace;
-  for (int d = 0; d <= std::min(n + m, kMaxEdits); ++d) {
-    std::vector<int> now(static_cast<std::size_t>(2 * d + 1), -1);
-    for (int k = -d; k <= d; k += 2) {
-      const auto before = [&](int j) {
-        return j < -(d - 1) || j > d - 1 ? -1 : trace.back()[static_cast<std::size_t>(j + d - 1)];
-      };
-      int x = d == 0                                                 ? 0
-              : k == -d || (k != d && before(k - 1) < before(k + 1)) ? before(k + 1)
-                                                                     : before(k - 1) + 1;
-      while (x < n && x - k < m && same(x, x - k)) ++x;
-      now[static_cast<std::size_t>(k + d)] = x;
-      if (x < n || x - k < m) continue;
-      trace.push_back(std::move(now));
-      return back_track(trace, n, m);
-    }
-    trace.push_back(std::move(now));
+  Script script;
+  if (a.size() + b.size() > kMaxComparedLines) {
+    script.assign(a.size(), Op::remove);
+    script.insert(script.end(), b.size(), Op::add);
+    return script;
   }
-  Script script(a.size(), Op::remove);
-  script.insert(script.end(), b.size(), Op::add);
+  dtl::Diff<std::string_view> diff(a, b, /*deletesFirst=*/true);
+  diff.compose();
+  for (const auto& [line, edit] : diff.getSes().getSequence())
+    script.push_back(edit.type == dtl::SES_COMMON ? Op::keep
+                     : edit.type == dtl::SES_ADD  ? Op::add
+                                                  : Op::remove);
   return script;
 }
 
