@@ -30,9 +30,9 @@ class Example:
 
     def __init__(self, file, folder, node_url):
         self.file, self.port = EXAMPLES / file, free_port()
-        command = {"upload.php": ["php", "-S", f"127.0.0.1:{self.port}", self.file],
-                   "upload.py": [sys.executable, "-B", self.file, str(self.port)],
-                   "upload.js": [shutil.which("nodejs") or "node", self.file, str(self.port)]}[file]
+        command = {".php": ["php", "-S", f"127.0.0.1:{self.port}", self.file],
+                   ".py": [sys.executable, "-B", self.file, str(self.port)],
+                   ".js": [shutil.which("nodejs") or "node", self.file, str(self.port)]}[self.file.suffix]
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                         env={**os.environ, "UPLOAD_FOLDER": str(folder), "SYNCLINE_URL": node_url},
                                         start_new_session=True, preexec_fn=die_with_parent)
@@ -53,9 +53,12 @@ class Example:
 
     def upload(self, name, data=BYTES):
         body, kind = form(name, data) if self.file.suffix == ".php" else (data, "application/octet-stream")
+        return self.post("/" if self.file.suffix == ".php" else f"/{name}", body, kind)
+
+    def post(self, target, body=b"", kind="application/octet-stream"):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=20)
         try:
-            connection.request("POST", "/" if self.file.suffix == ".php" else f"/{name}", body, {"Content-Type": kind})
+            connection.request("POST", target, body, {"Content-Type": kind})
             answer = connection.getresponse()
             answer.read()
             return answer.status
@@ -89,6 +92,24 @@ class Examples(e2e_case.ClusterTest):
                 self.answers_when_everybody_has_it(file)
                 self.keeps_the_file_whatever_the_node_says(file)
                 self.say(f"{file} does what its README says")
+
+    def test_chunks_sent_to_the_servers_in_turn_give_the_whole_file(self):
+        chunks, upload = [os.urandom(1 << 20) for _ in range(12)], "/?id=" + 32 * "a"
+        with contextlib.ExitStack() as stack:
+            servers = [stack.enter_context(Example("chunks.php", node.folder, f"http://127.0.0.1:{node.http_port}"))
+                       for node in self.farm.nodes]
+            join = f"{upload}&chunks={len(chunks)}&name=video.mp4"
+            for number, chunk in enumerate(chunks):
+                if number == len(chunks) - 1:
+                    self.assertEqual(409, servers[0].post(join), "a chunk is missing")
+                    self.assertFalse((self.farm.nodes[0].folder / "video.mp4").exists())
+                self.assertEqual(202, servers[number % 3].post(f"{upload}&chunk={number}", chunk))
+            self.assertEqual(201, servers[0].post(join))
+            self.assertEqual(400, servers[0].post("/?id=../x&chunk=0"))
+        self.wait_equal()
+        for node in self.farm.nodes:
+            self.assertTrue(b"".join(chunks) == (node.folder / "video.mp4").read_bytes(), node.name)
+            self.assertEqual(([], []), (os.listdir(node.folder / ".chunks"), node.conflicts()))
 
     def answers_when_everybody_has_it(self, file):
         first, *others = self.farm.nodes
