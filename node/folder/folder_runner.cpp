@@ -153,7 +153,7 @@ void FolderRunner::try_open() {
   // Not the one of before: the path may be another directory by now.
   if (watcher_) loop_.unwatch(watcher_->fd());
   watcher_.reset();
-  watch();
+  watch(*opened->fs);
   if (watcher_) opened->watch_ahead = watcher_->ahead();
   options_.slot->put(opened);
   remember_tree();
@@ -168,7 +168,7 @@ void FolderRunner::try_open() {
 // mounted in it any more.
 void FolderRunner::settle() {
   const auto folder = open();
-  if (folder && !watcher_ && stopped_.empty()) watch();
+  if (folder && !watcher_ && stopped_.empty()) watch(*folder->fs);
   const bool is_watching = watcher_ && !watcher_->settled();
   if (is_watching) drain_watcher();
   settles_soon_ = settling_ || is_watching || (folder && folder->folder->limbo_size() > 0);
@@ -266,7 +266,7 @@ void FolderRunner::look(const std::string& path, bool subtree) {
     scan_awaited_ |= path.empty();
     return request_scan(path, "");
   }
-  dispatch(forced(path), Why::noticed);
+  if (!intake_.is_deferred(path)) dispatch(forced(path), Why::noticed);
 }
 
 void FolderRunner::look_asked(const std::string& path) {
@@ -402,6 +402,8 @@ void FolderRunner::dispatch(Look look, Why why, std::function<void()> done) {
   const bool marks = options_.recovering();
   const bool is_moved = !look.moved_from.empty() && !look.force && !marks && !known.present();
   if (is_moved) known = known_at(look.moved_from);
+  // A scan or an earlier look may be about to find a write that `known` does not show yet.
+  look.only_attributes &= !marks && !scanning_ && !latest_looks_.contains(look.path);
   ++in_flight_;
   scan_in_flight_ += why == Why::scan;
   const std::string strand = look.path;
@@ -411,8 +413,9 @@ void FolderRunner::dispatch(Look look, Why why, std::function<void()> done) {
                 [&loop = loop_, alive = std::weak_ptr(self_), folder, look = std::move(look), known,
                  why, number, as_of, marks, is_moved, done = std::move(done)] {
                   Observation o =
-                      is_moved
-                          ? folder->folder->observe_moved(look.path, look.moved_from, known)
+                      is_moved ? folder->folder->observe_moved(look.path, look.moved_from, known)
+                      : look.only_attributes
+                          ? folder->folder->observe_attributes(look.path, known)
                           : folder->folder->observe(look.path, known, look.force, marks, look.file);
                   o.written = look.written;
                   const bool is_blind = may_be_half_written(*folder->fs, look, known, o);
@@ -445,6 +448,7 @@ void FolderRunner::dispatch(Look look, Why why, std::function<void()> done) {
 
 void FolderRunner::observed(const Look& look, Why why, Observation observation,
                             std::uint64_t as_of) {
+  if (look.force) intake_.was_read(look.path, observation.read_bytes, Clock::now());
   if (observation.state == Observation::State::busy) {
     intake_.again(look, Clock::now());
     if (why == Why::asked) cannot_say(look.path);

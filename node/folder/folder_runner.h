@@ -101,8 +101,9 @@ class FolderRunner {
   std::string watch_problem() const;
   // The same, where it is this machine's own changes that do.
   std::string blind() const;
-  // Something that was noticed should have been looked at a while ago: this machine is too busy.
-  bool overdue() const;
+  // For a drain: returns whether a noticed change should have been looked at a while ago, because
+  // this machine is too busy or the file keeps changing. Ends the back-off of such files.
+  bool overdue();
 
  private:
   using TimePoint = std::chrono::steady_clock::time_point;
@@ -124,7 +125,7 @@ class FolderRunner {
   void apply_rules();
   void leave_out(const std::vector<std::string>& directories);
   void take_in(const std::vector<std::string>& directories);
-  void watch();
+  void watch(FileSystem& fs);
   void drain_watcher();
   void take_events();
   void event(WatchEvent e);

@@ -18,11 +18,12 @@ constexpr std::chrono::seconds kOverdue{1};
 constexpr std::int64_t kAtRestNs = 10'000'000'000;  // who writes on has paused for less
 }  // namespace
 
-void FolderRunner::watch() {
+void FolderRunner::watch(FileSystem& fs) {
   auto watcher = open_watcher(options_.path);
   watch_begins_ = watcher.has_value();
   if (!watcher) return void(watch_error_ = watcher.error().message);
   watcher_ = std::move(*watcher);
+  fs.track_writes(watcher_->write_tracker());
   loop_.watch(watcher_->fd(), [this] { take_events(); });
   rests_ = false;
 }
@@ -81,7 +82,11 @@ void FolderRunner::do_without_leases() {
       options_.path, kAtRestNs / 1'000'000'000);
 }
 
-bool FolderRunner::overdue() const {
+bool FolderRunner::overdue() {
+  if (intake_.hurry(Clock::now())) {
+    alarm_.set(Clock::now());
+    return true;
+  }
   const auto due = intake_.next_deadline();
   return due && *due + kOverdue < Clock::now();
 }

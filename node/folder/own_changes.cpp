@@ -22,7 +22,9 @@ bool OwnChanges::puts_off(const Look& look) {
   std::optional<Look>& kept = it->second.look;
   const bool force = look.force || (kept && kept->force),
              written = look.written || (kept && kept->written);
+  const bool only_attributes = look.only_attributes && (!kept || kept->only_attributes);
   kept = look;
+  kept->only_attributes = only_attributes;
   kept->force = force, kept->written = written;
   return true;
 }

@@ -160,8 +160,11 @@ tl::unexpected<Error> interruption() { return fail(Error::Code::io, "the node st
 
 class PosixFile : public File {
  public:
-  PosixFile(Fd fd, std::string path, Interrupted interrupted)
-      : fd_(std::move(fd)), path_(std::move(path)), interrupted_(std::move(interrupted)) {}
+  PosixFile(Fd fd, std::string path, Interrupted interrupted, Tracking tracking)
+      : fd_(std::move(fd)),
+        writers_(fd_.get(), std::move(tracking)),
+        path_(std::move(path)),
+        interrupted_(std::move(interrupted)) {}
 
   void read_past_cache() override {
     if (::fcntl(fd_.get(), F_SETFL, O_DIRECT) == 0)
@@ -212,24 +215,12 @@ class PosixFile : public File {
   }
 
   std::optional<bool> open_for_writing() override {
-    const std::optional<bool> open = guard();
-    if (open == false) unguard();
-    return open;
+    const std::optional<bool> writer = writers_.guard(Purpose::read);
+    return writer == false ? writers_.written_since_guard() : writer;
   }
-
-  // A read lease is refused with EAGAIN while anybody has the file open for writing (mapped writers
-  // included). It wants the owner of the file or CAP_LEASE (EACCES), and a file system of this
-  // machine (NFS: EINVAL).
-  std::optional<bool> guard() override {
-    if (::fcntl(fd_.get(), F_SETLEASE, F_RDLCK) == 0) return false;
-    if (errno == EAGAIN) return true;
-    return std::nullopt;
-  }
-
-  // While a break is pending the kernel reports the type that the lease is to be reduced to
-  // (fcntl(2), F_GETLEASE).
-  bool guard_broken() override { return ::fcntl(fd_.get(), F_GETLEASE) != F_RDLCK; }
-  void unguard() override { ::fcntl(fd_.get(), F_SETLEASE, F_UNLCK); }
+  std::optional<bool> guard(Purpose purpose) override { return writers_.guard(purpose); }
+  bool written_since_guard() override { return writers_.written_since_guard(); }
+  bool guard_broken() override { return writers_.guard_broken(); }
 
   Status set_attributes(std::optional<std::uint32_t> mode,
                         std::optional<std::int64_t> mtime_ns) override {
@@ -238,7 +229,8 @@ class PosixFile : public File {
     }
     if (mtime_ns &&
         !(is_out_of_range(*mtime_ns) && stat().value_or(FileStat{}).print.mtime_ns == *mtime_ns)) {
-      const timespec times[2] = {{0, UTIME_OMIT}, to_timespec(*mtime_ns)};
+      // Sets atime as well: inotify reports a change of mtime alone as a write.
+      const timespec times[2] = {{0, UTIME_NOW}, to_timespec(*mtime_ns)};
       if (::futimens(fd_.get(), times) != 0) return os_error(errno, "set the time of", path_);
     }
     return {};
@@ -287,6 +279,7 @@ class PosixFile : public File {
     void operator()(char* bytes) const { std::free(bytes); }
   };
   Fd fd_;
+  WriterCheck writers_;
   std::string path_;
   std::unique_ptr<char, Free> direct_;
   Interrupted interrupted_;
@@ -314,8 +307,10 @@ Status copy_by_hand(int from, int to, off_t offset, std::string_view path,
 
 }  // namespace
 
-std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted) {
-  return std::make_unique<PosixFile>(std::move(fd), std::move(path), std::move(interrupted));
+std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted,
+                                Tracking tracking) {
+  return std::make_unique<PosixFile>(std::move(fd), std::move(path), std::move(interrupted),
+                                     std::move(tracking));
 }
 
 Status copy_content(int from, int to, std::string_view path, const std::atomic<bool>& interrupted) {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "storage/disk/file_system.h"
+#include "storage/disk/writer_check.h"
 
 struct dirent;
 struct stat;
@@ -50,7 +51,8 @@ bool is_out_of_range(std::int64_t ns);
 using Interrupted = std::shared_ptr<const std::atomic<bool>>;  // FileSystem::interrupt()
 
 // `path` is for messages only. The file closes `fd`.
-std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted);
+std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted,
+                                Tracking tracking = {});
 
 // Fills the empty file `to` with the bytes of `from`: shares the blocks, else copies in the kernel,
 // else by hand.

@@ -12,6 +12,8 @@
 
 namespace syncline {
 
+class WriteTracker;
+
 enum class FileType : std::uint8_t { file, directory, symlink, other };
 
 struct FileStat {
@@ -45,17 +47,21 @@ class File {
   virtual Status write_at(std::uint64_t offset, BytesView data) = 0;
   virtual Status truncate(std::uint64_t size) = 0;
   virtual Result<FileStat> stat() = 0;
-  // True while any process has this file open for writing (Linux: a read lease is refused); nullopt
-  // where it cannot be known.
+
+  // The next four functions ask about writers, without holding any back (writer_check.h). Call them
+  // only on a file from open(), while its FileSystem lives. They may wait up to 100 ms.
+  // Returns whether an application is writing the file; nullopt where that cannot be known.
   virtual std::optional<bool> open_for_writing() = 0;
-  // As open_for_writing(), and when that is false, no application gets this file open for writing
-  // until unguard() or the end of this object: its open() waits (Linux: the read lease is kept).
-  // Keep it for microseconds. Only on a file of open().
-  virtual std::optional<bool> guard() { return std::nullopt; }
-  // An application waits for the end of the guard, with this very file in its hand; it has written
-  // nothing yet.
+  // Like open_for_writing(), and starts to watch for writers. With Purpose::change it may miss a
+  // writer that has written nothing yet; guard_broken() finds that one.
+  enum class Purpose : std::uint8_t { read, change };
+  virtual std::optional<bool> guard(Purpose) { return std::nullopt; }
+  // Returns whether a write came after guard(). For a file that still has its name.
+  virtual bool written_since_guard() { return false; }
+  // Returns whether the file was written after guard(Purpose::change), or has a writer now. For a
+  // file that the caller has moved out of the applications' sight.
   virtual bool guard_broken() { return false; }
-  virtual void unguard() {}
+
   virtual Status set_attributes(std::optional<std::uint32_t> mode,
                                 std::optional<std::int64_t> mtime_ns) = 0;
   virtual Status set_owner(std::uint32_t uid, std::uint32_t gid) = 0;
@@ -134,6 +140,8 @@ class FileSystem {
   // The process ends: from now on whoever reads or copies a large file gets an error with the next
   // piece.
   virtual void interrupt() {}
+  // Files opened from now on ask `tracker` about their writers, for as long as it lives.
+  virtual void track_writes(std::weak_ptr<WriteTracker> /*tracker*/) {}
 
   // Linux stamps from the timer tick, 1 to 10 ms (CONFIG_HZ 1000 to 100); doubled for the clocks of
   // other systems.

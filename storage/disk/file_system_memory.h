@@ -69,8 +69,7 @@ class MemoryFileSystem : public FileSystem {
   void become(const MemoryTree& image);
 
   // What an application on this machine does: never counted, hooked, halted or failed. Files are
-  // written in place, as fopen(…, "w") does. While a guard holds the file, the write happens at its
-  // end (the kernel keeps the application in open()).
+  // written in place, as fopen(…, "w") does.
   class Writer {
    public:
     virtual ~Writer() = default;  // closes

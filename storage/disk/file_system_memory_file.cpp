@@ -75,7 +75,7 @@ std::optional<bool> MemoryFile::open_for_writing() {
   return state_->writers.contains(id_);
 }
 
-std::optional<bool> MemoryFile::guard() {
+std::optional<bool> MemoryFile::guard(Purpose) {
   if (!enter("guard")) return std::nullopt;
   const std::lock_guard lock(state_->mutex);
   if (!state_->can_lease) return std::nullopt;
@@ -92,11 +92,11 @@ bool MemoryFile::guard_broken() {
   return found != state_->guards.end() && found->second.broken;
 }
 
-void MemoryFile::unguard() {
-  if (!enter("unguard")) return;
+bool MemoryFile::written_since_guard() {
+  if (!enter("written_since_guard")) return true;
   const std::lock_guard lock(state_->mutex);
-  if (guarding_) state_->release_guard(id_);
-  guarding_ = false;
+  const auto found = state_->guards.find(id_);
+  return found != state_->guards.end() && found->second.broken;
 }
 
 Status MemoryFile::set_attributes(std::optional<std::uint32_t> mode,

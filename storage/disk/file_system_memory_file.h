@@ -16,9 +16,9 @@ class MemoryFile : public File {
   Status truncate(std::uint64_t size) override;
   Result<FileStat> stat() override;
   std::optional<bool> open_for_writing() override;
-  std::optional<bool> guard() override;
+  std::optional<bool> guard(Purpose) override;
+  bool written_since_guard() override;
   bool guard_broken() override;
-  void unguard() override;
   Status set_attributes(std::optional<std::uint32_t> mode,
                         std::optional<std::int64_t> mtime_ns) override;
   Status set_owner(std::uint32_t uid, std::uint32_t gid) override;

@@ -173,17 +173,11 @@ void MemoryFileSystem::State::write_end(Id id) {
 
 void MemoryFileSystem::State::release_guard(Id id) {
   const auto found = guards.find(id);
-  if (found == guards.end() || --found->second.holders > 0) return;
-  const std::vector<std::function<void()>> waiting = std::move(found->second.waiting);
-  guards.erase(found);
-  for (const auto& action : waiting) action();
+  if (found != guards.end() && --found->second.holders == 0) guards.erase(found);
 }
 
-void MemoryFileSystem::State::when_unguarded(Id id, std::function<void()> action) {
-  const auto found = guards.find(id);
-  if (found == guards.end()) return action();
-  found->second.broken = true;
-  found->second.waiting.push_back(std::move(action));
+void MemoryFileSystem::State::break_guard(Id id) {
+  if (const auto found = guards.find(id); found != guards.end()) found->second.broken = true;
 }
 
 void MemoryFileSystem::State::open_file(const void* file, Id id, bool writing) {
@@ -203,10 +197,7 @@ void MemoryFileSystem::State::close_file(const void* file) {
 
 void MemoryFileSystem::State::close_all() {
   while (!files.empty()) close_file(files.begin()->first);
-  while (!guards.empty()) {
-    guards.begin()->second.holders = 1;
-    release_guard(guards.begin()->first);
-  }
+  guards.clear();
 }
 
 }  // namespace syncline

@@ -16,11 +16,10 @@ struct MemoryFileSystem::State {
     std::string name;
     std::optional<Id> id;  // what is there
   };
-  // A read lease and the applications that wait for its end.
+  // The files that watch one inode for writers (File::guard).
   struct Guard {
     unsigned holders = 0;
     bool broken = false;
-    std::vector<std::function<void()>> waiting;
   };
 
   explicit State(ClockNs clock);
@@ -47,7 +46,7 @@ struct MemoryFileSystem::State {
   void write_begin(Id id);
   void write_end(Id id);
   void release_guard(Id id);
-  void when_unguarded(Id id, std::function<void()> action);  // now, or at the end of the guard
+  void break_guard(Id id);
   void open_file(const void* file, Id id, bool writing);
   void close_file(const void* file);
   void close_all();  // the end of the process

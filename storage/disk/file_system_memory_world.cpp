@@ -163,32 +163,28 @@ void MemoryFileSystem::become(const MemoryTree& image) {
       [state = state_.get()](std::uint64_t number) { state->free_numbers.push_back(number); });
 }
 
-// Between open and close it counts as a writer. What it writes while a guard holds it back waits in
-// line.
+// Between open and close it counts as a writer.
 class MemoryWriter : public MemoryFileSystem::Writer {
  public:
   MemoryWriter(std::shared_ptr<MemoryFileSystem::State> state, MemoryTree::Id id, bool truncate)
       : state_(std::move(state)), id_(id), boot_(state_->boots) {
     state_->live.pin(id_);
-    state_->when_unguarded(id_, [state = state_, id, truncate] {
-      state->write_begin(id);
-      if (truncate)
-        state->commit(0,
-                      [id, now = state->stamp()](MemoryTree& tree) { tree.truncate(id, 0, now); });
-    });
+    state_->break_guard(id);
+    state_->write_begin(id);
+    if (truncate)
+      state_->commit(0,
+                     [id, now = state_->stamp()](MemoryTree& tree) { tree.truncate(id, 0, now); });
   }
   ~MemoryWriter() override { close(); }
 
   void append(std::string bytes) override {
     const std::lock_guard lock(state_->mutex);
     if (boot_ != state_->boots) return;  // it died in the crash
-    state_->when_unguarded(
-        id_, [state = state_, id = id_, bytes = std::make_shared<std::string>(std::move(bytes))] {
-          const std::uint64_t end = state->live.find(id)->bytes->size();
-          state->commit(id, [id, bytes, at = end, now = state->stamp()](MemoryTree& tree) {
-            tree.write(id, at, bytes, now);
-          });
-        });
+    const auto shared = std::make_shared<std::string>(std::move(bytes));
+    const std::uint64_t end = state_->live.find(id_)->bytes->size();
+    state_->commit(id_, [id = id_, shared, end, now = state_->stamp()](MemoryTree& tree) {
+      tree.write(id, end, shared, now);
+    });
   }
 
   std::uint32_t mode() const override {
@@ -199,10 +195,8 @@ class MemoryWriter : public MemoryFileSystem::Writer {
   void close() override {
     const std::lock_guard lock(state_->mutex);
     if (std::exchange(closed_, true) || boot_ != state_->boots) return;
-    state_->when_unguarded(id_, [state = state_, id = id_] {
-      state->write_end(id);
-      state->live.unpin(id);
-    });
+    state_->write_end(id_);
+    state_->live.unpin(id_);
   }
 
  private:

@@ -12,6 +12,7 @@
 #include <atomic>
 #include <cerrno>
 #include <csignal>
+#include <mutex>
 
 #include "protocol/limits.h"
 #include "protocol/record.h"
@@ -66,6 +67,10 @@ class PosixFileSystem : public FileSystem {
   Result<std::uint64_t> free_bytes() override;
   Status check_root() override;
   void interrupt() override { *interrupted_ = true; }
+  void track_writes(std::weak_ptr<WriteTracker> tracker) override {
+    const std::lock_guard lock(mutex_);
+    tracker_ = std::move(tracker);
+  }
   std::int64_t now_ns() override;
   bool can_set_owner() const override { return privileged_; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
@@ -76,6 +81,7 @@ class PosixFileSystem : public FileSystem {
                                            int more_flags);
   Result<Place> place(std::string_view path) { return paths_.place(path); }
   Result<Fd> open_for_reading(std::string_view path);
+  posix::Tracking tracking(std::string_view path);
   bool is_site_file(const struct stat& file) const;
   Result<Fd> open_directory_or_symlink(const Place& at, std::string_view path, int flags,
                                        struct stat& raw);
@@ -89,6 +95,8 @@ class PosixFileSystem : public FileSystem {
       std::make_shared<std::atomic<bool>>(false);
   const bool privileged_ = ::geteuid() == 0;
   const bool restricts_hard_links_ = read_protected_hardlinks();
+  std::mutex mutex_;  // Protects tracker_.
+  std::weak_ptr<WriteTracker> tracker_;
 };
 
 Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw,
@@ -181,10 +189,20 @@ Result<Fd> PosixFileSystem::open_for_reading(std::string_view path) {
   return fail(Error::Code::busy, fmt::format("'{}' changed while it was opened", path));
 }
 
+posix::Tracking PosixFileSystem::tracking(std::string_view path) {
+  if (is_own_path(path)) return {};
+  auto find_name = [this, file = std::string(path)] {
+    const auto parent = stat(parent_path(file));
+    return WriteTracker::Name{parent ? parent->print.inode : 0, file.substr(file.rfind('/') + 1)};
+  };
+  const std::lock_guard lock(mutex_);
+  return {tracker_.lock(), std::move(find_name)};
+}
+
 Result<std::unique_ptr<File>> PosixFileSystem::open(std::string_view path) {
   auto fd = open_for_reading(path);
   if (!fd) return tl::unexpected(fd.error());
-  return posix::make_file(*std::move(fd), std::string(path), interrupted_);
+  return posix::make_file(*std::move(fd), std::string(path), interrupted_, tracking(path));
 }
 
 Result<std::unique_ptr<File>> PosixFileSystem::open_write(std::string_view path, std::uint32_t mode,

@@ -189,10 +189,10 @@ bool Applier::look(Current& current) {
   return true;
 }
 
-// From here on until the guard ends no application gets the file open for writing.
+// Refuses a file that is being written, and watches for writers from here on.
 bool Applier::guard(Current& current) {
   if (!current.file) return true;
-  const auto writer = current.file->guard();
+  const auto writer = current.file->guard(File::Purpose::change);
   if (writer == true) return set(Outcome::busy, "open for writing"), false;
   current.guarded = writer == false;
   const auto stat = current.file->stat();
@@ -290,9 +290,10 @@ void Applier::change_file_attributes() {
   const auto after = current.file->stat();
   set(Outcome::applied);
   out_.disk = {r_.content, after ? after->print : current.stat.print};
-  // Without the guard a write just before would be hidden by the new mtime; and content that was
-  // never certain is not now.
-  if (!current.guarded || r_.expect.print.racy() || !after || !is_as_set(*after, r_.content) ||
+  // The new mtime hides a write that came just before it. Then the next look must read the file.
+  const bool may_be_written = !current.guarded || current.file->written_since_guard();
+  if (may_be_written) out_.disk.print.size = r_.content.size;
+  if (may_be_written || r_.expect.print.racy() || !after || !is_as_set(*after, r_.content) ||
       hides_a_write(after->print))
     out_.disk.print.ctime_ns = 0;
 }

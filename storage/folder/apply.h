@@ -14,12 +14,11 @@ namespace syncline {
 //
 // What may happen between the steps for a file that is replaced (`O` old, `N` new, at `S` in
 // staging):
-//   open O, compare, build N, [guard O, compare again, exchange S and P, look at S, ask the guard,
-//   release it], dispose of S
+//   open O, compare, build N, [guard O, compare again, exchange S and P, look at S, ask the
+//   guard], dispose of S
 //  - a write to O before the guard changes its fingerprint: `changed`. Held open for writing:
 //  `busy`.
-//  - a writer that comes during [...] waits in open() with O in its hand: exchanged back, `busy`,
-//  then it goes on.
+//  - a writer that comes during [...], or has written nothing yet: exchanged back, `busy`.
 //  - another file renamed over P before the exchange: it comes out at S with another inode: kept,
 //  `displaced`.
 //  - after the exchange P is N: a write there is a change of the new version, which the caller's
@@ -120,8 +119,8 @@ class Applier {
   void swap_by_link(Built& built, Current& current);
   void swap_by_steps(Built& built, Current& current);
   void take_out(Current& current);
-  bool came_as_expected(const std::string& at, const Current& current, FileStat& came);
-  bool waits_for(const Current& current, const FileStat& came);
+  bool came_as_expected(const std::string& at, FileStat& came);
+  bool has_writer(const Current& current, const FileStat& came);
   void give_up(const std::string& aside, Built& built, Outcome outcome);
 
   // What to do with what came out at `at`; `built` is what took its place, null for a deletion.

@@ -167,7 +167,7 @@ bool Applier::finish_other(Built& built, const std::optional<Folder::Impl::Owner
 
 // It did not become visible.
 void Applier::discard(Built& built) {
-  if (built.was_taken) give_back(built);  // before anybody who waits for it gets it
+  if (built.was_taken) give_back(built);
   built.file.reset();
   if (built.at.empty()) return;
   if (built.was_staged) {

@@ -41,6 +41,7 @@ struct Observation {
   bool marks = false;  // the mark was asked for, and this file system keeps such: without one it
                        // was no apply that made this
   std::optional<VersionMark> mark;  // of a file or directory that is not `unchanged`
+  std::uint64_t read_bytes = 0;     // The size of the file, if the look began to read it.
 };
 
 struct KnownFile {  // as it was when it was looked at
@@ -170,6 +171,10 @@ class Folder {
   std::optional<Observation> observe_new(std::string_view path);
   // The directory at `path`, for no more than a stat; nullopt: there is none.
   std::optional<Observation> observe_directory(std::string_view path);
+
+  // Like observe(), for a caller who knows that nobody wrote to the file since `known`. Keeps the
+  // known hash, without reading, if inode, size and mtime are the same.
+  Observation observe_attributes(std::string_view path, const DiskState& known);
 
   // Looks at what a rename has brought to `path` from `from`, where `known` was: it is not read if
   // it still is that file.

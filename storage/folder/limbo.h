@@ -12,13 +12,10 @@ namespace syncline {
 //
 // A replaced file comes here after the look that follows the exchange. Which late writes could
 // there be?
-//  1. An application had it open for writing before: the read lease was refused, so nothing was
-//  exchanged (busy).
-//  2. One comes to open it between lease and exchange: it waits in open(); the apply exchanges back
-//  and says busy.
-//  3. One had found the inode by its name before the exchange and reaches the lease check of its
-//  open() after the lease was given
-//     back: microseconds. Its writes land here. So does everything where the system gives no lease.
+//  1. An application was writing it before: File::guard() said so, and nothing was exchanged.
+//  2. One had it open at the exchange: File::guard_broken() said so, and it was exchanged back.
+//  3. One was in the middle of its open(), or had just reopened a hot file (writer_check.h). Its
+//     writes land here. So does everything where the system gives no lease.
 // For 3 the file is looked at again after kAgeNs, where leases tell nothing after kBlindAgeNs;
 // while it is open for writing it stays. The window that remains: no lease, and a writer that
 // opened before the exchange and writes for the first time more than kBlindAgeNs later; or an

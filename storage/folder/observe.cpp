@@ -28,6 +28,7 @@ class Observer {
   Observation look(const DiskState& known, bool force, bool is_file);
   std::optional<Observation> look_at_new();
   std::optional<Observation> look_at_directory();
+  Observation look_at_attributes(const DiskState& known);
 
  private:
   void look_at_file(File& file);
@@ -142,6 +143,18 @@ std::optional<Observation> Observer::look_at_directory() {
   return std::move(out_);
 }
 
+Observation Observer::look_at_attributes(const DiskState& known) {
+  now_ns_ = fs_.now_ns();
+  const auto stat = fs_.stat(out_.path);
+  const bool same_bytes =
+      stat && stat->type == FileType::file && stat->print.inode == known.print.inode &&
+      stat->print.size == known.print.size && stat->print.mtime_ns == known.print.mtime_ns;
+  if (!same_bytes || shows(*stat, known)) return look(known, false, false);
+  take(Kind::file, *stat);
+  out_.disk.content.hash = known.content.hash;
+  return std::move(out_);
+}
+
 void Observer::look_at_symlink(const FileStat& stat) {
   auto target = fs_.read_link(out_.path);
   const auto after = fs_.stat(out_.path);
@@ -161,35 +174,32 @@ void Observer::look_at_symlink(const FileStat& stat) {
   }
 }
 
-// A small file is read under the guard: nobody can write meanwhile, so nothing needs to be asked
-// afterwards. A large one is guarded only until its stamps are old enough to show every later
-// write.
+// Writers are not held back, so what was read counts only if no write came in the meantime.
 void Observer::look_at_file(File& file) {
-  const std::optional<bool> writer = planted(Fault::half_written_published) ? false : file.guard();
+  const std::optional<bool> writer =
+      planted(Fault::half_written_published) ? false : file.guard(File::Purpose::read);
   if (writer == true) return void(busy("open for writing"));
   const auto stat = file.stat();
   if (!stat) return void(refuse(stat.error()));
   if (stat->type != FileType::file) return void(busy("changed while it was looked at"));
   if (stat->print.size > size_max_) return void(busy("too large to be read in passing"));
-  bool guarded = writer == false;
-  const auto between = [&]() -> Status {
-    if (guarded && file.guard_broken())
-      return fail(Error::Code::busy, "an application opened it for writing");
-    if (!guarded || is_racy(*stat, fs_.now_ns())) return {};
-    file.unguard();
-    guarded = false;
-    now_ns_ = fs_.now_ns();
+  const auto check_unwritten = [&]() -> Status {
+    if (!writer.has_value()) return {};
+    const std::int64_t asked_ns = fs_.now_ns();
+    if (file.written_since_guard()) return fail(Error::Code::busy, "changed while it was read");
+    now_ns_ = asked_ns;
     return {};
   };
-  auto hashed = hash_file(file, stat->print.size, key_, between);
+  out_.read_bytes = stat->print.size;
+  auto hashed = hash_file(file, stat->print.size, key_, check_unwritten);
   if (!hashed) return void(refuse(hashed.error()));
-  if (!guarded) {
-    const auto after = file.stat();
-    if (!after) return void(refuse(after.error()));
-    if (after->print != stat->print || file.open_for_writing().value_or(false)) {
-      return void(busy("changed while it was read"));
-    }
-  }
+  if (const Status unwritten = check_unwritten(); !unwritten)
+    return void(refuse(unwritten.error()));
+  auto after = file.stat();
+  if (!after) return void(refuse(after.error()));
+  // A chmod or a rename often follows the close. It changes ctime, but spoils no bytes.
+  if (writer.has_value()) after->print.ctime_ns = stat->print.ctime_ns;
+  if (after->print != stat->print) return void(busy("changed while it was read"));
   take(Kind::file, *stat);
   out_.unguarded = !writer;
   out_.disk.content.hash = hashed->hash;
@@ -244,6 +254,13 @@ Observation Folder::observe(std::string_view path, const DiskState& known, bool 
     return out;
   }
   return Observer(impl_->fs, impl_->key, path, marks && impl_->marks).look(known, force, is_file);
+}
+
+Observation Folder::observe_attributes(std::string_view path, const DiskState& known) {
+  const bool may_be_torn = known.print.ctime_ns < 0;  // By a loss of power; see Fingerprint.
+  if (known.content.kind != Kind::file || may_be_torn || !Impl::is_ours_to_touch(path))
+    return observe(path, known);
+  return Observer(impl_->fs, impl_->key, path, false).look_at_attributes(known);
 }
 
 Observation Folder::observe_moved(std::string_view path, const std::string& from,

@@ -22,7 +22,7 @@ std::string Applier::swap_name(std::uint64_t new_inode) {
 
 // Looks at what came out. False when it is not the expected old version, or when that cannot be
 // told (FileType::other: not even what it is).
-bool Applier::came_as_expected(const std::string& at, const Current& current, FileStat& came) {
+bool Applier::came_as_expected(const std::string& at, FileStat& came) {
   const auto stat = f_.fs.stat(at);
   came = stat ? *stat : FileStat{};
   if (planted(Fault::not_looked_again)) return true;
@@ -36,16 +36,15 @@ bool Applier::came_as_expected(const std::string& at, const Current& current, Fi
   // Size and mtime tell nothing where a second write within one tick of the clock could have left
   // them as they were.
   const bool young = std::abs(f_.fs.now_ns() - came.print.mtime_ns) < f_.fs.stamp_tick_ns();
-  if (!r_.expect.print.racy() && (current.guarded || !young)) return true;
+  if (!r_.expect.print.racy() && !young) return true;
   const auto file = f_.fs.open(at);
   if (!file) return false;
   const auto hashed = hash_file(**file, came.print.size, f_.key);
   return hashed && hashed->hash == r_.expect.content.hash;
 }
 
-// An application that wants to write is held in open(), and it is the old version that it has in
-// its hand.
-bool Applier::waits_for(const Current& current, const FileStat& came) {
+// Returns whether an application has opened the old version for writing since guard().
+bool Applier::has_writer(const Current& current, const FileStat& came) {
   return current.guarded && current.file->guard_broken() &&
          came.print.inode == current.stat.print.inode;
 }
@@ -73,8 +72,8 @@ void Applier::swap_in(Built& built, Current& current) {
     return discard(built);
   }
   FileStat came;
-  const bool expected = came_as_expected(at, current, came);
-  if (waits_for(current, came) && exchange_back(at, built))
+  const bool expected = came_as_expected(at, came);
+  if (has_writer(current, came) && exchange_back(at, built))
     return set(Outcome::busy, "an application opened it for writing");
   settle_new(built);
   dispose(at, came, expected, current, &built);
@@ -92,7 +91,7 @@ void Applier::swap_by_link(Built& built, Current& current) {
   const auto second = f_.fs.stat(aside);
   if (!second || !is_as_expected(*second, r_.expect, true))
     return give_up(aside, built, Outcome::changed);
-  if (waits_for(current, *second)) return give_up(aside, built, Outcome::busy);
+  if (has_writer(current, *second)) return give_up(aside, built, Outcome::busy);
   const auto visible = f_.fs.stat(r_.path);
   if (!visible || visible->print.inode != second->print.inode)
     return give_up(aside, built, Outcome::changed);
@@ -101,7 +100,7 @@ void Applier::swap_by_link(Built& built, Current& current) {
     return fail_with(replaced.error());
   }
   FileStat came;
-  const bool expected = came_as_expected(aside, current, came);
+  const bool expected = came_as_expected(aside, came);
   if (came.type == FileType::other)
     came = *second;  // it cannot be put back; what it is was seen before
   settle_new(built);
@@ -127,10 +126,10 @@ void Applier::swap_by_steps(Built& built, Current& current) {
     return discard(built);
   }
   FileStat came;
-  const bool expected = came_as_expected(aside, current, came);
-  const bool waits = waits_for(current, came);
-  if ((!expected || waits) && put_back(aside, nullptr)) {
-    set(waits ? Outcome::busy : Outcome::changed);
+  const bool expected = came_as_expected(aside, came);
+  const bool in_use = has_writer(current, came);
+  if ((!expected || in_use) && put_back(aside, nullptr)) {
+    set(in_use ? Outcome::busy : Outcome::changed);
     return discard(built);
   }
   if (came.type == FileType::directory) {
@@ -162,8 +161,8 @@ void Applier::take_out(Current& current) {
     return fail_with(moved.error());
   }
   FileStat came;
-  const bool expected = came_as_expected(at, current, came);
-  if (waits_for(current, came) && put_back(at, nullptr))
+  const bool expected = came_as_expected(at, came);
+  if (has_writer(current, came) && put_back(at, nullptr))
     return set(Outcome::busy, "an application opened it for writing");
   set(Outcome::applied);
   dispose(at, came, expected, current, nullptr);
@@ -187,7 +186,8 @@ bool Applier::exchange_back(const std::string& at, Built& built) {
     const bool untouched = stat->print.inode == built.print.inode &&
                            stat->print.size == built.print.size &&
                            stat->print.mtime_ns == built.print.mtime_ns;
-    if (untouched && built.was_staged) {
+    const auto file = untouched && built.was_staged ? f_.fs.open(at).value_or(nullptr) : nullptr;
+    if (file && !file->open_for_writing().value_or(false)) {
       f_.fs.replace(at, names::part(r_.content.hash));  // to be verified again before it is used
     } else {
       // It was visible: by its old name a start after a kill would take it for a file that nobody

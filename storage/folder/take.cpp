@@ -15,7 +15,7 @@ bool Applier::take_file(Built& built) {
   if (f_.fs.stat(r_.path)) return set(Outcome::changed), false;  // it would only go to and fro
   set(Outcome::no_content);
   auto opened = f_.fs.open(r_.from);
-  if (!opened || (*opened)->guard() != false) return false;
+  if (!opened || (*opened)->guard(File::Purpose::change) != false) return false;
   const auto stat = (*opened)->stat();
   const bool known =
       stat && !r_.from_known.print.racy() && is_as_expected(*stat, r_.from_known, false);
@@ -40,7 +40,7 @@ void Applier::give_back(Built& built) {
 
 // Renamed to and fro it has another ctime, and would have to be read to be known again.
 void Applier::note_given_back(const Built& built) {
-  if (built.file) return;  // an application may have been waiting for it
+  if (built.file) return;  // an application may have written to it
   const auto now = f_.fs.stat(r_.from);
   Fingerprint as_built = built.print;
   if (!now || now->print.ctime_ns == now->print.mtime_ns) return;

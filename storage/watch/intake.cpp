@@ -37,6 +37,7 @@ Intake::Intake(IntakeDelays delays, std::size_t paths_max)
 void Intake::clear() {
   entries_.clear();
   schedule_.clear();
+  deferred_.clear();
   collapsed_.reset();
 }
 
@@ -60,6 +61,7 @@ Look* Intake::schedule(const std::string& path, TimePoint due) {
   Entry& entry = item.second;
   if (entry.order == 0 || due < entry.due) reschedule(item, due);
   entry.lazy_since.reset();
+  entry.look.only_attributes = false;
   if (entries_.size() <= paths_max_) return &entry.look;
   collapse();
   return nullptr;
@@ -91,6 +93,7 @@ Look* Intake::schedule_quiet(const std::string& path, TimePoint now) {
     return look;
   }
   Entry& entry = found->second;  // if not lazy, it is due sooner for a better reason
+  entry.look.only_attributes = false;
   if (entry.lazy_since)
     reschedule(*found, std::min(now + delays_.quiet, *entry.lazy_since + delays_.quiet_max));
   return &entry.look;
@@ -136,18 +139,70 @@ void Intake::on_moved(const WatchEvent& event, TimePoint now) {
   touch_parent(event.from, now);
 }
 
+IntakeDelays::Duration Intake::unclosed_delay() const {
+  return lease_known_ ? delays_.created : delays_.created_without_lease;
+}
+
+// Puts off the look at a large file that keeps changing. Returns false for any other event.
+bool Intake::defer(const WatchEvent& event, TimePoint now) {
+  using Kind = WatchEvent::Kind;
+  if (event.kind == Kind::attributes) return is_deferred(event.path);
+  if (event.kind != Kind::closed_write && event.kind != Kind::modified) {
+    for (const std::string* path : {&event.path, &event.from}) {
+      backoff_.forget(*path);
+      deferred_.erase(*path);
+    }
+    return false;
+  }
+  const TimePoint due = backoff_.was_written(event.path, now);
+  Look* look = due > now && now >= hurried_until_ ? schedule(event.path, due) : nullptr;
+  if (look == nullptr) return false;
+  reschedule(*entries_.find(event.path), due);
+  deferred_.insert(event.path);
+  look->force = true;
+  look->written = event.kind == Kind::closed_write;
+  return true;
+}
+
+void Intake::was_read(const std::string& path, std::uint64_t bytes, TimePoint now) {
+  backoff_.was_read(path, bytes, now);
+  hurried_.erase(path);
+}
+
+bool Intake::hurry(TimePoint now) {
+  if (now >= hurried_until_) {
+    hurried_until_ = now + std::chrono::minutes(1);
+    hurried_ = std::exchange(deferred_, {});
+    for (const std::string& path : hurried_) reschedule(*entries_.find(path), now);
+  }
+  return !hurried_.empty();
+}
+
+// Usually a close follows and makes the look due. A look that waits already keeps its time, so that
+// a long write does not undo the back-off of again().
+void Intake::on_modified(const WatchEvent& event, TimePoint now) {
+  const auto waiting = entries_.find(event.path);
+  Look* look = waiting != entries_.end() ? &waiting->second.look
+                                         : schedule(event.path, now + unclosed_delay());
+  if (look == nullptr) return;
+  look->force = true;
+  look->only_attributes = false;
+}
+
 // One name came, went or was written.
 void Intake::on_entry(const WatchEvent& event, TimePoint now) {
   using Kind = WatchEvent::Kind;
   TimePoint due = now;
-  if (event.kind == Kind::created && !event.directory) {
-    due += lease_known_ ? delays_.created : delays_.created_without_lease;
-  }
+  if (event.kind == Kind::created && !event.directory) due += unclosed_delay();
   if (event.kind == Kind::attributes) due += delays_.attributes;
+  bool only_attributes = event.writes_reported;
+  if (only_attributes && entries_.contains(event.path))
+    only_attributes = entries_.at(event.path).look.only_attributes;
   const bool waits = !event.directory && event.kind != Kind::vanished && is_temporary(event.path);
   if (Look* look = waits ? schedule_quiet(event.path, now) : schedule(event.path, due)) {
     look->directory = event.directory;
     look->file = event.file;
+    look->only_attributes = only_attributes;
     look->written = look->written || event.kind == Kind::closed_write;
     look->whole = look->whole || (event.kind == Kind::arrived &&
                                   !event.file);  // a listing may find one that is being written
@@ -161,7 +216,10 @@ void Intake::on_entry(const WatchEvent& event, TimePoint now) {
 }
 
 void Intake::on_event(const WatchEvent& event, TimePoint now) {
+  if (defer(event, now)) return;
   switch (event.kind) {
+    case WatchEvent::Kind::modified:
+      return on_modified(event, now);
     case WatchEvent::Kind::root_lost:
       clear();
       return;
@@ -185,7 +243,9 @@ void Intake::again(const Look& look, TimePoint now) {
   auto delay = delays_.busy_first;
   for (std::uint32_t i = 0; i < look.attempts && delay < delays_.busy_max; ++i) delay *= 2;
   const bool fresh = !entries_.contains(look.path);
-  Look* waiting = schedule(look.path, now + std::min(delay, delays_.busy_max));
+  Look* waiting = is_deferred(look.path)
+                      ? &entries_.at(look.path).look
+                      : schedule(look.path, now + std::min(delay, delays_.busy_max));
   if (waiting == nullptr) return;
   waiting->force = waiting->force || look.force;
   waiting->written = waiting->written || look.written;
@@ -205,6 +265,7 @@ std::vector<Look> Intake::take(TimePoint now, std::size_t max) {
     look.path = item->first;
     if (collapsed_ && *collapsed_ == look.path) collapsed_.reset();
     entries_.erase(item);
+    deferred_.erase(look.path);
     out.push_back(std::move(look));
   }
   return out;

@@ -11,6 +11,7 @@
 
 #include "protocol/limits.h"
 #include "storage/watch/look.h"
+#include "storage/watch/read_backoff.h"
 #include "storage/watch/watcher.h"
 
 namespace syncline {
@@ -46,6 +47,13 @@ class Intake {
   // `look` found the file busy: it comes back after a back-off, or on its next event if that is
   // earlier.
   void again(const Look& look, TimePoint now);
+  // Reports Observation::read_bytes of a forced look. Large files that keep changing are deferred.
+  void was_read(const std::string& path, std::uint64_t bytes, TimePoint now);
+  // Returns whether a forced look at `path` is waiting for its ReadBackoff.
+  bool is_deferred(const std::string& path) const { return deferred_.contains(path); }
+  // Makes all deferred looks due and defers none for a minute, for a drain. Returns true until
+  // was_read() has reported each of them, or the minute is over.
+  bool hurry(TimePoint now);
   // What is due at `now`, oldest first, at most `max`.
   std::vector<Look> take(TimePoint now, std::size_t max);
   // When take() will have something; in the past if it has now; nullopt if nothing waits.
@@ -80,6 +88,9 @@ class Intake {
   void touch_parent(const std::string& path, TimePoint now);
   void on_moved(const WatchEvent& event, TimePoint now);
   void on_entry(const WatchEvent& event, TimePoint now);
+  bool defer(const WatchEvent& event, TimePoint now);
+  void on_modified(const WatchEvent& event, TimePoint now);
+  IntakeDelays::Duration unclosed_delay() const;
   bool covered(std::string_view path) const;
   void collapse();
 
@@ -89,6 +100,10 @@ class Intake {
   std::uint64_t last_order_ = 0;
   Entries entries_;
   std::set<Slot> schedule_;
+  ReadBackoff backoff_;
+  std::set<std::string> deferred_;  // keys of entries_
+  std::set<std::string> hurried_;   // deferred when hurry() came, and not read yet
+  TimePoint hurried_until_{};
   std::optional<std::string> collapsed_;  // the waiting look that stands for everything below it
 };
 

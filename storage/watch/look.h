@@ -12,7 +12,8 @@ struct Look {
   bool force = false;    // hash it even if the fingerprint is equal (kernel clock ticks are coarse)
   bool written = false;  // an application has closed it after writing
   bool whole = false;    // it has come here by a rename, complete
-  bool directory = false;  // a hint only: when last seen it was a directory
+  bool only_attributes = false;  // the watcher saw no write: Folder::observe_attributes() will do
+  bool directory = false;        // a hint only: when last seen it was a directory
   bool file = false;  // the same of a regular file: it may be opened without being asked what it is
   bool missing = false;    // a scan did not find it, and the index had it then
   bool leads = false;      // a renamed directory: to be told of before what is in it

@@ -9,6 +9,8 @@
 
 namespace syncline {
 
+class WriteTracker;
+
 // Something that happened in a watched folder. Paths are relative to its root, '/'-separated, "" =
 // the root. They are where the thing was when it happened; a later rename of a parent directory
 // follows as an event of its own.
@@ -19,6 +21,7 @@ struct WatchEvent {
     arrived,  // complete already: moved in from outside, or found inside a directory that is new to
               // the watcher. A directory is watched from then on: what somebody saw below it before
               // may have gone without an event, and is to be looked at again
+    modified,      // written or truncated; no closed_write follows a truncate() by name
     closed_write,  // a file that was open for writing was closed
     attributes,    // mode, times, owner
     vanished,      // deleted or moved out
@@ -34,7 +37,8 @@ struct WatchEvent {
   bool subtree = false;  // no events tell what this meant for the paths below (a directory moved,
                          // or moved out)
   std::string reason;
-  bool file = false;  // a regular one, as far as that was seen
+  bool file = false;             // a regular one, as far as that was seen
+  bool writes_reported = false;  // of `attributes`: a write would have had an event of its own
 };
 
 struct WatchHealth {
@@ -81,6 +85,8 @@ class Watcher {
   // speaks only of what is new.
   virtual void refresh() = 0;
   virtual std::shared_ptr<WatchAhead> ahead() const = 0;
+  // For FileSystem::track_writes(). Empty where other machines may write without events.
+  virtual std::weak_ptr<WriteTracker> write_tracker() const { return {}; }
 };
 
 // `root` must be an existing directory; it is held open. Error::full: the system's limits allow not

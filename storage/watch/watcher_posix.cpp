@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "protocol/limits.h"
+#include "storage/watch/tracking_inotify.h"
 #include "storage/watch/watcher_directories.h"
 #include "storage/watch/watcher_inotify.h"
 
@@ -40,7 +41,7 @@ class Inotify final : public InotifyCalls {
   // fs/notify/inotify/inotify_user.c).
   int add(int directory_fd, bool is_root) override {
     std::uint32_t mask = IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO |
-                         IN_ATTRIB | IN_ONLYDIR | IN_EXCL_UNLINK | IN_MASK_ADD;
+                         IN_MODIFY | IN_ATTRIB | IN_ONLYDIR | IN_EXCL_UNLINK | IN_MASK_ADD;
     if (is_root) mask |= IN_DELETE_SELF | IN_MOVE_SELF;
     const std::string path = "/proc/self/fd/" + std::to_string(directory_fd);
     const int watch = inotify_add_watch(fd_.get(), path.c_str(), mask);
@@ -79,7 +80,7 @@ const char* foreign_writers(int root) {
 
 class InotifyWatcher final : public Watcher {
  public:
-  InotifyWatcher(Fd root, std::unique_ptr<InotifyCalls> calls)
+  InotifyWatcher(Fd root, std::shared_ptr<TrackingInotify> calls)
       : foreign_(foreign_writers(root.get())),
         calls_(std::move(calls)),
         ahead_(std::make_shared<AheadWatches>(Fd(::fcntl(root.get(), F_DUPFD_CLOEXEC, 0)), calls_)),
@@ -94,6 +95,9 @@ class InotifyWatcher final : public Watcher {
   WatchHealth health() const override;
   void refresh() override { directories_.list_again(WatchTree::root); }
   std::shared_ptr<WatchAhead> ahead() const override { return ahead_; }
+  std::weak_ptr<WriteTracker> write_tracker() const override {
+    return foreign_ == nullptr ? calls_ : nullptr;
+  }
 
  private:
   struct Raw {
@@ -125,7 +129,7 @@ class InotifyWatcher final : public Watcher {
   void recheck_if_directory(Id parent, const Raw& raw, const Sink& sink);
 
   const char* foreign_;
-  const std::shared_ptr<InotifyCalls> calls_;
+  const std::shared_ptr<TrackingInotify> calls_;
   const std::shared_ptr<AheadWatches> ahead_;
   DirectoryWatches directories_;
   alignas(inotify_event) std::array<char, limits::watch_read_bytes> buffer_;
@@ -236,6 +240,8 @@ void InotifyWatcher::handle_name(Id parent, const Raw& raw, const Sink& sink) {
   const bool directory = raw.mask & IN_ISDIR;
   if (raw.mask & IN_CLOSE_WRITE)
     return sink({EventKind::closed_write, std::move(path), {}, false, false, {}});
+  if ((raw.mask & IN_MODIFY) && !directory)
+    return sink({EventKind::modified, std::move(path), {}, false, false, {}});
   if (raw.mask & IN_MOVED_TO) return handle_moved_to(parent, raw, std::move(path), sink);
   if (raw.mask & IN_MOVED_FROM) {
     const Id child = tree.find(parent, raw.name);
@@ -245,7 +251,9 @@ void InotifyWatcher::handle_name(Id parent, const Raw& raw, const Sink& sink) {
     return;
   }
   if (raw.mask & IN_ATTRIB) {
-    sink({EventKind::attributes, std::move(path), {}, directory, false, {}});
+    WatchEvent changed{EventKind::attributes, std::move(path), {}, directory, false, {}};
+    changed.writes_reported = foreign_ == nullptr;
+    sink(std::move(changed));
     if (!directory || tree.unwatchable() == 0) return;
     directories_.recheck(parent, raw.name, sink);  // it may have become readable
     if (const Id child = tree.find(parent, raw.name); child != WatchTree::none)
@@ -317,7 +325,9 @@ Result<std::unique_ptr<Watcher>> open_watcher_with(const std::string& root,
     const auto code = errno == ENOENT ? Error::Code::not_found : Error::Code::io;
     return fail(code, "cannot watch '" + root + "': " + system_message(errno));
   }
-  auto watcher = std::make_unique<InotifyWatcher>(std::move(directory), std::move(calls));
+  auto tracking = std::make_shared<TrackingInotify>(std::move(calls));
+  if (Status opened = tracking->open(); !opened) return tl::unexpected(opened.error());
+  auto watcher = std::make_unique<InotifyWatcher>(std::move(directory), std::move(tracking));
   if (Status started = watcher->start(); !started) return tl::unexpected(started.error());
   return watcher;
 }

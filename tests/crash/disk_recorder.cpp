@@ -34,9 +34,9 @@ class RecordedFile : public File {
   }
   Result<FileStat> stat() override { return file_->stat(); }
   std::optional<bool> open_for_writing() override { return file_->open_for_writing(); }
-  std::optional<bool> guard() override { return file_->guard(); }
+  std::optional<bool> guard(Purpose purpose) override { return file_->guard(purpose); }
   bool guard_broken() override { return file_->guard_broken(); }
-  void unguard() override { file_->unguard(); }
+  bool written_since_guard() override { return file_->written_since_guard(); }
   Status set_attributes(std::optional<std::uint32_t> mode,
                         std::optional<std::int64_t> mtime_ns) override {
     auto done = file_->set_attributes(mode, mtime_ns);

@@ -214,11 +214,10 @@ TEST_P(FileSystemTest, KnowsWhoWrites) {
   {
     const auto writer = std::move(fs_->open_write("a").value());
     EXPECT_EQ(reader->open_for_writing(), true);
-    EXPECT_EQ(reader->guard(), true);
+    EXPECT_EQ(reader->guard(File::Purpose::change), true);
   }
-  EXPECT_EQ(reader->guard(), false);
+  EXPECT_EQ(reader->guard(File::Purpose::change), false);
   EXPECT_FALSE(reader->guard_broken());
-  reader->unguard();
 }
 
 TEST_P(FileSystemTest, UnlinkedFilesLiveUntilTheyAreClosed) {
@@ -230,25 +229,16 @@ TEST_P(FileSystemTest, UnlinkedFilesLiveUntilTheyAreClosed) {
   EXPECT_EQ(file->stat()->links, 0u);
 }
 
-// The real kernel: an application that comes to write is held in open() until the guard ends, and
-// the signal does no harm.
-TEST(PosixFile, AGuardHoldsWritersBack) {
+TEST(PosixFile, AGuardNoticesWritersWithoutHoldingThemBack) {
   std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
   root = ::mkdtemp(root.data());
   std::ofstream(root + "/a") << "old";
   auto fs = std::move(open_file_system(root).value());
   auto file = std::move(fs->open("a").value());
-  ASSERT_EQ(file->guard(), false);
-  std::thread application([&] { std::ofstream(root + "/a") << "new"; });
-  while (!file->guard_broken()) std::this_thread::yield();
-  EXPECT_EQ(file->stat()->print.size, 3u) << "it has not truncated yet";
-  std::string bytes(3, '\0');
-  EXPECT_EQ(file->read_at(0, bytes).value(), 3u);
-  EXPECT_EQ(bytes, "old");
-  file->unguard();
-  application.join();
-  EXPECT_EQ(file->read_at(0, bytes).value(), 3u);
-  EXPECT_EQ(bytes, "new");
+  ASSERT_EQ(file->guard(File::Purpose::change), false);
+  const auto writer = fs->open_write("a");  // With O_NONBLOCK, like vsftpd.
+  EXPECT_TRUE(writer);
+  EXPECT_TRUE(file->guard_broken());
   std::filesystem::remove_all(root);
 }
 

@@ -38,6 +38,57 @@ std::vector<std::string> paths(const std::vector<Look>& looks) {
   return out;
 }
 
+TEST(Intake, AFileThatKeepsGrowingIsReadAFewTimesAndAtItsEnd) {
+  for (const auto gap : {1ms, 30ms, 500ms, 4000ms}) {
+    Intake intake;
+    TimePoint now = kStart;
+    std::uint64_t read_mib = 0, seen_mib = 0;
+    for (std::uint64_t size_mib = 1; size_mib <= 100; ++size_mib) {
+      intake.on_event(file(EventKind::modified, "film"), now);
+      intake.on_event(file(EventKind::closed_write, "film"), now);
+      now += size_mib < 100 ? gap : 5000ms;
+      const TimePoint due = intake.next_deadline().value();
+      if (intake.take(now, kAll).empty()) continue;
+      intake.was_read("film", size_mib << 20, due);
+      read_mib += seen_mib = size_mib;
+    }
+    EXPECT_EQ(seen_mib, 100u);
+    EXPECT_LT(read_mib, 550u) << gap.count();
+  }
+}
+
+TEST(Intake, ADrainDoesNotWaitForTheBackoff) {
+  Intake intake;
+  TimePoint now = kStart;
+  for (int reads = 0; reads < 4; ++reads) intake.was_read("film", 1 << 30, now += 1s);
+  intake.on_event(file(EventKind::closed_write, "film"), now);
+  ASSERT_THAT(intake.take(now, kAll), IsEmpty());
+  EXPECT_TRUE(intake.hurry(now));
+  EXPECT_THAT(paths(intake.take(now, kAll)), ElementsAre("film"));
+  EXPECT_TRUE(intake.hurry(now)) << "the look is still running";
+  intake.was_read("film", 1 << 30, now);
+  intake.on_event(file(EventKind::closed_write, "film"), now);
+  EXPECT_FALSE(intake.hurry(now));
+}
+
+TEST(Intake, AnyOtherEventBesideAChmodHasTheFileRead) {
+  WatchEvent chmod = file(EventKind::attributes, "a");
+  chmod.writes_reported = true;
+  const auto only_attributes = [](const WatchEvent& first, const WatchEvent& second) {
+    Intake intake;
+    intake.on_event(first, kStart);
+    intake.on_event(second, kStart);
+    return intake.take(kStart + 1s, 1).at(0).only_attributes;
+  };
+  EXPECT_TRUE(only_attributes(chmod, chmod));
+  for (const WatchEvent& other :
+       {file(EventKind::modified, "a"), file(EventKind::closed_write, "a"),
+        file(EventKind::created, "a"), file(EventKind::attributes, "a"), moved("b", "a")}) {
+    EXPECT_FALSE(only_attributes(chmod, other));
+    EXPECT_FALSE(only_attributes(other, chmod));
+  }
+}
+
 TEST(Intake, WhenAnEventLeadsToALook) {
   struct Case {
     WatchEvent event;

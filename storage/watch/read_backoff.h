@@ -1,0 +1,33 @@
+#pragma once
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <unordered_map>
+
+namespace syncline {
+
+// Exponential back-off for large files that keep changing. Every look reads the whole file, so an
+// upload of 100 MB appended in 100 chunks would cost 5 GB of reading. After the first few reads,
+// the next one waits until the file has been changing for twice as long (at most a minute more), or
+// until the changes stop. Bounded. Time is passed in. One thread.
+class ReadBackoff {
+ public:
+  using TimePoint = std::chrono::steady_clock::time_point;
+
+  // A look has read, or begun to read, a file of `bytes` at `path`.
+  void was_read(const std::string& path, std::uint64_t bytes, TimePoint now);
+  // Notes a write. Returns when to read the file if no other write follows; `now` for most files.
+  TimePoint was_written(const std::string& path, TimePoint now);
+  // Another file, or none, is at `path` now.
+  void forget(const std::string& path) { files_.erase(path); }
+
+ private:
+  struct Streak {
+    TimePoint began, last_read, last_write;
+    TimePoint::duration longest_gap{};  // Between two writes.
+    unsigned reads = 0;
+  };
+  std::unordered_map<std::string, Streak> files_;
+};
+
+}  // namespace syncline
