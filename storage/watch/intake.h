@@ -19,33 +19,33 @@ namespace syncline {
 // How long each kind of event waits before its path is looked at.
 struct IntakeDelays {
   using Duration = std::chrono::steady_clock::duration;
-  Duration created = std::chrono::milliseconds(
-      50);  // no close came: a hard link, or a writer (then the look says busy)
-  Duration created_without_lease =
-      std::chrono::seconds(2);  // the same where the look cannot tell that a writer is at work
-  Duration attributes = std::chrono::milliseconds(
-      20);  // `cp -p` sets mode and times in several calls after its close
-  Duration quiet = std::chrono::milliseconds(
-      500);  // one version of a directory for 10,000 uploads into it, none of a temporary file
-  Duration quiet_max = std::chrono::seconds(5);  // but not later than this after the first event
-  Duration busy_first = std::chrono::milliseconds(200);  // doubling with each attempt
+  // For a file that was created or modified but not closed: a writer, a hard link or a truncate().
+  Duration created = std::chrono::milliseconds(50);
+  // Replaces `created` where a look cannot detect a writer.
+  Duration created_without_lease = std::chrono::seconds(2);
+  // Coalesces the several calls with which `cp -p` sets mode and times.
+  Duration attributes = std::chrono::milliseconds(20);
+  // Directories and temporary files wait for this much silence. So 10,000 uploads make one version
+  // of their directory.
+  Duration quiet = std::chrono::milliseconds(500);
+  Duration quiet_max = std::chrono::seconds(5);          // Limits that wait, from the first event.
+  Duration busy_first = std::chrono::milliseconds(200);  // Doubles with each retry.
   Duration busy_max = std::chrono::seconds(5);
 };
 
-// Turns what a Watcher saw into looks: coalesced by path, ordered, bounded. A closed, moved or
-// vanished path is due at once, so that an upload is observed as soon as it is closed; of a rename
-// the new path comes before the old one, so that receivers still have the content under the old
-// name. Deterministic: time comes in as arguments. One thread.
+// Turns a Watcher's events into a bounded queue of looks, one per path. A closed, moved or deleted
+// path is due at once, unless ReadBackoff defers it. The new path of a rename comes before the old
+// one, so that receivers can still take the content from the old name. Time is passed in. One
+// thread.
 class Intake {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
-  // Above `paths_max` (at least 2) waiting paths all of them become one subtree look at the
-  // directory they have in common.
+  // If more than `paths_max` (at least 2) paths wait, they collapse into one subtree look at their
+  // common directory.
   explicit Intake(IntakeDelays delays = {}, std::size_t paths_max = limits::intake_paths);
 
   void on_event(const WatchEvent& event, TimePoint now);
-  // `look` found the file busy: it comes back after a back-off, or on its next event if that is
-  // earlier.
+  // Retries a look that found its file busy: after a back-off, or at the file's next event.
   void again(const Look& look, TimePoint now);
   // Reports Observation::read_bytes of a forced look. Large files that keep changing are deferred.
   void was_read(const std::string& path, std::uint64_t bytes, TimePoint now);
@@ -54,12 +54,12 @@ class Intake {
   // Makes all deferred looks due and defers none for a minute, for a drain. Returns true until
   // was_read() has reported each of them, or the minute is over.
   bool hurry(TimePoint now);
-  // What is due at `now`, oldest first, at most `max`.
+  // Removes and returns at most `max` looks that are due, oldest first.
   std::vector<Look> take(TimePoint now, std::size_t max);
-  // When take() will have something; in the past if it has now; nullopt if nothing waits.
+  // Returns when the next look is due, which may be in the past; nullopt if none waits.
   std::optional<TimePoint> next_deadline() const;
 
-  // Whether File::open_for_writing can tell on this file system (true until told otherwise).
+  // Sets whether File::open_for_writing() can answer in this folder. The default is true.
   void set_lease_known(bool known) { lease_known_ = known; }
   std::size_t waiting() const { return entries_.size(); }
   void clear();

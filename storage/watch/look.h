@@ -4,24 +4,23 @@
 
 namespace syncline {
 
-// A request to look at one path of a folder (Folder::observe). It claims nothing: what is there now
-// is what counts, so a look too many costs a stat and a look too few is a lost write. Made by
-// Intake (from events) and Scanner (from a scan).
+// A request to look at one path of a folder (Folder::observe). Only what the disk shows then
+// counts. So a needless look costs a stat, but a missing look loses a write. Intake makes looks
+// from events, and Scanner from a scan.
 struct Look {
   std::string path;  // kRootPath: the folder's own directory; "" (with `subtree`): the whole folder
-  bool force = false;    // hash it even if the fingerprint is equal (kernel clock ticks are coarse)
-  bool written = false;  // an application has closed it after writing
-  bool whole = false;    // it has come here by a rename, complete
-  bool only_attributes = false;  // the watcher saw no write: Folder::observe_attributes() will do
-  bool directory = false;        // a hint only: when last seen it was a directory
-  bool file = false;  // the same of a regular file: it may be opened without being asked what it is
-  bool missing = false;    // a scan did not find it, and the index had it then
-  bool leads = false;      // a renamed directory: to be told of before what is in it
-  bool subtree = false;    // `path` and all below it: to be given to a Scanner, in the order taken
-  std::string moved_from;  // where this content was before a rename, "" if that is not known
-  std::string reason;      // of a subtree look: why, for `status`
-  std::uint32_t attempts =
-      0;  // how often this was looked at in a row and found busy; kept by Intake::again
+  bool force = false;            // Read the file even if its fingerprint is unchanged.
+  bool written = false;          // An application closed the file after writing.
+  bool whole = false;            // The file was renamed to this path, so it should be complete.
+  bool only_attributes = false;  // No write was seen: Folder::observe_attributes() is enough.
+  bool directory = false;        // Hint: the path was a directory when last seen.
+  bool file = false;             // Hint: it was a regular file, so no stat is needed first.
+  bool missing = false;          // The index has the path, but a scan did not find it.
+  bool leads = false;            // A renamed directory. Report it before its entries.
+  bool subtree = false;          // Give `path` and everything below it to a Scanner.
+  std::string moved_from;        // The path before a rename; empty if unknown.
+  std::string reason;            // Why a subtree is scanned, for `status`.
+  std::uint32_t attempts = 0;    // Looks in a row that found the file busy (Intake::again).
 };
 
 }  // namespace syncline

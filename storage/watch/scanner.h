@@ -17,19 +17,16 @@ namespace syncline {
 
 struct ScanOptions {
   FolderId folder = 1;
-  std::string subtree;  // "" = the whole folder; else this path and all below it
-  std::string
-      moved_from;  // where `subtree` was before a rename: every look says where its path was
-  // What they ignore is not entered, compared or missed. Null: nothing is ignored.
+  std::string subtree;     // "" = the whole folder; else this path and all below it
+  std::string moved_from;  // The old path of a renamed `subtree`; sets Look::moved_from.
+  // Ignored paths are not entered, compared or reported missing. Null ignores nothing.
   std::shared_ptr<const IgnoreRules> ignore;
-  // Folder::check_marker. Asked after what an absence was concluded from, and before the absence is
-  // given out.
+  // Folder::check_marker. Called between finding a path missing and reporting it.
   std::function<Status()> check_marker;
-  // Whatever is missing was removed on purpose. Without it a scan of the whole folder does not
-  // believe that everything has gone, nor more than `missing_percent` of at least kMassDelete
-  // paths.
+  // Accepts any number of missing paths. Otherwise a full scan stops if the folder is empty, or if
+  // more than `missing_percent` of at least kMassDelete paths are missing.
   bool accept_deletions = false;
-  std::uint32_t missing_percent = 50;  // 100: that is believed
+  std::uint32_t missing_percent = 50;  // 100 turns this limit off.
 };
 
 inline constexpr std::uint64_t kMassDelete = 100;
@@ -43,8 +40,8 @@ struct ScanSlice {
   enum class State : std::uint8_t {
     more,  // call step() again
     done,
-    emptied,  // ended: the folder is empty, but the index has files (DESIGN.md, invariant 6)
-    missing,  // ended: it is not empty, but much is missing (the same)
+    emptied,  // ended: the folder is empty, but the index has files
+    missing,  // ended: more than ScanOptions::missing_percent of the paths are missing
     refused,  // ended: the marker is missing or foreign, or the root cannot be read
   };
   State state = State::more;
@@ -58,26 +55,24 @@ struct ScanTotals {
   std::uint64_t entries = 0;  // met on disk
   std::uint64_t indexed = 0;  // known to the index, tombstones included
   std::uint64_t changed = 0;  // looks for new or changed paths
-  std::uint64_t present = 0;  // of those, the ones that were on disk when they were looked at last
-  std::uint64_t absent = 0;   // of those, the ones that are missing now: looks for them
+  std::uint64_t present = 0;  // indexed paths that were on disk at their last look
+  std::uint64_t absent = 0;   // `present` paths that are missing now
   std::uint64_t problems = 0;
 };
 
-// One scan: a merge join of a sorted walk with the index in the same order. What is equal costs one
-// stat and nothing else; a look is given for every path that is new, differs or is missing. Looks
-// for missing paths come last and children first, so that whoever holds the old content of
-// something renamed meanwhile still has it when the new path arrives; above
-// limits::scan_held_absences of them they come in several such batches, once a walk to the end has
-// counted them and another one begun. Nothing is concluded of what cannot be read.
+// One scan: a merge join of a sorted walk of the disk with the index. An unchanged path costs one
+// stat. Every new, changed or missing path yields a look. Missing paths come last, children first,
+// so that receivers still have a renamed file when its new path arrives. If more than
+// limits::scan_held_absences are missing, one walk counts them and a second reports them in
+// batches. An unreadable path never counts as missing.
 //
-// The index may change meanwhile: that may cost a look too many, never one too few for what was
-// there when the scan began. One thread, any; pause it by not calling step(). Memory: the names of
-// one directory per level, and the absences held back.
+// The index may change during the scan. That can add needless looks, but cannot hide an earlier
+// change. One thread at a time. Holds one directory listing per level, and the missing paths.
 class Scanner {
  public:
   Scanner(FileSystem& fs, const IndexReader& index, ScanOptions options);
-  // Goes on for about `budget` entries; at most that many looks come out. Not to be called after an
-  // end.
+  // Scans about `budget` entries, and returns at most that many looks. Call it only while the state
+  // is `more`.
   ScanSlice step(std::size_t budget);
   const ScanTotals& totals() const { return totals_; }
 
@@ -106,12 +101,12 @@ class Scanner {
   std::size_t page_at_ = 0;
   bool index_begun_ = false, index_ended_ = false;
   std::string index_after_;
-  std::string blocked_;          // nothing is known of what is below this path; "" = no such
+  std::string blocked_;          // An unreadable directory that is being skipped, or empty.
   std::vector<Look> absences_;   // held back
   bool absences_mixed_ = false;  // not in preorder
   bool giving_absences_ = false;
-  bool believed_ = false;  // it is known that not too much is missing
-  bool counting_ = false;  // to the end, to know it: nothing comes out
+  bool believed_ = false;  // The mass-deletion check has passed.
+  bool counting_ = false;  // This walk only counts missing paths.
   bool ended_ = false;
   ScanTotals totals_;
 };

@@ -9,15 +9,14 @@
 
 namespace syncline {
 
-// What a walk met at a path.
+// One path found by a TreeWalk.
 struct WalkEntry {
   enum class State : std::uint8_t {
-    found,       // `stat` is good; of a directory, its entries follow
-    unlistable,  // the same, but its entries cannot be read: nothing is known of what is below.
-                 // `problem`
-    unknown,     // nothing is known of the path and what is below. `problem`
-    elsewhere,   // a directory of another file system: the same, and so it stays
-    unfit,       // there, but beyond the limits of a path or name; it is not entered. `problem`
+    found,       // `stat` is valid. A directory's entries follow.
+    unlistable,  // `stat` is valid, but the directory cannot be listed; see `problem`.
+    unknown,     // The stat failed; see `problem`.
+    elsewhere,   // A directory of another file system. It is never entered.
+    unfit,       // The path or name is too long, and is not entered; see `problem`.
   };
   State state = State::found;
   std::string path;
@@ -25,18 +24,17 @@ struct WalkEntry {
   std::string problem;
 };
 
-// Every path below `start` ("" = the root; otherwise `start` itself comes first) in preorder, names
-// sorted bytewise: the order of the index. Skips `.syncline` at the root, and what the rules
-// ignore. Follows no symlink. What vanishes meanwhile is left out. Holds the names of the
-// directories on the way to the present path, and nothing else. One thread.
+// Walks `start` and all paths below it in the index's order: preorder, names sorted bytewise. With
+// "" it walks the whole folder, without the root itself. Skips `.syncline`, ignored paths and paths
+// that vanish meanwhile. Follows no symlink. Holds one listing per level. One thread.
 class TreeWalk {
  public:
   // `ignore` may be null, and outlives this.
   TreeWalk(FileSystem& fs, std::string start, const IgnoreRules* ignore = nullptr);
-  // To be called first. The error of listing the root (only where `start` is the root).
+  // Call it first. Fails only if `start` is the root and the root cannot be listed.
   Status open();
   bool root_is_empty() const { return root_is_empty_; }
-  // The present entry, null at the end. Valid until advance().
+  // Returns the current entry, or null at the end. Valid until advance().
   const WalkEntry* current() const { return at_end_ ? nullptr : &current_; }
   void advance();
 

@@ -11,18 +11,17 @@
 
 namespace syncline {
 
-// The watches of directories that are going to appear in the folder, until the watcher finds those
-// there. Linux only. Thread-safe.
+// Holds the watches of staged directories until the watcher finds them in the folder. Linux only.
+// Thread-safe.
 class AheadWatches final : public WatchAhead {
  public:
   AheadWatches(posix::Fd root, std::shared_ptr<InotifyCalls> calls)
       : root_(std::move(root)), calls_(std::move(calls)) {}
   void watch(const std::string& directory, const std::string& path) override;
-  // The directory with this watch is at `path` now, or something has happened in it that was not
-  // taken up. True: it was expected there, and all that has happened in it since is still to be
-  // read.
+  // Stops expecting `watch`. Returns true if it was expected at `path`; none of its events has been
+  // dropped then. Call it without a path when dropping an event of this watch.
   bool take(int watch, std::string_view path = {});
-  void events_lost();  // none is expected any more
+  void events_lost();  // Stops expecting all watches.
 
  private:
   static constexpr std::size_t kMost = 1024;

@@ -34,18 +34,18 @@ class DirectoryWatches {
   Status start();
 
   const WatchTree& tree() const { return tree_; }
-  // Takes note of what `name` in `parent` is now: a directory that is new is watched and will be
-  // listed (as `arrived` events of its entries), one that is gone is forgotten.
+  // Checks what `name` in `parent` is now. A new directory is watched, and its entries are later
+  // reported as `arrived`. A directory that is gone is forgotten.
   void recheck(Id parent, std::string_view name, const Sink& sink);
-  // The directory with this descriptor was renamed. False if what is at its new place now is
-  // something else.
+  // Records the rename of a watched directory. Returns false if the new name is already taken by
+  // another directory.
   bool moved(int watch, Id parent, std::string_view name, const Sink& sink);
   // The kernel dropped the watch.
   void forgotten(int watch);
-  // Lists everything below `id` again, quietly where it was watched all the while.
+  // Queues a listing of the subtree at `id`. Only newly found directories cause events.
   void list_again(Id id) { queue_walk(id, WatchTree::Walk::again); }
 
-  // Lists what was asked for: about `budget` entries. True if there is more.
+  // Works on the queued listings for about `budget` entries. Returns true if work is left.
   bool walk(std::size_t budget, const Sink& sink);
   bool settled() const { return started_ && !active_ && queue_.empty(); }
   const std::string& problem() const { return problem_; }
@@ -78,14 +78,14 @@ class DirectoryWatches {
   InotifyCalls& calls_;
   AheadWatches& ahead_;
   const dev_t device_;
-  const std::optional<dev_t>
-      counted_;  // on this device a directory's links tell of its subdirectories
+  // The device, if the link count of a directory on it reveals the number of subdirectories.
+  const std::optional<dev_t> counted_;
   WatchTree tree_;
   std::deque<Id> queue_;  // to be listed; an id may be stale: its node's `walk` decides
   std::unique_ptr<Listing> active_;
   std::uint32_t listings_ = 0;
-  bool started_ = false;  // the first rescan was given out
-  bool starved_ = false;  // no directory can be opened for now: the next walk() tries again
+  bool started_ = false;  // The first rescan event was sent.
+  bool starved_ = false;  // Out of descriptors or memory; the next walk() retries.
   std::string problem_;
 };
 

@@ -7,7 +7,7 @@
 #include "protocol/error.h"
 #include "storage/watch/watcher.h"
 
-// Linux only: what is below open_watcher(). Included by watcher_*_posix.cpp and their test.
+// The system calls behind open_watcher(). Linux only.
 namespace syncline {
 
 // inotify(7). Abstract so that a test can fill the queue and use up the watches without being root.
@@ -19,7 +19,7 @@ class InotifyCalls {
   // inode), or -errno.
   virtual int add(int directory_fd, bool is_root) = 0;
   virtual void remove(int watch) = 0;
-  // Whole inotify_events; how many bytes, or -errno (-EAGAIN: none).
+  // Reads whole inotify_events. Returns their size in bytes, or -errno (-EAGAIN if there are none).
   virtual int read(std::span<char> into) = 0;
 };
 

@@ -9,17 +9,16 @@
 
 namespace syncline {
 
-// The directories of a watched folder: parent and name each, no paths, so that the rename of a
-// directory is one step however much is below it, and 50,000 directories are some 8 MiB. Knows
-// nothing of the operating system. One thread.
+// The directories of a watched folder. Each stores its parent and name, not its path. So a rename
+// costs O(1), and 50,000 directories take about 8 MiB. Platform-independent. One thread.
 class WatchTree {
  public:
   using Id = std::uint32_t;
   static constexpr Id root = 0;
   static constexpr Id none = UINT32_MAX;
 
-  // What is still to be listed: nothing; the directory at start-up; it and all below it after
-  // events were lost; a directory that is new to the watcher. A greater one replaces a lesser.
+  // Why a directory must be listed: `initial` at the start, `again` (with its subtree) after lost
+  // events, `fresh` because it is new. A greater value overrides a lesser one.
   enum class Walk : std::uint8_t { none, initial, again, fresh };
 
   struct Node {
@@ -42,11 +41,11 @@ class WatchTree {
   std::uint64_t unwatchable() const { return unwatchable_; }
   std::uint64_t initial_walks() const { return initial_walks_; }
 
-  // The place must be free.
+  // Adds a directory. `parent` must have no child of this name.
   Id add(Id parent, std::string_view name);
-  // The place must be free, and not below `id`.
+  // Moves a directory. The new name must be free, and not below `id`.
   void move(Id id, Id parent, std::string_view name);
-  // With all below it; `each` hears every descriptor that is no longer needed. Not for the root.
+  // Removes a subtree other than the root. Calls `each` for every directory in it.
   void remove(Id id, const std::function<void(Id, int watch)>& each);
   void set_watch(Id id, int watch);  // -1 to forget it
   void set_walk(Id id, Walk walk);
