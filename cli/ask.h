@@ -7,13 +7,15 @@
 
 namespace syncline {
 
+// How long the node may take to answer, on top of a request's own time-out.
 inline constexpr std::uint64_t kAnswerMs = 30'000;
 
-// One request to the node of this home, and its answer.
+// Sends one request to the node of this home and blocks for the reply. Errors: those of ask_node(),
+// or the node's own.
 template <class Request>
 Result<typename Request::Reply> ask(const std::string& home, const Request& request,
-                                    std::uint64_t patience_ms = kAnswerMs) {
-  const auto line = ask_node(home, encode_request(request), patience_ms);
+                                    std::uint64_t timeout_ms = kAnswerMs) {
+  const auto line = ask_node(home, encode_request(request), timeout_ms);
   if (!line) return tl::unexpected(line.error());
   return decode_reply<typename Request::Reply>(*line);
 }

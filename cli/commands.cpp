@@ -9,6 +9,7 @@
 
 #include "cli/ask.h"
 #include "cli/diff.h"
+#include "cli/import/rsync_jobs.h"
 #include "cli/lb/lb.h"
 #include "cli/render.h"
 #include "cli/system.h"
@@ -30,7 +31,22 @@ bool print(std::string_view text) {
          std::fflush(stdout) == 0;
 }
 
+void warn_of_rsync_jobs(const std::string& folder) {
+  const auto jobs = find_rsync_jobs(folder);
+  for (const std::string& job : jobs)
+    fmt::print(stderr, "! rsync copies this folder: {}\n", printable(job));
+  if (!jobs.empty())
+    fmt::print(stderr,
+               "  A job that writes to it can delete new uploads on all servers. Stop the job,\n"
+               "  or follow cli/manual/from-rsync.md.\n");
+}
+
 int run(const Command&, const StartNode& start) {
+  if (!start.folder.empty()) warn_of_rsync_jobs(start.folder);
+  if (start.reads_token) {
+    const Status asked = prompt_for_secret_input("Token from `syncline invite` (not shown): ");
+    if (!asked) return failed(asked.error());
+  }
   return failed(become_synclined(start.arguments));
 }
 
@@ -43,8 +59,7 @@ int run(const Command& command, const ShowStatus& show) {
       text = writes_to_terminal() ? "\x1b[H\x1b[2J" + text : text + "\n";
     if (!print(text)) return kFailed;
     if (!show.watch) return kDone;
-    std::this_thread::sleep_for(
-        std::chrono::seconds(1));  // a picture a second, whatever happens in between
+    std::this_thread::sleep_for(std::chrono::seconds(1));
   }
 }
 
@@ -94,9 +109,22 @@ int run(const Command& command, const PrintLb& print_lb) {
 }
 
 int run(const Command& command, const CheckLb& check) {
-  const auto seen = observe(check.options);
+  LbCheckOptions options = check.options;
+  if (const auto status = ask(command.home, StatusRequest{})) {  // else this is no member
+    const auto folder = check.folder.empty()
+                            ? status->folders.begin()
+                            : std::ranges::find(status->folders, check.folder, &FolderStatus::name);
+    if (folder != status->folders.end()) options.local_folder = folder->path;
+    if (status->ready) options.local_node = status->http;
+  }
+  if (!check.folder.empty() && options.local_folder.empty())
+    return failed(
+        {Error::Code::not_found,
+         fmt::format("--folder {}: no running node here has it; see: syncline folder list",
+                     check.folder)});
+  const auto seen = observe(options);
   if (!seen) return failed(seen.error());
-  const auto findings = judge(check.options, *seen);
+  const auto findings = judge(options, *seen);
   print(command.json ? lb_check_json(*seen, findings) + "\n" : render(findings));
   const bool bad = std::ranges::any_of(
       findings, [](const LbFinding& f) { return f.grade == LbFinding::Grade::bad; });
@@ -112,7 +140,7 @@ int run(const Command& command, const ImportRsync& import) {
   return kDone;
 }
 
-// What is said about a reply, and the exit status it means.
+// Prints a reply and returns the exit status.
 template <class Reply>
 int tell(const Command& command, const Reply& reply) {
   print(command.json ? json_text(reply) + "\n" : render(reply));
@@ -120,6 +148,17 @@ int tell(const Command& command, const Reply& reply) {
 }
 int tell(const Command& command, const Done& reply) {
   if (command.json) print(json_text(reply) + "\n");
+  return kDone;
+}
+int tell(const Command& command, const InviteReply& reply) {
+  if (command.json || !writes_to_terminal()) return tell<InviteReply>(command, reply);
+  const auto status = ask(command.home, StatusRequest{});
+  const std::string folder =
+      status && !status->folders.empty() ? status->folders.front().path : "FOLDER";
+  print(
+      fmt::format("On the new server, run:\n  syncline join {} {}\n"
+                  "The token is a secret. With - in its place, join asks for it.\n",
+                  printable(reply.token), shell_word(printable(folder))));
   return kDone;
 }
 int tell(const Command& command, const RestoreReply& reply) {
@@ -150,15 +189,20 @@ int tell(const Command& command, const WaitReply& reply) {
   if (command.json) print(json_text(reply) + "\n");
   if (reply.done) {
     if (!command.json) print(render(reply));
-    return kDone;
+    if (!command.strict || (reply.absent.empty() && reply.lacking.empty())) return kDone;
+    auto names = reply.lacking;
+    names.insert(names.end(), reply.absent.begin(), reply.absent.end());
+    return failed({Error::Code::refused, fmt::format("not confirmed by {}; see: syncline status",
+                                                     fmt::join(names, ", "))});
   }
   std::string why = reply.lacking.empty()
-                        ? "too few nodes can have it"
-                        : fmt::format("lacking on {}", fmt::join(reply.lacking, ", "));
+                        ? "too few nodes are in service"
+                        : fmt::format("not confirmed by {}", fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
     why += fmt::format("; {} ha{} it", fmt::join(reply.have, ", "),
                        reply.have.size() == 1 ? "s" : "ve");
-  if (!reply.absent.empty()) why += fmt::format("; absent: {}", fmt::join(reply.absent, ", "));
+  if (!reply.absent.empty())
+    why += fmt::format("; out of service: {}", fmt::join(reply.absent, ", "));
   fmt::print(stderr, "syncline: timed out: {}\n", printable(why));
   return kTimedOut;
 }
@@ -168,13 +212,13 @@ int tell(const Command& command, const ReadyReply& reply) {
   return kDone;
 }
 std::string why_not_drained(const DrainReply& reply) {
-  std::string why = reply.lacking.empty()
-                        ? "no other node is linked"
-                        : fmt::format("{} ha{} not everything yet", fmt::join(reply.lacking, ", "),
-                                      reply.lacking.size() == 1 ? "s" : "ve");
+  std::string why = reply.lacking.empty() ? "no other node is linked"
+                                          : fmt::format("files are still missing on {}",
+                                                        fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
     why = fmt::format("{} may lack what was written last", fmt::join(reply.have, ", "));
-  if (!reply.absent.empty()) why += fmt::format("; absent: {}", fmt::join(reply.absent, ", "));
+  if (!reply.absent.empty())
+    why += fmt::format("; out of service: {}", fmt::join(reply.absent, ", "));
   return why;
 }
 int tell(const Command& command, const DrainReply& reply) {
@@ -216,9 +260,9 @@ int run(const Command& command, const RunVerify& verify) {
 int run(const Command& command, const Ask& request) {
   return std::visit(
       [&](const auto& r) {
-        std::uint64_t patience = kAnswerMs;
-        if constexpr (requires { r.timeout_ms; }) patience += r.timeout_ms;
-        const auto reply = ask(command.home, r, patience);
+        std::uint64_t timeout_ms = kAnswerMs;
+        if constexpr (requires { r.timeout_ms; }) timeout_ms += r.timeout_ms;
+        const auto reply = ask(command.home, r, timeout_ms);
         if (!reply) return failed(reply.error());
         return tell(command, *reply);
       },

@@ -3,8 +3,8 @@
 
 namespace syncline {
 
-// Does it and prints. The exit status: 0 done, 1 refused or failed (one line on standard error), 3
-// timed out.
+// Runs the command and prints its result. Returns the exit status: 0 done, 1 refused or failed
+// (with one line on standard error), 3 timed out.
 int run_command(const Command& command);
 
 }  // namespace syncline

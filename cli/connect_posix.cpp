@@ -12,6 +12,7 @@
 #include <cstring>
 
 #include "cli/system.h"
+#include "protocol/control/text.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -47,10 +48,15 @@ class Socket {
 };
 
 tl::unexpected<Error> not_running(const std::string& home, const std::string& path) {
-  return fail(
-      Error::Code::refused,
-      fmt::format("node is not running (no answer at {}); start it with: syncline run --home {}",
-                  path, home));
+  const std::string root_home = *default_home(/*root=*/true, nullptr, nullptr);
+  if (!user_is_root() && ::access(home.c_str(), F_OK) != 0 &&
+      ::access(root_home.c_str(), F_OK) == 0)
+    return fail(Error::Code::refused,
+                fmt::format("this server's node belongs to root ({}): use sudo", root_home));
+  return fail(Error::Code::refused,
+              fmt::format("node is not running (no answer at {}); start it with: {}", path,
+                          home == root_home ? "systemctl start synclined"
+                                            : "syncline run --home " + shell_word(home)));
 }
 tl::unexpected<Error> hung_up(const std::string& path) {
   return fail(Error::Code::io, fmt::format("the node hung up ({})", path));
@@ -76,8 +82,8 @@ Result<std::string> ask_node(const std::string& home, std::string line, std::uin
     return fail(Error::Code::io, fmt::format("no socket: {}", std::strerror(errno)));
   if (::connect(socket.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     if (errno == EACCES || errno == EPERM)
-      return fail(Error::Code::refused, fmt::format("{}: {}: run as the node's user, or root", path,
-                                                    std::strerror(errno)));
+      return fail(Error::Code::refused, fmt::format("{}: {}: use sudo, or run as the node's user",
+                                                    path, std::strerror(errno)));
     return not_running(home, path);
   }
   ::fcntl(socket.fd(), F_SETFL, O_NONBLOCK);

@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "cli/options_lb.h"
+#include "cli/suggest.h"
 #include "cli/system.h"
 #include "protocol/address.h"
 #include "protocol/control/text.h"
@@ -22,7 +23,8 @@ struct Values {
   std::string home, folder, token, name, listen, http, id, as, path, folder_name, mode, durability,
       ttl = "1h", nodes = "all", timeout = "5s", drain_timeout = "1m";
   std::uint32_t uses = 1;
-  bool json = false, repair = false, watch = false, durable = false, accept_deletions = false;
+  bool json = false, repair = false, watch = false, durable = false, strict = false,
+       accept_deletions = false;
   LbCommands lb;
 };
 
@@ -39,7 +41,7 @@ CLI::Validator duration(std::uint64_t most_ms) {
         const auto ms = parse_duration_ms(text);
         return ms && *ms > 0 && *ms <= most_ms
                    ? std::string()
-                   : fmt::format("{} is no duration like 500ms, 5s, 10m, 1h, or too long",
+                   : fmt::format("{} is too long, or not a duration like 500ms, 5s, 10m or 1h",
                                  printable(text));
       },
       "TIME");
@@ -86,7 +88,7 @@ void add_setup_options(CLI::App* command, Values& v) {
   command->add_flag("--json", v.json, "print JSON");
 }
 
-// One that prints data. --home may come before or behind any of them.
+// Adds a command that takes --json. --home may come before or after it.
 CLI::App* add_command(CLI::App& above, const char* name, const char* help, Values& v) {
   auto* command = above.add_subcommand(name, help);
   command->fallthrough();
@@ -104,62 +106,58 @@ void add_conflicts(CLI::App& app, Values& v, Commands& c) {
   c.conflicts = add_command(app, "conflicts",
                             "list versions that lost to a concurrent one, and get them back", v);
   c.conflicts->require_subcommand(0, 1);
-  c.conflicts->add_option("--folder", v.folder_name, "only of the folder of this name");
-  add_command(*c.conflicts, "list", "all that are open", v);
+  c.conflicts->add_option("--folder", v.folder_name, "list only the folder of this name");
+  add_command(*c.conflicts, "list", "list the open conflicts", v);
   const auto with_id = [&](const char* name, const char* help) {
     auto* command = add_command(*c.conflicts, name, help, v);
-    command->add_option("ID", v.id, "as listed; a unique start will do")->required();
+    command->add_option("ID", v.id, "as listed; a unique prefix is enough")->required();
     return command;
   };
-  c.show = with_id("show", "everything about one");
-  c.diff = with_id("diff", "how the loser differs from the live file");
-  c.restore = with_id(
-      "restore", "make the loser live again (the present version is then overwritten knowingly)");
-  c.restore->add_option("--as", v.as, "under this path instead, relative to the folder");
-  c.drop = with_id("drop", "give the loser up, on all nodes");
+  c.show = with_id("show", "show both versions of a conflict");
+  c.diff = with_id("diff", "show how the loser differs from the live file");
+  c.restore = with_id("restore", "replace the live file with the loser, on all nodes");
+  c.restore->add_option("--as", v.as, "restore to this path instead, relative to the folder");
+  c.drop = with_id("drop", "delete the loser, on all nodes");
 }
 
 void add_folders(CLI::App& app, Values& v, Commands& c) {
   c.folder = app.add_subcommand(
       "folder", "the folders of this node: list, add, pause, resume, remove, revert");
   c.folder->require_subcommand(1);
-  c.folders = add_command(
-      *c.folder, "list",
-      "the folders of this node, and what their modes keep back; those that only others have", v);
-  c.folder_add = add_command(*c.folder, "add",
-                             "take part in the cluster's folder of this name, or found it", v);
+  c.folders =
+      add_command(*c.folder, "list",
+                  "list the cluster's folders, and the paths that a one-way mode holds back", v);
+  c.folder_add =
+      add_command(*c.folder, "add",
+                  "sync another folder; the same name on other nodes means the same folder", v);
   c.folder_add->add_option("PATH", v.path, "where it is on this machine")->required();
   c.folder_add->add_option("--name", v.folder_name,
-                           "as it is called on all nodes (default: the last part of PATH)");
-  c.folder_add->add_option("--mode", v.mode, "what this node does with it (default: send-receive)")
+                           "its name on all nodes (default: the last part of PATH)");
+  c.folder_add->add_option("--mode", v.mode, "the direction of syncing (default: send-receive)")
       ->check(CLI::IsMember({"send-receive", "receive-only", "send-only"}));
   c.folder_add
       ->add_option("--durability", v.durability,
-                   "when a received version is shown (default: group)")
+                   "strict: flush a received file to disk before showing it (default: group)")
       ->check(CLI::IsMember({"group", "strict"}));
   const auto with_name = [&](const char* name, const char* help, bool required) {
     auto* command = add_command(*c.folder, name, help, v);
     auto* option = command->add_option(
         "NAME", v.folder_name,
-        required ? "as listed" : "as listed; may be left out where the node has one");
+        required ? "as listed" : "as listed; optional if the node has only one folder");
     if (required) option->required();
     return command;
   };
-  c.folder_pause = with_name(
-      "pause", "look at nothing in it and take nothing over, across restarts, until it is resumed",
-      false);
-  c.folder_resume =
-      with_name("resume", "end a pause; try one that has stopped again at once", false);
-  c.folder_resume->add_flag(
-      "--accept-deletions", v.accept_deletions,
-      "what its next scan misses was deleted on purpose: delete it everywhere");
-  c.folder_remove =
-      with_name("remove", "take no part in it any more; its files stay where they are", true);
+  c.folder_pause =
+      with_name("pause", "stop syncing a folder until it is resumed, also across restarts", false);
+  c.folder_resume = with_name("resume", "continue with a paused or stopped folder", false);
+  c.folder_resume->add_flag("--accept-deletions", v.accept_deletions,
+                            "the missing files were deleted on purpose: delete them on all nodes");
+  c.folder_remove = with_name("remove", "stop syncing a folder on this node; its files stay", true);
 }
 
 Commands add_commands(CLI::App& app, Values& v) {
   Commands c{};
-  c.init = app.add_subcommand("init", "found a cluster with this folder; starts nothing");
+  c.init = app.add_subcommand("init", "create a cluster with this folder; starts nothing");
   add_setup_options(c.init, v);
   c.run = app.add_subcommand("run", "run the node in the foreground");
   c.cluster = app.add_subcommand("cluster", "invite, join, members, leave, evict");
@@ -168,49 +166,54 @@ Commands add_commands(CLI::App& app, Values& v) {
                          "print a token for `syncline cluster join` on another machine", v);
   c.invite->add_option("--uses", v.uses, "how many nodes may use it")
       ->check(CLI::Range(1u, limits::invite_uses));
-  c.invite->add_option("--ttl", v.ttl, "how long it is good")
+  c.invite->add_option("--ttl", v.ttl, "how long the token is valid")
       ->check(duration(limits::invite_ttl_ms))
       ->capture_default_str();
   c.join = c.cluster->add_subcommand("join", "join a cluster with this folder; starts nothing");
   c.join->add_option("TOKEN", v.token, "what `invite` printed; - reads it from standard input")
       ->required();
   add_setup_options(c.join, v);
-  c.members = add_command(*c.cluster, "members", "who belongs to the cluster", v);
+  c.members = add_command(*c.cluster, "members", "list the members", v);
   c.leave = add_command(*c.cluster, "leave",
                         "take this node out of the cluster once another one has everything", v);
   c.leave
       ->add_option("--timeout", v.drain_timeout,
-                   "give up after; the node is out of service then, and still a member")
+                   "time limit; after it the node stays a member, out of service")
       ->check(duration(limits::wait_timeout_ms))
       ->capture_default_str();
-  c.evict = add_command(*c.cluster, "evict",
-                        "take another node out, which may be lost: no member talks to it again", v);
+  c.evict =
+      add_command(*c.cluster, "evict", "remove another node for good, even one that is down", v);
   c.evict->add_option("NODE", v.id, "its name, or the start of its id")->required();
-  c.status = add_command(app, "status", "this node, its peers, lag, transfers, what is wrong", v);
-  c.status->add_flag("--watch", v.watch, "again every second, until Ctrl-C");
+  c.status =
+      add_command(app, "status", "show this node, its peers, lag, transfers and problems", v);
+  c.status->add_flag("--watch", v.watch, "repeat every second, until Ctrl-C");
   add_conflicts(app, v, c);
-  c.wait = add_command(app, "wait", "return when that many nodes have this version of a file", v);
+  c.wait = add_command(app, "wait", "wait until other nodes have this version of a file", v);
   c.wait->add_option("PATH", v.path, "absolute, or relative to the folder")->required();
-  c.wait->add_option("--nodes", v.nodes, "how many")->check(node_count())->capture_default_str();
-  c.wait->add_flag("--durable", v.durable, "synced to their disks, not only visible");
-  c.wait->add_option("--timeout", v.timeout, "give up after")
+  c.wait->add_option("--nodes", v.nodes, "how many; `all` means all that are in service")
+      ->check(node_count())
+      ->capture_default_str();
+  c.wait->add_flag("--strict", v.strict,
+                   "exit 1 unless every member confirms, also one that is down");
+  c.wait->add_flag("--durable", v.durable, "also wait until it is flushed to their disks");
+  c.wait->add_option("--timeout", v.timeout, "time limit")
       ->check(duration(limits::wait_timeout_ms))
       ->capture_default_str();
   c.wait->add_option("--folder", v.folder_name, "the folder of this name");
   c.verify = add_command(app, "verify", "hash everything again, compare with the cluster", v);
   c.verify->add_flag("--repair", v.repair, "fetch what is damaged from another node");
   add_folders(app, v, c);
-  c.revert = add_command(*c.folder, "revert",
-                         "give up what was changed here in a folder that only receives", v);
+  c.revert = add_command(*c.folder, "revert", "undo local changes in a receive-only folder", v);
   c.revert->add_option("PATH", v.path,
                        "only this path and all below, absolute or relative to the folder");
   c.revert->add_option("--folder", v.folder_name, "the folder of this name");
   c.drain =
       add_command(app, "drain", "take this node out of service once another one has everything", v);
-  c.drain->add_option("--timeout", v.drain_timeout, "stop waiting after; the node goes on with it")
+  c.drain
+      ->add_option("--timeout", v.drain_timeout, "time limit; the node goes on draining after it")
       ->check(duration(limits::wait_timeout_ms))
       ->capture_default_str();
-  c.resume = add_command(app, "resume", "put it into service again", v);
+  c.resume = add_command(app, "resume", "put this node back into service after drain", v);
   add_lb_commands(app, v.lb, v.json);
   for (auto* command : {c.init, c.run, c.cluster, c.join, c.folder}) command->fallthrough();
   return c;
@@ -227,11 +230,13 @@ StartNode start_node(const char* command, const Commands& c, const Values& v) {
   start.arguments.push_back("--");  // the rest are no options, whatever they look like
   if (c.join->parsed()) start.arguments.push_back(v.token);
   start.arguments.push_back(v.folder);
+  start.folder = absolute_path(v.folder);
+  start.reads_token = v.token == "-";
   return start;
 }
 
 Command command_of(const Commands& c, const Values& v) {
-  Command out{{}, v.home, v.json};
+  Command out{{}, v.home, v.json, v.strict};
   if (take_lb_command(v.lb, out)) return out;
   if (c.init->parsed()) {
     out.what = start_node("init", c, v);
@@ -318,10 +323,16 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
   app.add_option("--home", v.home, "where the node keeps its keys and its index")
       ->envname("SYNCLINE_HOME");
   const Commands commands = add_commands(app, v);
+  app.footer("Short forms: invite, join, members, version, help COMMAND");
+  const auto words = expand_short_forms({argv + std::min(argc, 1), argv + argc});
   try {
-    app.parse(argc, argv);
+    app.parse(std::vector(words.rbegin(), words.rend()));  // CLI11 takes them from the back
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : 2;
+    if (error.get_exit_code() == 0) return app.exit(error);
+    fmt::print(
+        stderr, "syncline: {}\n",
+        explain_wrong_command(app, words).value_or(printable(error.what()) + "; see --help"));
+    return 2;
   }
   if (v.home.empty())
     v.home = default_home(user_is_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"))

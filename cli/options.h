@@ -11,9 +11,11 @@
 
 namespace syncline {
 
-// What the command line asks for (DESIGN.md, section 6).
-struct StartNode {  // init, join, run: handed to synclined, with these arguments
+// One struct for each command that is more than a single request to the node.
+struct StartNode {  // init, join and run, which synclined carries out
   std::vector<std::string> arguments;
+  std::string folder{};      // absolute; empty for run
+  bool reads_token = false;  // from standard input
 };
 struct ShowStatus {
   bool watch = false;
@@ -33,6 +35,7 @@ struct PrintLb {
 };
 struct CheckLb {
   LbCheckOptions options;
+  std::string folder;  // name; empty: the node's first
 };
 struct ImportRsync {
   std::string file;  // - is standard input
@@ -44,16 +47,17 @@ struct Command {
   std::variant<StartNode, ShowStatus, RunVerify, ShowFolders, ShowDiff, PrintLb, CheckLb,
                ImportRsync, Ask>
       what;
-  std::string home;  // of the node; not used by StartNode, whose arguments name it
+  std::string home;  // the node's home directory
   bool json = false;
+  bool strict = false;  // wait: fail unless every member has confirmed
 };
 
-// The command, or an exit status: 0 after --help or --version, 2 after a usage error; the text has
-// been printed.
+// Returns the command, or an exit status after printing a text: 0 after --help or --version, 2
+// after a usage error.
 std::variant<Command, int> parse_command_line(int argc, char** argv);
 
-// "500ms", "5s", "10m", "1h", "7d"; a bare number is seconds. nullopt: malformed, or above what 64
-// bits of milliseconds hold.
+// Parses "500ms", "5s", "10m", "1h" or "7d"; a bare number is seconds. Returns nullopt if the text
+// is malformed or the number is above a billion.
 std::optional<std::uint64_t> parse_duration_ms(std::string_view text);
 
 }  // namespace syncline

@@ -55,24 +55,28 @@ void add_print_options(CLI::App* c, LbCommands& lb) {
 
 void add_check_options(CLI::App* c, LbCommands& lb) {
   LbCheckOptions& o = lb.checked.options;
-  c->add_option("URL", o.url,
-                "of the balancer, with the uploads' prefix: http://HOST[:PORT]/uploads/")
+  c->add_option("URL", o.url, "the balancer, with the uploads' prefix: http://HOST[:PORT]/uploads/")
       ->required();
   c->add_option("--server", o.servers, "URL of an app server, with the same prefix; once for each")
       ->expected(1)
       ->take_all();
-  c->add_option("--method", o.method, "of an upload")
+  c->add_option("--header", o.headers, "'NAME: VALUE' to send with every request, such as a Cookie")
+      ->expected(1)
+      ->take_all();
+  c->add_option("--folder", lb.checked.folder,
+                "name of the folder at that URL (default: the first)");
+  c->add_option("--method", o.method, "HTTP method of an upload")
       ->check(CLI::IsMember({"POST", "PUT"}))
       ->capture_default_str();
   c->add_option("--form", o.form, "POST a form with the file in this field, as a browser does");
   c->add_option("--upload-path", o.upload_path, "relative to URL, or absolute")
       ->capture_default_str();
   c->add_option("--read-path", o.read_path, "relative to URL, or absolute")->capture_default_str();
-  c->add_option("--server-header", o.server_header, "by which an answer tells its server")
+  c->add_option("--server-header", o.server_header, "response header that names the server")
       ->capture_default_str();
   c->add_option("--ready-path", o.ready_path, "where an app server tells whether it is ready")
       ->capture_default_str();
-  c->add_option("--probes", o.probes, "how many")
+  c->add_option("--probes", o.probes, "number of test files")
       ->check(CLI::Range(2u, limits::lb_check_probes))
       ->capture_default_str();
   c->add_option("--timeout", lb.timeout, "how long every server may take to have a probe")
@@ -81,7 +85,7 @@ void add_check_options(CLI::App* c, LbCommands& lb) {
             const auto ms = parse_duration_ms(text);
             return ms && *ms > 0 && *ms <= limits::lb_check_timeout_ms
                        ? std::string()
-                       : fmt::format("{} is no duration like 500ms or 5s, or too long",
+                       : fmt::format("{} is too long, or not a duration like 500ms or 5s",
                                      printable(text));
           },
           "TIME"))
@@ -91,8 +95,8 @@ void add_check_options(CLI::App* c, LbCommands& lb) {
 }  // namespace
 
 void add_lb_commands(CLI::App& app, LbCommands& lb, bool& json) {
-  auto* group = app.add_subcommand(
-      "lb", "balancer configurations without POST pinning; look at a running one");
+  auto* group =
+      app.add_subcommand("lb", "print a balancer configuration, or check a running balancer");
   group->require_subcommand(1)->fallthrough();
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
     auto* command = group->add_subcommand(
@@ -103,12 +107,12 @@ void add_lb_commands(CLI::App& app, LbCommands& lb, bool& json) {
   lb.check =
       group->add_subcommand("check", "upload through a balancer, read back through every server");
   add_check_options(lb.check, lb);
-  lb.import = app.add_subcommand("import", "what an rsyncd.conf and rsync command lines become");
+  lb.import = app.add_subcommand("import", "translate an rsyncd.conf and rsync command lines");
   lb.import->add_option("FILE", lb.imported.file, "an rsyncd.conf; - reads it from standard input")
       ->required();
   lb.import
       ->add_option("--client", lb.imported.clients,
-                   "an rsync command line, in one word; once for each")
+                   "an rsync command line, quoted; may be repeated")
       ->expected(1)
       ->take_all();
   for (auto* command : lb.programs) command->fallthrough()->add_flag("--json", json, "print JSON");
@@ -129,6 +133,8 @@ bool take_lb_command(const LbCommands& lb, Command& out) {
   if (lb.check->parsed()) {
     CheckLb check = lb.checked;
     check.options.timeout_ms = parse_duration_ms(lb.timeout).value_or(0);
+    for (const char* option : {"--method", "--form", "--upload-path"})
+      if (lb.check->count(option) > 0) check.options.upload_is_described = true;
     out.what = check;
     return true;
   }

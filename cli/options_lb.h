@@ -20,9 +20,10 @@ struct LbCommands {
   std::string app_server, checks, timeout = "5s";
 };
 
+// Declares the commands. `commands` and `json` must outlive the parsing.
 void add_lb_commands(CLI::App& app, LbCommands& commands, bool& json);
 
-// Whether it was one of them; `out` is then what is to be done.
+// Call after parsing. Returns whether one of these commands was given, and then sets `out.what`.
 bool take_lb_command(const LbCommands& commands, Command& out);
 
 }  // namespace syncline

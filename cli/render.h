@@ -6,8 +6,8 @@
 
 #include "protocol/control/control.h"
 
-// Replies as text for people. Pure; nothing that came from a file name or another node reaches the
-// terminal unescaped.
+// Formats replies for people, without IO. Every text ends with a newline. Control characters in
+// file names and in what other nodes sent are escaped.
 namespace syncline {
 
 std::string render(const StatusReply& status);
@@ -26,7 +26,7 @@ std::string human_count(std::uint64_t n);           // "12,345"
 std::string human_duration(std::uint64_t seconds);  // "5s", "3m 12s", "2h 5m", "4d 3h"
 std::string human_rtt(std::uint32_t us);            // "0.4 ms"
 
-// Columns as wide as their widest cell, two blanks between them.
+// A text table. Each column is as wide as its widest cell; two spaces separate the columns.
 class Table {
  public:
   enum class Align : std::uint8_t { left, right };
@@ -35,7 +35,7 @@ class Table {
     Align align = Align::left;
   };
   explicit Table(std::vector<Column> columns);
-  void row(std::vector<std::string> cells);  // made printable here; as many as there are columns
+  void row(std::vector<std::string> cells);  // one cell per column; escapes them
   std::string text(std::string_view indent = "") const;
 
  private:

@@ -167,15 +167,15 @@ std::string render(const MembersReply& reply) {
 std::string render(const InviteReply& invite) { return printable(invite.token) + "\n"; }
 
 std::string render(const WaitReply& wait) {
-  return name_line("have it", wait.have) + name_line("lack it", wait.lacking) +
-         name_line("absent", wait.absent);
+  return name_line("confirmed by", wait.have) + name_line("not confirmed yet", wait.lacking) +
+         name_line("NOT confirmed (down, cut off or catching up)", wait.absent);
 }
 
 std::string render(const DrainReply& drain) {
   const bool left = drain.state == NodeState::stopped;
-  return name_line(left ? "left the cluster; have everything" : "drained; have everything",
+  return name_line(left ? "left the cluster; all files are on" : "drained; all files are on",
                    drain.have) +
-         name_line("may lack something", drain.lacking) + name_line("absent", drain.absent);
+         name_line("may lack something", drain.lacking) + name_line("out of service", drain.absent);
 }
 
 std::string render(const VerifyReply& v) {
@@ -183,7 +183,7 @@ std::string render(const VerifyReply& v) {
                                 v.files == 1 ? "" : "s", human_size(v.bytes), human_count(v.kept),
                                 v.kept == 1 ? "" : "s");
   if (v.changed > 0)
-    out += fmt::format("passed over, for they are being changed: {}\n", human_count(v.changed));
+    out += fmt::format("skipped because they are being changed: {}\n", human_count(v.changed));
   if (v.pending > 0) out += fmt::format("on their way to this node: {}\n", human_count(v.pending));
   for (const std::string& path : v.damaged) out += fmt::format("damaged: {}\n", printable(path));
   for (const std::string& path : v.unreadable)
@@ -191,8 +191,9 @@ std::string render(const VerifyReply& v) {
   if (v.repair && v.damaged_count > 0)
     out +=
         fmt::format("repaired: {} of {}\n", human_count(v.repaired), human_count(v.damaged_count));
-  return out + name_line("with the same versions", v.agree) +
-         name_line("with others, at this moment", v.differ) + name_line("not linked", v.absent);
+  return out + name_line("nodes with the same versions", v.agree) +
+         name_line("nodes that differ at this moment", v.differ) +
+         name_line("not linked", v.absent);
 }
 
 }  // namespace syncline

@@ -12,7 +12,14 @@ bool user_is_root();
 bool writes_to_terminal();
 bool writes_to_file();
 
-// Becomes synclined: the one beside this program, else the one in PATH. Returns only on failure.
+// If standard input is a terminal, asks for one line without echo and makes that line the new
+// standard input. Error::io: the terminal could not be read.
+Status prompt_for_secret_input(const char* prompt);
+
+// Creates a file that everybody may read. Returns false on failure, also if the name exists.
+bool create_public_file(const std::string& path, std::string_view content);
+
+// Executes synclined: the one beside this program, else the one in PATH. Returns only on failure.
 Error become_synclined(const std::vector<std::string>& arguments);
 
 // Sends one line to the node of this home and returns its one-line answer. Error::refused when no

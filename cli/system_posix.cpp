@@ -1,5 +1,6 @@
 #include "cli/system.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +17,27 @@ bool writes_to_terminal() { return ::isatty(STDOUT_FILENO) == 1; }
 bool writes_to_file() {
   struct stat output {};
   return ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
+}
+
+Status prompt_for_secret_input(const char* prompt) {
+  if (::isatty(STDIN_FILENO) != 1) return {};
+  const char* line = ::getpass(prompt);
+  int ends[2];
+  if (!line || ::pipe(ends) != 0) return fail(Error::Code::io, "cannot read from the terminal");
+  // A terminal's line has at most 4 KiB, which a pipe takes without blocking.
+  const bool passed =
+      ::write(ends[1], line, std::strlen(line)) >= 0 && ::dup2(ends[0], STDIN_FILENO) >= 0;
+  for (const int end : ends) ::close(end);
+  if (!passed) return fail(Error::Code::io, "cannot read from the terminal");
+  return {};
+}
+
+bool create_public_file(const std::string& path, std::string_view content) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+  if (fd < 0) return false;
+  const bool written =
+      ::fchmod(fd, 0644) == 0 && ::write(fd, content.data(), content.size()) == std::ssize(content);
+  return ::close(fd) == 0 && written;
 }
 
 Error become_synclined(const std::vector<std::string>& arguments) {

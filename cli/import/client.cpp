@@ -188,6 +188,15 @@ class Reader {
 }  // namespace
 
 ImportClient read_client(std::string_view line, const std::string& where) {
+  // A shell would not take these for quotes or dashes either, so the line cannot be the real job.
+  for (const char* mark : {"“", "”", "„", "‘", " ’", " –", " —"}) {
+    if (line.find(mark) == line.npos) continue;
+    ImportClient unread;
+    unread.answers.push_back(
+        {where, "(line)", "", Verdict::unknown,
+         "typographic quotes or dashes: copied from a web page? Retype them as \" and -"});
+    return unread;
+  }
   const std::vector<std::string> words = split_words(line);
   return Reader(words, where).read();
 }

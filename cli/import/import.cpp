@@ -83,7 +83,7 @@ ImportResult import_rsync(std::string_view conf, const std::string& file,
     result.notes.push_back(
         "as long as the old job still runs, give it --exclude=/.syncline/ (its --delete would "
         "remove that "
-        "directory); MIGRATING.md has the steps");
+        "directory); cli/manual/from-rsync.md has the steps");
   if (result.folders.size() > 1)
     result.notes.push_back(
         "the first module is the folder that a node is made with, the others are added to it; "

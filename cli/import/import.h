@@ -6,8 +6,8 @@
 
 #include "protocol/error.h"
 
-// `syncline import`: what an rsyncd.conf and the command lines of its clients become. Pure, but for
-// reading the file that is named.
+// `syncline import`: translates an rsyncd.conf and its clients' command lines into a Syncline
+// set-up. Only read_import_file() does IO.
 namespace syncline {
 
 enum class Verdict : std::uint8_t { taken, not_needed, unsupported, unknown };
@@ -17,7 +17,7 @@ std::string_view verdict_name(Verdict verdict);
 struct ImportAnswer {
   std::string where;   // "rsyncd.conf:7 [uploads]" or "client 1"
   std::string option;  // "path", "-a", "--max-delete": never with a value that may be a secret
-  std::string value;   // shown; empty where there is none, or it is nobody's business
+  std::string value;   // empty if there is none, or if it may be a secret
   Verdict verdict = Verdict::unknown;
   std::string text;
 };
@@ -27,10 +27,10 @@ struct ImportFolder {
   std::string name;
   std::string path;                  // absolute; empty: not known
   std::vector<std::string> allow;    // addresses and networks that may reach the daemon
-  std::string listen_host;           // `address`; empty: every one
-  bool windows = false;              // a path of it was a Windows one
+  std::string listen_host;           // `address`; empty: all interfaces
+  bool windows = false;              // one of its paths is a Windows path
   std::string other;                 // its path on the servers that have copies; empty: the same
-  std::vector<std::string> rules{};  // of its .synclineignore
+  std::vector<std::string> rules{};  // lines of its .synclineignore
 };
 
 struct ImportResult {
@@ -40,18 +40,18 @@ struct ImportResult {
   bool strict = false;  // --fsync
 };
 
-// `file` names the text in answers. No error: what cannot be read is answered with an honest line.
+// `conf` is the text of the file named `file`. Never fails: a malformed line gets Verdict::unknown.
 ImportResult import_rsync(std::string_view conf, const std::string& file,
                           const std::vector<std::string>& clients);
 
 std::string render(const ImportResult& result);
 std::string import_json(const ImportResult& result);
 
-// The .synclineignore of one of the folders, empty where it needs none.
+// Returns the .synclineignore for result.folders[folder]; empty if it needs none.
 std::string import_ignore(const ImportResult& result, std::size_t folder);
-// The config.toml of the node, of which there must be a folder; and the shell commands from here to
-// there.
+// Returns the node's config.toml. Requires at least one folder.
 std::string import_config(const ImportResult& result);
+// Returns the shell lines that set the cluster up, comments included.
 std::vector<std::string> import_commands(const ImportResult& result);
 
 // "-" is standard input. Error: it cannot be read, or is larger than limits::import_file_bytes.

@@ -46,16 +46,27 @@ std::string listen_of(const ImportFolder& folder) {
   return "0.0.0.0:" + port;
 }
 
-// "192.0.2.0/24", "2001:db8::/32", "192.0.2.0/255.255.255.0": what a firewall rule can take. A name
-// or a wildcard is not.
-bool is_network(const std::string& text) {
+// Returns the prefix length that "24" or "255.255.255.0" means; nullopt for any other mask.
+std::optional<unsigned> prefix_length(std::string_view mask, bool v6) {
+  for (unsigned bits = 0; bits <= (v6 ? 128u : 32u); ++bits) {
+    if (mask == std::to_string(bits)) return bits;
+    if (v6) continue;
+    const auto m = static_cast<std::uint32_t>(UINT64_MAX << (32 - bits));
+    if (mask == fmt::format("{}.{}.{}.{}", m >> 24, m >> 16 & 255, m >> 8 & 255, m & 255))
+      return bits;
+  }
+  return std::nullopt;
+}
+
+// Returns an item of `hosts allow` as nft takes it; nullopt for a name, a wildcard or an odd mask.
+std::optional<std::string> nft_network(const std::string& text) {
   const std::string host = text.substr(0, text.find('/'));
-  const auto one_of = [](std::string_view t, std::string_view set) {
-    return t.find_first_not_of(set) == std::string_view::npos;
-  };
-  if (!one_of(text.substr(host.size()), "/0123456789.")) return false;
-  const auto v4 = parse_address(host + ":1"), v6 = parse_address("[" + host + "]:1");
-  return v6.has_value() || (v4.has_value() && one_of(host, "0123456789."));
+  const bool v4 = parse_address(host + ":1") && host.find_first_not_of("0123456789.") == host.npos;
+  if (!v4 && !parse_address("[" + host + "]:1")) return std::nullopt;
+  if (host == text) return host;
+  const auto bits = prefix_length(text.substr(host.size() + 1), !v4);
+  if (!bits) return std::nullopt;
+  return fmt::format("{}/{}", host, *bits);
 }
 
 // Who may reach one of the modules: the folders share a port. Empty: everybody.
@@ -74,15 +85,16 @@ void firewall(const ImportResult& result, std::vector<std::string>& out) {
   for (const bool six : {false, true}) {
     std::string list;
     for (const std::string& item : allow)
-      if (is_network(item) && (item.find(':') != std::string::npos) == six)
-        list += (list.empty() ? "" : ", ") + item;
+      if (const auto network = nft_network(item);
+          network && (item.find(':') != std::string::npos) == six)
+        list += (list.empty() ? "" : ", ") + *network;
     if (!list.empty())
       out.push_back(
           fmt::format("nft add rule inet filter input {} saddr '{{ {} }}' udp dport {} accept",
                       six ? "ip6" : "ip", list, kUdpPort));
   }
   for (const std::string& item : allow)
-    if (!is_network(item))
+    if (!nft_network(item))
       out.push_back(
           fmt::format("# hosts allow {}: put its address into a rule like these", printable(item)));
   if (allow.empty()) out.push_back(fmt::format("# open UDP port {} between the servers", kUdpPort));
@@ -122,7 +134,7 @@ void add_folder(const ImportResult& result, const ImportFolder& folder, const st
 std::string import_config(const ImportResult& result) {
   const ImportFolder& folder = result.folders.front();
   return fmt::format(
-      "name = \"web1\" # of each server its own; init and join take the host name\n"
+      "name = \"web1\" # different on each server; init and join take the host name\n"
       "listen = {}\n"
       "http = \"127.0.0.1:{}\"\n"
       "\n"

@@ -5,14 +5,15 @@
 
 #include "cli/import/import.h"
 
-// Private to cli/import*.cpp: everything that rsync can be told, and what Syncline makes of it.
+// Private to cli/import/: the tables of rsync's options and parameters, and the two parsers.
+// Lookups return a row of a static table, or null for an unknown name.
 namespace syncline {
 
 struct RsyncOption {
   const char* name;  // without the dashes
   char letter;       // 0: none
   bool takes_value;
-  bool shows_value;  // it is no secret, and an administrator wants to see which one is meant
+  bool shows_value;  // the value is no secret, and is printed
   Verdict verdict;
   const char* text;
 };
@@ -20,7 +21,7 @@ std::span<const RsyncOption> rsync_options();
 const RsyncOption* rsync_option(std::string_view name);
 const RsyncOption* rsync_option(char letter);
 
-// What a parameter of rsyncd.conf also does to the result.
+// The field of ImportFolder that a parameter of rsyncd.conf sets.
 enum class ConfEffect : std::uint8_t { none, path, allow, address };
 
 struct ConfParameter {
@@ -33,17 +34,15 @@ struct ConfParameter {
 std::span<const ConfParameter> conf_parameters();
 const ConfParameter* conf_parameter(std::string_view name);  // case and white space do not count
 
-// What an option or a parameter says of paths, as lines of .synclineignore; none for one that says
-// nothing.
+// The lines of .synclineignore that an option or a parameter translates to; often none.
 struct ImportRules {
   std::vector<std::string> rules;
-  std::string problem;  // why (one of) its rules cannot be taken over
+  std::string problem;  // why a rule cannot be translated; empty if all can
 };
 ImportRules rules_of_option(std::string_view name, std::string_view value);
 ImportRules rules_of_parameter(std::string_view name, std::string_view value);
 
-// ---- the two readers
-
+// One parsed rsync command line.
 struct ImportClient {
   std::vector<ImportAnswer> answers;
   std::vector<std::string> sources;  // positional, without user names and passwords
@@ -53,8 +52,8 @@ struct ImportClient {
 };
 ImportClient read_client(std::string_view line, const std::string& where);
 
-// Words as a shell or cmd.exe would split them, near enough: quotes group; a backslash quotes a
-// blank or a quote and is itself otherwise (Windows paths).
+// Splits a line into words much as a shell or cmd.exe does. A backslash escapes only a space or a
+// quote, so that Windows paths stay whole.
 std::vector<std::string> split_words(std::string_view line);
 
 // One side of a client's copy.

@@ -36,7 +36,9 @@ void judge_uploads(const LbCheckOptions& o, const LbObservation& seen, Findings&
   if (failures.empty())
     out.push_back({good, fmt::format("{} uploads ({}) were taken", seen.probes.size(), o.method)});
   else
-    out.push_back({bad, fmt::format("uploads ({}) failed: {}", o.method, counts_text(failures))});
+    out.push_back(
+        {bad, fmt::format("uploads ({}) failed: {}; see --upload-path, --form and --header",
+                          o.method, counts_text(failures))});
 }
 
 void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
@@ -162,6 +164,19 @@ void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& 
                    "check again while one node is stopped"});
 }
 
+void judge_fetch_on_miss(const LbObservation& seen, Findings& out) {
+  if (!seen.misses_reach_node)
+    out.push_back({unknown,
+                   "fetch on miss: to test it, run this check on a ready member whose node listens "
+                   "on loopback"});
+  else if (*seen.misses_reach_node)
+    out.push_back({good, "fetch on miss: this server asks its node for missing files"});
+  else
+    out.push_back({bad,
+                   "fetch on miss: no request for a missing file reached this server's node; print "
+                   "the web server's lines again with --uri and this URL's prefix"});
+}
+
 void judge_rest(const LbObservation& seen, Findings& out) {
   std::string left;
   std::size_t n = 0;
@@ -180,8 +195,17 @@ const char* grade_name(LbFinding::Grade grade) {
 
 std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation& seen) {
   Findings out;
-  judge_uploads(options, seen, out);
-  judge_pinning(options, seen, out);
+  if (seen.written_locally) {
+    out.push_back(
+        {unknown,
+         fmt::format("method pinning: the site takes no POST at this URL, so the probes were "
+                     "written into {}; describe an upload with --upload-path, --form and --header",
+                     options.local_folder)});
+  } else {
+    judge_uploads(options, seen, out);
+    judge_pinning(options, seen, out);
+  }
+  judge_fetch_on_miss(seen, out);
   judge_first_reads(seen, out);
   judge_servers(options, seen, out);
   judge_health(options, seen, out);

@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <random>
 #include <thread>
 
 #include "cli/lb/check.h"
+#include "cli/system.h"
 #include "protocol/address.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -16,6 +18,8 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
+constexpr unsigned kMissAttempts = 64;  // enough for a balancer to pick every server
+constexpr unsigned kMaxRedirects = 16;
 constexpr std::size_t kProbeBytes = 8 * 1024;
 constexpr std::chrono::seconds kAnswer{
     10};  // an upload may wait for the other servers before it is answered
@@ -25,14 +29,15 @@ constexpr auto kLook =
 struct Site {
   std::string origin;  // http://host:port
   std::string prefix;  // /uploads/
+  httplib::Headers headers{};
 };
 
-Result<Site> site_of(const std::string& url) {
+Result<Site> site_of(const std::string& url, const std::vector<std::string>& headers) {
   const auto bad = [&](const char* why) {
     return fail(Error::Code::invalid, fmt::format("{}: {}", printable(url), why));
   };
   const std::string_view scheme = url.starts_with("https://") ? "https://" : "http://";
-  if (!url.starts_with(scheme)) return bad("http://HOST[:PORT]/PREFIX/ or https://... is wanted");
+  if (!url.starts_with(scheme)) return bad("expected http://HOST[:PORT]/PREFIX/ or https://...");
   const std::size_t slash = url.find('/', scheme.size());
   const std::string host = url.substr(scheme.size(), slash - scheme.size());
   if (!parse_address(host) && !parse_address(host + ":80"))
@@ -41,7 +46,14 @@ Result<Site> site_of(const std::string& url) {
   if (prefix.find_first_of(" ?#\r\n") != std::string::npos)
     return bad("the prefix must be a plain path");
   if (!prefix.ends_with('/')) prefix += '/';
-  return Site{std::string(scheme) + host, prefix};
+  Site site{std::string(scheme) + host, prefix};
+  for (const std::string& header : headers) {
+    const std::size_t colon = header.find(':');
+    if (colon == 0 || colon == std::string::npos || printable(header) != header)
+      return fail(Error::Code::invalid, "--header: expected 'NAME: VALUE'");
+    site.headers.emplace(header.substr(0, colon), header.substr(colon + 1));
+  }
+  return site;
 }
 
 std::string path_of(const Site& site, const std::string& pattern, const std::string& name) {
@@ -58,6 +70,7 @@ httplib::Client client_of(const Site& site) {
   client.set_read_timeout(kAnswer);
   client.set_write_timeout(kAnswer);
   client.set_keep_alive(false);
+  client.set_default_headers(site.headers);
   return client;
 }
 
@@ -74,8 +87,16 @@ class Observer {
     for (std::uint32_t i = 0; i < o_.probes; ++i) probe(i);
     if (std::ranges::none_of(seen_.probes, [](const LbProbe& p) { return p.upload_status >= 0; }))
       return fail(Error::Code::io, fmt::format("nobody answers at {}", balancer_.origin));
+    if (site_takes_no_uploads()) {
+      seen_.written_locally = true;
+      seen_.probes.clear();
+      for (std::uint32_t i = 0; i < o_.probes; ++i) probe(i);
+    }
     wait_for_all();
     for (LbProbe& p : seen_.probes) remove(p);
+    if (seen_.written_locally && seen_.probes.back().upload_status < 0)
+      return fail(Error::Code::io, fmt::format("cannot write probes into {}", o_.local_folder));
+    probe_fetch_on_miss();
     return std::move(seen_);
   }
 
@@ -85,6 +106,39 @@ class Observer {
     bool right = false;
     std::string server;
   };
+
+  std::string local_path(const LbProbe& probe) const { return o_.local_folder + "/" + probe.name; }
+
+  // The status does not tell: an application may answer any POST with a page.
+  bool site_takes_no_uploads() const {
+    return !o_.upload_is_described && !o_.local_folder.empty() &&
+           std::ranges::none_of(seen_.probes, [&](const LbProbe& p) {
+             std::error_code error;
+             return p.first_right || std::filesystem::exists(local_path(p), error);
+           });
+  }
+
+  // Returns the local node's counters of requests for missing files, as text.
+  std::optional<std::string> miss_counters() const {
+    if (o_.local_node.empty()) return std::nullopt;
+    const auto answer = client_of({"http://" + o_.local_node, "/"}).Get("/metrics");
+    const std::size_t at =
+        answer ? answer->body.find("syncline_file_requests_total{") : std::string::npos;
+    if (at == std::string::npos) return std::nullopt;
+    return answer->body.substr(at, answer->body.find('#', at) - at);
+  }
+
+  // Uploads spread too fast to be missed at will, so this asks for a file that nobody has.
+  void probe_fetch_on_miss() {
+    const auto before = miss_counters();
+    if (!before) return;
+    LbProbe missing;
+    missing.name = fmt::format("syncline-check-{:08x}.bin", random_());
+    for (const Site& server : servers_) read(server, missing);
+    for (unsigned i = 0; i < kMissAttempts && miss_counters() == before; ++i)
+      read(balancer_, missing);
+    if (const auto after = miss_counters()) seen_.misses_reach_node = after != before;
+  }
 
   void look_at_server(std::size_t i) {
     LbCheckServer server{o_.servers[i], o_.servers[i], -1};
@@ -108,7 +162,11 @@ class Observer {
   }
 
   Read read(const Site& site, const LbProbe& probe) const {
-    const auto answer = client_of(site).Get(path_of(site, o_.read_path, probe.name));
+    const std::string path = path_of(site, o_.read_path, probe.name);
+    auto answer = client_of(site).Get(path);
+    // nginx redirects to the same address after a fetch on miss.
+    for (unsigned i = 0; i < kMaxRedirects && answer && answer->status == 307; ++i)
+      answer = client_of(site).Get(path);
     if (!answer) return {};
     return {answer->status, answer->status == 200 && answer->body == bytes_of(probe),
             answer->get_header_value(o_.server_header)};
@@ -123,6 +181,10 @@ class Observer {
   }
 
   void upload(LbProbe& probe) {
+    if (seen_.written_locally) {
+      if (create_public_file(local_path(probe), bytes_of(probe))) probe.upload_status = 201;
+      return;
+    }
     auto client = client_of(balancer_);
     const std::string path = path_of(balancer_, o_.upload_path, probe.name);
     constexpr const char* type = "application/octet-stream";
@@ -177,7 +239,10 @@ class Observer {
   }
 
   void remove(LbProbe& probe) const {
-    if (probe.upload_status < 200 || probe.upload_status >= 300) return;
+    std::error_code error;
+    if (!o_.local_folder.empty() && std::filesystem::remove(local_path(probe), error))
+      probe.removed = true;
+    if (probe.removed || probe.upload_status < 200 || probe.upload_status >= 300) return;
     probe.removed =
         removed_at(balancer_, probe) ||
         std::ranges::any_of(servers_, [&](const Site& site) { return removed_at(site, probe); });
@@ -193,13 +258,13 @@ class Observer {
 }  // namespace
 
 Result<LbObservation> observe(const LbCheckOptions& options) {
-  auto balancer = site_of(options.url);
+  auto balancer = site_of(options.url, options.headers);
   if (!balancer) return tl::unexpected(balancer.error());
   if (options.servers.size() > limits::lb_check_servers)
     return fail(Error::Code::invalid, fmt::format("at most {} --server", limits::lb_check_servers));
   std::vector<Site> servers;
   for (const std::string& url : options.servers) {
-    auto server = site_of(url);
+    auto server = site_of(url, options.headers);
     if (!server) return tl::unexpected(server.error());
     servers.push_back(*std::move(server));
   }

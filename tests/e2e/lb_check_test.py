@@ -123,6 +123,21 @@ class LbCheck(e2e_case.ClusterTest):
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
             self.assertIn("12 of 12 uploads were there when read back at once", done.stdout)
 
+    def test_a_site_with_a_log_in_that_takes_no_post(self):
+        node = self.farm.nodes[0]
+        for prefix, status, verdict in (("/uploads/", 0, "ok"), ("/wrong/", 1, "problem")):
+            port = free_port()
+            printed = node.json("lb", "nginx", "--uri", prefix, *self.members)
+            site = (f"server {{ listen {port}; root {node.folder.parent};"
+                    "if ($cookie_user != ann) { return 403; } include snippets/syncline.conf; }")
+            self.serve("nginx", str(port), [*parts_of(printed, node.name), {"file": "site.conf", "text": site}])
+            e2e_case.wait_until(self.running[-1].listening(port), "nginx listens", self.deadline(15))
+            done = node.cli("lb", "check", f"http://127.0.0.1:{port}/uploads/", "--header", "Cookie: user=ann")
+            self.assertEqual(status, done.returncode, done.stdout + done.stderr)
+            self.assertRegex(done.stdout, rf"(?m)^{verdict} +fetch on miss")
+            self.assertIn("12 of 12 uploads were there", done.stdout)
+            self.assertEqual([], list(node.folder.glob("syncline-check-*")))
+
     def test_bad_input(self):
         self.assert_refused(self.check(f"http://127.0.0.1:{free_port()}/", servers=[]), 1, "nobody answers")
         self.assert_refused(self.check("ftp://127.0.0.1/", servers=[]), 1, "http://HOST")

@@ -67,9 +67,11 @@ class Wait(e2e_case.ClusterTest):
             return first.cli("wait", "y", "--timeout", "200ms").returncode == 0
 
         e2e_case.wait_until(all_but_the_absent, "`all` does not count the one cut off", self.deadline(30))
+        self.assertRegex(first.command("wait", "y"), r"^confirmed by: web[12], web[12]\nNOT confirmed .*: web3\n$")
+        self.assert_refused(first.cli("wait", "y", "--strict"), 1, "not confirmed by web3")
         self.farm.reunite(third)
         self.farm.wait_linked(self.deadline(30))
-        self.assertEqual(0, first.cli("wait", "y", "--nodes", "3").returncode)
+        self.assertEqual(0, first.cli("wait", "y", "--nodes", "3", "--strict").returncode)
         self.assertEqual("y", (third.folder / "y").read_text())
 
     def test_http(self):

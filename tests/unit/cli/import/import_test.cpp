@@ -30,6 +30,22 @@ Verdict verdict(const ImportResult& result, const std::string& option) {
   return found ? found->verdict : Verdict::unknown;
 }
 
+TEST(Import, netmasks_become_prefix_lengths_for_nft) {
+  const std::string text =
+      render(import_rsync("[up]\npath = /srv/up\nhosts allow = 192.168.18.0/255.255.255.0 "
+                          "10.0.0.0/255.0.255.0 10.0.0.0/33\n",
+                          "rsyncd.conf", {}));
+  EXPECT_THAT(text, HasSubstr("saddr '{ 192.168.18.0/24 }'"));
+  EXPECT_THAT(text, HasSubstr("# hosts allow 10.0.0.0/255.0.255.0"));
+}
+
+TEST(Import, a_line_with_typographic_quotes_is_named_and_not_read) {
+  const ImportResult result = client("rsync -a “/srv/my uploads/” web2::up");
+  EXPECT_TRUE(result.folders.empty());
+  EXPECT_THAT(render(result), HasSubstr("copied from a web page?"));
+  EXPECT_EQ(client("rsync -a /srv/ann’s/ web2::up").folders.size(), 1u);
+}
+
 // The common set, as the manual page of a cwRsync of old lists it.
 constexpr const char* kShort = "vqcarRbulLHpogDtSnWxC";
 const char* const kLong[] = {"verbose",

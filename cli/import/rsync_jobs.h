@@ -1,0 +1,17 @@
+#pragma once
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace syncline {
+
+// Finds rsync jobs that name `folder` (absolute), or a directory above or below it: in cron's
+// tables and scripts, in rsyncd.conf, and among the running processes. Scripts that a job calls are
+// not followed, and unreadable files are skipped. `root` is "/" except in tests.
+//
+// Returns places such as "/etc/crontab:7" or "process 812", never the commands: those may hold
+// passwords.
+std::vector<std::string> find_rsync_jobs(const std::string& folder,
+                                         const std::filesystem::path& root = "/");
+
+}  // namespace syncline

@@ -1,0 +1,75 @@
+"""The command line sends a new user the right way."""
+import os
+import pty
+import select
+import shutil
+import subprocess
+
+import e2e_case
+
+
+class FirstSteps(e2e_case.ClusterTest):
+    nodes = 1
+
+    def on_terminal(self, *arguments, prompt=None, typed=""):
+        """Runs syncline on a terminal, types a line at the prompt, and returns the screen."""
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        process = subprocess.Popen([e2e_case.BINARIES / "syncline", *arguments], stdin=theirs,
+                                   stdout=theirs, stderr=theirs, start_new_session=True)
+        self.addCleanup(process.kill)
+        os.close(theirs)
+        screen = ""
+        while select.select([ours], [], [], self.deadline(20))[0]:
+            try:
+                screen += os.read(ours, 4096).decode()
+            except OSError:  # the program has ended
+                break
+            if prompt and screen.endswith(prompt):
+                os.write(ours, typed.encode() + b"\n")
+        self.assertEqual(0, process.wait(self.deadline(5)), screen)
+        return screen
+
+    def test_mistyped_and_short_commands(self):
+        node = self.farm.nodes[0]
+        self.assert_refused(node.cli("satus"), 2, "Did you mean `status`?", "conflicts")
+        self.assert_refused(node.cli("evict", "web2"), 2, "Did you mean `cluster evict`?")
+        self.assert_refused(node.cli("folder", "puase"), 2, "Did you mean `pause`?")
+        self.assert_refused(node.cli("cluster"), 2, "invite, join")
+        self.assertEqual(node.command("--help"), node.command("help"))
+        self.assertEqual(node.command("--version"), node.command("version"))
+        self.assertIn("--ttl", node.command("help", "invite"))
+        self.assertEqual(node.command("cluster", "members"), node.command("members"))
+
+    def test_invite_prints_the_command_and_join_asks_without_echo(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        self.assertRegex(self.on_terminal("invite", "--home", first.home),
+                         rf"  syncline join syncline-\S+ {first.folder}\r\n")
+        token = first.command("invite").strip()
+        screen = self.on_terminal("join", "-", second.folder, "--home", second.home, "--name", "web2",
+                                  "--listen", f"127.0.0.1:{second.port}", prompt="shown): ", typed=token)
+        self.assertIn("Joined", screen)
+        self.assertNotIn(token[:20], screen)
+
+    def test_init_names_a_running_rsync(self):
+        node = self.farm.new_node()
+        with subprocess.Popen(["rsync", "--server", ".", node.folder], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as rsync:
+            rsync.stdout.read(1)
+            done = node.cli("init", node.folder, "--listen", f"127.0.0.1:{node.port}")
+        self.assertEqual(0, done.returncode, done.stderr)
+        self.assertIn(f"rsync copies this folder: process {rsync.pid}", done.stderr)
+
+    def test_a_user_is_sent_to_the_node_of_root(self):
+        if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"]).returncode != 0:
+            self.skipTest("needs root and a mount namespace")
+        program = shutil.copy(e2e_case.BINARIES / "syncline", self.farm.directory)
+        script = ("mount -t tmpfs none /var/lib && mkdir -m 700 /var/lib/syncline && "
+                  f"exec setpriv --reuid 65534 env -i HOME=/nonexistent {program} status")
+        done = subprocess.run(["unshare", "--mount", "sh", "-c", script], capture_output=True, text=True)
+        self.assert_refused(done, 1, "sudo")
+        self.assertNotIn("syncline run", done.stderr)
+
+
+if __name__ == "__main__":
+    e2e_case.main()
