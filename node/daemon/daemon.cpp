@@ -220,9 +220,7 @@ void Daemon::cycle() {
   transport_->service(Clock::now());
   process();
   if (held_up_) return;
-  for (const auto& [folder, paths] : std::exchange(applied_, {})) {
-    if (FolderRunner* r = runner(folder)) r->applied(paths);
-  }
+  jobs_.outcomes_taken();
   if (std::exchange(ahead_, replica_->is_ahead(now())) && !ahead_) {
     for (const auto& f : folders_)
       if (f->runner) f->runner->go_on();
@@ -248,7 +246,7 @@ void Daemon::process() {
     std::move(effects.begin(), effects.end(), std::back_inserter(effects_));
     if (!commit()) return;
   }
-  groups_.leave_unread(!unread_.empty());
+  jobs_.leave_unread(!unread_.empty());
 }
 
 // New files come in no faster than they can be written: the replica would have to drop their bytes,
@@ -286,7 +284,7 @@ bool Daemon::commit() {
   effects.swap(effects_);
   const Executor::Together together(executor_);
   for (Effect& effect : effects) execute(effect);
-  groups_.begin_due();
+  jobs_.begin_due();
   return true;
 }
 
@@ -318,7 +316,7 @@ void Daemon::execute(Effect& effect) {
   struct Visitor {
     Daemon& d;
     void operator()(Send& e) { d.send(e); }
-    void operator()(StartJob& e) { d.start_job(std::move(e.job)); }
+    void operator()(StartJob& e) { d.jobs_.start(std::move(e.job)); }
     void operator()(LookAt& e) {
       FolderRunner* r = d.runner(e.folder);
       if (r) e.asked ? r->look_asked(e.path) : r->look(e.path, e.subtree);

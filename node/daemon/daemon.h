@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "node/folder/apply_groups.h"
 #include "node/folder/folder_runner.h"
+#include "node/folder/job_runner.h"
 #include "node/home/home.h"
 #include "node/home/invites.h"
 #include "node/home/join.h"
@@ -67,10 +67,6 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   void send(Send& message);
   void send_waiting(const NodeId& peer, Lane lane);
   Now now() const;
-
-  // daemon_jobs.cpp
-  void start_job(FileJob job);
-  void group_applied(ApplyGroups::Group& group);
 
   // daemon_folders.cpp
   LocalFolder& first_folder() const { return *folders_.front(); }
@@ -190,8 +186,9 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   std::optional<Clock::time_point>
       ready_since_;  // as balancers' agents were told; of this start, or since the last `resume`
   Executor executor_;
-  ApplyGroups groups_{executor_, loop_,
-                      [this](ApplyGroups::Group& group) { group_applied(group); }};
+  LoopScheduler scheduler_{loop_, executor_};
+  JobRunner jobs_{scheduler_, [this](FolderId id) { return runner(id); },
+                  [this](Event e) { tell(std::move(e)); }};
   const std::shared_ptr<FolderSlots> open_folders_ =
       std::make_shared<FolderSlots>();  // what the index makes durable before itself
   std::unique_ptr<Kv> kv_;
@@ -217,7 +214,7 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   std::size_t unread_bytes_ = 0;
   bool ahead_ = false;           // Replica::is_ahead(), as of the last turn
   std::vector<Effect> effects_;  // of steps not committed yet
-  std::map<FolderId, std::vector<std::string>> applied_;  // of applies whose end is among events_
+
   bool held_up_ = false;         // the index takes no changes: until it does, nothing goes out, and
                                  // folders are not looked at
   bool commit_blocked_ = false;  // and that will not pass by itself

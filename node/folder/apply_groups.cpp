@@ -13,7 +13,7 @@ static std::size_t bytes_of(const FileJob& job) {
   return bytes ? bytes->size() : 0;
 }
 
-// False: its worker has ended with it, or it is large enough.
+// Returns false if the group is full, or its worker has finished.
 bool ApplyGroups::join(Waiting& waiting, FileJob& job) {
   const std::lock_guard lock(waiting.mutex);
   if (waiting.closed || is_full(waiting)) return false;
@@ -22,7 +22,7 @@ bool ApplyGroups::join(Waiting& waiting, FileJob& job) {
   return true;
 }
 
-// Called by its worker, for what has come since it asked before.
+// Returns the requests that were added since the last call. Runs on the group's worker.
 std::vector<const ApplyRequest*> ApplyGroups::next(Waiting& waiting) {
   std::vector<const ApplyRequest*> requests;
   const std::lock_guard lock(waiting.mutex);
@@ -38,7 +38,7 @@ void ApplyGroups::add(std::shared_ptr<OpenFolder> folder, PathKey directory, Fil
     const auto it = latest_.find(directory);
     if (it != latest_.end() && it->second->group.folder == folder && join(*it->second, job)) return;
   }
-  (void)strand_for(directory);  // what it is in comes first
+  (void)strand_for(directory);  // starts the directories above it
   if (is_new) new_directories_.begin(directory);
   auto waiting = std::make_shared<Waiting>(Group{std::move(folder), directory});
   waiting->bytes = bytes_of(job);
@@ -68,14 +68,14 @@ bool ApplyGroups::is_due(Waiting& waiting, Clock::time_point now) const {
 
 void ApplyGroups::begin_due() {
   if (gathering_.empty()) return;
-  const auto now = Clock::now();
+  const auto now = scheduler_.now();
   auto next = Clock::time_point::max();
   std::erase_if(gathering_, [&](const std::shared_ptr<Waiting>& waiting) {
     if (waiting->gathers && is_due(*waiting, now)) begin(waiting);
     if (waiting->gathers) next = std::min(next, waiting->due);
     return !waiting->gathers;
   });
-  due_.set(next);
+  scheduler_.set_timer(due_, next);
 }
 
 void ApplyGroups::leave_unread(bool more) {
@@ -93,17 +93,21 @@ void ApplyGroups::leave_unread(bool more) {
 
 void ApplyGroups::begin(const std::shared_ptr<Waiting>& waiting) {
   if (!std::exchange(waiting->gathers, false)) return;
-  executor_.run(new_directories_.strand_of(waiting->group.directory).value_or(""), false,
-                [this, &loop = loop_, waiting]() mutable {
-                  const OpenFolder& in = *waiting->group.folder;
-                  const auto watch = [&](const std::string& made, const std::string& path) {
-                    in.watch_ahead->watch(made, path);
-                  };
-                  waiting->group.results =
-                      in.folder->apply_new([&] { return next(*waiting); },
-                                           in.watch_ahead ? Folder::BeforeShowing(watch) : nullptr);
-                  loop.post([this, waiting = std::move(waiting)] { ended(*waiting); });
-                });
+  const auto apply = [worker = worker_, waiting] {
+    const OpenFolder& in = *waiting->group.folder;
+    const auto watch = [&](const std::string& made, const std::string& path) {
+      in.watch_ahead->watch(made, path);
+    };
+    return worker->run_group(
+        *in.folder, [&] { return next(*waiting); },
+        in.watch_ahead ? Folder::BeforeShowing(watch) : nullptr);
+  };
+  scheduler_.run(new_directories_.strand_of(waiting->group.directory).value_or(""),
+                 Scheduler::Queue::normal, apply,
+                 [this, waiting](std::vector<ApplyResult> results) {
+                   waiting->group.results = std::move(results);
+                   ended(*waiting);
+                 });
 }
 
 void ApplyGroups::ended(Waiting& waiting) {

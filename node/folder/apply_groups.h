@@ -6,58 +6,56 @@
 #include <mutex>
 #include <vector>
 
+#include "node/folder/file_jobs.h"
 #include "node/folder/folder_slots.h"
 #include "node/folder/new_directories.h"
-#include "node/loop/executor.h"
-#include "node/loop/loop.h"
+#include "node/loop/scheduler.h"
 
 namespace syncline {
 
-// What is new in one directory is made in one go: a worker takes all that has come while it was
-// awaited, and what comes while it is at it. A new directory is not begun before nothing more has
-// come for it for a moment. Lives on the loop's thread.
+// Creates the new files of one directory in batches. A worker takes whatever is queued when it
+// starts, and keeps taking until the queue is empty. A new directory waits a moment for its files.
+// Loop thread.
 class ApplyGroups {
  public:
   struct Group {
     std::shared_ptr<OpenFolder> folder;
     PathKey directory;
-    std::deque<FileJob> jobs{};  // the directory's own first, where it is new itself
+    std::deque<FileJob> jobs{};  // a new directory's own job comes first
     std::vector<ApplyResult> results{};
   };
   using Done = std::function<void(Group&)>;
   // `done` is called on the loop's thread.
-  ApplyGroups(Executor& executor, Loop& loop, Done done)
-      : executor_(executor),
-        loop_(loop),
+  ApplyGroups(Scheduler& scheduler, std::shared_ptr<JobWorker> worker, Done done)
+      : scheduler_(scheduler),
+        worker_(std::move(worker)),
         done_(std::move(done)),
-        due_(loop.alarm([this] { begin_due(); })) {}
+        due_(scheduler.add_timer([this] { begin_due(); })) {}
 
+  // Queues a job for which new_in() has returned `directory`.
   void add(std::shared_ptr<OpenFolder> folder, PathKey directory, FileJob job);
-  // After the jobs that came together.
+  // Starts the groups that have waited long enough. Call it after each batch of jobs.
   void begin_due();
-  // Whether more has come, and is left unread until some of them have ended. Then all are begun but
-  // the latest ones, together no more than one full group, which it most likely goes on with: what
-  // is in one directory may overtake what is in the one before.
+  // Says whether back-pressure leaves messages unread. If so, starts all groups but the latest,
+  // which those messages probably continue. The latest hold no more than one full group together.
   void leave_unread(bool more);
-  // For what is to be done at `path` by itself: see NewDirectories. What it has to wait for is
-  // begun.
+  // Returns the strand for a single job at `path` if a directory above it is being made, and starts
+  // that directory's group.
   std::optional<std::string> strand_for(const PathKey& path);
 
  private:
-  static constexpr std::size_t kJobsMax = 256,
-                               kBytesMax = 4
-                                           << 20;  // of one group: the other workers want some, too
-  static constexpr std::chrono::milliseconds kQuiet{5},
-      kLongest{50};  // before a new directory is begun
+  // The limits of one group leave work for the other workers.
+  static constexpr std::size_t kJobsMax = 256, kBytesMax = 4 << 20;
+  // A new directory starts after so long without a new job, and at the latest.
+  static constexpr std::chrono::milliseconds kQuiet{5}, kLongest{50};
   struct Waiting {
     Group group;
     std::size_t bytes = 0;
-    // Until it has begun only the loop's thread knows it.
-    bool gathers = true;
+    bool gathers = true;  // no worker knows the group yet
     std::size_t jobs_seen = 0;
     Clock::time_point due{}, latest{};
     std::mutex mutex{};
-    std::size_t begun = 0;  // of its jobs
+    std::size_t begun = 0;  // jobs that the worker has taken
     bool closed = false;
   };
   static bool is_full(const Waiting& waiting) {
@@ -69,14 +67,14 @@ class ApplyGroups {
   void begin(const std::shared_ptr<Waiting>& waiting);
   void ended(Waiting& waiting);
 
-  Executor& executor_;
-  Loop& loop_;
+  Scheduler& scheduler_;
+  const std::shared_ptr<JobWorker> worker_;
   const Done done_;
-  Loop::Alarm& due_;
+  const Scheduler::Timer due_;
   NewDirectories new_directories_;
   std::map<PathKey, std::shared_ptr<Waiting>> latest_;  // by directory
-  std::vector<std::shared_ptr<Waiting>> gathering_;     // and some that have begun
-  bool more_ = false;                                   // has come and is unread
+  std::vector<std::shared_ptr<Waiting>> gathering_;     // may include groups that have started
+  bool more_ = false;                                   // see leave_unread()
 };
 
 }  // namespace syncline

@@ -4,8 +4,7 @@
 
 namespace syncline {
 
-// Does one job's work by calling `folder`, and returns what the replica is to be told (FileDone).
-// By kind of job:
+// Does one job's work in `folder`, and returns the outcome for its FileDone event:
 //   ApplyJob                          ApplyResult
 //   ReadJob, MakeDeltaJob             Result<SharedBytes>
 //   StageProgressJob                  StageProgress
@@ -17,5 +16,17 @@ namespace syncline {
 // Blocks for as long as the disk does. Thread-safe, as Folder is: the caller keeps the order of
 // each strand.
 FileOutcome run_job(Folder& folder, const FileJob& job);
+
+// Does jobs on worker threads. The simulator overrides it to let applications interfere.
+class JobWorker {
+ public:
+  virtual ~JobWorker() = default;
+  virtual FileOutcome run(Folder& folder, const FileJob& job) { return run_job(folder, job); }
+  // See Folder::apply_new().
+  virtual std::vector<ApplyResult> run_group(Folder& folder, const Folder::NextRequests& next,
+                                             const Folder::BeforeShowing& before_showing) {
+    return folder.apply_new(next, before_showing);
+  }
+};
 
 }  // namespace syncline

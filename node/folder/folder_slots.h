@@ -11,15 +11,14 @@
 
 namespace syncline {
 
-// A folder and the file system under it, shared with jobs under way.
+// A folder and its file system. Running tasks share it, and so keep it open.
 struct OpenFolder {
-  std::unique_ptr<FileSystem> fs;
+  std::shared_ptr<FileSystem> fs;
   std::unique_ptr<Folder> folder;
-  std::shared_ptr<WatchAhead> watch_ahead{};  // null: it cannot be watched
+  std::shared_ptr<WatchAhead> watch_ahead{};  // null if the folder is not watched
 };
 
-// The folder as it is open now, or was last; null: it never was. Whoever holds it may ask after the
-// runner has gone. Thread-safe.
+// Holds a folder while it is open, else null. It may outlive the ChangeDetector. Thread-safe.
 class FolderSlot {
  public:
   std::shared_ptr<OpenFolder> get() const;
@@ -30,14 +29,14 @@ class FolderSlot {
   std::shared_ptr<OpenFolder> folder_;
 };
 
-// Those of all folders that the node has. Thread-safe.
+// The slots of all of the node's folders. Thread-safe.
 class FolderSlots {
  public:
   void put(FolderId folder, std::shared_ptr<FolderSlot> slot);
   void erase(FolderId folder);
   std::shared_ptr<OpenFolder> get(FolderId folder) const;
-  // Folder::sync() of all that are open; one of their errors. `lasts` hears of one that has failed
-  // before, too. From one thread.
+  // Syncs every open folder, and returns one of the errors. Calls `lasts` for each folder that has
+  // failed twice in a row. Only one thread may call sync().
   using Failed = std::function<void(FolderId folder, const Error& why)>;
   Status sync(const Failed& lasts);
 

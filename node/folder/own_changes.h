@@ -12,30 +12,28 @@
 
 namespace syncline {
 
-// The paths that this node itself is changing, or has just changed: the watcher reports those, too,
-// and most of them need not be read again. One thread.
+// The paths that this node is changing, or has just changed. The watcher reports these changes too,
+// but the files need not be read again. One thread.
 class OwnChanges {
  public:
   void begin(const std::string& path) { ++under_way_[path].applies; }
   // Returns the look that was put off meanwhile.
   std::optional<Look> end(const std::string& path);
-  // True: this look is kept until end(), for nobody knows yet what should be there.
+  // Keeps `look` until end() and returns true, if its path is being changed.
   [[nodiscard]] bool puts_off(const Look& look);
-  // Paths below `directory` that are being changed.
+  // Returns the paths below `directory` that are being changed.
   std::vector<std::string> below(const std::string& directory) const;
-  // The path was changed by this node since this was asked last (or is forgotten: some are
-  // remembered).
+  // Returns whether this node has changed `path` since the last call. It may forget a change.
   [[nodiscard]] bool take_recent(const std::string& path) { return recent_.erase(path) > 0; }
 
-  // This node renames a directory, and looks at all that is in it afterwards: what the watcher says
-  // of that is no news, once.
+  // end_rename() returns true once for each begin_rename(): that event is of the node's own rename.
   void begin_rename(const std::string& from, const std::string& to) { renames_.emplace(from, to); }
   bool end_rename(const std::string& from, const std::string& to) {
     return renames_.erase({from, to}) > 0;
   }
 
  private:
-  static constexpr std::size_t kRecentMax = 16384;  // one forgotten is read once more
+  static constexpr std::size_t kRecentMax = 16384;  // a forgotten path costs one look
   struct UnderWay {
     unsigned applies = 0;
     std::optional<Look> look;

@@ -3,17 +3,17 @@
 
 namespace syncline {
 
-// What `syncline verify` makes of a file that was read again.
+// The result of `syncline verify` for one file.
 enum class Verdict : std::uint8_t {
   whole,
   damaged,  // other bytes, though nobody has written to it
-  changed,  // by an application, or by an apply since: noticed the usual way
+  changed,  // by an application or an apply; change detection takes care of it
   unreadable,
 };
 
-// `known`: what the index says is on disk; `seen`: a forced observation of it.
+// Compares `known`, from the index, with `seen`, a forced observation of the same path.
 Verdict verdict_of(const DiskState& known, const Observation& seen);
-// The kept version of this hash and size is there, with its bytes.
+// Reads a kept version, and returns whether it has this hash and size. Blocks on the disk.
 bool is_kept_whole(Folder& folder, const HashKey& key, const Hash128& hash, std::uint64_t size);
 
 }  // namespace syncline

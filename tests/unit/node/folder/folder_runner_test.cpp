@@ -359,6 +359,32 @@ TEST_F(FolderRunnerTest, what_is_known_below_a_directory_is_looked_at_when_that_
   destroy();
 }
 
+// The look has read the file under its directory's old name. Only the scan can correct that.
+TEST_F(FolderRunnerTest, a_scan_waits_for_earlier_looks_in_its_subtree) {
+  std::promise<void> go;
+  int looks = 0;
+  Loop::Alarm& release = loop_.alarm([&] { go.set_value(); });
+  told_ = [&](Event e) {
+    if (std::get_if<ScanFinished>(&e)) {
+      executor_.run("old/file", false, [&] { go.get_future().wait(); });
+      runner_->look("old/file", false);
+      runner_->look("old", true);
+      release.set(Clock::now() + std::chrono::milliseconds(100));
+    }
+    const auto* o = std::get_if<Observed>(&e);
+    if (!o || o->observation.path != "old/file") return;
+    if (++looks == 2) return loop_.stop();
+    PathEntry entry;
+    entry.disk.emplace().state.content.kind = Kind::file;
+    index_->put(1, "old/file", entry);
+    ASSERT_TRUE(index_->commit());
+  };
+  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(20));
+  loop_.run();
+  EXPECT_EQ(looks, 2);
+  destroy();
+}
+
 // So many directories that to watch them takes more than one turn of the loop.
 class LargeTreeTest : public FolderRunnerTest {
   void prepare(FileSystem& fs) override {
@@ -415,21 +441,17 @@ TEST(FolderRunner, a_file_that_nobody_has_closed_may_be_half_written_where_no_le
   ASSERT_TRUE(Folder::create_marker(fs, {}));
   const HashKey key{Key32{}};
   const auto folder = *Folder::open(fs, key, {});
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {})))
-      << "a lease tells";
+  EXPECT_FALSE(may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "a lease tells";
   fs.without_leases();
   const Observation seen = folder->observe("file", {});
-  EXPECT_TRUE(FolderRunner::may_be_half_written(fs, {}, {}, seen));
+  EXPECT_TRUE(may_be_half_written(fs, {}, {}, seen));
   Look closed, renamed;
   closed.written = renamed.whole = true;
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, closed, {}, seen));
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, renamed, {}, seen))
-      << "to its place, complete";
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, seen.disk, seen))
-      << "these bytes were there before";
+  EXPECT_FALSE(may_be_half_written(fs, closed, {}, seen));
+  EXPECT_FALSE(may_be_half_written(fs, renamed, {}, seen)) << "to its place, complete";
+  EXPECT_FALSE(may_be_half_written(fs, {}, seen.disk, seen)) << "these bytes were there before";
   now_ns += 60'000'000'000;
-  EXPECT_FALSE(FolderRunner::may_be_half_written(fs, {}, {}, folder->observe("file", {})))
-      << "at rest";
+  EXPECT_FALSE(may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "at rest";
 }
 
 TEST_F(FolderRunnerTest, the_folder_can_be_made_durable_after_it) {

@@ -4,6 +4,7 @@
 #include <future>
 
 #include "node/folder/apply_groups.h"
+#include "node/loop/loop_scheduler.h"
 #include "storage/disk/file_system_memory.h"
 
 namespace syncline::testing::new_directories_cases {
@@ -72,8 +73,9 @@ class ApplyGroupsTest : public ::testing::Test {
   Executor executor_{2};
   std::vector<std::vector<std::string>> done_;  // paths, by group
   std::size_t waited_for_ = 0;
+  LoopScheduler scheduler_{loop_, executor_};
   ApplyGroups groups_{
-      executor_, loop_, [this](ApplyGroups::Group& group) {
+      scheduler_, std::make_shared<JobWorker>(), [this](ApplyGroups::Group& group) {
         done_.emplace_back();
         for (std::size_t i = 0; i < group.jobs.size(); ++i) {
           const ApplyResult& result = group.results[i];

@@ -1,0 +1,411 @@
+#include "node/folder/change_detector.h"
+
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
+#include "node/folder/leftovers.h"
+#include "node/folder/tree_origin.h"
+#include "protocol/control/text.h"
+#include "storage/folder/ignore_file.h"
+
+namespace syncline {
+
+namespace {
+constexpr std::chrono::seconds kReopen{3}, kReopenWithScan{60};
+constexpr std::chrono::seconds kCheckSoon{1}, kCheckIdle{10};
+
+constexpr std::chrono::milliseconds kCloseRetry{50}, kForgetRetry{100};
+constexpr std::size_t kEventsAtOnce = 512;
+constexpr const char* kPaused = "by an administrator; to go on: ";
+
+Look look_at(std::string_view path, bool force) {
+  Look look;
+  look.path = path;
+  look.force = force;
+  return look;
+}
+
+// What no watcher reports.
+struct CheckUp {
+  Status marker;  // fails if something was mounted over the folder
+  std::vector<std::string> unmounted{};
+  std::vector<LateWrite> late_writes{};
+};
+
+CheckUp check_folder(const OpenFolder& open, const std::vector<std::string>& mounts) {
+  CheckUp found{open.folder->check_marker()};
+  for (const std::string& path : mounts) {
+    const auto here = open.fs->open(path);
+    if (here || here.error().code == Error::Code::not_found) found.unmounted.push_back(path);
+  }
+  if (open.folder->limbo_size() > 0) found.late_writes = open.folder->settle_limbo();
+  return found;
+}
+}  // namespace
+
+ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
+    : context_(std::move(context)),
+      platform_(platform),
+      exclusions_(context_),
+      looks_(context_, condition_,
+             {.scan_needed = std::bind_front(&ChangeDetector::request_scan, this),
+              .marker_lost = [this](const std::string& reason) { stop(reason); },
+              .ignore_file_touched = [this] { reread_ignore_file(); },
+              .progressed = [this] { on_progress(); }}),
+      scans_(context_, looks_, exclusions_, std::bind_front(&ChangeDetector::on_slice, this)),
+      period_timer_(context_.scheduler.add_timer([this] { on_period(); })),
+      check_timer_(context_.scheduler.add_timer([this] { check_up(); })),
+      forget_timer_(context_.scheduler.add_timer([this] { forget_slice(); })),
+      reopen_delay_(kReopen) {
+  if (options().paused) condition_.pause = Pause::paused;
+}
+
+void ChangeDetector::set_timer(Scheduler::Timer timer, Clock::duration delay) {
+  context_.scheduler.set_timer(timer, context_.scheduler.now() + delay);
+}
+
+// ---- opening, stopping, pausing
+
+void ChangeDetector::start() {
+  if (is_paused()) return pause();
+  set_timer(period_timer_, options().rescan);
+  try_open();
+}
+
+void ChangeDetector::pause() {
+  condition_.pause = Pause::paused;
+  stop_watching();
+  stop(kPaused + resume_command());
+  close();
+}
+
+void ChangeDetector::resume(bool accept_deletions) {
+  accept_deletions_ = accept_deletions;
+  if (stopped().empty()) return request_scan("");
+  if (paused()) {
+    condition_.pause = Pause::resuming;
+    condition_.stopped = "the scan after its pause is under way";
+    context_.tell(FolderStopped{options().id, stopped(), true});
+    reopen_delay_ = kReopen;
+  }
+  try_open();
+  set_timer(period_timer_, reopen_delay_);
+}
+
+void ChangeDetector::cannot_sync(const std::string& why) {
+  if (!options().slot->get()) return;
+  mark_tree_unsynced(context_.index, options().id);
+  stop_watching();
+  options().slot->put(nullptr);
+  if (is_paused()) spdlog::warn("{} has been closed: {}", options().path, why);
+  stop(why);
+  context_.tell(Tick{});  // commits the index
+}
+
+void ChangeDetector::remember_tree() {
+  const auto folder = open();
+  if (folder && !forget_cursor_) mark_tree_known(context_.index, options().id, *folder->folder);
+}
+
+// Opens everything anew, because the path may name another directory by now.
+void ChangeDetector::try_open() {
+  if (forget_cursor_) return;
+  auto disk = platform_.open_disk();
+  if (!disk) return stop(disk.error().message);
+  auto folder = Folder::open(**disk, *options().key, options().identity);
+  if (!folder) return stop(folder.error().message);
+  const auto opened =
+      std::make_shared<OpenFolder>(OpenFolder{*std::move(disk), *std::move(folder)});
+  const TreeOrigin origin = tree_origin(context_.index, options().id, *opened->folder);
+  if (origin != TreeOrigin::known && options().is_busy())
+    return stop("it was replaced, and work in the old one is under way");
+  if (origin == TreeOrigin::unsynced) return probe_disk(opened);
+  if (origin == TreeOrigin::replaced) return forget_tree("replaced by a copy or a backup");
+  opened->folder->sync_before_showing(options().strict);
+  const auto rules = read_ignore_file(*opened->fs);
+  if (!rules) return stop(fmt::format("{}: {}", kIgnoreFile, rules.error().message));
+  exclusions_.set_file_rules(IgnoreRules::parse(*rules));
+  condition_.scan_awaited = true;
+  clean_leftovers(context_, *opened->folder);
+  stop_watching();
+  start_watching(*opened);
+  if (watcher_) opened->watch_ahead = watcher_->ahead();
+  options().slot->put(opened);
+  remember_tree();
+  request_scan("");
+  drain_watcher();
+  check_up_soon();  // an application may have written to a file that a crash left aside
+}
+
+// The kernel reports a failed sync only once. Only a new write shows that the disk works again.
+void ChangeDetector::probe_disk(std::shared_ptr<OpenFolder> opened) {
+  forget_cursor_ = "";
+  const auto write_and_sync = [opened] {
+    return opened->folder->renew_marker({}).and_then(
+        [&](const Fingerprint&) { return opened->folder->sync(); });
+  };
+  context_.scheduler.run("", Scheduler::Queue::bulk, write_and_sync, [this](const Status& synced) {
+    forget_cursor_.reset();
+    if (!synced) return stop(synced.error().message);
+    if (!is_paused()) forget_tree("not synced");
+  });
+}
+
+// Makes the index forget what was on disk. The tree then counts as a new member's.
+void ChangeDetector::forget_tree(std::string_view why) {
+  spdlog::warn("{} was {}: what is older in it than in the cluster gives way", options().path, why);
+  forget_cursor_ = "";
+  forget_slice();
+}
+
+void ChangeDetector::forget_slice() {
+  if (options().is_held_up()) return set_timer(forget_timer_, kForgetRetry);
+  forget_cursor_ = options().forget_disk(*forget_cursor_);
+  if (forget_cursor_->empty()) clear_tree_mark(context_.index, options().id);
+  context_.tell(Tick{});  // commits the index
+  context_.scheduler.next_turn([this] {
+    if (!forget_cursor_->empty()) return forget_slice();
+    forget_cursor_.reset();
+    if (is_paused()) return;
+    if (!stopped().empty()) back_in_service();  // the index knows nothing that could be missing
+    try_open();
+  });
+}
+
+// `needs_full_scan`: only a scan can tell whether the reason is gone, so retries are rare.
+void ChangeDetector::stop(const std::string& reason, bool needs_full_scan) {
+  if (is_paused() && !reason.starts_with(kPaused)) return;
+  reopen_delay_ = needs_full_scan ? kReopenWithScan : kReopen;
+  if (!is_paused()) condition_.pause = Pause::no;
+  if (stopped() == reason) return;
+  if (is_paused())
+    spdlog::info("{} is paused", options().path);
+  else
+    spdlog::warn("{} has stopped: {}", options().path, reason);
+  condition_.stopped = reason;
+  condition_.scan_awaited = true;
+  condition_.scanning = accept_deletions_ = false;
+  scans_.cancel();
+  looks_.clear_scan_looks();
+  context_.tell(FolderStopped{options().id, reason, is_paused()});
+  set_timer(period_timer_, reopen_delay_);
+}
+
+void ChangeDetector::back_in_service() {
+  condition_.stopped.clear();
+  condition_.pause = Pause::no;
+  context_.tell(FolderStopped{options().id, ""});
+  set_timer(period_timer_, options().rescan);
+}
+
+// The index's next sync vouches for what jobs have written. So they end and are synced first.
+void ChangeDetector::close() {
+  context_.scheduler.set_timer(period_timer_, Scheduler::kNever);
+  const auto folder = options().slot->get();
+  if (!folder) return;
+  const bool held_by_tasks = folder.use_count() > 2;  // besides the slot and this function
+  if (held_by_tasks) return set_timer(period_timer_, kCloseRetry);
+  context_.scheduler.run(
+      "", Scheduler::Queue::bulk, [folder] { return folder->folder->sync(); },
+      [this, folder](const Status& synced) {
+        if (!is_paused() || options().slot->get() != folder) return;
+        synced ? options().slot->put(nullptr) : cannot_sync(synced.error().message);
+      });
+}
+
+std::string ChangeDetector::resume_command() const {
+  return "syncline folder resume " + shell_word(options().name);
+}
+
+// ---- timers
+
+void ChangeDetector::on_period() {
+  if (is_paused()) return close();
+  if (stopped().empty()) {
+    remember_tree();
+    rescan();
+  } else if (!watcher_starting_ && scans_.empty()) {
+    try_open();
+  }
+  set_timer(period_timer_, stopped().empty() ? options().rescan : reopen_delay_);
+}
+
+// Runs often while a replaced file may still be written to, or a directory waits to be watched.
+void ChangeDetector::check_up() {
+  const auto folder = open();
+  if (folder && !watcher_ && stopped().empty()) start_watching(*folder);
+  const bool watcher_has_work = watcher_ && !watcher_->settled();
+  if (watcher_has_work) drain_watcher();
+  checks_soon_ = checking_ || watcher_has_work || (folder && folder->folder->limbo_size() > 0);
+  set_timer(check_timer_, checks_soon_ ? kCheckSoon : kCheckIdle);
+  if (!folder || std::exchange(checking_, true)) return;
+  context_.scheduler.run(
+      "", Scheduler::Queue::bulk,
+      [folder, mounts = exclusions_.mounts()] { return check_folder(*folder, mounts); },
+      [this, folder](const CheckUp& found) {
+        checking_ = false;
+        for (const LateWrite& late : found.late_writes)
+          context_.tell(WroteLate{options().id, late});
+        if (open() != folder || !stopped().empty()) return;
+        if (!found.marker) return stop(found.marker.error().message);
+        if (!exclusions_.remove_mounts(found.unmounted)) return;
+        condition_.scan_awaited = true;
+        rescan();
+      });
+}
+
+void ChangeDetector::check_up_soon() {
+  if (!std::exchange(checks_soon_, true)) set_timer(check_timer_, kCheckSoon);
+}
+
+// ---- the replica's looks and applies
+
+void ChangeDetector::look(const std::string& path, bool subtree) {
+  if (subtree) {
+    condition_.scan_awaited |= path.empty();
+    return request_scan(path);
+  }
+  if (!looks_.is_deferred(path)) look_now(path, nullptr);
+}
+
+void ChangeDetector::look_asked(const std::string& path) {
+  looks_.start(look_at(path, false), LookQueue::Cause::question);
+}
+
+void ChangeDetector::look_now(const std::string& path, std::function<void()> done) {
+  looks_.start(look_at(path, true), LookQueue::Cause::change, std::move(done));
+}
+
+void ChangeDetector::applied(const std::vector<std::string>& paths) {
+  looks_.applied(paths);
+  if (const auto folder = open(); folder && folder->folder->limbo_size() > 0) check_up_soon();
+}
+
+void ChangeDetector::renamed(const std::string& from, const std::string& to, bool done) {
+  drain_watcher();
+  const bool event_was_skipped = !looks_.own_changes().end_rename(from, to);
+  if (done || !event_was_skipped) return;
+  // The skipped event was of an application's rename.
+  request_scan(to, from);
+  request_scan(from);
+}
+
+// ---- the watcher
+
+void ChangeDetector::start_watching(OpenFolder& folder) {
+  const auto watcher = platform_.start_watching([this] { return drain_watcher(); });
+  watcher_starting_ = watcher.has_value();
+  if (!watcher) {
+    watch_error_ = watcher.error().message;
+    return;
+  }
+  watcher_ = *watcher;
+  folder.fs->track_writes(watcher_->write_tracker());
+}
+
+void ChangeDetector::stop_watching() {
+  if (std::exchange(watcher_, nullptr)) platform_.stop_watching();
+  watcher_starting_ = false;
+  looks_.clear_events();
+}
+
+std::size_t ChangeDetector::drain_watcher() {
+  if (!watcher_) return 0;
+  std::size_t events = 0;
+  const auto take = [&](WatchEvent&& event) {
+    ++events;
+    on_event(std::move(event));
+  };
+  if (watcher_->drain(take, kEventsAtOnce))
+    context_.scheduler.next_turn([this] { drain_watcher(); });
+  looks_.pump();
+  return events;
+}
+
+void ChangeDetector::on_event(WatchEvent event) {
+  using Kind = WatchEvent::Kind;
+  if (event.kind == Kind::root_lost) return stop(event.reason);
+  if (event.kind == Kind::rescan && event.path.empty() && std::exchange(watcher_starting_, false))
+    return request_scan("");
+  // The replica orders a scan after each of its own renames.
+  if (event.kind == Kind::moved && event.subtree &&
+      looks_.own_changes().end_rename(event.from, event.path))
+    return;
+  if (exclusions_.filter(event)) looks_.add_event(event);
+}
+
+std::string ChangeDetector::watch_problem() const {
+  if (watcher_) return watcher_->health().problem;
+  return open() ? "changes are found by scans only: " + watch_error_ : "";
+}
+
+std::string ChangeDetector::blind() const {
+  return watcher_ && watcher_->health().unwatched == 0 ? "" : watch_problem();
+}
+
+// ---- scans
+
+// If the file cannot be read, the rules stay. The look at the file reports the error.
+void ChangeDetector::reread_ignore_file() {
+  const auto folder = open();
+  if (!folder) return;
+  const auto read = [folder] {
+    return read_ignore_file(*folder->fs).map([](const auto& text) {
+      return IgnoreRules::parse(text);
+    });
+  };
+  context_.scheduler.run(std::string(kIgnoreFile), Scheduler::Queue::normal, read,
+                         [this](Result<IgnoreRules> rules) {
+                           if (!rules || rules->text() == exclusions_.file_rules().text()) return;
+                           exclusions_.set_file_rules(*std::move(rules));
+                           look("", true);
+                         });
+}
+
+// Scans everything, and watches the directories that could not be watched before.
+void ChangeDetector::rescan() {
+  request_scan("");
+  if (watcher_) watcher_->refresh();
+  drain_watcher();
+}
+
+void ChangeDetector::request_scan(const std::string& subtree, const std::string& moved_from) {
+  const auto folder = open();
+  if (!folder) return;
+  condition_.scanning = true;
+  if (watcher_starting_ && subtree.empty()) return;  // on_event() asks again
+  scans_.add({folder, subtree, moved_from, accept_deletions_});
+  looks_.start(look_at(kRootPath, false), LookQueue::Cause::scan);  // no scan reports the root
+}
+
+void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
+  using State = ScanSlice::State;
+  if (slice.state == State::done && is_full_scan && !stopped().empty()) {
+    back_in_service();
+    if (looks_.take_missed()) request_scan("");
+  }
+  condition_.scan_awaited |= exclusions_.add_mounts(slice.elsewhere);
+  looks_.add_scan_looks(std::move(slice.looks));
+  for (ScanProblem& problem : slice.problems) {
+    Observation seen;
+    seen.state = Observation::State::unsupported;
+    seen.path = std::move(problem.path);
+    seen.problem = std::move(problem.reason);
+    context_.tell(Observed{options().id, std::move(seen)});
+  }
+  if (slice.state == State::refused) stop(slice.reason);
+  if (slice.state == State::emptied || slice.state == State::missing)
+    stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",
+         slice.state == State::missing);
+  looks_.pump();
+}
+
+void ChangeDetector::on_progress() {
+  scans_.advance();
+  if (!scanning() || watcher_starting_ || !scans_.empty() || looks_.scan_backlog() > 0) return;
+  condition_.scanning = accept_deletions_ = false;
+  if (stopped().empty() && std::exchange(condition_.scan_awaited, false))
+    context_.tell(ScanFinished{options().id});
+}
+
+}  // namespace syncline

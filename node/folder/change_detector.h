@@ -1,0 +1,130 @@
+#pragma once
+
+#include "node/folder/exclusions.h"
+#include "node/folder/look_queue.h"
+#include "node/folder/scan_queue.h"
+
+namespace syncline {
+
+// The disk and the watcher of one folder: real ones in the daemon, simulated ones in the simulator.
+class FolderPlatform {
+ public:
+  virtual ~FolderPlatform() = default;
+  // Opens whatever directory the folder's path names now.
+  virtual Result<std::shared_ptr<FileSystem>> open_disk() = 0;
+  // Returns a watcher that lives until stop_watching(). Calls `drain` whenever the watcher has
+  // events; `drain` returns how many it took.
+  virtual Result<Watcher*> start_watching(std::function<std::size_t()> drain) = 0;
+  virtual void stop_watching() = 0;
+};
+
+// Finds out what applications change in one folder, and tells the replica. Stops the folder when it
+// is gone or emptied, and goes on when it is back.
+//
+// A deterministic state machine without threads or a clock. Its input is the calls below, watcher
+// events, timers and the results of tasks. Its output is events for the replica, and tasks and
+// timers for the Scheduler. Loop thread. Destroy its scheduler and platform right after it.
+class ChangeDetector {
+ public:
+  using Options = FolderOptions;
+  ChangeDetector(FolderContext context, FolderPlatform& platform);
+  ChangeDetector(const ChangeDetector&) = delete;
+
+  // Opens, watches and scans the folder. Errors stop the folder: see stopped().
+  void start();
+  // Stops looking, and closes the folder once its jobs have ended and are durable.
+  void pause();
+  // Ends a pause, or retries a stopped folder at once. A full scan follows in any case. With
+  // `accept_deletions` that scan believes even a mass deletion.
+  void resume(bool accept_deletions);
+  // Stops and closes a folder whose sync fails, so that the other folders can become durable. Once
+  // its disk works again, its files are treated like those of a new member.
+  void cannot_sync(const std::string& why);
+  // Makes earlier backups of the folder recognisable, from the index's next commit on.
+  void remember_tree();
+
+  // Carry out the replica's LookAt effect. look_asked() always leads to an Observed event.
+  void look(const std::string& path, bool subtree);
+  void look_asked(const std::string& path);
+  // Reads `path` without waiting for the watcher. Calls `done` once the result is queued.
+  void look_now(const std::string& path, std::function<void()> done);
+  // To be called when Options::is_ahead has become false.
+  void go_on() { looks_.pump(); }
+
+  // Bracket an apply. Call applied() after the replica has taken the result.
+  void applying(const std::string& path) { looks_.own_changes().begin(path); }
+  void applied(const std::vector<std::string>& paths);
+  // Bracket this node's rename of a whole directory. `done` says whether it succeeded.
+  void renaming(const std::string& from, const std::string& to) {
+    looks_.own_changes().begin_rename(from, to);
+  }
+  void renamed(const std::string& from, const std::string& to, bool done);
+
+  // Returns the folder for a job that starts now; null if it is paused or could not be opened.
+  std::shared_ptr<OpenFolder> open() const { return is_paused() ? nullptr : options().slot->get(); }
+  // Returns true from pause() until the scan after resume() has ended.
+  bool paused() const { return condition_.pause != Pause::no; }
+  bool closed() const { return is_paused() && !options().slot->get(); }
+  // Returns why the folder is not synced; empty if it is.
+  const std::string& stopped() const { return condition_.stopped; }
+  bool scanning() const { return condition_.scanning; }
+  // Returns the number of rules in the ignore file.
+  std::size_t rules() const { return exclusions_.file_rules().size(); }
+  // Returns the directories on which other file systems are mounted.
+  const std::vector<std::string>& elsewhere() const { return exclusions_.mounts(); }
+  // Returns why some changes are found by scans only; empty if none are.
+  std::string watch_problem() const;
+  // Returns watch_problem() if it affects writes made on this machine, else nothing.
+  std::string blind() const;
+  // See LookQueue::overdue().
+  bool overdue() { return looks_.overdue(); }
+
+ private:
+  using Pause = FolderCondition::Pause;
+  const Options& options() const { return context_.options; }
+  bool is_paused() const { return condition_.pause == Pause::paused; }
+  void set_timer(Scheduler::Timer timer, Clock::duration delay);
+
+  void try_open();
+  void probe_disk(std::shared_ptr<OpenFolder> opened);
+  void forget_tree(std::string_view why);
+  void forget_slice();
+  void stop(const std::string& reason, bool needs_full_scan = false);
+  void back_in_service();
+  void close();
+  std::string resume_command() const;
+  void on_period();
+  void check_up();
+  void check_up_soon();
+
+  void start_watching(OpenFolder& folder);
+  void stop_watching();
+  std::size_t drain_watcher();
+  void on_event(WatchEvent event);
+
+  void reread_ignore_file();
+  void rescan();
+  void request_scan(const std::string& subtree, const std::string& moved_from = "");
+  void on_slice(ScanSlice slice, bool is_full_scan);
+  void on_progress();
+
+  const FolderContext context_;
+  FolderPlatform& platform_;
+  FolderCondition condition_;
+  Exclusions exclusions_;
+  LookQueue looks_;
+  ScanQueue scans_;
+  bool accept_deletions_ = false;  // until the scans have ended
+
+  Watcher* watcher_ = nullptr;
+  std::string watch_error_;        // why there is no watcher
+  bool watcher_starting_ = false;  // a full scan waits until all directories are watched
+
+  const Scheduler::Timer period_timer_, check_timer_, forget_timer_;
+  std::chrono::seconds reopen_delay_;
+  bool checking_ = false, checks_soon_ = false;
+  // Set while the index forgets a replaced tree: the last path that is done.
+  std::optional<std::string> forget_cursor_;
+};
+
+}  // namespace syncline

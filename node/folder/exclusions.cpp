@@ -1,0 +1,64 @@
+#include "node/folder/exclusions.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+
+namespace syncline {
+
+void Exclusions::set_file_rules(IgnoreRules rules) {
+  if (!rules.empty() || !file_rules_.empty())
+    spdlog::info("{}: {} rules say what is not synced", kIgnoreFile, rules.size());
+  for (const IgnoreProblem& problem : rules.problems())
+    spdlog::warn("{}: {}", kIgnoreFile, problem.text);
+  file_rules_ = std::move(rules);
+  publish();
+}
+
+bool Exclusions::add_mounts(const std::vector<std::string>& directories) {
+  const std::size_t before = mounts_.size();
+  for (const std::string& path : directories) {
+    if (std::ranges::count(mounts_, path) > 0) continue;
+    spdlog::warn("{}/{} is on another file system: it is not synced", context_.options.path, path);
+    mounts_.push_back(path);
+  }
+  if (mounts_.size() == before) return false;
+  publish();
+  return true;
+}
+
+bool Exclusions::remove_mounts(const std::vector<std::string>& directories) {
+  const auto is_gone = [&](const std::string& path) {
+    return std::ranges::count(directories, path) > 0;
+  };
+  if (std::erase_if(mounts_, is_gone) == 0) return false;
+  publish();
+  return true;
+}
+
+void Exclusions::publish() {
+  rules_ = std::make_shared<IgnoreRules>(file_rules_.without(mounts_));
+  context_.tell(IgnoreChanged{context_.options.id, rules_});
+}
+
+bool Exclusions::filter(WatchEvent& event) const {
+  using Kind = WatchEvent::Kind;
+  if (rules_->empty()) return true;
+  const bool ignored = rules_->ignores(event.path, event.directory);
+  // An ignored file may have been in the way of another node's version.
+  if (event.kind == Kind::vanished && ignored)
+    return context_.index.peek(context_.options.id, event.path) != nullptr;
+  if (event.kind != Kind::moved || ignored == rules_->ignores(event.from, event.directory))
+    return !ignored;
+  if (ignored) {
+    event.kind = Kind::vanished;
+    event.path = event.from;
+  } else {
+    event.kind = event.directory ? Kind::rescan : Kind::arrived;
+    event.reason = "moved from an ignored path";
+  }
+  event.from.clear();
+  return true;
+}
+
+}  // namespace syncline

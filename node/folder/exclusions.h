@@ -1,0 +1,38 @@
+#pragma once
+#include <vector>
+
+#include "node/folder/folder_context.h"
+#include "protocol/ignore.h"
+
+namespace syncline {
+
+// What is not synced in a folder: the paths that its ignore file names, and other file systems
+// mounted in it. A mount may go at any time, and that must delete nothing. Loop thread.
+class Exclusions {
+ public:
+  explicit Exclusions(const FolderContext& context) : context_(context) {}
+
+  // Each change is told to the replica as IgnoreChanged. The replica then awaits a ScanFinished.
+  void set_file_rules(IgnoreRules rules);
+  // Both return whether anything has changed.
+  bool add_mounts(const std::vector<std::string>& directories);
+  bool remove_mounts(const std::vector<std::string>& directories);
+
+  const IgnoreRules& file_rules() const { return file_rules_; }
+  const std::vector<std::string>& mounts() const { return mounts_; }
+  // Returns the file's rules and the mounts as one set of rules, which any thread may read.
+  std::shared_ptr<const IgnoreRules> rules() const { return rules_; }
+  // Returns false for an event about excluded paths only. Turns a rename between an excluded path
+  // and a synced one into an arrival or a removal.
+  bool filter(WatchEvent& event) const;
+
+ private:
+  void publish();
+
+  const FolderContext& context_;
+  IgnoreRules file_rules_;
+  std::vector<std::string> mounts_;
+  std::shared_ptr<const IgnoreRules> rules_ = std::make_shared<IgnoreRules>();
+};
+
+}  // namespace syncline

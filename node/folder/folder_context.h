@@ -1,0 +1,55 @@
+#pragma once
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "node/folder/folder_slots.h"
+#include "node/loop/scheduler.h"
+#include "node/replica/events.h"
+#include "storage/index/index.h"
+
+namespace syncline {
+
+// The settings of one folder, and what its change detection may ask the replica.
+struct FolderOptions {
+  FolderId id = 1;
+  std::string name;
+  std::string path;
+  Folder::Identity identity;
+  const HashKey* key = nullptr;        // must outlive the folder's tasks
+  bool strict = false;                 // Folder::sync_before_showing()
+  bool paused = false;                 // starts paused
+  std::uint32_t missing_percent = 50;  // ScanOptions::missing_percent
+  std::chrono::seconds rescan{3600};   // between two full scans
+  // Returns true while the index cannot be written. Observations would only pile up then.
+  std::function<bool()> is_held_up = [] { return false; };
+  // The Replica's methods of these names.
+  std::function<std::uint64_t()> looks_as_of;
+  std::function<bool()> recovering;
+  std::function<bool()> is_ahead = [] { return false; };
+  std::function<bool()> is_busy = [] { return false; };
+  std::function<std::string(const std::string& after)> forget_disk;
+  // Holds the folder while it is open.
+  std::shared_ptr<FolderSlot> slot = std::make_shared<FolderSlot>();
+};
+
+// What all parts of a ChangeDetector work with. It holds no state of theirs.
+struct FolderContext {
+  FolderOptions options;
+  Scheduler& scheduler;
+  Index& index;
+  Kv& kv;                           // below `index`; scans read it on their own thread
+  std::function<void(Event)> tell;  // queues an event for the replica
+};
+
+// Whether a folder is in service. The ChangeDetector writes it, and its parts read it.
+struct FolderCondition {
+  enum class Pause : std::uint8_t { no, paused, resuming };
+  Pause pause = Pause::no;
+  std::string stopped;       // why nothing is synced; empty while the folder is in service
+  bool scanning = false;     // a scan is wanted or running, or its looks are
+  bool scan_awaited = true;  // the replica waits for a ScanFinished
+};
+
+}  // namespace syncline

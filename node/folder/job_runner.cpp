@@ -1,0 +1,92 @@
+#include "node/folder/job_runner.h"
+
+namespace syncline {
+
+namespace {
+
+// The outcome of each kind of job while the folder is not open.
+struct Unavailable {
+  static constexpr const char* kWhy = "the folder is not available";
+  FileOutcome operator()(const ApplyJob&) const {
+    ApplyResult result;
+    result.problem = kWhy;
+    return result;
+  }
+  FileOutcome operator()(const ReadJob&) const {
+    return Result<SharedBytes>(fail(Error::Code::io, kWhy));
+  }
+  FileOutcome operator()(const MakeDeltaJob&) const {
+    return Result<SharedBytes>(fail(Error::Code::io, kWhy));
+  }
+  FileOutcome operator()(const StageProgressJob&) const { return StageProgress{}; }
+  FileOutcome operator()(const HasVersionJob&) const { return true; }
+  FileOutcome operator()(const RestoreTimeJob&) const {
+    return Result<Fingerprint>(fail(Error::Code::io, kWhy));
+  }
+  FileOutcome operator()(const RoomJob&) const {
+    return Result<std::uint64_t>(fail(Error::Code::io, kWhy));
+  }
+  template <class Stage>
+  FileOutcome operator()(const Stage&) const {
+    return Result<Staged>(fail(Error::Code::io, kWhy));
+  }
+};
+
+}  // namespace
+
+JobRunner::JobRunner(Scheduler& scheduler, FindFolder find, std::function<void(Event)> tell,
+                     std::shared_ptr<JobWorker> worker)
+    : scheduler_(scheduler),
+      find_(std::move(find)),
+      tell_(std::move(tell)),
+      worker_(std::move(worker)),
+      groups_(scheduler, worker_, [this](ApplyGroups::Group& group) {
+        for (std::size_t i = 0; i < group.jobs.size(); ++i)
+          finish(group.jobs[i], std::move(group.results[i]));
+      }) {}
+
+void JobRunner::start(FileJob job) {
+  ChangeDetector* const detector = find_(job.folder);
+  const auto folder = detector ? detector->open() : nullptr;
+  if (!folder) return tell_(FileDone{job.id, std::visit(Unavailable{}, job.work)});
+  std::optional<std::string> directory_strand;
+  if (const auto* apply = std::get_if<ApplyJob>(&job.work)) {
+    const ApplyRequest& request = apply->request;
+    detector->applying(request.path);
+    if (!request.from.empty()) detector->applying(request.from);
+    if (request.inside) detector->renaming(request.from, request.path);
+    // Where each file is synced, several workers are faster than one group.
+    if (auto directory = folder->folder->syncs_before_showing() ? std::nullopt : new_in(job))
+      return groups_.add(folder, *std::move(directory), std::move(job));
+    directory_strand = groups_.strand_for({job.folder, request.path});
+  }
+  const auto shared = std::make_shared<const FileJob>(std::move(job));
+  scheduler_.run(
+      directory_strand.value_or(shared->strand),
+      shared->bulk ? Scheduler::Queue::bulk : Scheduler::Queue::normal,
+      [worker = worker_, folder, shared] { return worker->run(*folder->folder, *shared); },
+      [this, shared, unordered = directory_strand.has_value()](FileOutcome outcome) {
+        if (auto* result = std::get_if<ApplyResult>(&outcome)) result->unordered = unordered;
+        finish(*shared, std::move(outcome));
+      });
+}
+
+void JobRunner::finish(const FileJob& job, FileOutcome outcome) {
+  if (const auto* apply = std::get_if<ApplyJob>(&job.work)) {
+    const ApplyRequest& request = apply->request;
+    const bool done = std::get<ApplyResult>(outcome).outcome == ApplyResult::Outcome::applied;
+    if (ChangeDetector* detector = request.inside ? find_(job.folder) : nullptr)
+      detector->renamed(request.from, request.path, done);
+    applied_[job.folder].push_back(request.path);
+    if (!request.from.empty()) applied_[job.folder].push_back(request.from);
+  }
+  tell_(FileDone{job.id, std::move(outcome)});
+}
+
+void JobRunner::outcomes_taken() {
+  for (const auto& [folder, paths] : std::exchange(applied_, {})) {
+    if (ChangeDetector* detector = find_(folder)) detector->applied(paths);
+  }
+}
+
+}  // namespace syncline

@@ -1,0 +1,315 @@
+#include "node/folder/look_queue.h"
+
+#include <spdlog/spdlog.h>
+
+#include <cstdlib>
+
+namespace syncline {
+
+namespace {
+constexpr std::size_t kLooksRunningMax = 32;
+// Taken in one turn of the loop. Many of them cost no more than a stat or a read of the index.
+constexpr std::size_t kDueLooksAtOnce = 128, kScanLooksAtOnce = 256;
+constexpr std::size_t kOwnLooksInline = 8;  // from this number on a worker does the stats
+constexpr std::size_t kNewFilesPerTask = 16;
+constexpr std::size_t kRecheckedPathsMax = 512;  // a scan takes care of more
+constexpr std::chrono::milliseconds kBackPressureRetry{100};
+constexpr std::chrono::seconds kOverdue{1};
+constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
+}  // namespace
+
+// All that a worker needs for one look.
+struct LookQueue::Order {
+  Look look;
+  Cause cause = Cause::change;
+  DiskState known{};
+  bool moved = false;  // `known` is that of look.moved_from
+  bool read_marks = false;
+  std::uint64_t number = 0, as_of = 0;
+};
+
+struct LookQueue::Finding {
+  Observation seen;
+  bool half_written = false;
+  Status marker{};  // checked before an absence is believed
+};
+
+bool may_be_half_written(FileSystem& fs, const Look& look, const DiskState& known,
+                         const Observation& seen) {
+  if (!seen.unguarded || look.written || look.whole || seen.state != Observation::State::present)
+    return false;
+  if (known.present() && known.content.hash == seen.disk.content.hash) return false;
+  const std::int64_t changed_ns = seen.disk.print.ctime_ns;
+  return changed_ns <= 0 || std::abs(fs.now_ns() - changed_ns) < kAtRestNs;
+}
+
+LookQueue::LookQueue(const FolderContext& context, const FolderCondition& condition,
+                     Listener listener)
+    : context_(context),
+      condition_(condition),
+      listener_(std::move(listener)),
+      timer_(context.scheduler.add_timer([this] { pump(); })) {}
+
+std::shared_ptr<OpenFolder> LookQueue::folder() const {
+  return condition_.pause == FolderCondition::Pause::paused ? nullptr
+                                                            : context_.options.slot->get();
+}
+
+DiskState LookQueue::known_at(const std::string& path) const {
+  const PathEntry* entry = context_.index.peek(context_.options.id, path);
+  return entry && entry->disk ? entry->disk->state : DiskState{};
+}
+
+void LookQueue::add_event(const WatchEvent& event) {
+  if (event.kind == WatchEvent::Kind::arrived && event.directory) recheck_below(event.path);
+  intake_.on_event(event, context_.scheduler.now());
+}
+
+// `directory` is watched from now on. What the index knew below it may have gone without an event.
+void LookQueue::recheck_below(const std::string& directory) {
+  const auto recheck = [this](const std::string& path) {
+    intake_.on_event({WatchEvent::Kind::attributes, path, {}, false, false, {}},
+                     context_.scheduler.now());
+  };
+  for (const std::string& path : own_changes_.below(directory)) recheck(path);
+  const auto known = context_.index.below(context_.options.id, directory, "", kRecheckedPathsMax);
+  for (const auto& [path, entry] : known)
+    if (entry.disk && entry.disk->state.present()) recheck(path);
+  if (known.size() == kRecheckedPathsMax) listener_.scan_needed(directory, "");
+}
+
+void LookQueue::add_scan_looks(std::vector<Look> looks) {
+  missed_ |= !condition_.stopped.empty() && !looks.empty();
+  for (Look& look : looks) scan_looks_.push_back(std::move(look));
+}
+
+bool LookQueue::overdue() {
+  const auto now = context_.scheduler.now();
+  if (intake_.hurry(now)) {
+    context_.scheduler.set_timer(timer_, now);
+    return true;
+  }
+  const auto due = intake_.next_deadline();
+  return due && *due + kOverdue < now;
+}
+
+void LookQueue::pump() {
+  // Waits until many looks can start together, so that workers are not woken for each.
+  if (running_.size() > kLooksRunningMax / 2) return listener_.progressed();
+  context_.scheduler.batch([this] {
+    Scheduler& scheduler = context_.scheduler;
+    const auto now = scheduler.now();
+    if (context_.options.is_held_up() || (!condition_.scan_awaited && context_.options.is_ahead()))
+      return scheduler.set_timer(timer_, now + kBackPressureRetry);
+    start_due(now);
+    const auto next =
+        start_scan_looks() ? now : intake_.next_deadline().value_or(Scheduler::kNever);
+    scheduler.set_timer(timer_, running_.size() < kLooksRunningMax ? next : Scheduler::kNever);
+  });
+  listener_.progressed();
+}
+
+void LookQueue::start_due(Clock::time_point now) {
+  std::vector<Look> own, new_files;
+  for (std::size_t taken = 0; running_.size() < kLooksRunningMax && taken < kDueLooksAtOnce;) {
+    auto due = intake_.take(now, kLooksRunningMax - running_.size());
+    if (due.empty()) break;
+    taken += due.size();
+    for (Look& look : due) {
+      if (look.subtree)
+        listener_.scan_needed(look.path, look.moved_from);
+      else if (own_changes_.puts_off(look))
+        continue;
+      else if (may_be_own(look))
+        own.push_back(std::move(look));
+      else if ((look.file || look.written) && is_new(look))
+        new_files.push_back(std::move(look));
+      else if (!look.directory || !is_new(look) || !look_at_new_directory(look))
+        start(std::move(look), Cause::change);
+      if (new_files.size() == kNewFilesPerTask) look_at_new_files(std::exchange(new_files, {}));
+    }
+    look_at_new_files(std::exchange(new_files, {}));
+  }
+  look_at_own_changes(std::move(own));
+}
+
+// Returns true if it stopped only to give the loop a turn.
+bool LookQueue::start_scan_looks() {
+  for (std::size_t taken = 0; taken < kScanLooksAtOnce; ++taken) {
+    if (running_.size() >= kLooksRunningMax || scan_looks_.empty() || leader_running_) return false;
+    Look look = std::move(scan_looks_.front());
+    scan_looks_.pop_front();
+    // The old name of a renamed file has been reported with the new one.
+    if (look.missing && !known_at(look.path).present()) continue;
+    leader_running_ = look.leads;
+    start(std::move(look), Cause::scan,
+          leader_running_ ? [this] { leader_running_ = false; } : std::function<void()>());
+  }
+  return true;
+}
+
+void LookQueue::start(Look look, Cause cause, std::function<void()> done) {
+  const auto open = folder();
+  if (!open || (!condition_.stopped.empty() && cause != Cause::scan)) {
+    missed_ |= open != nullptr;
+    if (cause == Cause::question) answer_unknown(look.path);
+    if (done) done();
+    return;
+  }
+  if (look.path.empty()) look.path = kRootPath;
+  const auto order = std::make_shared<Order>();
+  order->cause = cause;
+  order->known = known_at(look.path);
+  order->read_marks = context_.options.recovering();
+  order->moved =
+      !look.moved_from.empty() && !look.force && !order->read_marks && !order->known.present();
+  if (order->moved) order->known = known_at(look.moved_from);
+  // A scan or an earlier look may be about to find a write that `known` does not show yet.
+  look.only_attributes &=
+      !order->read_marks && !condition_.scanning && !running_.contains(look.path);
+  order->number = running_.begin(look.path);
+  order->as_of = context_.options.looks_as_of();
+  order->look = std::move(look);
+  scan_looks_running_ += cause == Cause::scan;
+  context_.scheduler.run(
+      order->look.path, Scheduler::Queue::normal, [open, order] { return observe(*open, *order); },
+      [this, order, done = std::move(done)](Finding finding) {
+        finish(*order, std::move(finding));
+        if (done) done();
+        pump();
+      });
+}
+
+// Runs on a worker.
+LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order) {
+  const Look& look = order.look;
+  Folder& folder = *open.folder;
+  Finding out;
+  if (order.moved)
+    out.seen = folder.observe_moved(look.path, look.moved_from, order.known);
+  else if (look.only_attributes)
+    out.seen = folder.observe_attributes(look.path, order.known);
+  else
+    out.seen = folder.observe(look.path, order.known, look.force, order.read_marks, look.file);
+  out.half_written = may_be_half_written(*open.fs, look, order.known, out.seen);
+  if (out.half_written) out.seen.state = Observation::State::busy;
+  if (out.seen.state == Observation::State::absent) out.marker = folder.check_marker();
+  return out;
+}
+
+void LookQueue::finish(const Order& order, Finding finding) {
+  running_.end(order.number);
+  scan_looks_running_ -= order.cause == Cause::scan;
+  if (finding.half_written) do_without_leases();
+  if (finding.marker) return report(order.look, order.cause, std::move(finding.seen), order.as_of);
+  listener_.marker_lost(finding.marker.error().message);
+  if (order.cause == Cause::question) answer_unknown(order.look.path);
+}
+
+void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uint64_t as_of) {
+  if (look.force) intake_.was_read(look.path, seen.read_bytes, context_.scheduler.now());
+  if (seen.state == Observation::State::busy) {
+    intake_.again(look, context_.scheduler.now());
+    if (cause == Cause::question) answer_unknown(look.path);
+    return;
+  }
+  seen.written = look.written;
+  context_.tell(Observed{context_.options.id, std::move(seen), as_of, cause == Cause::question});
+  if (look.path == kIgnoreFile) listener_.ignore_file_touched();
+}
+
+void LookQueue::answer_unknown(const std::string& path) {
+  Observation unknown;
+  unknown.state = Observation::State::busy;
+  unknown.path = path;
+  context_.tell(Observed{context_.options.id, std::move(unknown), UINT64_MAX, true});
+}
+
+void LookQueue::do_without_leases() {
+  if (!std::exchange(has_leases_, false)) return;
+  intake_.set_lease_known(false);
+  spdlog::warn(
+      "{}: this node may not ask who is writing a file (CAP_LEASE): one is taken up when it is "
+      "closed, or has not changed for {} s",
+      context_.options.path, kAtRestNs / 1'000'000'000);
+}
+
+// New paths are looked at outside their strands, so no other look at the path may be running.
+bool LookQueue::is_new(const Look& look) const {
+  return condition_.stopped.empty() && look.moved_from.empty() && !running_.contains(look.path) &&
+         !context_.options.recovering() && !known_at(look.path).present();
+}
+
+// Looks on the loop's thread, so that the directory is reported before its files and the peers can
+// make them all in one go. Returns false if an ordinary look is needed.
+bool LookQueue::look_at_new_directory(const Look& look) {
+  const auto open = folder();
+  if (!open || running_.contains_above(look.path)) return false;
+  auto seen = open->folder->observe_directory(look.path);
+  if (!seen) return false;
+  seen->unordered = true;
+  report(look, Cause::change, *std::move(seen), context_.options.looks_as_of());
+  return true;
+}
+
+// New files come by the hundred, so one task reads several. Large or busy ones get a second look.
+void LookQueue::look_at_new_files(std::vector<Look> looks) {
+  if (looks.size() == 1) return start(std::move(looks.front()), Cause::change);
+  const auto open = folder();
+  if (!open || looks.empty()) return;
+  const std::uint64_t first = running_.last_number() + 1, as_of = context_.options.looks_as_of();
+  for (const Look& look : looks) running_.begin(look.path);
+  const auto batch = std::make_shared<std::vector<Look>>(std::move(looks));
+  const auto read = [open, batch] {
+    std::vector<std::optional<Observation>> all;
+    all.reserve(batch->size());
+    for (const Look& look : *batch) {
+      auto& seen = all.emplace_back(open->folder->observe_new(look.path));
+      if (seen && may_be_half_written(*open->fs, look, {}, *seen)) seen.reset();
+      if (seen) seen->unordered = true;
+    }
+    return all;
+  };
+  context_.scheduler.run("", Scheduler::Queue::normal, read, [this, batch, first, as_of](auto all) {
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      if (!running_.end(first + i)) continue;
+      if (all[i])
+        report((*batch)[i], Cause::change, *std::move(all[i]), as_of);
+      else
+        start(std::move((*batch)[i]), Cause::change);
+    }
+    pump();
+  });
+}
+
+void LookQueue::applied(const std::vector<std::string>& paths) {
+  std::vector<Look> own;
+  for (const std::string& path : paths) {
+    if (path == kIgnoreFile) listener_.ignore_file_touched();
+    auto look = own_changes_.end(path);
+    if (!look) continue;
+    if (may_be_own(*look))
+      own.push_back(*std::move(look));
+    else
+      start(*std::move(look), Cause::change);
+  }
+  look_at_own_changes(std::move(own));
+}
+
+// The watcher reports this node's applies, too. A stat shows whether anything else has happened.
+void LookQueue::look_at_own_changes(std::vector<Look> looks) {
+  const auto open = folder();
+  if (!open || looks.empty()) return;
+  const bool few = looks.size() < kOwnLooksInline;
+  std::vector<KnownFile> known;
+  for (const Look& look : looks) known.push_back({look.path, known_at(look.path)});
+  auto compare = [open, known = std::move(known)] { return open->folder->are_unchanged(known); };
+  auto follow_up = [this, looks = std::move(looks)](const std::vector<bool>& unchanged) {
+    for (std::size_t i = 0; i < looks.size(); ++i)
+      if (!unchanged[i] && !own_changes_.puts_off(looks[i])) start(looks[i], Cause::change);
+  };
+  if (few) return follow_up(compare());
+  context_.scheduler.run("", Scheduler::Queue::normal, std::move(compare), std::move(follow_up));
+}
+
+}  // namespace syncline

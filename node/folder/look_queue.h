@@ -1,0 +1,94 @@
+#pragma once
+#include <deque>
+#include <vector>
+
+#include "node/folder/folder_context.h"
+#include "node/folder/own_changes.h"
+#include "node/folder/running_looks.h"
+#include "storage/watch/intake.h"
+
+namespace syncline {
+
+// Returns whether `seen` may be a part of a file that an application is still writing: no lease
+// tells, nobody has closed the file, and it changed recently. `known` was at the path before.
+bool may_be_half_written(FileSystem& fs, const Look& look, const DiskState& known,
+                         const Observation& seen);
+
+// Decides which path of a folder is looked at next, has workers look, and tells the replica what
+// they saw as Observed events. A look is one Folder::observe() of one path. Loop thread.
+class LookQueue {
+ public:
+  struct Listener {
+    std::function<void(const std::string& subtree, const std::string& moved_from)> scan_needed;
+    std::function<void(const std::string& reason)> marker_lost;
+    std::function<void()> ignore_file_touched;
+    std::function<void()> progressed;  // looks have begun or ended
+  };
+  enum class Cause : std::uint8_t {
+    change,    // the path may have changed
+    scan,      // made even while the folder is stopped
+    question,  // the replica gets an answer in any case
+  };
+
+  // `context` and `condition` must outlive the queue.
+  LookQueue(const FolderContext& context, const FolderCondition& condition, Listener listener);
+
+  // Both only queue looks: call pump() afterwards.
+  void add_event(const WatchEvent& event);
+  void add_scan_looks(std::vector<Look> looks);
+  void clear_events() { intake_.clear(); }
+  void clear_scan_looks() { scan_looks_.clear(); }
+  // Starts the looks that are due, as far as there is room: the watcher's first, then the scans'.
+  void pump();
+  // Starts a look ahead of the queue. Calls `done`, if any, once the result is queued or dropped.
+  void start(Look look, Cause cause, std::function<void()> done = nullptr);
+
+  OwnChanges& own_changes() { return own_changes_; }
+  // Ends OwnChanges::begin() for each path, and starts the looks that have waited for that.
+  void applied(const std::vector<std::string>& paths);
+
+  // For a drain: returns whether a noticed change should have been looked at a while ago, because
+  // this machine is too busy or the file keeps changing. Ends the back-off of such files.
+  bool overdue();
+  bool is_deferred(const std::string& path) const { return intake_.is_deferred(path); }
+  const RunningLooks& running() const { return running_; }
+  // Returns the number of looks from scans that wait or are running.
+  std::size_t scan_backlog() const { return scan_looks_.size() + scan_looks_running_; }
+  // Returns whether a look was wasted on a stopped folder since the last call.
+  bool take_missed() { return std::exchange(missed_, false); }
+
+ private:
+  struct Order;
+  struct Finding;
+  static Finding observe(const OpenFolder& folder, const Order& order);
+
+  std::shared_ptr<OpenFolder> folder() const;
+  DiskState known_at(const std::string& path) const;
+  void recheck_below(const std::string& directory);
+  void start_due(Clock::time_point now);
+  bool start_scan_looks();
+  bool is_new(const Look& look) const;
+  bool may_be_own(const Look& look) { return own_changes_.take_recent(look.path) && !look.force; }
+  bool look_at_new_directory(const Look& look);
+  void look_at_new_files(std::vector<Look> looks);
+  void look_at_own_changes(std::vector<Look> looks);
+  void finish(const Order& order, Finding finding);
+  void report(const Look& look, Cause cause, Observation seen, std::uint64_t as_of);
+  void answer_unknown(const std::string& path);
+  void do_without_leases();
+
+  const FolderContext& context_;
+  const FolderCondition& condition_;
+  const Listener listener_;
+  const Scheduler::Timer timer_;
+  Intake intake_;
+  OwnChanges own_changes_;
+  RunningLooks running_;
+  std::deque<Look> scan_looks_;
+  std::size_t scan_looks_running_ = 0;
+  bool leader_running_ = false;  // a renamed directory is reported before its entries
+  bool missed_ = false;
+  bool has_leases_ = true;  // until a look finds otherwise
+};
+
+}  // namespace syncline

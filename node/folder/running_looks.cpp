@@ -1,0 +1,41 @@
+#include "node/folder/running_looks.h"
+
+#include <algorithm>
+#include <cassert>
+
+#include "protocol/record.h"
+
+namespace syncline {
+
+static bool is_in_subtree(std::string_view path, std::string_view top) {
+  return top.empty() || path == top || (path.starts_with(top) && path[top.size()] == '/');
+}
+
+std::uint64_t RunningLooks::begin(const std::string& path) {
+  paths_.emplace_hint(paths_.end(), ++last_number_, path);
+  return latest_[path] = last_number_;
+}
+
+bool RunningLooks::end(std::uint64_t number) {
+  const auto look = paths_.extract(number);
+  assert(look);
+  const auto latest = latest_.find(look.mapped());
+  if (latest == latest_.end() || latest->second != number) return false;
+  latest_.erase(latest);
+  return true;
+}
+
+bool RunningLooks::contains_above(std::string_view path) const {
+  for (std::string_view above = parent_path(path); !above.empty(); above = parent_path(above)) {
+    if (contains(std::string(above))) return true;
+  }
+  return false;
+}
+
+bool RunningLooks::overlaps(std::string_view subtree, std::uint64_t up_to) const {
+  return std::any_of(paths_.begin(), paths_.upper_bound(up_to), [&](const auto& look) {
+    return is_in_subtree(look.second, subtree) || is_in_subtree(subtree, look.second);
+  });
+}
+
+}  // namespace syncline

@@ -1,0 +1,32 @@
+#pragma once
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+namespace syncline {
+
+// The looks that were handed to workers and have not ended, numbered in order. One thread.
+class RunningLooks {
+ public:
+  // Returns the new look's number.
+  std::uint64_t begin(const std::string& path);
+  // Returns false if a later look at the same path has begun.
+  bool end(std::uint64_t number);
+
+  std::size_t size() const { return paths_.size(); }
+  std::uint64_t last_number() const { return last_number_; }
+  bool contains(const std::string& path) const { return latest_.contains(path); }
+  // Returns whether a directory above `path` is being looked at.
+  bool contains_above(std::string_view path) const;
+  // Returns whether a look numbered `up_to` or less is at, above or below `subtree` ("" = all).
+  bool overlaps(std::string_view subtree, std::uint64_t up_to) const;
+
+ private:
+  std::map<std::uint64_t, std::string> paths_;
+  std::unordered_map<std::string, std::uint64_t> latest_;
+  std::uint64_t last_number_ = 0;
+};
+
+}  // namespace syncline

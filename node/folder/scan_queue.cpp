@@ -1,0 +1,83 @@
+#include "node/folder/scan_queue.h"
+
+namespace syncline {
+
+namespace {
+constexpr std::size_t kScanBacklogMax = 8192;  // looks; the scan pauses above this
+constexpr std::size_t kSliceEntries = 2000;
+constexpr std::size_t kWaitingScansMax = 16384;
+constexpr std::chrono::milliseconds kIndexRetry{100};
+}  // namespace
+
+struct ScanQueue::Scan {
+  Scan(Request r, Kv& kv, std::uint64_t look)
+      : request(std::move(r)), index(kv), last_earlier_look(look) {}
+  const Request request;
+  const IndexReader index;
+  const std::uint64_t last_earlier_look;
+  std::optional<Scanner> scanner;  // set once the scan may start
+  bool scheduled = false;          // the scheduler will call back
+};
+
+void ScanQueue::add(Request request) {
+  if (waiting_.size() >= kWaitingScansMax) request.subtree = request.moved_from = "";
+  for (const Request& waiting : waiting_) {
+    const bool covers = waiting.subtree.empty() || waiting.subtree == request.subtree;
+    if (covers && waiting.accept_deletions == request.accept_deletions) return;
+  }
+  waiting_.push_back(std::move(request));
+  advance();
+}
+
+void ScanQueue::cancel() {
+  waiting_.clear();
+  current_.reset();
+}
+
+void ScanQueue::advance() {
+  if (empty()) return;
+  if (!current_) {
+    current_ = std::make_shared<Scan>(std::move(waiting_.front()), context_.kv,
+                                      looks_.running().last_number());
+    waiting_.pop_front();
+  }
+  if (current_->scheduled || looks_.scan_backlog() >= kScanBacklogMax) return;
+  if (current_->scanner) return run_slice();
+  if (!looks_.running().overlaps(current_->request.subtree, current_->last_earlier_look))
+    await_index();
+}
+
+void ScanQueue::await_index() {
+  current_->scheduled = true;
+  context_.scheduler.next_turn([this, scan = current_] {
+    if (scan != current_) return;
+    scan->scheduled = false;
+    if (context_.options.is_held_up())
+      return context_.scheduler.set_timer(retry_timer_, context_.scheduler.now() + kIndexRetry);
+    const Request& request = scan->request;
+    ScanOptions options;
+    options.folder = context_.options.id;
+    options.subtree = request.subtree;
+    options.moved_from = request.moved_from;
+    options.accept_deletions = request.accept_deletions;
+    options.missing_percent = context_.options.missing_percent;
+    options.ignore = exclusions_.rules();
+    options.check_marker = [&folder = *request.folder->folder] { return folder.check_marker(); };
+    scan->scanner.emplace(*request.folder->fs, scan->index, std::move(options));
+    run_slice();
+  });
+}
+
+void ScanQueue::run_slice() {
+  current_->scheduled = true;
+  context_.scheduler.run(
+      "", Scheduler::Queue::scan, [scan = current_] { return scan->scanner->step(kSliceEntries); },
+      [this, scan = current_](ScanSlice slice) {
+        if (scan != current_) return;
+        scan->scheduled = false;
+        if (slice.state != ScanSlice::State::more) current_.reset();
+        slice_done_(std::move(slice), scan->request.subtree.empty());
+      });
+}
+
+}  // namespace syncline

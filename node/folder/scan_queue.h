@@ -1,0 +1,55 @@
+#pragma once
+#include <deque>
+
+#include "node/folder/exclusions.h"
+#include "node/folder/look_queue.h"
+#include "storage/watch/scanner.h"
+
+namespace syncline {
+
+// Runs the scans of a folder one after the other, a slice at a time. Loop thread.
+//
+// A scan compares the disk with the index. It starts only when the index has the results of all
+// earlier looks in its subtree. Otherwise such a look could enter a file under a directory's old
+// name after the scan has passed, and nothing would ever correct that.
+class ScanQueue {
+ public:
+  struct Request {
+    std::shared_ptr<OpenFolder> folder;
+    std::string subtree, moved_from;  // as in ScanOptions
+    bool accept_deletions = false;
+  };
+  // Gets each slice, and whether its scan covers the whole folder. Must lead to advance().
+  using SliceDone = std::function<void(ScanSlice slice, bool is_full_scan)>;
+
+  // The first three arguments must outlive the queue.
+  ScanQueue(const FolderContext& context, const LookQueue& looks, const Exclusions& exclusions,
+            SliceDone slice_done)
+      : context_(context),
+        looks_(looks),
+        exclusions_(exclusions),
+        slice_done_(std::move(slice_done)) {}
+
+  // Queues a scan, unless a waiting one covers it. Too many waiting scans become one full scan.
+  void add(Request request);
+  // Goes on if that is possible now. To be called whenever looks have ended.
+  void advance();
+  // Drops all scans. A slice that is running is not reported.
+  void cancel();
+  bool empty() const { return !current_ && waiting_.empty(); }
+
+ private:
+  struct Scan;
+  void await_index();
+  void run_slice();
+
+  const FolderContext& context_;
+  const LookQueue& looks_;
+  const Exclusions& exclusions_;
+  const SliceDone slice_done_;
+  const Scheduler::Timer retry_timer_ = context_.scheduler.add_timer([this] { advance(); });
+  std::deque<Request> waiting_;
+  std::shared_ptr<Scan> current_;
+};
+
+}  // namespace syncline

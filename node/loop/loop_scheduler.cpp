@@ -1,0 +1,42 @@
+#include "node/loop/loop_scheduler.h"
+
+namespace syncline {
+
+LoopScheduler::~LoopScheduler() {
+  *alive_ = false;
+  for (Loop::Alarm* alarm : alarms_) alarm->set(kNever);
+}
+
+Scheduler::Timer LoopScheduler::add_timer(std::function<void()> expired) {
+  alarms_.push_back(&loop_.alarm(std::move(expired)));
+  return alarms_.size() - 1;
+}
+
+// Posts twice: the first may run before the loop's next before_wait().
+void LoopScheduler::next_turn(std::function<void()> then) {
+  loop_.post([&loop = loop_, alive = alive_, then = std::move(then)] {
+    loop.post([alive, then] {
+      if (*alive) then();
+    });
+  });
+}
+
+void LoopScheduler::submit(std::string strand, Queue queue, std::shared_ptr<Task> task) {
+  if (queue == Queue::scan && !scan_executor_) scan_executor_.emplace(2);
+  Executor& executor = queue == Queue::scan ? *scan_executor_ : executor_;
+  // The task is freed on the loop's thread, which allocated it: that saves the allocator a lock.
+  auto work = [&loop = loop_, alive = alive_, task = std::move(task)]() mutable {
+    task->work();
+    loop.post([alive = std::move(alive), task = std::move(task)] {
+      if (*alive) task->done();
+    });
+  };
+  executor.run(std::move(strand), queue == Queue::bulk, std::move(work));
+}
+
+void LoopScheduler::batch(const std::function<void()>& submitting) {
+  const Executor::Together together(executor_);
+  submitting();
+}
+
+}  // namespace syncline

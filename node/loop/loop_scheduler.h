@@ -1,0 +1,33 @@
+#pragma once
+#include <vector>
+
+#include "node/loop/executor.h"
+#include "node/loop/loop.h"
+#include "node/loop/scheduler.h"
+
+namespace syncline {
+
+// The daemon's Scheduler: the steady clock, libuv's timers and real threads.
+// `loop` and `executor` must outlive it, and `loop` must outlive the executor's tasks.
+class LoopScheduler final : public Scheduler {
+ public:
+  LoopScheduler(Loop& loop, Executor& executor) : loop_(loop), executor_(executor) {}
+  // Waits for the task of Queue::scan that is running.
+  ~LoopScheduler() override;
+
+  Clock::time_point now() const override { return Clock::now(); }
+  Timer add_timer(std::function<void()> expired) override;
+  void set_timer(Timer timer, Clock::time_point when) override { alarms_[timer]->set(when); }
+  void next_turn(std::function<void()> then) override;
+  void submit(std::string strand, Queue queue, std::shared_ptr<Task> task) override;
+  void batch(const std::function<void()>& submitting) override;
+
+ private:
+  Loop& loop_;
+  Executor& executor_;
+  std::optional<Executor> scan_executor_;  // started by the first scan
+  std::vector<Loop::Alarm*> alarms_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace syncline
