@@ -170,6 +170,12 @@ int tell(const Command& command, const EvictReply& reply) {
   print(command.json ? json_text(reply) + "\n"
                      : fmt::format("{} is not a member any more; its files stay on its disk\n",
                                    printable(reply.name)));
+  if (command.json || reply.admitted.empty()) return kDone;
+  print(
+      "It had admitted these members. Remove any that you do not know: syncline cluster evict "
+      "ID\n");
+  for (const auto& member : reply.admitted)
+    print(fmt::format("  {:.16}  {}\n", to_hex(member.id), printable(member.name)));
   return kDone;
 }
 int tell(const Command& command, const FolderReply& reply) {

@@ -159,11 +159,29 @@ Content read_content(Reader& r) {
   return v;
 }
 
+void write_extensions(Writer& w, BytesView extensions) {
+  if (!extensions.empty()) w.bytes(extensions);
+}
+
+BytesView read_extensions(Reader& r) {
+  const BytesView extensions = r.bytes(limits::extension_bytes);
+  if (extensions.empty()) r.fail();
+  return extensions;
+}
+
+BytesView read_trailing_extensions(Reader& r) {
+  return r.left() > 0 ? read_extensions(r) : BytesView{};
+}
+
+// The flags of a record and of a conflict.
+constexpr unsigned kHasBase = 1, kIsResolved = 1, kHasExtensions = 2;
+
 void write(Writer& w, const Record& v) {
   w.varint(v.folder), w.bytes(v.path), write(w, v.content), write(w, v.dot), write(w, v.context),
       w.u64(v.hlc.value);
-  w.u8(v.base.is_zero() ? 0 : 1);
+  w.varint((v.base.is_zero() ? 0 : kHasBase) | (v.extensions.empty() ? 0 : kHasExtensions));
   if (!v.base.is_zero()) w.id(v.base);
+  write_extensions(w, v.extensions);
 }
 
 Record read_record(Reader& r) {
@@ -174,7 +192,9 @@ Record read_record(Reader& r) {
   v.dot = read_dot(r);
   v.context = read_vector(r, limits::context_entries);
   v.hlc.value = r.u64();
-  if (r.u8() != 0) v.base = r.id<Hash128>();
+  const std::size_t flags = r.count(kHasBase | kHasExtensions);
+  if (flags & kHasBase) v.base = r.id<Hash128>();
+  if (flags & kHasExtensions) v.extensions = read_extensions(r);
   const bool is_value = v.content.kind == Kind::value;
   const bool kind_fits =
       v.folder == kClusterFolder ? is_value || v.content.kind == Kind::deleted : !is_value;
@@ -183,8 +203,9 @@ Record read_record(Reader& r) {
 }
 
 void write(Writer& w, const Conflict& v) {
-  write(w, v.loser), write(w, v.winner), w.u64(v.detected.value), w.u8(v.resolved ? 1 : 0),
-      write(w, v.dot);
+  write(w, v.loser), write(w, v.winner), w.u64(v.detected.value);
+  w.varint((v.resolved ? kIsResolved : 0) | (v.extensions.empty() ? 0 : kHasExtensions));
+  write(w, v.dot), write_extensions(w, v.extensions);
 }
 
 Conflict read_conflict(Reader& r) {
@@ -192,8 +213,10 @@ Conflict read_conflict(Reader& r) {
   v.loser = read_record(r);
   v.winner = read_dot(r);
   v.detected.value = r.u64();
-  v.resolved = r.u8() != 0;
+  const std::size_t flags = r.count(kIsResolved | kHasExtensions);
+  v.resolved = (flags & kIsResolved) != 0;
   v.dot = read_dot(r);
+  if (flags & kHasExtensions) v.extensions = read_extensions(r);
   if (v.dot.seq == 0) r.fail();
   return v;
 }

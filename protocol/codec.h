@@ -102,4 +102,11 @@ Content read_content(Reader& r);
 Record read_record(Reader& r);
 Conflict read_conflict(Reader& r);
 
+// The fields of later releases (PROTOCOL.md, "Growing the protocol"). An empty block is not
+// written, and is malformed when read.
+void write_extensions(Writer& w, BytesView extensions);
+BytesView read_extensions(Reader& r);
+// Reads the block that may follow the last known field of the input; empty if nothing follows.
+BytesView read_trailing_extensions(Reader& r);
+
 }  // namespace syncline

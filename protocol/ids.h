@@ -35,6 +35,10 @@ using Hash128 = FixedBytes<16, struct HashTag>;  // XXH3-128 with the cluster's 
                                                  // (big-endian) form
 using Key32 = FixedBytes<32, struct KeyTag>;     // an X25519 key or a symmetric secret
 
+// Ed25519. The secret key has libsodium's form: the seed, then the public key.
+using Signature64 = FixedBytes<64, struct SignatureTag>;
+using SigningKey = FixedBytes<64, struct SigningKeyTag>;
+
 using FolderId = std::uint32_t;  // 0 is the cluster's own data, 1 the folder it was founded with;
                                  // others: folder_id_of() in member.h
 inline constexpr FolderId kClusterFolder = 0, kFirstFolder = 1;

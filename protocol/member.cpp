@@ -10,14 +10,13 @@
 #include "protocol/codec.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
-#include "protocol/messages.h"
 
 namespace syncline {
 namespace {
 
 constexpr std::uint8_t kFormat = 1;  // first byte of every value here
-constexpr std::uint8_t kFormatHttp =
-    2;  // of a member that tells its HTTP address; others stay readable for old nodes
+// A member's first byte is kFormat plus one bit for each optional field.
+constexpr unsigned kWithHttp = 1, kWithAdmission = 2, kWithExtensions = 4;
 
 // What is signed: a label that no other signature of ours has, the cluster, the thing. All of fixed
 // length but the label, and no label is the start of another, so that no two of them are ever the
@@ -30,6 +29,9 @@ Bytes statement(const Member& m, const ClusterId& cluster) {
 }
 Bytes statement(const Actor& a, const ClusterId& cluster) {
   return statement("syncline actor", cluster, a.actor.view());
+}
+Bytes admission_statement(const Member& m, const ClusterId& cluster) {
+  return statement("syncline admission", cluster, m.node.view());
 }
 
 template <class T>
@@ -56,17 +58,22 @@ FolderOwner read_folder_owner(Reader& r) {
 }
 
 void write(Writer& w, const Member& m) {
-  w.u8(m.http.empty() ? kFormat : kFormatHttp), w.id(m.node), w.id(m.link_key), w.id(m.signature);
+  w.varint(kFormat + (m.http.empty() ? 0 : kWithHttp) +
+           (m.admission.is_zero() ? 0 : kWithAdmission) +
+           (m.extensions.empty() ? 0 : kWithExtensions));
+  w.id(m.node), w.id(m.link_key), w.id(m.signature);
   w.bytes(m.name), w.varint(m.addresses.size());
   for (const auto& a : m.addresses) w.bytes(a);
   w.id(m.admitted_by), w.u8(static_cast<std::uint8_t>(m.state));
   if (!m.http.empty()) w.bytes(m.http);
+  if (!m.admission.is_zero()) w.id(m.admission);
+  write_extensions(w, m.extensions);
 }
 
 Member read_member(Reader& r) {
   Member m;
-  const std::uint8_t format = r.u8();
-  if (format != kFormat && format != kFormatHttp) r.fail();
+  const unsigned optional = unsigned{r.u8()} - kFormat;
+  if (optional > (kWithHttp | kWithAdmission | kWithExtensions)) r.fail();
   m.node = r.id<NodeId>(), m.link_key = r.id<Key32>(), m.signature = r.id<Signature64>();
   m.name = r.bytes(limits::node_name_bytes);
   for (std::size_t n = r.count(limits::addresses); n > 0 && r.ok(); --n)
@@ -75,8 +82,10 @@ Member read_member(Reader& r) {
   const std::uint8_t state = r.u8();
   if (state > static_cast<std::uint8_t>(MemberState::evicted)) r.fail();
   m.state = static_cast<MemberState>(state);
-  if (format == kFormatHttp) m.http = r.bytes(limits::address_bytes);
-  if (format == kFormatHttp && m.http.empty()) r.fail();  // one value, one form
+  if (optional & kWithHttp) m.http = r.bytes(limits::address_bytes);
+  if ((optional & kWithHttp) && m.http.empty()) r.fail();  // one value, one form
+  if (optional & kWithAdmission) m.admission = r.id<Signature64>();
+  if (optional & kWithExtensions) m.extensions = read_extensions(r);
   return m;
 }
 
@@ -133,6 +142,19 @@ void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key) {
 bool verify(const Member& member, const ClusterId& cluster) { return verify_it(member, cluster); }
 bool verify(const Actor& actor, const ClusterId& cluster) { return verify_it(actor, cluster); }
 
+void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& inviter) {
+  crypto_sign_ed25519_sk_to_pk(member.admitted_by.bytes.data(), inviter.bytes.data());
+  const Bytes text = admission_statement(member, cluster);
+  crypto_sign_detached(member.admission.bytes.data(), nullptr, raw(text), text.size(),
+                       inviter.bytes.data());
+}
+
+bool verify_admission(const Member& member, const ClusterId& cluster) {
+  const Bytes text = admission_statement(member, cluster);
+  return crypto_sign_verify_detached(member.admission.bytes.data(), raw(text), text.size(),
+                                     member.admitted_by.bytes.data()) == 0;
+}
+
 Status check(const Member& member) {
   if (!valid_node_name(member.name)) return malformed("member: bad name");
   if (member.addresses.size() > limits::addresses) return malformed("member: too many addresses");
@@ -171,6 +193,7 @@ Result<Actor> decode_actor(BytesView bytes) {
   if (r.u8() != kFormat) r.fail();
   Actor a;
   a.actor = r.id<ActorId>(), a.node = r.id<NodeId>(), a.signature = r.id<Signature64>();
+  read_trailing_extensions(r);
   if (!r.done() || a.actor.is_zero()) return tl::unexpected(malformed("actor").error());
   return a;
 }
@@ -193,6 +216,7 @@ Result<Departure> decode_departure(BytesView bytes) {
       state != static_cast<std::uint8_t>(MemberState::evicted))
     r.fail();
   d.state = static_cast<MemberState>(state), d.by = r.id<NodeId>();
+  read_trailing_extensions(r);
   if (!r.done() || d.node.is_zero()) return tl::unexpected(malformed("departure").error());
   return d;
 }
@@ -209,6 +233,7 @@ Result<ClusterFolder> decode_folder(BytesView bytes) {
   ClusterFolder folder;
   folder.id = r.u32(), folder.name = r.bytes(limits::name_bytes);
   if (!r.done()) folder.owner = read_folder_owner(r);  // older records end here
+  read_trailing_extensions(r);
   if (!r.done() || !valid_folder_name(folder.name) || folder.id != folder_id_of(folder.name))
     return tl::unexpected(malformed("folder").error());
   return folder;
@@ -216,7 +241,7 @@ Result<ClusterFolder> decode_folder(BytesView bytes) {
 
 Bytes encode_join_request(const JoinRequest& request) {
   Writer w;
-  w.u32(request.version), write(w, request.member);
+  w.u32(request.version), write(w, request.member), w.u32(request.oldest_version);
   return w.take();
 }
 
@@ -224,8 +249,11 @@ Result<JoinRequest> decode_join_request(BytesView bytes) {
   Reader r(bytes);
   JoinRequest request;
   request.version = r.u32();
-  if (r.ok() && request.version != kProtocolVersion) return request;
+  const bool other_version = r.ok() && request.version != kProtocolVersion;
   request.member = read_member(r);
+  request.oldest_version = r.u32();
+  read_trailing_extensions(r);
+  if (!r.done() && other_version) return JoinRequest{request.version, {}, request.version};
   if (!r.done()) return tl::unexpected(malformed("join request").error());
   if (const Status good = check(request.member); !good) return tl::unexpected(good.error());
   return request;
@@ -260,6 +288,7 @@ Result<JoinReply> decode_join_reply(BytesView bytes) {
   for (std::size_t n = r.count(limits::join_members); n > 0 && r.ok(); --n)
     reply.members.push_back(read_member(r));
   reply.owner = read_folder_owner(r);
+  read_trailing_extensions(r);
   if (!r.done()) return tl::unexpected(malformed("answer to the join request").error());
   for (const Member& m : reply.members)
     if (const Status good = check(m); !good) return tl::unexpected(good.error());

@@ -5,15 +5,12 @@
 
 #include "protocol/error.h"
 #include "protocol/ids.h"
+#include "protocol/negotiation.h"
 
 // Who belongs to a cluster. Members and actors are records of Kind::value in the cluster's own
 // folder (kClusterFolder), so that they spread like any other change; the payload is the encoded
 // form. PROTOCOL.md, "Membership".
 namespace syncline {
-
-using Signature64 = FixedBytes<64, struct SignatureTag>;  // Ed25519
-using SigningKey = FixedBytes<64, struct SigningKeyTag>;  // Ed25519 secret key in libsodium's form:
-                                                          // seed, public key
 
 enum class MemberState : std::uint8_t { joined = 0, left = 1, evicted = 2 };
 
@@ -27,6 +24,8 @@ struct Member {
   NodeId admitted_by;  // zero for the founder
   MemberState state = MemberState::joined;
   std::string http;  // HOST:PORT that its HTTP server is bound to, also 0.0.0.0; empty: not told
+  Signature64 admission{};  // by `admitted_by`; zero for the founder
+  Bytes extensions{};       // fields of later releases: stored and forwarded unchanged
   bool operator==(const Member&) const = default;
 };
 
@@ -85,6 +84,9 @@ void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key);
 // The signature is good for this cluster. Costs about 0.1 ms: once per record, not per use.
 bool verify(const Member& member, const ClusterId& cluster);
 bool verify(const Actor& actor, const ClusterId& cluster);
+// Sets `admitted_by` and `admission` from the inviter's key.
+void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& inviter);
+bool verify_admission(const Member& member, const ClusterId& cluster);
 
 // At most limits::value_bytes: `check` says so before anything is built upon a member. Decoding
 // fails with Error::invalid on a bad name, address, length or state; it does not verify the
@@ -104,6 +106,7 @@ struct JoinRequest {
   std::uint32_t version =
       0;          // kProtocolVersion of the newcomer; always the first field, in every version
   Member member;  // signed by the newcomer itself; a wildcard address is replaced by the inviter
+  std::uint32_t oldest_version = kOldestProtocolVersion;
   bool operator==(const JoinRequest&) const = default;
 };
 struct JoinFolder {

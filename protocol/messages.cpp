@@ -15,7 +15,8 @@ namespace {
 
 void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor), w.u8(m.ready),
-      write(w, m.vector), w.varint(m.epoch);
+      write(w, m.vector);
+  if (m.version > 1) w.varint(m.epoch), w.varint(m.oldest_version);
 }
 void get(Reader& r, Hello& m) {
   m.version = static_cast<std::uint32_t>(r.count(UINT32_MAX));
@@ -24,7 +25,10 @@ void get(Reader& r, Hello& m) {
   m.actor = r.id<ActorId>();
   m.ready = r.u8() != 0;
   m.vector = read_vector(r, limits::vector_entries);
+  // Version 1 ends here. Its Hello is still read, so that the refusal can name the version.
+  if (m.version <= 1) return;
   m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
+  m.oldest_version = static_cast<std::uint32_t>(r.count(m.version));
 }
 
 void put(Writer& w, const Announce& m) { w.id(m.actor), w.u8(m.ready), write(w, m.vector); }
@@ -96,7 +100,8 @@ void put(Writer& w, const Entries& m) {
   w.reserve(size);
   w.id(m.actor), w.varint(m.after), w.varint(m.upto), w.varint(m.items.size());
   for (const auto& i : m.items) put(w, i);
-  write(w, m.needs);
+  write(w, m.needs), w.u8(m.head.has_value());
+  if (m.head) write(w, *m.head);
 }
 void get(Reader& r, Entries& m) {
   m.actor = r.id<ActorId>();
@@ -112,6 +117,7 @@ void get(Reader& r, Entries& m) {
     last = dot.seq;
   }
   m.needs = read_vector(r, limits::vector_entries);
+  if (r.u8() != 0) m.head = read_log_head(r);
   if (m.upto < m.after) r.fail();
 }
 
@@ -234,11 +240,14 @@ SharedParts encode_shared(const Message& message) { return written(message).part
 
 static Result<Message> decode_plain(BytesView bytes, const SharedBytes* shared) {
   Reader r(bytes, shared);
-  const std::size_t index = std::size_t{r.u8()} - 1;
+  const std::size_t type = r.u8();
+  if (type == 0) return fail(Error::Code::invalid, "message without a type");
+  const std::size_t index = type - 1;
   if (index >= std::variant_size_v<Message>)
-    return fail(Error::Code::invalid, "message of an unknown type");
+    return fail(Error::Code::unsupported, "message of an unknown type");
   Message m = blank(index, std::make_index_sequence<std::variant_size_v<Message>>{});
   std::visit([&r](auto& v) { get(r, v); }, m);
+  read_trailing_extensions(r);
   if (!r.done())
     return fail(Error::Code::invalid,
                 fmt::format("malformed {} message of {} bytes", kNames[index], bytes.size()));

@@ -6,14 +6,14 @@
 
 #include "protocol/codec.h"
 #include "protocol/error.h"
+#include "protocol/log_head.h"
+#include "protocol/negotiation.h"
 #include "protocol/record.h"
 
 // What two linked members say to each other. Each message is one type byte, then its fields in the
 // order given here, in the forms of protocol/codec.h (PROTOCOL.md, "Messages"). Plain data;
 // encode() and decode() are pure.
 namespace syncline {
-
-inline constexpr std::uint32_t kProtocolVersion = 1;
 
 // How a content is sent.
 enum class Encoding : std::uint8_t { raw = 0, delta = 1 };
@@ -28,6 +28,7 @@ struct Hello {
   bool ready = false;  // caught up (see Announce)
   VersionVector vector;
   std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
+  std::uint32_t oldest_version = kOldestProtocolVersion;
   bool operator==(const Hello&) const = default;
 };
 
@@ -82,6 +83,7 @@ struct Entries {
   // too, among which is what overwrote it: its sender may forget that before anybody else has it.
   // Empty where nothing was left out.
   VersionVector needs;
+  std::optional<LogHead> head{};  // proves that the actor has reached `upto`
   bool operator==(const Entries&) const = default;
 };
 
@@ -180,7 +182,7 @@ Bytes encode(const Message& message);
 SharedParts encode_shared(
     const Message& message);  // the same; large contents are shared, not copied
 // Also of what pack() (protocol/packing.h) made of it. Error::invalid with the kind of message and
-// what is wrong with it.
+// what is wrong with it. Error::unsupported: a type of a later release, to be ignored.
 Result<Message> decode(BytesView bytes);
 // Bytes of files are then parts of `message`.
 Result<Message> decode_shared(const SharedBytes& message);

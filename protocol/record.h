@@ -42,9 +42,10 @@ struct Record {
   Content content{};
   Dot dot{};  // who wrote it
   VersionVector
-      context{};   // the dots of this path that the writer had seen (its own dot not included)
-  Hlc hlc{};       // above that of everything in `context`
-  Hash128 base{};  // files: hash of the content this was edited from, zero for none
+      context{};       // the dots of this path that the writer had seen (its own dot not included)
+  Hlc hlc{};           // above that of everything in `context`
+  Hash128 base{};      // files: hash of the content this was edited from, zero for none
+  Bytes extensions{};  // fields of later releases: stored and forwarded unchanged
   bool operator==(const Record&) const = default;
 };
 
@@ -62,7 +63,8 @@ struct Conflict {
   Dot winner{};  // as known to the node that detected it; for display only
   Hlc detected{};
   bool resolved = false;
-  Dot dot{};  // of this entry's latest state
+  Dot dot{};           // of this entry's latest state
+  Bytes extensions{};  // as in Record
   bool operator==(const Conflict&) const = default;
 };
 

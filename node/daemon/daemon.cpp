@@ -12,6 +12,7 @@
 #include "node/loop/log.h"
 #include "node/loop/service_manager.h"
 #include "node/replica/event_batch.h"
+#include "protocol/log_head.h"
 
 namespace syncline {
 
@@ -85,7 +86,11 @@ Status Daemon::open_index() {
     } else {
       why = kv.error();
     }
-    if (why.code == Error::Code::unsupported) why.message += "; install that one again";
+    if (why.code == Error::Code::unsupported)
+      why.message += fmt::format(
+          "; install that one again, or move {} away: the node then rebuilds its index from the "
+          "folder and the other members",
+          options.directory);
     if (why.code != Error::Code::invalid || attempt > 0) return tl::unexpected(why);
     kv = tl::unexpected(why);  // closed before it is moved
     const auto name = set_aside(options.directory);
@@ -102,7 +107,9 @@ void Daemon::open_replica() {
   ReplicaOptions replica;
   replica.self = home_.identity.node;
   replica.name = home_.config.name;
-  randombytes_buf(replica.actor.bytes.data(), replica.actor.bytes.size());
+  replica.cluster = home_.cluster.cluster;
+  randombytes_buf(replica.actor_secret.emplace().bytes.data(), Key32::size);
+  replica.actor = LogSigner(replica.self, *replica.actor_secret).actor();
   Actor actor{replica.actor, home_.identity.node, {}};
   sign(actor, home_.cluster.cluster, home_.identity.signing);
   replica.actor_certificate = encode_actor(actor);

@@ -13,6 +13,7 @@
 #include "node/home/home.h"
 #include "node/home/invites.h"
 #include "node/home/join.h"
+#include "node/home/roster.h"
 #include "node/link/transport.h"
 #include "node/loop/executor.h"
 #include "node/loop/loop.h"
@@ -232,6 +233,8 @@ class Daemon : private TransportHandler, private ControlHandler, private FileSou
   Loop::Alarm* leave_alarm_ = nullptr;
   Loop::Alarm* verify_alarm_ = nullptr;
 
+  Roster roster_{home_.cluster.cluster, home_.identity.node, home_.members};
+  std::size_t ignored_member_records_ = 0;
   std::vector<Member> members_;  // verified, this node first
   std::string members_saved_;    // text of HOME/members
   bool members_changed_ = true;

@@ -238,7 +238,8 @@ Result<ControlReply> Daemon::on(const FolderAddRequest& request) {
   FolderReply reply{f.home.name, f.path(),
                     !replica_->values("folders").contains(folder_path(f.id())),
                     folder_owner_warning(home_.path, f.home)};
-  replica_->put_value(folder_path(f.id()), encode_folder(known), now());
+  // An existing record stays as it is: it may have fields of a later release.
+  if (reply.founded) replica_->put_value(folder_path(f.id()), encode_folder(known), now());
   replica_->add_folder(f.id(), f.home.config.mode, now());
   f.runner->start();
   spdlog::info("folder {} is {} from now on", f.home.name, f.path());

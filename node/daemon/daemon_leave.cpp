@@ -101,7 +101,9 @@ Result<ControlReply> Daemon::on(const EvictRequest& request) {
                 found->name + " is this node; it goes with: syncline cluster leave");
   if (found->state != MemberState::joined)
     return fail(Error::Code::refused, found->name + " is not a member any more");
-  const EvictReply reply{found->name, found->node};
+  EvictReply reply{found->name, found->node};
+  for (const Member& m : roster_.admitted_by(found->node))
+    reply.admitted.push_back({m.name, m.node});
   put_departure(found->node, MemberState::evicted, home_.identity.node);
   process();
   if (commit_blocked_)

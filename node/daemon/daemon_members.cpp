@@ -23,10 +23,6 @@ void Daemon::publish_self() {
         !replica_->values("gone").contains(departure_path(known.node)))
       put_departure(known.node, known.state, known.node);
     Member self = known;
-    const auto saved = replica_->values("members");
-    if (const auto it = saved.find(member_path(known.node)); it != saved.end()) {
-      if (const auto decoded = decode_member(it->second)) self = *decoded;
-    }
     // A wildcard address was replaced by the inviter with one that works: keep it unless the
     // configuration says something definite.
     const std::vector<std::string> own = own_addresses(at);
@@ -42,41 +38,54 @@ void Daemon::publish_self() {
   tell(Tick{});
 }
 
-// Members by the cluster's own records; before those have come, by what `join` left in the home.
+static std::vector<MemberRecord> member_records(const Index& index, const Replica& replica) {
+  std::vector<MemberRecord> records;
+  for (const auto& [path, entry] : index.below(kClusterFolder, "members", "", SIZE_MAX)) {
+    if (!entry.live) continue;
+    const Dot& dot = entry.live->dot;
+    auto member = decode_member(entry.live->content.target);
+    if (member && member_path(member->node) == path)
+      records.push_back({*std::move(member), dot, replica.node_of(dot.actor)});
+  }
+  return records;
+}
+
+static std::vector<Departure> departures(const Replica& replica) {
+  std::vector<Departure> all;
+  for (const auto& [path, value] : replica.values("gone")) {
+    const auto departure = decode_departure(value);
+    if (departure && departure_path(departure->node) == path) all.push_back(*departure);
+  }
+  return all;
+}
+
+// Brings the roster up to date, and passes it on to the replica, the links and the home directory.
 void Daemon::update_members() {
   members_changed_ = false;
-  std::map<NodeId, Member> all;
-  for (const Member& m : home_.members) all[m.node] = m;
-  for (const auto& [path, value] : replica_->values("members")) {
-    const auto m = decode_member(value);
-    if (m && member_path(m->node) == path && syncline::verify(*m, home_.cluster.cluster))
-      all[m->node] = *m;
-    else
-      spdlog::warn("a member record that does not verify was ignored: {}", path);
-  }
-  for (const auto& [path, value] : replica_->values("gone")) {
-    const auto gone = decode_departure(value);
-    if (!gone || departure_path(gone->node) != path)
-      spdlog::warn("a departure that is malformed was ignored: {}", path);
-    else if (const auto m = all.find(gone->node); m != all.end())
-      m->second.state = gone->state;
-  }
-  members_.clear();
+  const std::size_t ignored =
+      roster_.update(member_records(*index_, *replica_), departures(*replica_));
+  if (ignored > std::exchange(ignored_member_records_, ignored))
+    spdlog::warn(
+        "{} member records are ignored: no known member admitted them, or the cluster is full",
+        ignored);
+  members_ = roster_.members();
+  std::vector<NodeId> joined;
   std::vector<LinkPeer> peers;
   std::vector<Member> saved;
-  for (const auto& [node, m] : all) {
+  for (const Member& m : members_) {
+    const NodeId& node = m.node;
+    if (m.state == MemberState::joined) joined.push_back(node);
     if (node == home_.identity.node) {
-      members_.insert(members_.begin(), m);
       saved.push_back(m);
       continue;
     }
-    members_.push_back(m);
     const bool hangs_up =
         m.state == MemberState::left &&
         link_up_.contains(node);  // itself, once it has heard that it was understood
     if (m.state == MemberState::joined) saved.push_back(m);
     peers.push_back({node, m.link_key, m.addresses, m.state != MemberState::joined && !hangs_up});
   }
+  replica_->set_members(std::move(joined));
   if (!keeps_links()) peers.clear();
   transport_->set_peers(peers);
   // Beside the index, so that a node whose index had to be made anew still knows whom to trust and
@@ -102,7 +111,13 @@ std::string Daemon::name_of(const NodeId& node) const {
 
 std::string Daemon::writer_name(const ActorId& actor) const {
   const NodeId node = replica_->node_of(actor);
-  return node.is_zero() ? to_hex(actor) : name_of(node);
+  if (node.is_zero()) return to_hex(actor);
+  // A member chooses its own name, and may choose that of another.
+  const std::string name = name_of(node);
+  const bool ambiguous = std::ranges::any_of(members_, [&](const Member& m) {
+    return m.name == name && m.node != node && m.state == MemberState::joined;
+  });
+  return ambiguous ? to_hex(node).substr(0, 16) : name;
 }
 
 // Nodes that cannot be told apart, by their keys or by their names.
@@ -147,7 +162,7 @@ void Daemon::join_opened(JoinLinkId link, const Key32& newcomer,
 void Daemon::join_received(JoinLinkId link, BytesView message) {
   const auto it = join_links_.find(link);
   if (it == join_links_.end()) return;
-  const AdmitContext context{home_.cluster, home_.identity.node, members_, *invites_,
+  const AdmitContext context{home_.cluster, home_.identity.signing, members_, *invites_,
                              WallTime{now().wall_ms}};
   Admission admission =
       admit(message, it->second.key, it->second.token_id, it->second.address, context);

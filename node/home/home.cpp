@@ -75,8 +75,7 @@ Result<std::vector<Member>> parse_members(std::string_view text, const std::stri
   std::vector<Member> members;
   for (const HomeLine& line : home_lines(text)) {
     const auto bytes = line.key == "member" ? from_hex(line.value) : std::nullopt;
-    if (!bytes || members.size() >= limits::members)
-      return bad_line(file, line.number, "is no member");
+    if (!bytes) return bad_line(file, line.number, "is no member");
     auto member = decode_member(*bytes);
     if (!member) return bad_line(file, line.number, member.error().message);
     if (!verify(*member, cluster))
@@ -153,7 +152,8 @@ Result<Home> load_home(const std::string& path) {
         fmt::format("no node in {}; found a cluster with: syncline init FOLDER, or join one with: "
                     "syncline cluster join TOKEN FOLDER",
                     path));
-  const auto identity = read("identity"), config = read("config.toml"), members = read("members");
+  const auto identity = read("identity"), config = read("config.toml");
+  const auto members = read_private(path + "/members", limits::members_file_bytes);
   for (const auto* file : {&cluster, &identity, &config, &members})
     if (!*file) return tl::unexpected(file->error());
 

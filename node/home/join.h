@@ -32,7 +32,7 @@ Result<Home> join_cluster(const std::string& token, const SetupOptions& options,
 
 struct AdmitContext {
   const ClusterSecrets& cluster;
-  const NodeId& self;
+  const SigningKey& key;            // the inviter's
   std::span<const Member> members;  // all known: joined, left and evicted, this node first
   Invites& invites;
   WallTime now;

@@ -41,10 +41,9 @@ std::vector<std::string> reachable(const std::vector<std::string>& claimed,
 // Empty: nothing speaks against it.
 std::string objection(const JoinRequest& request, const Key32& link_key, const AdmitContext& c) {
   const Member& m = request.member;
-  if (request.version != kProtocolVersion)
+  if (!negotiate_version(request.oldest_version, request.version))
     return fmt::format(
-        "this cluster speaks protocol version {}, the newcomer {}: use the same version of "
-        "syncline",
+        "the inviter speaks protocol version {}, the new node {}: update Syncline on the older one",
         kProtocolVersion, request.version);
   if (m.link_key != link_key || m.state != MemberState::joined || !verify(m, c.cluster.cluster))
     return "the newcomer's keys do not fit together";
@@ -78,7 +77,7 @@ Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
     return rejection(std::move(reason));
 
   Member newcomer = request->member;
-  newcomer.admitted_by = context.self;
+  sign_admission(newcomer, context.cluster.cluster, context.key);
   newcomer.addresses = reachable(newcomer.addresses, address);
   if (const Status good = check(newcomer); !good) return rejection(good.error().message);
   if (const Status used = context.invites.consume(token_id, context.now); !used)

@@ -4,6 +4,7 @@
 
 #include "node/replica/impl.h"
 #include "protocol/content_hash.h"
+#include "protocol/member.h"
 #include "protocol/packing.h"
 #include "protocol/planted_fault.h"
 
@@ -15,6 +16,13 @@ void Replica::Impl::send(const NodeId& node, Lane lane, const Message& message) 
   // compression.
   effects.push_back(
       Send{node, lane, lane == Lane::small ? pack(std::move(parts)) : std::move(parts)});
+}
+
+LogGuard::PeerVectors Replica::Impl::peer_vectors() const {
+  return [this](const NodeId& node) {
+    const auto link = links.find(node);
+    return link == links.end() ? nullptr : &link->second.vector;
+  };
 }
 
 void Replica::Impl::link_up(const NodeId& node) {
@@ -63,6 +71,7 @@ void Replica::Impl::received(const NodeId& node, const SharedBytes& bytes) {
   const auto it = links.find(node);
   if (it == links.end()) return;
   Result<Message> message = decode_shared(bytes);
+  if (!message && message.error().code == Error::Code::unsupported) return;  // of a later release
   if (!message)
     return problem(
         fmt::format("{} sent a {}; it was ignored", it->second.name, message.error().message));
@@ -72,6 +81,13 @@ void Replica::Impl::received(const NodeId& node, const SharedBytes& bytes) {
 }
 
 void Replica::Impl::on(Peer& peer, Hello& m) {
+  if (!valid_node_name(m.name)) m.name = peer.name;  // the name goes into log lines
+  const auto version = negotiate_version(m.oldest_version, m.version);
+  if (!version)
+    return problem(
+        fmt::format("{} speaks protocol version {}, this node {}: update Syncline on the older one",
+                    m.name, m.version, kProtocolVersion));
+  peer.protocol_version = *version;
   peer.clock_ms = clock_ms({now.mono_ms, m.wall_ms});
   clock.observe(Hlc::at_ms(0, m.epoch));
   if (peer.greeted) return;  // it has set its clock
@@ -323,14 +339,15 @@ void Replica::Impl::need(Peer& peer, const ActorId& actor) {
 // An upper bound of an item's encoded size.
 static std::size_t wire_bytes(const Entries::Item& item) {
   const auto record = [](const Record& r) {
-    return 256 + r.path.size() + r.content.target.size() + r.context.entries().size() * 26;
+    return 256 + r.path.size() + r.content.target.size() + r.extensions.size() +
+           r.context.entries().size() * 26;
   };
   const std::size_t entry = std::visit(
       [&](const auto& e) {
         if constexpr (std::is_same_v<std::decay_t<decltype(e)>, Record>)
           return record(e);
         else
-          return 128 + record(e.loser);
+          return 128 + e.extensions.size() + record(e.loser);
       },
       item.entry);
   return entry + (item.attachment ? item.attachment->bytes.size() + 8 : 0);
@@ -361,7 +378,7 @@ void Replica::Impl::on(Peer& peer, Need& m) {
     std::erase_if(entries, [top](const LogEntry& e) {
       return e.seq > top;
     });  // here, but not held yet (claims)
-    Entries reply{wanted.actor, wanted.after, top, {}, {}};
+    Entries reply{wanted.actor, wanted.after, top, {}, {}, guard.head(wanted.actor)};
     std::size_t bytes = 0;
     for (const LogEntry& e : entries) {
       if (bytes > tuning::entries_bytes) break;
@@ -413,6 +430,9 @@ bool Replica::Impl::clock_acceptable(Peer& peer, const Entries& m) {
 }
 
 void Replica::Impl::on(Peer& peer, Entries& m) {
+  if (const Status checked = guard.check(peer.node, m); !checked)
+    return problem(fmt::format("{} (id {:.16}) sent {}; they were ignored, see SECURITY.md",
+                               peer.name, to_hex(peer.node), checked.error().message));
   const auto stream = streams.find(m.actor);
   const bool nothing = m.items.empty() && m.upto == m.after;
   const bool reply = stream != streams.end() && stream->second.peer == peer.node &&
@@ -426,18 +446,23 @@ void Replica::Impl::on(Peer& peer, Entries& m) {
     return;
   }
   heard(peer, m.actor, m.upto);
-  if (m.upto <= have) return;
+  const std::uint64_t above = guard.merge_above(peer.node, m, have);
+  if (m.upto <= above) return;
   if (m.after > have && !planted(Fault::gap_skipped)) return look_for_gaps(peer, true);
   if (!clock_acceptable(peer, m)) return;
+  if (auto forgery = guard.find_forgery(m, have)) log(true, *std::move(forgery));
   for (Entries::Item& item : m.items) {
     if (Record* record = std::get_if<Record>(&item.entry)) {
-      if (record->dot.seq > have) accept(std::move(*record), std::move(item.attachment), peer.node);
+      if (record->dot.seq > above)
+        accept(std::move(*record), std::move(item.attachment), peer.node);
     } else {
       Conflict& conflict = std::get<Conflict>(item.entry);
-      if (conflict.dot.seq > have) accept(std::move(conflict), peer.node);
+      if (conflict.dot.seq > above) accept(std::move(conflict), peer.node);
     }
   }
   start_accepted();
+  guard.merged(peer.node, m, have);
+  if (m.upto <= have) return;
   take_claim(m);
   if (reply && peer.vector.get(m.actor) > m.upto)
     need(peer, m.actor);  // the stream was cut: on with it
@@ -457,7 +482,7 @@ void Replica::Impl::flush_push() {
   if (own_seq == pushed_seq) return;
   std::size_t first = 0;
   while (first < push.size() || pushed_seq < own_seq) {
-    Entries m{options.actor, pushed_seq, own_seq, {}, {}};
+    Entries m{options.actor, pushed_seq, own_seq, {}, {}, guard.head(options.actor)};
     std::size_t bytes = 0, last = first;
     for (; last < push.size() && last - first < limits::entries_per_message &&
            (last == first || bytes < tuning::entries_bytes);

@@ -30,6 +30,7 @@
 #include <unordered_map>
 
 #include "node/replica/find.h"
+#include "node/replica/log_guard.h"
 #include "node/replica/parts.h"
 #include "node/replica/retries.h"
 
@@ -40,6 +41,7 @@ bool same_but_for_mtime(const Content& a, const Content& b);  // observe.cpp
 struct Replica::Impl {
   Index& index;
   ReplicaOptions options;
+  LogGuard guard{index, options};
   HlcClock clock;
   Hlc saved_clock{};                            // as the index has it
   Hlc epoch_start{};                            // when this node entered its epoch
@@ -148,6 +150,7 @@ struct Replica::Impl {
   std::uint64_t settle_due_ms = 0;
   mutable std::vector<NodeId> members;  // of the cluster's own folder, while `members_known`
   mutable bool members_known = false;
+  bool members_set = false;                           // by Replica::set_members()
   mutable std::optional<std::size_t> linked_known{};  // of these, as long as they are the same
   mutable std::string departed;  // why this node is no member any more, or empty
   std::map<Kept, Drop> drops;    // kept versions that nobody seems to need any more
@@ -171,6 +174,7 @@ struct Replica::Impl {
   std::uint64_t next_tick() const;
   const std::vector<NodeId>& member_ids() const;
   const std::string& why_departed() const;
+  LogGuard::PeerVectors peer_vectors() const;
   void problem(const PathKey& key, std::string text);
   void problem(std::string text) {
     problem(PathKey{kClusterFolder, ""}, std::move(text));

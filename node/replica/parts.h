@@ -285,9 +285,10 @@ struct Ahead {
 struct Peer {
   NodeId node{};
   std::string name{};
-  bool greeted = false;       // its Hello has come
-  bool clock_behind = false;  // its clock is far behind ours
-  std::int64_t clock_ms = 0;  // its wall clock, less our monotonic one
+  bool greeted = false;                // its Hello has come
+  std::uint32_t protocol_version = 0;  // negotiated by the Hellos
+  bool clock_behind = false;           // its clock is far behind ours
+  std::int64_t clock_ms = 0;           // its wall clock, less our monotonic one
   bool ready = false;
   bool near = false;      // told at once of what others write
   bool told_fit = false;  // what our last Hello or Announce said of us

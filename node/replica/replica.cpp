@@ -144,6 +144,8 @@ void Replica::Impl::tick() {
   tick_clock();
   if (any_leads || now.mono_ms >= peers_due_ms) tick_peers();
   if (!claims.empty()) expire_claims();
+  for (const auto& [peer, need] : guard.take_due(now.mono_ms, peer_vectors()))
+    send(peer, Lane::control, need);
   if (!touched.empty()) restore_times();
   if (!unread.empty()) look_at_unread();
   fetch_timeouts();
@@ -221,6 +223,7 @@ const std::vector<NodeId>& Replica::Impl::member_ids() const {
   members = options.members;
   for (const auto& [path, entry] :
        index.below(kClusterFolder, "members", "", limits::known_members)) {
+    if (members_set) break;
     if (!entry.live || entry.live->content.kind != Kind::value) continue;
     const auto raw = from_hex(std::string_view(path).substr(std::string_view("members/").size()));
     if (raw && raw->size() == NodeId::size) members.push_back(NodeId::from(*raw));
@@ -228,7 +231,7 @@ const std::vector<NodeId>& Replica::Impl::member_ids() const {
   std::sort(members.begin(), members.end());
   members.erase(std::unique(members.begin(), members.end()), members.end());
   departed.clear();
-  for (const auto& [path, entry] : index.below(kClusterFolder, "gone", "", limits::known_members)) {
+  for (const auto& [path, entry] : index.below(kClusterFolder, "gone", "", SIZE_MAX)) {
     if (!entry.live || entry.live->content.kind != Kind::value) continue;
     const auto gone = decode_departure(entry.live->content.target);
     if (!gone || departure_path(gone->node) != path) continue;
@@ -298,6 +301,12 @@ std::map<std::string, Bytes> Replica::values(const std::string& prefix) const {
   return out;
 }
 
+void Replica::set_members(std::vector<NodeId> members) {
+  impl_->options.members = std::move(members);
+  impl_->members_set = true;
+  impl_->members_known = false;
+}
+
 std::vector<PeerView> Replica::peers() const {
   std::vector<PeerView> out;
   const VersionVector& own = impl_->index.vector();
@@ -344,7 +353,8 @@ bool Replica::idle() const {
   assert(!r.works.empty() || r.applying_bytes == 0);
   return !r.recovering && r.works.empty() && r.renames.empty() && r.fetches.empty() &&
          r.publishing.empty() && r.touched.empty() && r.streams.empty() && r.gaps.empty() &&
-         r.sweeps.empty() && r.version_queue.empty() && r.version_jobs.empty();
+         r.sweeps.empty() && r.version_queue.empty() && r.version_jobs.empty() &&
+         r.guard.idle(r.peer_vectors());
 }
 
 bool Replica::recovering() const { return impl_->recovering || impl_->index.distrusts_any(); }

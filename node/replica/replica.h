@@ -31,6 +31,10 @@ struct ReplicaOptions {
   std::string name;
   ActorId actor;  // fresh and random at each start: a counter can then never be used twice
   Bytes actor_certificate;  // value stored at "actors/<hex>" before the actor's first version
+  // The secret of the LogSigner whose id is `actor`. Without it the actor's log is unsigned.
+  std::optional<Key32> actor_secret{};
+  // Actor certificates must be signed for this cluster. Unset where node ids are no public keys.
+  std::optional<ClusterId> cluster{};
   std::vector<FolderId> folders{kFirstFolder};
   std::map<FolderId, FolderMode> modes{};  // where they are not FolderMode::send_receive
   std::vector<NodeId>
@@ -194,6 +198,8 @@ class Replica {
   // A value of the cluster's own folder, e.g. "members/<hex>"; nullopt deletes it.
   void put_value(const std::string& path, const std::optional<Bytes>& value, Now now);
   std::map<std::string, Bytes> values(const std::string& prefix) const;
+  // Names the verified members. From then on the records of "members/" add nobody by themselves.
+  void set_members(std::vector<NodeId> members);
   Status drop_conflict(FolderId folder, const std::string& path, const Dot& loser, Now now);
   // Makes the loser the live version of `as` (its own path when empty), having seen all there is;
   // the entry is resolved.

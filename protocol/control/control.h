@@ -202,6 +202,13 @@ struct LeaveRequest {  // Error::refused: there is no other member
 struct EvictReply {
   std::string name;
   NodeId id;
+  struct Admitted {
+    std::string name;
+    NodeId id;
+    bool operator==(const Admitted&) const = default;
+  };
+  // The members that the evicted node had admitted, directly or through others. They stay.
+  std::vector<Admitted> admitted{};
   bool operator==(const EvictReply&) const = default;
 };
 struct EvictRequest {  // Error::not_found: no such member; refused: it is this node, or gone

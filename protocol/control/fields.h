@@ -201,9 +201,14 @@ template <class Io, json::Is<EvictRequest> T>
 void fields(Io& io, T& v) {
   io("node", v.node, limits::name_bytes);
 }
+template <class Io, json::Is<EvictReply::Admitted> T>
+void fields(Io& io, T& v) {
+  io("name", v.name, limits::node_name_bytes), io("id", v.id);
+}
 template <class Io, json::Is<EvictReply> T>
 void fields(Io& io, T& v) {
   io("name", v.name, limits::node_name_bytes), io("id", v.id);
+  io("admitted", v.admitted, limits::members);
 }
 template <class Io, json::Is<ConflictsRequest> T>
 void fields(Io& io, T& v) {

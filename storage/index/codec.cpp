@@ -216,6 +216,7 @@ Bytes encode_entry(std::string_view path, const PathEntry& e) {
   }
   if (e.disk) write_disk(w, flags, *e.disk);
   if (flags & kHeld) w.u8(static_cast<std::uint8_t>(e.held));
+  if (e.live) write_extensions(w, e.live->extensions);
   return w.take();
 }
 
@@ -241,6 +242,7 @@ std::optional<NamedEntry> decode_entry(FolderId folder, BytesView key, BytesView
     out.entry.held = static_cast<Held>(r.u8());
     if (out.entry.held == Held::no || out.entry.held > Held::kept) return std::nullopt;
   }
+  if (flags & kLive) out.entry.live->extensions = read_trailing_extensions(r);
   out.path = *std::move(path);
   return r.done() ? std::optional(std::move(out)) : std::nullopt;
 }

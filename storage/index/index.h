@@ -68,7 +68,7 @@ struct IndexCounts {
 // of IndexReader.
 class Index {
  public:
-  static constexpr std::uint32_t schema_version = 2;
+  static constexpr std::uint32_t schema_version = 3;
   // A small named value. open() sets it to `power_lost` in the batch that distrusts what a loss of
   // power may have damaged; who gets over that keeps there how far he is, and empties it at the
   // end.

@@ -64,11 +64,19 @@ class CorruptIndex(e2e_case.ClusterTest):
         node.stop()
         newer = node.home / "index" / "wal-ffffffffffffffff"
         newer.write_bytes(b"SYNCWAL9")
-        self.assert_refused(node.cli("run"), 1, "newer program", "install")
+        self.assert_refused(node.cli("run"), 1, "newer program", "install", f"move {node.home}/index away")
         self.assertEqual([], list(node.home.glob("index.corrupt-*")))
         newer.unlink()  # as that program would
         node.start()
         node.wait_ready(self.deadline(30))
+        self.say("the other way out of a downgrade")
+        self.wait_equal()
+        node.stop()
+        (node.home / "index").rename(node.home / "index.newer")
+        node.start()
+        node.wait_ready(self.deadline(30))
+        self.wait_equal()
+        self.assertEqual(("x", []), ((node.folder / "kept").read_text(), node.conflicts()))
 
     def settle(self, expected):
         """Equal again. A file deleted while the index was lost may come back, for the node cannot know; no other."""

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "node/folder/file_jobs.h"
+#include "tests/sim/next_release.h"
 #include "tests/sim/trace.h"
 
 namespace syncline::sim {
@@ -142,10 +143,31 @@ void Node::carry_out(std::vector<Effect> effects) {
   for (auto& [directory, jobs] : together) start_group(directory, std::move(jobs));
 }
 
+// Only its writer adds the new field to an entry. Every other node must have stored it.
+Bytes Node::as_its_release_sends(std::size_t peer, Bytes bytes) {
+  if (world_.conditions.next_release == 0) return bytes;
+  auto message = decode(bytes);
+  if (!message) return bytes;  // the receiver's checker reports it
+  auto* entries = std::get_if<Entries>(&*message);
+  if (entries && world_.next_release_actors.contains(entries->actor)) {
+    const Entries stored = *entries;
+    next_release::add_fields(*entries);
+    if (!own_actors_.contains(entries->actor)) {
+      if (!runs_next_release()) world_.stats.relayed_extensions += stored.items.size();
+      if (stored != *entries) world_.violation("new fields survive", name_ + " has dropped one");
+    }
+  }
+  if (!runs_next_release()) return encode(*message);
+  if (std::holds_alternative<Announce>(*message))
+    network_.send(number_, peer, Lane::control, next_release::new_message());
+  return next_release::encode_extended(*std::move(message));
+}
+
 void Node::send(Send& effect) {
   for (std::size_t peer = 0; peer < world_.schedule.nodes; ++peer) {
     if (node_id(peer) != effect.peer) continue;
-    if (network_.send(number_, peer, effect.lane, join(effect.message))) return;
+    if (network_.send(number_, peer, effect.lane, as_its_release_sends(peer, join(effect.message))))
+      return;
     later(0, [this, to = effect.peer, lane = effect.lane] { feed(SendRefused{to, lane}); });
   }
 }

@@ -101,6 +101,9 @@ class Node {
   std::string why_busy() const;
   const VersionVector& vector() const;
   const Index& index() const { return *process_->index; }
+  bool runs_next_release() const {
+    return (world_.conditions.next_release >> number_ & processes_ & 1) != 0;
+  }
   std::uint64_t starts() const { return processes_; }
   std::uint64_t wall_ms() const;
   std::size_t number() const { return number_; }
@@ -162,6 +165,7 @@ class Node {
   }
   void carry_out(std::vector<Effect> effects);
   void send(Send& effect);
+  Bytes as_its_release_sends(std::size_t peer, Bytes message);
   void plan_tick();
   void plan_group(std::uint64_t within_us);
   void group_commit();
@@ -240,6 +244,7 @@ class Node {
   std::unique_ptr<MemoryKv> sleeping_kv_;
   std::unique_ptr<Index> sleeping_;  // while there is no process
   std::optional<Image> image_;
+  std::set<ActorId> own_actors_;
   std::uint64_t processes_ = 0, disks_ = 0, power_losses_ = 0;
   bool powered_ = true;
   std::uint64_t power_lost_us_ = 0;

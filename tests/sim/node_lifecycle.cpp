@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/limits.h"
+#include "protocol/log_head.h"
 #include "protocol/member.h"
 #include "protocol/planted_fault.h"
 #include "tests/sim/node.h"
@@ -56,6 +57,12 @@ void Node::start() {
   Random actor(world_.schedule.seed,
                1'000'000 + number_ * 1000 + (planted(Fault::counter_restored) ? 0 : processes_));
   for (auto& byte : options.actor.bytes) byte = static_cast<std::uint8_t>(actor.next());
+  if (world_.conditions.signed_logs != 0) {
+    std::ranges::copy(options.actor.bytes, options.actor_secret.emplace().bytes.begin());
+    options.actor = LogSigner(options.self, *options.actor_secret).actor();
+  }
+  if (runs_next_release()) world_.next_release_actors.insert(options.actor);
+  own_actors_.insert(options.actor);
   options.actor_certificate = encode_actor({options.actor, options.self, {}});
   options.random_seed = actor.next();
   options.whole_from_paths = 1;

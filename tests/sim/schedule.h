@@ -115,6 +115,10 @@ struct Conditions {
                                // paths' turns; 2: and it is told of at once
   std::uint64_t one_near =
       0;  // 1: what others wrote is told at once to the next node only, as among many more
+  std::uint64_t signed_logs = 0;  // 1: actors sign their log heads, as the daemon's do
+  // Bit n set: node n runs the next release. It is downgraded at its second start, updated again at
+  // its third, and so on.
+  std::uint64_t next_release = 0;
 };
 
 struct Schedule {

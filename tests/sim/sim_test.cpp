@@ -87,6 +87,18 @@ TEST(SweepTest, EveryInvariantHolds) {
   }
 }
 
+TEST(MixedReleasesTest, NewFieldsSurviveOlderNodes) {
+  std::uint64_t relayed = 0;
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    Schedule schedule = make_fair(make_schedule(seed));
+    schedule.conditions.next_release = 0b101;
+    const Outcome outcome = simulate(schedule);
+    ASSERT_TRUE(outcome.violations.empty()) << report(schedule);
+    relayed += outcome.stats.relayed_extensions;
+  }
+  EXPECT_GT(relayed, 100u);
+}
+
 TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const Outcome a = simulate(make_schedule(seed)), b = simulate(make_schedule(seed), true);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "protocol/messages.h"
+#include "tests/sim/next_release.h"
 #include "tests/sim/status.h"
 #include "tests/sim/trace.h"
 
@@ -155,6 +156,8 @@ void Simulator::received(std::size_t node, std::size_t peer, Lane, Bytes message
   ++world_.stats.messages;
   world_.stats.bytes += message.size();
   world_.mix(message);
+  if (message == next_release::new_message())
+    return nodes_[node]->feed(Received{node_id(peer), std::move(message)});
   const auto decoded = decode(message);
   if (decoded)
     watch(peer, node, *decoded);

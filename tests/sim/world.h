@@ -58,7 +58,8 @@ struct Stats {
   std::uint64_t gossip = 0;               // of them, digests
   std::uint64_t steps = 0, jobs = 0, applies = 0, looks = 0, crashes = 0, refusals = 0,
                 ambushes = 0, renames = 0, damaged = 0;
-  std::uint64_t converged_us = 0;  // from the end of the schedule
+  std::uint64_t relayed_extensions = 0;  // entries of the next release that an older node sent
+  std::uint64_t converged_us = 0;        // from the end of the schedule
   std::uint64_t writes = 0, conflicts = 0;
   // Counts unsynced writes that were lost after a power loss, although the disk had kept them.
   std::uint64_t losses = 0;
@@ -84,6 +85,7 @@ struct World {
   History history;
   Stats stats;
   std::vector<Violation> violations;
+  std::set<ActorId> next_release_actors;
   std::set<Hash128> rotten;  // contents that nobody wrote
   std::uint64_t trace_hash = 0xcbf29ce484222325;
   bool trace_on;

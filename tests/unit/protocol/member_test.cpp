@@ -182,6 +182,21 @@ TEST(JoinMessages, survive_the_wire_and_refuse_every_cut) {
     EXPECT_FALSE(decode_join_reply(BytesView(answered).substr(0, size)));
 }
 
+TEST(Member, every_value_takes_the_fields_of_a_later_release) {
+  Member member = some_member();
+  member.extensions = "\1\3new";
+  EXPECT_EQ(decode_member(encode_member(member)).value(), member);
+  const Bytes block = "\5" + member.extensions;
+  EXPECT_TRUE(decode_actor(encode_actor({{{1}}, member.node, {}}) + block));
+  EXPECT_TRUE(decode_departure(encode_departure({member.node, MemberState::left, {}}) + block));
+  EXPECT_TRUE(decode_folder(encode_folder({folder_id_of("a"), "a"}) + block));
+  const JoinRequest request{kProtocolVersion + 1, member};
+  EXPECT_EQ(decode_join_request(encode_join_request(request) + block).value(), request);
+  JoinReply reply;
+  reply.you = member;
+  EXPECT_EQ(decode_join_reply(encode_join_reply(reply) + block).value(), reply);
+}
+
 TEST(JoinMessages, a_refusal_is_its_reason_and_nothing_else) {
   JoinReply refusal;
   refusal.refusal = "the token is used up";

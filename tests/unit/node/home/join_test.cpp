@@ -89,7 +89,7 @@ class JoinTest : public ::testing::Test {
     return {(root_ / "home-b").string(), (root_ / "b").string(), "web2", "", ""};
   }
   AdmitContext context() {
-    return {founder_.cluster, founder_.identity.node, founder_.members, *invites_, now()};
+    return {founder_.cluster, founder_.identity.signing, founder_.members, *invites_, now()};
   }
 
   // The inviter as the running node has it: the handshake would have checked the token's secret.
@@ -153,6 +153,7 @@ TEST_F(JoinTest, a_newcomer_gets_a_home_of_the_same_cluster) {
   // It listens on every interface: the others are told where the inviter saw it.
   EXPECT_EQ(joined->members[1].addresses, std::vector<std::string>{"198.51.100.9:7440"});
   EXPECT_EQ(joined->members[1].admitted_by, founder_.identity.node);
+  EXPECT_TRUE(verify_admission(joined->members[1], founder_.cluster.cluster));
   ASSERT_TRUE(admitted_);
   EXPECT_EQ(*admitted_, joined->members[1]);
   EXPECT_TRUE(fs::exists(root_ / "b/.syncline/folder"));
@@ -251,13 +252,14 @@ TEST_F(JoinTest, admit_takes_nobody_whose_keys_do_not_fit) {
   EXPECT_THAT(reason(request(founder_.identity, "web9"), founder_.identity.link.public_key),
               HasSubstr("known already"));
   r = request(newcomer);
-  r.version = kProtocolVersion + 1;
+  r.version = r.oldest_version = kProtocolVersion + 1;
   EXPECT_THAT(reason(r, newcomer.link.public_key), HasSubstr("protocol version"));
   EXPECT_THAT(admit("abc", {}, token, "a:1", context()).reply.refusal, HasSubstr("malformed"));
   EXPECT_EQ(invites_->outstanding(now()), 1u);
-  EXPECT_TRUE(admit(encode_join_request(request(newcomer)), newcomer.link.public_key, token,
-                    "198.51.100.9:1", context())
-                  .admitted);
+  r.oldest_version = kProtocolVersion;  // the next release may join
+  EXPECT_TRUE(
+      admit(encode_join_request(r), newcomer.link.public_key, token, "198.51.100.9:1", context())
+          .admitted);
 }
 
 // Two newcomers at once with a token for one: the handshake lets both in, the admission does not.

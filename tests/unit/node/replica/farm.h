@@ -185,7 +185,8 @@ class ReplicaFarm {
   std::vector<Machine> machines;
   std::deque<Packet> packets;
   std::function<bool(const Packet&)> held;
-  std::size_t lookups = 0;  // sent so far
+  bool signed_logs = false;  // for replicas that start from now on
+  std::size_t lookups = 0;   // sent so far
   std::uint64_t now_ms = 1'000'000, epoch_ms = 1'700'000'000'000;
 
  private:
@@ -194,6 +195,10 @@ class ReplicaFarm {
     options.self = node(n);
     options.name = "n" + std::to_string(n);
     options.actor.bytes.fill(static_cast<std::uint8_t>(++actors_));
+    if (signed_logs) {
+      options.actor_secret = Key32{{actors_}};
+      options.actor = LogSigner(options.self, *options.actor_secret).actor();
+    }
     options.whole_from_paths = 1;
     options.actor_certificate = encode_actor(Actor{options.actor, options.self, {}});
     if (members_) options.members = all_but(machines.size());

@@ -196,11 +196,11 @@ TEST(Index, ForeignDatabasesAreInvalidAndNewerOnesUnsupported) {
   EXPECT_EQ(Index::open(*foreign).error().code, Error::Code::invalid);
   auto newer = make_memory_kv();
   must_open(*newer);
-  ASSERT_TRUE(newer->apply({{name_key(Table::schema, ""), Bytes("\x03\0\0\0", 4)}}));
+  ASSERT_TRUE(newer->apply({{name_key(Table::schema, ""), Bytes("\x04\0\0\0", 4)}}));
   const auto opened = Index::open(*newer);
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, Error::Code::unsupported);
-  EXPECT_NE(opened.error().message.find("schema 3"), std::string::npos);
+  EXPECT_NE(opened.error().message.find("schema 4"), std::string::npos);
 }
 
 TEST(Index, OneOfSchema1IsReadAndBecomesThisOne) {
@@ -213,7 +213,23 @@ TEST(Index, OneOfSchema1IsReadAndBecomesThisOne) {
   EXPECT_EQ(index->counts(1).files, 5u);
   EXPECT_EQ(index->counts(1).open_conflicts, 1u);
   EXPECT_EQ(index->counts(1).unpublished, 0u);
-  EXPECT_EQ(kv->get(name_key(Table::schema, "")), Bytes("\x02\0\0\0", 4));
+  EXPECT_EQ(kv->get(name_key(Table::schema, "")), Bytes("\x03\0\0\0", 4));
+}
+
+TEST(Index, AnEntryOfSchema2IsReadAndTakesNewFields) {
+  auto kv = make_memory_kv();
+  must_open(*kv);
+  // Flags, a symlink to "x" with mtime 1, its dot, no context, its HLC.
+  const Bytes stored = "\1\3\1x\2" + Bytes(16, 'a') + Bytes("\7\0", 2) + Bytes(8, '\1');
+  ASSERT_TRUE(kv->apply({{name_key(Table::schema, ""), Bytes("\x02\0\0\0", 4)},
+                         {entry_key(Table::live, 1, "p"), stored}}));
+  auto index = must_open(*kv);
+  PathEntry entry = index->get(1, "p").value();
+  EXPECT_EQ(entry.live->content.target, "x");
+  entry.live->extensions = "\1\3new";
+  index->put(1, "p", entry);
+  ASSERT_TRUE(index->commit());
+  EXPECT_EQ(must_open(*kv)->get(1, "p"), entry);
 }
 
 TEST(Index, NothingIsDecidedOnAnEntryThatMakesNoSense) {

@@ -1,0 +1,62 @@
+#pragma once
+#include <map>
+#include <set>
+#include <span>
+#include <vector>
+
+#include "protocol/member.h"
+
+namespace syncline {
+
+// A record of "members/" in the cluster's own folder. Any member may have written it.
+struct MemberRecord {
+  Member member;  // well-formed, but not verified
+  Dot dot;
+  NodeId writer;  // verified; zero if unknown
+};
+
+// Decides who is a member. See MEMBERSHIP.md, "Who counts as a member".
+//
+// - A new member needs the signature of the member that admitted it.
+// - Only a member itself can change its name and addresses. Nobody can change its link key or who
+//   admitted it.
+// - The list stays within limits::members and limits::known_members. Known members keep their
+//   place, so a flood of records displaces nobody.
+//
+// Does no IO. Not thread-safe.
+class Roster {
+ public:
+  // `trusted` comes from the home directory and includes `self`.
+  Roster(const ClusterId& cluster, const NodeId& self, std::span<const Member> trusted);
+
+  // Takes in all current records and departures. Returns how many records name no member. Each
+  // signature is verified once, however often this is called.
+  std::size_t update(std::span<const MemberRecord> records, std::span<const Departure> departures);
+
+  // Returns the current and the former members, this node first.
+  std::vector<Member> members() const;
+  // Returns the current members that `node` has admitted, directly or through others.
+  std::vector<Member> admitted_by(const NodeId& node) const;
+
+ private:
+  using Records = std::map<NodeId, const MemberRecord*>;
+
+  void add_own_inviters(const Records& unknown);
+  void add_admitted(const Records& unknown);
+  bool add_verified(const MemberRecord& record, bool needs_admission);
+  bool has_room_for(const Member& member) const;
+  void add(Member member);
+  MemberState state_of(const NodeId& node) const;
+
+  ClusterId cluster_;
+  NodeId self_;
+  std::map<NodeId, Member> members_;
+  std::set<Key32> link_keys_;  // of members_
+  std::size_t joined_ = 0;     // among members_
+  std::map<NodeId, MemberState> departed_;
+  // Former members without a signed admission. They are listed, but cannot vouch for anybody.
+  std::vector<Member> unproven_;
+  std::set<Dot> forged_;  // records with a bad signature
+};
+
+}  // namespace syncline

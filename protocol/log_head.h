@@ -1,0 +1,57 @@
+#pragma once
+#include <vector>
+
+#include "protocol/codec.h"
+#include "protocol/ids.h"
+
+// Proof of the length of an actor's log. Only the actor can make one, and any member can check and
+// forward it. Without it a member could append to the log of another, or claim positions that are
+// not written yet, and the real entries would be taken for duplicates.
+//
+// A signature per upload would be too slow. So the actor signs the end of a hash chain once per
+// kChainLength entries, and reveals one more link with each entry (Rivest and Shamir, "PayWord and
+// MicroMint", 1996). PROTOCOL.md, "Log heads", has the bytes.
+namespace syncline {
+
+inline constexpr std::uint64_t kChainLength = 256;
+using ChainLink = FixedBytes<16, struct ChainLinkTag>;
+
+struct LogHead {
+  NodeId node;            // the node that runs the actor
+  Key32 key;              // the actor's Ed25519 public key; its id is a hash of `node` and `key`
+  std::uint64_t seq = 0;  // the actor has written this many entries at least
+  ChainLink link;
+  Signature64 signature;  // by `key`, of the chain that `link` belongs to
+  bool operator==(const LogHead&) const = default;
+};
+
+void write(Writer& w, const LogHead& head);
+LogHead read_log_head(Reader& r);
+
+// True if the id comes from a LogSigner, so that entries of this actor need a LogHead. Indexes
+// from before schema 3 hold actors with random ids, which have none.
+bool signs_its_log(const ActorId& actor);
+
+// True if `actor` has made `head`. `earlier` is null or a verified head of the same actor. Within
+// one chain the check then costs one hash per entry in between; else it costs about 0.1 ms.
+bool verify(const LogHead& head, const ActorId& actor, const LogHead* earlier = nullptr);
+
+// Makes the heads of one actor. Deterministic; not thread-safe.
+class LogSigner {
+ public:
+  // `secret` must be random, and used for one run of one node only.
+  LogSigner(const NodeId& node, const Key32& secret);
+
+  ActorId actor() const;
+  // Returns the proof that the log has reached `seq`.
+  const LogHead& head_at(std::uint64_t seq);
+
+ private:
+  void start_chain(std::uint64_t number);
+
+  SigningKey signing_;
+  std::vector<ChainLink> chain_;  // in the order in which the links are revealed
+  LogHead head_;
+};
+
+}  // namespace syncline

@@ -1,0 +1,23 @@
+#pragma once
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+// Protocol versions, and how two nodes agree on one. See PROTOCOL.md, "Growing the protocol".
+namespace syncline {
+
+// The range that this release speaks. It must include the newest version of the release before,
+// so that servers can be updated one after the other.
+inline constexpr std::uint32_t kOldestProtocolVersion = 2;
+inline constexpr std::uint32_t kProtocolVersion = 2;
+
+// Returns the highest version that both this release and a peer speak, or nullopt if there is
+// none. The peer speaks `oldest` to `newest`, both included.
+constexpr std::optional<std::uint32_t> negotiate_version(std::uint32_t oldest,
+                                                         std::uint32_t newest) {
+  const std::uint32_t common = std::min(newest, kProtocolVersion);
+  if (common < std::max(oldest, kOldestProtocolVersion)) return std::nullopt;
+  return common;
+}
+
+}  // namespace syncline

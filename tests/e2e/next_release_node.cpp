@@ -1,0 +1,67 @@
+// next-release-node HOME: runs a node that speaks like the next release. The linker sends the
+// daemon's call of Transport::create here (see CMakeLists.txt), so the product needs no test hook.
+#include <sodium.h>
+
+#include <csignal>
+
+#include "node/daemon/run.h"
+#include "node/home/home.h"
+#include "tests/sim/next_release.h"
+
+namespace syncline {
+namespace {
+
+NodeId own_node;
+
+class NextReleaseTransport final : public Transport {
+ public:
+  explicit NextReleaseTransport(std::unique_ptr<Transport> real) : real_(std::move(real)) {}
+
+  bool send(const NodeId& peer, Lane lane, const SharedParts& parts) override {
+    Message message = decode(syncline::join(parts)).value();
+    auto* entries = std::get_if<Entries>(&message);
+    if (entries && entries->head && entries->head->node == own_node)
+      next_release::add_fields(*entries);
+    real_->send(peer, Lane::control, next_release::new_message());
+    return real_->send(peer, lane, next_release::encode_extended(std::move(message)));
+  }
+
+  std::string local_address() const override { return real_->local_address(); }
+  void set_peers(const std::vector<LinkPeer>& peers) override { real_->set_peers(peers); }
+  void set_upload_rate(std::uint64_t rate) override { real_->set_upload_rate(rate); }
+  void set_urgent(bool urgent) override { real_->set_urgent(urgent); }
+  std::size_t queued_bytes(const NodeId& peer, Lane lane) const override {
+    return real_->queued_bytes(peer, lane);
+  }
+  LinkStats stats(const NodeId& peer) const override { return real_->stats(peer); }
+  JoinLinkId join(const JoinTarget& target) override { return real_->join(target); }
+  bool join_send(JoinLinkId link, BytesView m) override { return real_->join_send(link, m); }
+  void join_close(JoinLinkId link) override { real_->join_close(link); }
+  int fd() const override { return real_->fd(); }
+  Clock::time_point service(Clock::time_point now) override { return real_->service(now); }
+  void flush() override { real_->flush(); }
+
+ private:
+  std::unique_ptr<Transport> real_;
+};
+
+}  // namespace
+
+decltype(Transport::create) create_real asm("__real_" TRANSPORT_CREATE);
+decltype(Transport::create) create_wrapped asm("__wrap_" TRANSPORT_CREATE);
+
+Result<std::unique_ptr<Transport>> create_wrapped(const Transport::Options& options,
+                                                  TransportHandler& handler) {
+  auto real = create_real(options, handler);
+  if (!real) return real;
+  return std::make_unique<NextReleaseTransport>(*std::move(real));
+}
+
+}  // namespace syncline
+
+int main(int argc, char** argv) {
+  if (argc != 2 || sodium_init() < 0) return 2;
+  std::signal(SIGPIPE, SIG_IGN);
+  syncline::own_node = syncline::load_home(argv[1]).value().identity.node;
+  return syncline::run_node({argv[1]});
+}

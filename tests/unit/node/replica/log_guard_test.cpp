@@ -1,0 +1,174 @@
+// A member that has been taken over sends what no honest node would.
+#include "node/replica/log_guard.h"
+
+#include "node/home/home.h"
+#include "protocol/limits.h"
+#include "tests/sim/next_release.h"
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::log_guard_cases {
+namespace {
+
+using Farm = testing::ReplicaFarm;
+constexpr std::size_t kWriter = 0, kVictim = 1, kAttacker = 2;
+
+class HostileMember : public ::testing::Test {
+ protected:
+  HostileMember() {
+    farm_.signed_logs = true;
+    for (std::size_t n = 0; n < 3; ++n) farm_.restart(n), farm_.feed(n, ScanFinished{1});
+    farm_.link_all();
+    // The attacker overhears the writer. Its own replica answers no requests.
+    farm_.held = [this](const Farm::Packet& p) {
+      if (p.from == kWriter && p.to == kAttacker && p.is<Entries>())
+        pushed_ = std::get<Entries>(*decode(p.message));
+      return p.from == kAttacker;
+    };
+    upload("first");
+  }
+
+  void upload(const std::string& path) { farm_.upload(kWriter, path, path), farm_.run(); }
+  void attack(const Bytes& message) {
+    farm_.feed(kVictim, Received{Farm::node(kAttacker), message});
+    farm_.run();
+  }
+  Index& index() { return *farm_.machines[kVictim].index; }
+  Replica& victim() { return *farm_.machines[kVictim].replica; }
+  void pass_seconds(int seconds) {
+    for (; seconds > 0; --seconds) farm_.advance(1000);
+  }
+  // Returns the first entry of an actor of the attacker's own making.
+  Entries value(const std::string& path, const Content& content) {
+    ++made_up_.bytes[0];
+    const Record record{.path = path,
+                        .content = content,
+                        .dot = {made_up_, 1},
+                        .hlc = Hlc::at_ms(farm_.now().wall_ms + 1000)};
+    return {made_up_, 0, 1, {{record, std::nullopt}}, {}};
+  }
+
+  Farm farm_{3, true};
+  Entries pushed_;
+  ActorId made_up_;
+};
+
+TEST_F(HostileMember, CannotClaimWhatAnotherWillWrite) {
+  Entries claim{pushed_.actor, pushed_.upto, 200, {}, {}};
+  attack(encode(claim));
+  claim.head = pushed_.head;
+  attack(encode(claim));
+  claim.head->seq = claim.upto;
+  attack(encode(claim));
+  EXPECT_EQ(index().vector().get(pushed_.actor), pushed_.upto);
+  EXPECT_FALSE(victim().problems().empty());
+  upload("second");
+  EXPECT_EQ(farm_.shown(kVictim, "second"), "second");
+}
+
+TEST_F(HostileMember, CannotAppendToTheLogOfAnother) {
+  Entries forged = pushed_;
+  forged.items = {pushed_.items.back()};
+  forged.after = forged.upto++;
+  Record& record = std::get<Record>(forged.items[0].entry);
+  record.path = "forged", record.dot.seq = forged.upto;
+  attack(encode(forged));
+  EXPECT_FALSE(index().get(1, "forged"));
+}
+
+TEST_F(HostileMember, WhatItLeavesOutComesFromTheWriterEvenAfterRestarts) {
+  farm_.cut(kWriter, kVictim);
+  upload("left out");
+  pushed_.items.clear();
+  attack(encode(pushed_));
+  ASSERT_EQ(index().vector().get(pushed_.actor), pushed_.upto);
+  for (const std::size_t n : {kWriter, kVictim}) farm_.restart(n), farm_.feed(n, ScanFinished{1});
+  farm_.link(kWriter, kVictim);
+  pass_seconds(5);
+  EXPECT_EQ(farm_.shown(kVictim, "left out"), "left out");
+  EXPECT_TRUE(victim().idle());
+}
+
+TEST_F(HostileMember, AnEntryThatItReplacesIsFoundOut) {
+  farm_.cut(kWriter, kVictim);
+  upload("real");
+  const Entries real = pushed_;
+  std::get<Record>(pushed_.items.back().entry).path = "forged";
+  attack(encode(pushed_));
+  const LogGuard guard(index(), {});
+  EXPECT_TRUE(guard.find_forgery(real, real.upto));
+  EXPECT_FALSE(guard.find_forgery(pushed_, real.upto));
+  farm_.link(kWriter, kVictim);
+  pass_seconds(5);
+  EXPECT_EQ(farm_.shown(kVictim, "real"), "real");
+}
+
+TEST_F(HostileMember, CannotReplaceTheCertificateOfAnother) {
+  const Bytes own = encode_actor({pushed_.actor, Farm::node(kAttacker), {}});
+  attack(encode(value(actor_path(pushed_.actor), {.kind = Kind::value, .target = own})));
+  attack(encode(value(actor_path(pushed_.actor), {})));
+  EXPECT_EQ(victim().node_of(pushed_.actor), Farm::node(kWriter));
+}
+
+TEST_F(HostileMember, ACertificateNeedsTheSignatureOfItsNode) {
+  ReplicaOptions options;
+  options.cluster = ClusterId{};
+  LogGuard guard(index(), options);
+  const Identity named = make_identity(), attacker = make_identity();
+  const auto kept = [&](const Identity& signer) {
+    Entries entries = value("", {.kind = Kind::value});
+    Actor certificate{entries.actor, named.node, {}};
+    sign(certificate, *options.cluster, signer.signing);
+    Record& record = std::get<Record>(entries.items[0].entry);
+    record.path = actor_path(entries.actor), record.content.target = encode_actor(certificate);
+    return guard.check(attacker.node, entries) && !entries.items.empty();
+  };
+  EXPECT_TRUE(kept(named));
+  EXPECT_FALSE(kept(attacker));
+}
+
+TEST_F(HostileMember, CannotUndoAnEviction) {
+  const Departure gone{Farm::node(7), MemberState::evicted, Farm::node(kVictim)};
+  const std::string path = departure_path(gone.node);
+  victim().put_value(path, encode_departure(gone), farm_.now());
+  attack(encode(value(path, {})));
+  attack(encode(value(path, {.kind = Kind::value, .target = "garbage"})));
+  EXPECT_EQ(victim().values("gone")[path], encode_departure(gone));
+}
+
+TEST_F(HostileMember, AFloodOfActorsLeavesRoomForHonestOnes) {
+  LogGuard guard(index(), {});
+  std::size_t taken = 0;
+  for (std::size_t i = 0; i < limits::vector_entries; ++i) {
+    Entries entries{{}, 0, 1, {}, {}};
+    std::memcpy(entries.actor.bytes.data(), &i, sizeof i);
+    taken += guard.check(Farm::node(kAttacker), entries).has_value();
+  }
+  EXPECT_LE(taken, limits::actors);
+  LogSigner restarted(Farm::node(kWriter), {});
+  Entries entries{restarted.actor(), 0, 1, {}, {}, restarted.head_at(1)};
+  EXPECT_TRUE(guard.check(Farm::node(kWriter), entries));
+}
+
+using OtherRelease = HostileMember;
+
+TEST_F(OtherRelease, ANewMessageIsNoProblem) {
+  attack(next_release::new_message());
+  EXPECT_TRUE(victim().problems().empty());
+}
+
+TEST_F(OtherRelease, LinksOnlyWithACommonVersion) {
+  const auto links = [this](std::uint32_t oldest, std::uint32_t newest) {
+    farm_.cut(kVictim, kAttacker), farm_.link(kVictim, kAttacker);
+    attack(encode(Hello{newest, "other", farm_.now().wall_ms, {}, false, {}, 0, oldest}));
+    return victim().peers().back().linked;
+  };
+  EXPECT_TRUE(links(kProtocolVersion, kProtocolVersion + 1));
+  EXPECT_FALSE(links(1, 1));
+  EXPECT_FALSE(links(kProtocolVersion + 1, kProtocolVersion + 2));
+  pass_seconds(20);
+  ASSERT_EQ(victim().problems().size(), 1u);
+  EXPECT_TRUE(victim().problems()[0].text.starts_with("other speaks protocol version"));
+}
+
+}  // namespace
+}  // namespace syncline::log_guard_cases
