@@ -23,5 +23,6 @@ endif()
 
 add_subdirectory(crash)
 add_subdirectory(sim)
+add_subdirectory(fuzz)
 add_subdirectory(scale)
 add_subdirectory(e2e)

@@ -1,0 +1,200 @@
+// What a member can send, and what the index stores of it.
+#include "protocol/delta/patch.h"
+#include "protocol/packing.h"
+#include "storage/folder/version_mark.h"
+#include "storage/index/codec.h"
+#include "tests/fuzz/targets.h"
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::fuzz {
+namespace {
+
+const HashKey& hash_key() {
+  static const HashKey key{Key32{}};
+  return key;
+}
+
+constexpr ActorId kSender{{9}};
+constexpr std::uint64_t kNowMs = 1'700'001'000'500;  // just after the start of a ReplicaFarm
+
+Record sample_record(Kind kind, const std::string& path, std::uint64_t seq) {
+  Record record{.folder = kind == Kind::value ? kClusterFolder : kFirstFolder, .path = path};
+  record.content.kind = kind;
+  if (kind == Kind::file) record.content.hash = hash_key().hash("new"), record.content.size = 3;
+  if (kind == Kind::symlink || kind == Kind::value) record.content.target = "target";
+  record.dot = {kSender, seq}, record.hlc = Hlc::at_ms(kNowMs + seq);
+  record.context.raise({{3}}, 4);
+  record.extensions = "\1\1x";
+  return record;
+}
+
+Entries sample_entries() {
+  const auto attached = [](Bytes bytes) { return Entries::Attachment{Encoding::raw, bytes}; };
+  Entries entries{kSender, 0, 7, {}, {}};
+  entries.items = {{sample_record(Kind::file, "f", 1), attached("new")},
+                   {sample_record(Kind::directory, "e", 2), attached("d")},
+                   {sample_record(Kind::file, "e/f", 3), {}},
+                   {sample_record(Kind::deleted, "d", 4), {}},
+                   {sample_record(Kind::symlink, "s", 5), {}},
+                   {sample_record(Kind::value, "members/x", 6), {}},
+                   {Conflict{.loser = sample_record(Kind::file, "g", 9), .dot = {kSender, 7}}, {}}};
+  return entries;
+}
+
+Seeds message_seeds() {
+  VersionVector vector;
+  vector.raise(kSender, 7);
+  const Hash128 old = hash_key().hash("old");
+  LogSigner signer({}, {});
+  const std::vector<Message> messages{
+      Hello{kProtocolVersion, "web1", kNowMs, kSender, true, vector},
+      Announce{kSender, true, vector},
+      Digest{old},
+      AskVector{},
+      Need{{{kSender, 1}}},
+      sample_entries(),
+      Entries{signer.actor(), 0, 3, {}, vector, signer.head_at(3)},
+      Want{{{1, 1, "d/f", old, 3, {}, Encoding::raw, 0, 3},
+            {2, 1, "f", old, 3, old, Encoding::delta, 0, 3}}},
+      Piece{1, 3, Bytes("new")},
+      Piece{2, 900, Bytes(900, 'x')},
+      Unavailable{1},
+      Probe{1, 1, "f", {kSender, 1}, {}, true},
+      ProbeAnswer{1},
+      ClockRefusal{kSender, 90'000},
+      Lookup{1, 1, "d/g"},
+      LookupAnswer{1, LookupAnswer::What::live, {kSender, 1}},
+      Settle{1, {1}},
+      Settled{1}};
+  Seeds seeds;
+  for (const Message& message : messages) seeds.push_back(encode(message));
+  seeds.push_back(join(pack({encode(Piece{1, 900, Bytes(900, 'x')})})));
+  return seeds;
+}
+
+// Sends messages to a real replica that has some files. It must survive them, and start again.
+bool run_replica(BytesView input) {
+  testing::ReplicaFarm farm(2, true);
+  farm.feed(0, ScanFinished{kFirstFolder});
+  farm.link_all();
+  farm.held = [](const auto&) { return true; };
+  farm.machines[0].disk->app_make_directory("d");
+  farm.observe(0, "d");
+  farm.upload(0, "f", "old"), farm.upload(0, "d/f", "old");
+  for (const Bytes& message : split_parts(input)) {
+    farm.feed(0, Received{farm.node(1), message});
+    farm.advance(300);
+  }
+  farm.restart(0);
+  farm.feed(0, ScanFinished{kFirstFolder});
+  farm.advance(20'000);
+  const auto reopened = Index::open(*farm.machines[0].kv);
+  require(reopened.has_value(), "the index opens");
+  (*reopened)->below(kFirstFolder, "", "", SIZE_MAX);
+  require((*reopened)->commit().has_value(), "the index can read its own entries");
+  return farm.shown(0, "f") == "new";
+}
+
+Seeds replica_seeds() {
+  Seeds seeds;
+  for (const Bytes& message : message_seeds())
+    seeds.push_back(join_parts({encode(sample_entries()), message}));
+  return seeds;
+}
+
+bool run_membership(BytesView input) {
+  return round_trips(input, decode_member, encode_member) ||
+         round_trips(input, decode_actor, encode_actor) ||
+         round_trips(input, decode_departure, encode_departure) ||
+         round_trips(input, decode_folder, encode_folder) || decode_join_reply(input) ||
+         !decode_join_request(input).value_or(JoinRequest{}).member.name.empty();
+}
+
+Seeds membership_seeds() {
+  Member member;
+  member.node = {{1}}, member.link_key = {{2}}, member.admission = {{3}};
+  member.name = "web1", member.http = "0.0.0.0:7441", member.extensions = "\1\1x";
+  member.addresses = {"192.0.2.1:7440", "[::1]:7440"};
+  JoinReply reply;
+  reply.you = member, reply.members = {member}, reply.folders = {{1, "uploads"}};
+  return {encode_member(member),
+          encode_actor({kSender, member.node, {}}),
+          encode_departure({member.node, MemberState::left, member.node}),
+          encode_folder({folder_id_of("media"), "media"}),
+          encode_join_request({kProtocolVersion, member}),
+          encode_join_reply(reply)};
+}
+
+const Bytes& delta_base() {
+  static const Bytes base = [] {
+    Bytes text;
+    for (int line = 0; line < 5000; ++line) text += std::to_string(line) + "\n";
+    return text;
+  }();
+  return base;
+}
+
+bool run_delta(BytesView input) {
+  const auto header = peek_delta_header(input);
+  if (!header || header->target_bytes > (1 << 20)) return false;
+  const auto read = [](std::uint64_t at, std::span<char> into) -> Result<std::size_t> {
+    return at < delta_base().size() ? delta_base().copy(into.data(), into.size(), at) : 0;
+  };
+  std::uint64_t written = 0;
+  const auto count = [&](BytesView piece) { return written += piece.size(), Status{}; };
+  DeltaPatcher patcher(*header, read, count, nullptr);
+  const std::size_t step = 1 + input.size() % 61;
+  for (std::size_t at = 0; at < input.size(); at += step)
+    (void)patcher.update(input.substr(at, step));
+  const bool finished = patcher.finish().has_value();
+  require(finished ? written == header->target_bytes : written <= header->target_bytes,
+          "a delta yields the size that it announces");
+  return finished;
+}
+
+Seeds delta_seeds() {
+  SignatureBuilder builder(hash_key());
+  builder.update(delta_base());
+  const Signature signature = builder.finish().value();
+  Seeds seeds;
+  for (const Bytes& inserted : {Bytes("short"), Bytes(5000, 'z')}) {
+    const Bytes target = Bytes(delta_base()).insert(limits::delta_block_bytes, inserted);
+    Bytes& delta = seeds.emplace_back();
+    const auto collect = [&](BytesView piece) { return delta += piece, Status{}; };
+    make_delta(signature, hash_key(), DeltaSource::of(target), hash_key().hash(target), collect)
+        .value();
+  }
+  return seeds;
+}
+
+// Includes the marks in extended attributes, which the application can write.
+bool run_index(BytesView input) {
+  return decode_entry(kFirstFolder, "f", input) || decode_target(input) || decode_counts(input) ||
+         decode_signature(input) || decode_mark(hash_key(), "f", input, {}) ||
+         decode_loser(hash_key(), input) || parse_entry_key(input);
+}
+
+Seeds index_seeds() {
+  const Record record = sample_record(Kind::file, "f", 1);
+  SignatureBuilder builder(hash_key());
+  builder.update(delta_base());
+  return {encode_entry("f", {record, OnDisk{}, Held::ignored}),
+          encode_target({1, "f", record.dot}),
+          encode_counts({}),
+          encode_signature(builder.finish().value()),
+          encode_mark(hash_key(), "f", record.dot, record.hlc, record.content),
+          encode_loser(hash_key(), record),
+          entry_key(Table::live, 1, "d/f")};
+}
+
+}  // namespace
+
+std::vector<Target> member_targets() {
+  return {{"messages", [](BytesView in) { return round_trips(in, decode, encode); }, message_seeds},
+          {"replica", run_replica, replica_seeds},
+          {"membership", run_membership, membership_seeds},
+          {"delta", run_delta, delta_seeds},
+          {"index", run_index, index_seeds}};
+}
+
+}  // namespace syncline::fuzz

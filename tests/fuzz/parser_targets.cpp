@@ -1,0 +1,106 @@
+// Text from users, applications and HTTP clients.
+#include <sodium.h>
+
+#include "node/server/http_words.h"
+#include "protocol/address.h"
+#include "protocol/codec.h"
+#include "protocol/control/control.h"
+#include "protocol/ignore.h"
+#include "protocol/token.h"
+#include "tests/fuzz/targets.h"
+
+namespace syncline::fuzz {
+namespace {
+
+bool run_control(BytesView input) {
+  require(printable(input).find('\n') == Bytes::npos, "printable text is one line");
+  return decode_request(input) || parse_wait(input) || decode_reply<StatusReply>(input) ||
+         decode_reply<ConflictsReply>(input) || parse_iso8601(input);
+}
+
+Seeds control_seeds() {
+  StatusReply status;
+  status.peers.emplace_back(), status.folders.emplace_back();
+  ConflictsReply conflicts;
+  conflicts.conflicts.emplace_back();
+  return {R"({"request":"evict","node":"web2"})",
+          R"({"request":"invite","uses":3,"ttl_ms":1000})",
+          R"({"path":"a.jpg","nodes":2,"durable":true,"timeout_ms":2000})",
+          "2026-01-31T19:00:00.000Z",
+          encode_reply(ControlReply(status)),
+          encode_reply(ControlReply(conflicts))};
+}
+
+// The first line is a path, the other lines are rules.
+bool run_ignore(BytesView input) {
+  const BytesView path = input.substr(0, input.find('\n'));
+  const IgnoreRules rules = IgnoreRules::parse(input.substr(path.size()));
+  if (!is_canonical_path(path)) return false;
+  const bool ignored = rules.ignores(path, false) || rules.ignores(path, true);
+  require(rules.ignores_either(path) == ignored, "both ways to ask agree");
+  return ignored;
+}
+
+Seeds ignore_seeds() {
+  return {"cache/a/x.tmp\n/cache/\n+ keep.tmp\n*.tmp\n", "a/x/y/b12\na/**/b*[!a-z]?\n",
+          "q/x/1\n[[:digit:]]x\\*\n!\n**/x/***\n"};
+}
+
+// Adds the checksum and the base64 form, which a fuzzer would not find.
+std::string as_token(Bytes body) {
+  Bytes hash(16, '\0');
+  crypto_generichash(raw(hash), hash.size(), raw(body), body.size(), nullptr, 0);
+  body += hash.substr(0, 4);
+  std::string text(2 * body.size() + 4, '\0');
+  return std::string("syncline-") + sodium_bin2base64(text.data(), text.size(), raw(body),
+                                                      body.size(),
+                                                      sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+}
+
+bool run_token(BytesView input) {
+  return round_trips(input, parse_token, token_text) ||
+         round_trips(as_token(Bytes(input)), parse_token, token_text) ||
+         round_trips(input, parse_address, [](const Address& address) { return address.text(); });
+}
+
+Seeds token_seeds() {
+  Writer body;  // see MEMBERSHIP.md, "Token"
+  body.u8(1), body.raw(Bytes(16 + 32 + 8 + 32, 'k')), body.u64(5), body.varint(1),
+      body.bytes("web1.example:7440");
+  return {body.data(), as_token(body.data()), "[2001:db8::1]:7440", "192.0.2.1:1"};
+}
+
+// The input serves as a request target, as the value of a header, and as a list of ranges.
+bool run_http(BytesView input) {
+  constexpr std::uint64_t kFileBytes = 100;
+  std::vector<std::pair<std::int64_t, std::int64_t>> wanted;
+  Reader r(input);
+  const auto bound = [&r] { return std::max<std::int64_t>(-1, r.signed_varint()); };
+  while (r.left() > 0) wanted.push_back({bound(), bound()});
+  std::uint64_t sent = 0;
+  for (const http::Slice& slice : http::choose_ranges(wanted, kFileBytes).slices) {
+    require(slice.first <= slice.last && slice.last < kFileBytes, "a range lies inside the file");
+    sent += slice.last - slice.first + 1;
+  }
+  require(sent <= kFileBytes, "ranges add up to the file at most");
+  http::content_type(input), http::none_match_names(input, "\"a\""),
+      http::range_holds(input, "\"a\"", 0);
+  const auto path = http::decode_path(input);
+  require(!path || path->find('\0') == Bytes::npos, "a path holds no NUL");
+  return path.has_value();
+}
+
+Seeds http_seeds() {
+  return {"/v1/file/a%20b.JPG?x=1", "W/\"b\", \"a\"", http::date(0), "\2\x10\x20\1\1\4"};
+}
+
+}  // namespace
+
+std::vector<Target> parser_targets() {
+  return {{"control", run_control, control_seeds},
+          {"ignore", run_ignore, ignore_seeds},
+          {"token", run_token, token_seeds},
+          {"http", run_http, http_seeds}};
+}
+
+}  // namespace syncline::fuzz
