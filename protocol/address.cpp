@@ -107,7 +107,7 @@ Result<Address> parse_address(std::string_view text) {
     return bad("the port must be a number from 0 to 65535");
   if (host.starts_with('[')) {
     if (!host.ends_with(']') || !is_ipv6(host.substr(1, host.size() - 2)))
-      return bad("what is in brackets is no IPv6 address");
+      return bad("the text in brackets is not an IPv6 address");
     host = host.substr(1, host.size() - 2);
   } else if (host.find(':') != std::string_view::npos) {
     return bad("write an IPv6 address in brackets, as in [::1]:7440");

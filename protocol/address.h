@@ -7,8 +7,7 @@
 
 namespace syncline {
 
-// Where a node listens or is reached, as people write it: "web1:7440", "192.0.2.7:7440",
-// "[2001:db8::7]:7440".
+// A host and a port, written as "web1:7440", "192.0.2.7:7440" or "[2001:db8::7]:7440".
 struct Address {
   std::string host;        // a name, an IPv4 or an IPv6 address, without brackets
   std::uint16_t port = 0;  // 0: any free one (listening only)
@@ -19,8 +18,7 @@ struct Address {
   bool operator==(const Address&) const = default;
 };
 
-// Checks the form only; no name is looked up. Error::invalid is one line that quotes the text and
-// says what is wrong.
+// Parses HOST:PORT without resolving the name. Fails with Error::invalid, quoting the text.
 Result<Address> parse_address(std::string_view text);
 
 }  // namespace syncline

@@ -6,13 +6,12 @@
 
 namespace syncline {
 
-// Raw bytes. Owned ones are a std::string, borrowed ones a std::string_view; neither says anything
-// about text.
+// Raw bytes, owned and borrowed. They need not be text.
 using Bytes = std::string;
 using BytesView = std::string_view;
 
-// Bytes, or a part of them, that several hold and nobody changes: what is large goes from the disk
-// to the wire, and back, without being copied.
+// An immutable, reference-counted range of bytes. File contents travel between the disk and the
+// network in it without being copied. Copies may be used on different threads.
 class SharedBytes {
  public:
   SharedBytes() = default;
@@ -20,7 +19,7 @@ class SharedBytes {
     const auto whole = std::make_shared<const Bytes>(std::move(bytes));
     whole_ = whole, view_ = *whole;
   }
-  // The first `size` of them.
+  // Shares the first `size` bytes of the array.
   SharedBytes(std::shared_ptr<const char[]> bytes, std::size_t size) : view_(bytes.get(), size) {
     whole_ = std::move(bytes);
   }
@@ -46,7 +45,7 @@ class SharedBytes {
   BytesView view_;
 };
 
-// A message in parts, in order, so that what is large in it needs no copy beside the rest.
+// A message as a sequence of parts, so that large parts need not be copied into one buffer.
 using SharedParts = std::vector<SharedBytes>;
 inline std::size_t size_of(const SharedParts& parts) {
   std::size_t size = 0;

@@ -10,9 +10,7 @@
 
 namespace syncline {
 
-// Appends the wire form of values to a buffer: varint = LEB128 of at most 10 bytes; fixed-width
-// integers little-endian; a byte string = varint length, then the bytes. PROTOCOL.md has the whole
-// of it.
+// Appends values to a buffer, in the forms of PROTOCOL.md, "Values".
 class Writer {
  public:
   static constexpr std::size_t kPartBytes = 4096;
@@ -26,17 +24,18 @@ class Writer {
   }
   void bytes(BytesView v) { varint(v.size()), raw(v); }
   void raw(BytesView v) { out_.append(v); }
-  void shared(
-      const SharedBytes& v);  // as bytes(); from kPartBytes on without a copy, if parts() takes it
+  // Like bytes(), but from kPartBytes on parts() returns the value without copying it.
+  void shared(const SharedBytes& v);
   template <std::size_t N, class Tag>
   void id(const FixedBytes<N, Tag>& v) {
     raw(v.view());
   }
 
   void reserve(std::size_t bytes) { out_.reserve(bytes); }
-  const Bytes& data() const { return out_; }  // without shared()
+  const Bytes& data() const { return out_; }  // lacks the large values given to shared()
   Bytes take() { return shared_.empty() ? std::move(out_) : join(parts()); }
-  SharedParts parts();  // the same, in parts
+  // Like take(), but in parts. Both leave the writer unusable.
+  SharedParts parts();
 
  private:
   template <std::unsigned_integral T>
@@ -51,13 +50,12 @@ class Writer {
   std::vector<Shared> shared_;
 };
 
-// Takes values off the front of a buffer that it does not own. The first malformed or over-long
-// value makes the reader fail for good: it then yields zeros, so that a decoder may read to its end
-// and ask ok() once.
+// Reads values from a buffer, which must outlive the reader. After the first malformed value every
+// read returns zero. So a decoder can read all its fields and check ok() once.
 class Reader {
  public:
-  explicit Reader(BytesView in, const SharedBytes* owner = nullptr)
-      : in_(in), owner_(owner) {}  // `owner`: of `in`, for shared()
+  // `owner`, if given, holds `in` and lets shared() avoid a copy.
+  explicit Reader(BytesView in, const SharedBytes* owner = nullptr) : in_(in), owner_(owner) {}
 
   std::uint8_t u8();
   std::uint32_t u32() { return static_cast<std::uint32_t>(fixed(4)); }
@@ -69,7 +67,7 @@ class Reader {
   }
   std::size_t count(std::size_t limit);   // a varint above `limit` is malformed
   BytesView bytes(std::size_t limit);     // borrowed from the input
-  SharedBytes shared(std::size_t limit);  // the same; a copy only where the input has no owner
+  SharedBytes shared(std::size_t limit);  // like bytes(); a copy if the input has no owner
   BytesView raw(std::size_t size);
   template <class Id>
   Id id() {
@@ -89,8 +87,7 @@ class Reader {
   bool ok_ = true;
 };
 
-// The values of the data model. `read_*` make the reader fail on anything outside
-// protocol/limits.h.
+// Write and read the values of the data model. A value beyond protocol/limits.h fails the reader.
 void write(Writer& w, const Dot& v);
 void write(Writer& w, const VersionVector& v);
 void write(Writer& w, const Content& v);

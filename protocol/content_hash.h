@@ -5,9 +5,8 @@
 
 namespace syncline {
 
-// The cluster's content hash: XXH3-128 with a 192-byte secret expanded (BLAKE2b) from the cluster's
-// 32-byte hash key, so that nobody outside the cluster can prepare collisions. The key never
-// rotates. Immutable; safe to share between threads.
+// The cluster's content hash: XXH3-128 with a secret derived from the cluster's hash key. The
+// secret makes it hard for outsiders to prepare collisions. The key never changes. Thread-safe.
 class HashKey {
  public:
   explicit HashKey(const Key32& key);
@@ -18,15 +17,15 @@ class HashKey {
   std::array<std::uint8_t, 192> secret_;
 };
 
-// The same hash over content that arrives in pieces, in order. One thread; must not outlive the
-// key.
+// Computes HashKey::hash() piece by piece. Not thread-safe; must not outlive the key.
 class ContentHasher {
  public:
   explicit ContentHasher(const HashKey& key);
   ~ContentHasher();
   ContentHasher(ContentHasher&&) noexcept;
   void update(BytesView piece);
-  Hash128 digest() const;  // of everything so far; more may follow
+  // Returns the hash of the pieces so far. More pieces may follow.
+  Hash128 digest() const;
 
  private:
   struct State;

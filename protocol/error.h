@@ -6,17 +6,16 @@
 
 namespace syncline {
 
-// Why something expected to fail sometimes has failed. `message` is one line for an administrator:
-// what, where, what to do.
+// An expected failure. `message` is one line for an administrator: what, where, and what to do.
 struct Error {
   enum class Code {
-    refused,      // a rule says no (wrong key, expired token, folder of another cluster)
+    refused,      // forbidden: wrong key, expired token, folder of another cluster
     invalid,      // malformed input
     not_found,    // no such path, conflict, member
-    exists,       // in the way
-    busy,         // open for writing, or changed under our hands; try later
+    exists,       // something is already there
+    busy,         // open for writing, or changed meanwhile; try again later
     full,         // no space, or a bound reached
-    unsupported,  // this platform or file system cannot
+    unsupported,  // beyond this release, platform or file system
     io,           // the operating system failed
     timed_out,
   };

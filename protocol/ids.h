@@ -27,31 +27,29 @@ struct FixedBytes {
   }
 };
 
-using ActorId =
-    FixedBytes<16, struct ActorTag>;  // one incarnation of one index: a writer of versions
+using ActorId = FixedBytes<16, struct ActorTag>;      // one run of one node
 using NodeId = FixedBytes<32, struct NodeTag>;        // a machine's Ed25519 public key
 using ClusterId = FixedBytes<16, struct ClusterTag>;  // random, made by `init`
-using Hash128 = FixedBytes<16, struct HashTag>;  // XXH3-128 with the cluster's secret, canonical
-                                                 // (big-endian) form
-using Key32 = FixedBytes<32, struct KeyTag>;     // an X25519 key or a symmetric secret
+using Hash128 = FixedBytes<16, struct HashTag>;       // keyed XXH3-128, big-endian
+using Key32 = FixedBytes<32, struct KeyTag>;          // an X25519 key or a symmetric secret
 
 // Ed25519. The secret key has libsodium's form: the seed, then the public key.
 using Signature64 = FixedBytes<64, struct SignatureTag>;
 using SigningKey = FixedBytes<64, struct SigningKeyTag>;
 
-using FolderId = std::uint32_t;  // 0 is the cluster's own data, 1 the folder it was founded with;
-                                 // others: folder_id_of() in member.h
+// Folder 0 holds the cluster's own data, and the cluster is founded with folder 1. Other ids come
+// from folder_id_of().
+using FolderId = std::uint32_t;
 inline constexpr FolderId kClusterFolder = 0, kFirstFolder = 1;
 
-// Names one version for ever: the seq-th write of an actor. seq starts at 1; a zero dot means
-// "none".
+// The unique name of a version: the seq-th write of an actor, from 1. A zero dot means "none".
 struct Dot {
   ActorId actor;
   std::uint64_t seq = 0;
   auto operator<=>(const Dot&) const = default;
 };
 
-// Lower-case hexadecimal, and its inverse (nullopt for an odd length or a foreign character).
+// Convert to and from lower-case hexadecimal. Malformed text gives nullopt.
 std::string to_hex(BytesView raw);
 std::optional<Bytes> from_hex(std::string_view text);
 template <std::size_t N, class Tag>
@@ -64,8 +62,8 @@ std::string to_hex(const FixedBytes<N, Tag>& id) {
 template <std::size_t N, class Tag>
 struct std::hash<syncline::FixedBytes<N, Tag>> {
   std::size_t operator()(const syncline::FixedBytes<N, Tag>& id) const noexcept {
-    std::size_t head =
-        0;  // the ids are random or hashes: their first bytes are as good as any hash of them
+    // Ids are random or hashes already, so their first bytes will do.
+    std::size_t head = 0;
     std::memcpy(&head, id.bytes.data(), sizeof head);
     return head;
   }

@@ -21,8 +21,8 @@ IgnoreRules IgnoreRules::parse(std::string_view text) {
   if (text.size() > limits::ignore_file_bytes) {
     text = text.substr(0, limits::ignore_file_bytes);
     text = text.substr(0, text.rfind('\n') + 1);
-    out.problems_.push_back({0, fmt::format("longer than {} bytes: what is beyond is left out",
-                                            limits::ignore_file_bytes)});
+    out.problems_.push_back(
+        {0, fmt::format("longer than {} bytes: the rest is left out", limits::ignore_file_bytes)});
   }
   out.text_ = text;
   std::size_t number = 0;

@@ -9,14 +9,13 @@
 
 namespace syncline {
 
-// At the root of a folder: which of its paths are not synced. It is a file of the folder like any
-// other, and so shared by all nodes; no rule of its own can ignore it.
+// The file with the ignore rules, at the root of a folder. It is synced, and cannot ignore itself.
 inline constexpr std::string_view kIgnoreFile = ".synclineignore";
 
-// What a node keeps for itself inside a synced folder. Nothing of that name is synced at whatever
-// depth: further down it is another node's, or was left behind with a copy of a folder.
+// The node's private directory in a synced folder. This name is not synced at any depth: deeper
+// down it belongs to another node, or to a copied folder.
 inline constexpr std::string_view kOwnDirectory = ".syncline";
-// Whether the path, or a directory above it, has that name.
+// True if any component of the path is kOwnDirectory.
 bool is_own_path(std::string_view path);
 
 struct IgnoreProblem {
@@ -24,27 +23,24 @@ struct IgnoreProblem {
   std::string text;      // "line 3: what is wrong"
 };
 
-// The rules of one folder: one a line, as rsync --exclude-from reads them. "- PATTERN" or PATTERN
-// alone excludes, "+ PATTERN" includes, "!" alone forgets all rules above; empty lines and those
-// that begin with '#' or ';' say nothing. The first rule that matches decides; what none matches is
-// synced. Nothing below an excluded directory is looked at, whatever the rules say of it. No rule
-// can include what is_own_path(). Immutable, hence thread-safe.
+// The ignore rules of one folder, in the format of rsync --exclude-from. "- PATTERN" or a bare
+// PATTERN excludes, "+ PATTERN" includes, and "!" clears the rules above it. Lines that begin with
+// '#' or ';' are comments.
+// The first matching rule decides, and a path without a match is synced. No rule can include a path
+// below an excluded directory, or one that is_own_path(). Immutable and thread-safe.
 class IgnoreRules {
  public:
   IgnoreRules() = default;
-  // Takes every rule that it can: a malformed one, and what is beyond limits::ignore_file_bytes or
-  // ignore_rules, are among the problems.
+  // Parses the file. Rules that are malformed or beyond the limits are listed in problems().
   static IgnoreRules parse(std::string_view text);
-  // These rules, and none of these paths is synced whatever they say, nor what is below it. The
-  // text differs, too.
+  // Returns rules that also exclude these paths and their subtrees. Their text() differs too.
   IgnoreRules without(std::span<const std::string> paths) const;
 
-  // Whether the path, or a directory above it, is excluded. `path` is canonical; the root, "." or
-  // "", never is.
+  // True if the canonical `path` or a directory above it is excluded. The root never is.
   bool ignores(std::string_view path, bool is_directory) const;
-  // The same for a path of which it is known that nothing above it is excluded, as in a walk.
+  // Like ignores(), but does not check the directories above. For walks from the root.
   bool excludes(std::string_view path, bool is_directory) const;
-  // Excluded as what it may be: a file, a directory.
+  // Check a path of unknown type, as a file and as a directory.
   bool ignores_either(std::string_view path) const {
     return ignores(path, false) || ignores(path, true);
   }
@@ -55,7 +51,7 @@ class IgnoreRules {
   bool empty() const { return rules_.empty(); }
   std::size_t size() const { return rules_.size(); }
   const std::vector<IgnoreProblem>& problems() const { return problems_; }
-  // What it was parsed from.
+  // Returns the text that was parsed.
   const std::string& text() const { return text_; }
 
  private:

@@ -7,31 +7,28 @@
 #include "protocol/ids.h"
 #include "protocol/negotiation.h"
 
-// Who belongs to a cluster. Members and actors are records of Kind::value in the cluster's own
-// folder (kClusterFolder), so that they spread like any other change; the payload is the encoded
-// form. PROTOCOL.md, "Membership".
+// The values that describe a cluster. Each is the payload of a record in kClusterFolder, and
+// spreads like any other change. MEMBERSHIP.md has the formats. All functions are thread-safe.
 namespace syncline {
 
 enum class MemberState : std::uint8_t { joined = 0, left = 1, evicted = 2 };
 
 struct Member {
-  NodeId node;            // Ed25519 public key: the identity
-  Key32 link_key;         // X25519 public key of its links
-  Signature64 signature;  // by `node` over ("syncline member", cluster id, link_key)
-  std::string name;       // valid_node_name()
-  std::vector<std::string>
-      addresses;       // HOST:PORT, at most limits::addresses; may be empty (it calls us)
-  NodeId admitted_by;  // zero for the founder
+  NodeId node;                         // Ed25519 public key: the identity
+  Key32 link_key;                      // X25519 public key of its links
+  Signature64 signature;               // by `node` over ("syncline member", cluster id, link_key)
+  std::string name;                    // valid_node_name()
+  std::vector<std::string> addresses;  // HOST:PORT each; if empty, the member must dial us
+  NodeId admitted_by;                  // zero for the founder
   MemberState state = MemberState::joined;
-  std::string http;  // HOST:PORT that its HTTP server is bound to, also 0.0.0.0; empty: not told
+  std::string http;         // HOST:PORT of its HTTP server, possibly 0.0.0.0; empty if unknown
   Signature64 admission{};  // by `admitted_by`; zero for the founder
   Bytes extensions{};       // fields of later releases: stored and forwarded unchanged
   bool operator==(const Member&) const = default;
 };
 
-// What ends a membership: the value "gone/<hex>" of kClusterFolder, written by any member and never
-// deleted. It outranks the member's own record, which that member may have written anew before it
-// heard.
+// Ends a membership permanently. Any member may write it. It is separate from the member's record,
+// which the member might rewrite before it hears of its eviction.
 struct Departure {
   NodeId node;
   MemberState state = MemberState::evicted;  // never joined
@@ -47,8 +44,7 @@ struct FolderOwner {
   bool operator==(const FolderOwner&) const = default;
 };
 
-// A folder of the cluster beyond the one that it was founded with: the value "folders/<id, 8 hex
-// digits>" of kClusterFolder.
+// A folder that was added after the cluster was founded.
 struct ClusterFolder {
   FolderId id = 0;
   std::string name;     // valid_folder_name()
@@ -56,7 +52,7 @@ struct ClusterFolder {
   bool operator==(const ClusterFolder&) const = default;
 };
 
-// Certifies that the writer of versions `actor` is an incarnation of `node`.
+// Certifies that `actor` is a run of `node`.
 struct Actor {
   ActorId actor;
   NodeId node;
@@ -64,33 +60,32 @@ struct Actor {
   bool operator==(const Actor&) const = default;
 };
 
-// "members/<hex>" and "actors/<hex>" in kClusterFolder.
+// Return the paths of the values in kClusterFolder, such as "members/<hex>" and "actors/<hex>".
 std::string member_path(const NodeId& node);
 std::string actor_path(const ActorId& actor);
 std::string departure_path(const NodeId& node);  // "gone/<hex>"
 std::string folder_path(FolderId folder);        // "folders/<hex>"
 
-// Follows from the name, so that members that found a folder of one name at the same time found one
-// folder. Never 0 or kFirstFolder.
+// Derives the id from the name, so that members that add the same name concurrently add the same
+// folder. Never returns kClusterFolder or kFirstFolder.
 FolderId folder_id_of(std::string_view name);
-// UTF-8 without control characters, one path component.
+// True for one path component in UTF-8 without control characters.
 bool valid_folder_name(std::string_view name);
 
-// 1 to limits::node_name_bytes letters, digits, '.', '-' or '_', the first a letter or digit.
+// True for 1 to limits::node_name_bytes of A-Za-z0-9._- that begin with a letter or digit.
 bool valid_node_name(std::string_view name);
 
 void sign(Member& member, const ClusterId& cluster, const SigningKey& key);
 void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key);
-// The signature is good for this cluster. Costs about 0.1 ms: once per record, not per use.
+// True if `signature` is valid for this cluster. Costs about 0.1 ms.
 bool verify(const Member& member, const ClusterId& cluster);
 bool verify(const Actor& actor, const ClusterId& cluster);
 // Sets `admitted_by` and `admission` from the inviter's key.
 void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& inviter);
 bool verify_admission(const Member& member, const ClusterId& cluster);
 
-// At most limits::value_bytes: `check` says so before anything is built upon a member. Decoding
-// fails with Error::invalid on a bad name, address, length or state; it does not verify the
-// signature.
+// check() and the decoders fail with Error::invalid for a bad name, address, length or state. They
+// verify no signatures. encode_member() requires that check() succeeds.
 Status check(const Member& member);
 Bytes encode_member(const Member& member);
 Bytes encode_actor(const Actor& actor);
@@ -103,9 +98,8 @@ Result<ClusterFolder> decode_folder(BytesView bytes);
 
 // The two messages of `cluster join`, over a link whose key is the token's secret.
 struct JoinRequest {
-  std::uint32_t version =
-      0;          // kProtocolVersion of the newcomer; always the first field, in every version
-  Member member;  // signed by the newcomer itself; a wildcard address is replaced by the inviter
+  std::uint32_t version = 0;  // the newest one that the new node speaks; always comes first
+  Member member;              // signed by the new node; the inviter replaces wildcard addresses
   std::uint32_t oldest_version = kOldestProtocolVersion;
   bool operator==(const JoinRequest&) const = default;
 };
@@ -115,21 +109,20 @@ struct JoinFolder {
   bool operator==(const JoinFolder&) const = default;
 };
 struct JoinReply {
-  std::string refusal;  // not empty: refused, for this reason, and the rest is empty
+  std::string refusal;  // the reason for a refusal; if set, all other fields are empty
   ClusterId cluster;
-  Key32 hash_key;                   // of content_hash.h; secret
+  Key32 hash_key;                   // for HashKey; secret
   Key32 psk;                        // of the links between members; secret
   Member you;                       // as admitted, with the addresses that the others will use
   std::vector<JoinFolder> folders;  // at most limits::folders
-  std::vector<Member>
-      members;          // whom to call first, the inviter among them; at most limits::join_members
-  FolderOwner owner{};  // of the inviter's first folder
+  std::vector<Member> members;      // includes the inviter; at most limits::join_members
+  FolderOwner owner{};              // of the inviter's first folder
   bool operator==(const JoinReply&) const = default;
 };
 Bytes encode_join_request(const JoinRequest& request);
 Bytes encode_join_reply(const JoinReply& reply);
-// A request of another version decodes to its version and an empty member, so that the refusal can
-// name it.
+// Fails with Error::invalid. An unreadable request of another version yields that version and an
+// empty member, so that the refusal can name the version.
 Result<JoinRequest> decode_join_request(BytesView bytes);
 Result<JoinReply> decode_join_reply(BytesView bytes);
 

@@ -10,29 +10,26 @@
 #include "protocol/negotiation.h"
 #include "protocol/record.h"
 
-// What two linked members say to each other. Each message is one type byte, then its fields in the
-// order given here, in the forms of protocol/codec.h (PROTOCOL.md, "Messages"). Plain data;
-// encode() and decode() are pure.
+// The messages between linked members (PROTOCOL.md, "Messages"). All functions are thread-safe.
 namespace syncline {
 
 // How a content is sent.
 enum class Encoding : std::uint8_t { raw = 0, delta = 1 };
 
-// First message of both sides on a new link.
+// The first message of each side. The sender speaks protocol `oldest_version` to `version`.
 struct Hello {
   std::uint32_t version = kProtocolVersion;
   std::string name;
-  std::uint64_t wall_ms =
-      0;               // the sender's clock, so that a wrong one is noticed before it does harm
-  ActorId actor;       // the sender's own; zero until it has written something
-  bool ready = false;  // caught up (see Announce)
+  std::uint64_t wall_ms = 0;  // the sender's clock, in milliseconds since 1970
+  ActorId actor;              // the sender's own; zero until it has written something
+  bool ready = false;         // the sender is fit for readers, by its own account
   VersionVector vector;
   std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
   std::uint32_t oldest_version = kOldestProtocolVersion;
   bool operator==(const Hello&) const = default;
 };
 
-// "I hold at least this, without gaps": entries that rose since the last one on this link.
+// Reports the entries of the sender's version vector that rose since its last report.
 struct Announce {
   ActorId actor;
   bool ready = false;
@@ -40,8 +37,7 @@ struct Announce {
   bool operator==(const Announce&) const = default;
 };
 
-// Sent now and then when nothing happens: a hash of the sender's whole vector. A receiver that
-// believes otherwise asks by AskVector.
+// A periodic hash of the sender's version vector. A receiver that cannot match it sends AskVector.
 struct Digest {
   Hash128 vector_hash;
   bool operator==(const Digest&) const = default;
@@ -50,7 +46,7 @@ struct AskVector {
   bool operator==(const AskVector&) const = default;
 };
 
-// "Send me what `actor` wrote after `after`." Answered by one Entries for each.
+// Requests log entries. Each item is answered by one Entries message.
 struct Need {
   struct Item {
     ActorId actor;
@@ -61,13 +57,14 @@ struct Need {
   bool operator==(const Need&) const = default;
 };
 
-// All live log entries of `actor` with after < seq <= upto, ascending. A receiver that holds less
-// than `after` must not take it: there is a gap. One that takes it holds `upto`.
+// The live entries of an actor's log with after < seq <= upto, ascending. A receiver that holds
+// less than `after` has a gap, and must drop the message.
 struct Entries {
-  struct Attachment {  // a file's bytes riding with its record
+  // Bytes that travel with a record.
+  struct Attachment {
     Encoding encoding = Encoding::raw;
-    SharedBytes bytes;  // raw: the content, or the path from which a directory was renamed; delta:
-                        // from the record's `base` (protocol/delta/delta.h)
+    // Raw: a file's content, or a renamed directory's old path. Delta: from the record's `base`.
+    SharedBytes bytes;
     bool operator==(const Attachment&) const = default;
   };
   struct Item {
@@ -79,15 +76,14 @@ struct Entries {
   std::uint64_t after = 0;
   std::uint64_t upto = 0;
   std::vector<Item> items;
-  // What had been overwritten is left out. Who takes the rest holds `upto` only once it holds this,
-  // too, among which is what overwrote it: its sender may forget that before anybody else has it.
-  // Empty where nothing was left out.
+  // Covers the versions that overwrote omitted entries. The receiver holds `upto` only once it also
+  // holds `needs`, because the sender might lose those versions. Empty if nothing was omitted.
   VersionVector needs;
   std::optional<LogHead> head{};  // proves that the actor has reached `upto`
   bool operator==(const Entries&) const = default;
 };
 
-// "Send me these bytes." Outstanding wants are the credit: nothing is sent that was not wanted.
+// Requests ranges of contents. Pieces are sent only on request, which gives back-pressure.
 struct Want {
   struct Item {
     std::uint64_t id = 0;  // chosen by the sender, unique on the link
@@ -95,7 +91,7 @@ struct Want {
     std::string path;  // where the content is likely to be found
     Hash128 hash;
     std::uint64_t size = 0;  // of the whole content
-    Hash128 base;            // delta: what the asker has
+    Hash128 base;            // for a delta: the content that the sender has
     Encoding encoding = Encoding::raw;
     std::uint64_t offset = 0;
     std::uint32_t length = 0;  // 1..limits::range_bytes
@@ -116,7 +112,7 @@ struct Unavailable {
   bool operator==(const Unavailable&) const = default;
 };
 
-// "Tell me once you show this version of the path, or a later one": the barrier behind `wait`.
+// Asks for an answer once this version, or a later one, is on the receiver's disk. Used by `wait`.
 struct Probe {
   std::uint64_t id = 0;
   FolderId folder = 0;
@@ -128,14 +124,12 @@ struct Probe {
 };
 struct ProbeAnswer {
   std::uint64_t id = 0;
-  bool never = false;  // it will not be shown: the path is ignored there, or the node does not take
-                       // over what others write
+  bool never = false;  // the node ignores the path, only sends, or lacks the folder
   bool operator==(const ProbeAnswer&) const = default;
 };
 
-// "Do you know a live version of this path?": asked before a reader is told that there is none. The
-// answer is about the moment at which the question is taken up: what is on the disk by then counts,
-// noticed or not.
+// Asks whether the receiver has a live version of a path, before a reader gets a 404. A file on the
+// receiver's disk counts even if it is not in the index yet.
 struct Lookup {
   std::uint64_t id = 0;  // chosen by the sender, unique on the link
   FolderId folder = 0;
@@ -146,27 +140,26 @@ struct LookupAnswer {
   enum class What : std::uint8_t {
     none = 0,    // never heard of, or deleted
     live = 1,    // `dot` is the live version's, and its record can be had by Need
-    unsure = 2,  // cannot say now: being written, the disk does not answer, the folder is stopped
+    unsure = 2,  // the file is being written, the disk fails, or the folder is stopped
   };
   std::uint64_t id = 0;  // of the Lookup
   What what = What::unsure;
-  Dot dot{};  // live
+  Dot dot{};  // only with What::live
   bool operator==(const LookupAnswer&) const = default;
 };
 
-// "I do not take what you wrote": the origin's clock is too far ahead of the sender's.
+// Says that the records of `actor` were refused, because they are dated too far in the future.
 struct ClockRefusal {
   ActorId actor;
   std::uint64_t ahead_ms = 0;
   bool operator==(const ClockRefusal&) const = default;
 };
 
-// "Tell me once all that my last Announce named is on your disk, contents included": asked before a
-// node is taken out of service. The next one takes the place of one that has not been answered.
+// Asks for Settled once the receiver has stored all that the sender has announced, with contents.
+// Sent by a draining node. It replaces an unanswered Settle.
 struct Settle {
-  std::uint64_t id = 0;  // chosen by the sender, unique on the link
-  std::vector<FolderId>
-      folders{};  // whose contents are meant: those that the sender has; at most limits::folders
+  std::uint64_t id = 0;             // chosen by the sender, unique on the link
+  std::vector<FolderId> folders{};  // the sender's folders; at most limits::folders
   bool operator==(const Settle&) const = default;
 };
 struct Settled {
@@ -179,12 +172,12 @@ using Message =
                  ProbeAnswer, ClockRefusal, Lookup, LookupAnswer, Settle, Settled>;
 
 Bytes encode(const Message& message);
-SharedParts encode_shared(
-    const Message& message);  // the same; large contents are shared, not copied
-// Also of what pack() (protocol/packing.h) made of it. Error::invalid with the kind of message and
-// what is wrong with it. Error::unsupported: a type of a later release, to be ignored.
+// Like encode(), but shares large contents instead of copying them.
+SharedParts encode_shared(const Message& message);
+// Decodes a plain or a packed message. Fails with Error::invalid if it is malformed.
+// Error::unsupported means a type of a later release, which the caller should ignore.
 Result<Message> decode(BytesView bytes);
-// Bytes of files are then parts of `message`.
+// Like decode(), but file contents in the result share the buffer of `message`.
 Result<Message> decode_shared(const SharedBytes& message);
 
 }  // namespace syncline

@@ -4,16 +4,14 @@
 
 namespace syncline {
 
-// Compression of whole messages (PROTOCOL.md, "Packed"): records and small contents of one batch
-// share a zstd frame (RFC 8878), so that a tree of many small text files shrinks as if it were one.
-// Pure; thread-safe.
+// Compresses whole messages with zstd (PROTOCOL.md, "Packed"). Many small text files in one message
+// then compress as well as one large file. Thread-safe.
 
-// The message itself where that is no longer: pictures and the like cost a look at a sample, not a
-// compression.
+// Returns the packed message, or the original if packing saves less than an eighth. Tries a sample
+// first, so that images cost little.
 SharedParts pack(SharedParts message);
 bool is_packed(BytesView message);
-// Error::invalid for anything that pack() cannot have made; allocates at most
-// limits::message_bytes.
+// Reverses pack(). Fails with Error::invalid. Allocates at most limits::message_bytes.
 Result<Bytes> unpack(BytesView packed);
 
 }  // namespace syncline

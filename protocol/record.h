@@ -23,41 +23,36 @@ struct Content {
   Hash128 hash{};          // files: keyed XXH3-128 of all bytes
   std::uint64_t size = 0;  // files: bytes
   std::uint32_t mode = 0;  // files and directories: permission bits (07777)
-  std::int64_t mtime_ns =
-      0;  // files, directories, symlinks: since the Unix epoch; an attribute, never the clock
+  // Files, directories, symlinks: since the Unix epoch; an attribute, never the clock.
+  std::int64_t mtime_ns = 0;
   std::string target{};  // symlinks: where to; values: the payload
   bool operator==(const Content&) const = default;
 };
 
-// Whether losing `loser` to `winner` loses something a user made: same bytes, target and mode do
-// not, nor does the loss of a tombstone, a directory or a cluster value. mtime alone is never worth
-// a conflict.
+// True if the loser is a file or symlink that differs from the winner in more than its mtime.
 bool worth_a_conflict(const Content& winner, const Content& loser);
 
-// One version of one path (shared by every node that holds it, never changed).
+// One version of one path. It is the same on every node, and never changes.
 struct Record {
   FolderId folder = 0;
-  std::string
-      path{};  // canonical: relative, '/' between components, none of them empty, "." or ".."
+  std::string path{};  // relative to the folder; see is_canonical_path()
   Content content{};
-  Dot dot{};  // who wrote it
-  VersionVector
-      context{};       // the dots of this path that the writer had seen (its own dot not included)
-  Hlc hlc{};           // above that of everything in `context`
-  Hash128 base{};      // files: hash of the content this was edited from, zero for none
-  Bytes extensions{};  // fields of later releases: stored and forwarded unchanged
+  Dot dot{};                // who wrote it
+  VersionVector context{};  // the earlier versions of this path that the writer had seen
+  Hlc hlc{};                // above that of everything in `context`
+  Hash128 base{};           // files: hash of the content this was edited from, zero for none
+  Bytes extensions{};       // fields of later releases: stored and forwarded unchanged
   bool operator==(const Record&) const = default;
 };
 
-// Total order of versions of one path: the live version is the greatest ever written. Ties cannot
-// happen between different versions (one actor never issues an Hlc twice).
+// Orders the versions of one path totally. The live version is the greatest ever written.
 inline bool newer(const Record& a, const Record& b) {
   return a.hlc != b.hlc ? a.hlc > b.hlc : a.dot > b.dot;
 }
 
-// A loser that the winner's writer had not seen. Replicated like a record, under its own dot; keyed
-// by the loser's (folder, path, dot), so that several nodes detecting it make one entry. Monotone:
-// open, then resolved for ever.
+// A losing version that the winner's writer had not seen. It is replicated like a record, under its
+// own dot. Its key is the loser's folder, path and dot, so nodes that detect it independently
+// agree. Once resolved, it stays resolved.
 struct Conflict {
   Record loser{};
   Dot winner{};  // as known to the node that detected it; for display only
@@ -68,18 +63,18 @@ struct Conflict {
   bool operator==(const Conflict&) const = default;
 };
 
-// Which of two states of one conflict entry stands.
+// True if `a` replaces `b`, another state of the same conflict.
 inline bool newer(const Conflict& a, const Conflict& b) {
   return a.resolved != b.resolved ? a.resolved : a.dot > b.dot;
 }
 
-// The folder's own directory: only its attributes are a record.
+// The path of the folder's root directory. Its record holds only attributes.
 inline constexpr std::string_view kRootPath = ".";
 
-// True for a path that every platform-independent rule allows (see Record::path) and that is within
-// the limits.
+// True for kRootPath, and for a relative path within the limits. Its components are separated by
+// '/', hold no NUL, and are not empty, "." or "..".
 bool is_canonical_path(std::string_view path);
-// "a/b/c" -> "a/b"; "" for a path at the root.
+// Returns "a/b" for "a/b/c", and "" for "a". The result points into `path`.
 std::string_view parent_path(std::string_view path);
 
 }  // namespace syncline

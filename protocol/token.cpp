@@ -53,7 +53,7 @@ Result<Token> parse_token(std::string_view text) {
     return fail(Error::Code::invalid, fmt::format("the token {}", why));
   };
   constexpr std::string_view cut =
-      "is damaged or cut off: copy the whole of what `syncline cluster invite` printed";
+      "is damaged or cut off: copy everything that `syncline cluster invite` printed";
   text = trimmed(text);
   if (!text.starts_with(kPrefix))
     return bad("does not start with \"syncline-\": this is not a join token");
@@ -73,7 +73,7 @@ Result<Token> parse_token(std::string_view text) {
   Reader r(content);
   Token token;
   if (r.u8() != kVersion)
-    return bad("is of another version of syncline: use the same version on all nodes");
+    return bad("is from another version of syncline: use the same version on all nodes");
   token.cluster = r.id<ClusterId>(), token.inviter_key = r.id<Key32>();
   const BytesView id = r.raw(token.id.size());
   if (r.ok()) std::copy(id.begin(), id.end(), token.id.begin());

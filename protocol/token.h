@@ -13,8 +13,8 @@ namespace syncline {
 
 using TokenId = std::array<std::uint8_t, 8>;
 
-// What `cluster invite` prints and `cluster join` takes: enough to call the inviter, to know that
-// it is the inviter, and to prove to it that one was invited. A secret. PROTOCOL.md, "Token".
+// A secret invitation. With it a new node finds the inviter, and each authenticates the other. See
+// MEMBERSHIP.md, "Token".
 struct Token {
   ClusterId cluster;
   Key32 inviter_key;                   // X25519
@@ -25,12 +25,10 @@ struct Token {
   bool operator==(const Token&) const = default;
 };
 
-// "syncline-" + base64url without padding of the binary form and its checksum (the first 4 bytes of
-// its BLAKE2b-128).
+// Returns the text that `cluster invite` prints: "syncline-", then base64url with a checksum.
 std::string token_text(const Token& token);
-// Surrounding blanks are ignored. Error::invalid is one line that never quotes the token and tells
-// a cut or damaged paste from something that is no token at all, and from a token of a newer
-// version.
+// Parses a token, ignoring surrounding blanks. Fails with Error::invalid. The message never quotes
+// the token.
 Result<Token> parse_token(std::string_view text);
 
 }  // namespace syncline

@@ -6,9 +6,9 @@
 
 namespace syncline {
 
-// Sparse version vector: actor -> highest seq, an absent actor counting as 0. Sorted by actor, so
-// that equal vectors have equal bytes. A record's context holds what the writer had seen of one
-// path; a node's vector what it holds without gaps.
+// Maps each actor to its highest seq; an absent actor counts as 0. Equal vectors have equal
+// encodings. A record's context says what its writer had seen of the path. A node's vector says how
+// much of each log the node holds without gaps.
 class VersionVector {
  public:
   struct Entry {
@@ -18,8 +18,8 @@ class VersionVector {
   };
 
   std::uint64_t get(const ActorId& actor) const;
-  void raise(const ActorId& actor,
-             std::uint64_t seq);  // to the greater of the two; seq 0 adds nothing
+  // Sets the actor's entry to `seq`, unless it is that high already.
+  void raise(const ActorId& actor, std::uint64_t seq);
   void raise(const Dot& dot) { raise(dot.actor, dot.seq); }
   void merge(const VersionVector& other);  // the least upper bound
   bool covers(const Dot& dot) const { return get(dot.actor) >= dot.seq; }

@@ -82,7 +82,7 @@ Problem absolute_path(const toml::node& node, std::string& into) {
   const auto text = text_of(node);
   if (!text || !text->starts_with('/')) return "must be an absolute path";
   if (text->size() > limits::path_bytes || text->find('\0') != std::string::npos)
-    return "is no usable path";
+    return "is not a usable path";
   into = *text;
   return std::nullopt;
 }
@@ -249,52 +249,52 @@ std::string config_text(const Config& c) {
   const std::string example = c.advertise.empty() ? "# advertise = [\"192.0.2.7:7440\"]"
                                                   : "advertise = [" + advertise + "]";
   return fmt::format(
-      "# Syncline: this node. Read once, when it starts.\n"
-      "name = {}\n\n"
-      "# UDP: the links to the other nodes. 0.0.0.0 or [::] = every interface.\n"
-      "listen = {}\n\n"
-      "# What the other nodes are told to call, if that is not what this machine sees (NAT, "
-      "containers).\n"
-      "{}\n\n"
-      "# HTTP: health checks, metrics, wait, files. On any address but a loopback one, everything "
-      "except\n"
-      "# /healthz and /readyz wants the token in the file http-token, as \"Authorization: Bearer "
-      "TOKEN\".\n"
-      "http = {}\n\n"
-      "# debug, info, warning, error\n"
-      "log = {}\n\n"
-      "# With three or more members, one that is linked to less than half of them is not ready. "
-      "true = it "
-      "is.\n"
-      "ready_without_majority = {}\n\n"
-      "[folder]\n"
-      "path = {}\n"
-      "# group = shown at once, synced to disk together with others; strict = synced before it is "
-      "shown.\n"
-      "durability = {}\n"
-      "# send-receive; receive-only = what is changed here is not published; send-only = what is "
-      "changed elsewhere is\n"
-      "# not taken over. Both are listed: syncline folder list.\n"
-      "mode = {}\n\n"
-      "[limits]\n"
-      "# The whole folder is looked at again so often, in case the system lost a notification.\n"
-      "rescan_seconds = {}\n"
-      "# A scan that misses more than so much of a folder stops it and deletes nothing, until "
-      "somebody has looked:\n"
-      "# syncline folder resume NAME --accept-deletions. 100 = only an empty folder does.\n"
-      "mass_delete_percent = {}\n"
-      "# What this node sends, to all others together: \"unlimited\", \"20 MiB/s\", \"100 "
-      "Mbit/s\". Other rates at other times of\n"
-      "# the day (local time, the first that holds counts): schedule = [\"08:00-18:00 5 MiB/s\"].\n"
-      "upload = {}\n"
-      "schedule = [{}]\n\n"
-      "[balancer]\n"
-      "# TCP, HOST:PORT: answers HAProxy's agent-check to whoever asks (up, drain, down and why). "
-      "\"\" = none.\n"
-      "agent = {}\n"
-      "# Not ready with more changes behind than this, or when the oldest of them is older.\n"
-      "changes_behind = {}\n"
-      "seconds_behind = {}\n",
+      R"(# The settings of this Syncline node. Restart the node after a change.
+name = {}
+
+# The UDP address for links to other nodes. 0.0.0.0 or [::] means every interface.
+listen = {}
+
+# The addresses that other nodes should dial. Set them behind NAT or in a container.
+{}
+
+# The address for health checks, metrics, waits and files. Unless it is a loopback address, requests
+# other than /healthz and /readyz need "Authorization: Bearer TOKEN", from the file http-token.
+http = {}
+
+# debug, info, warning, error
+log = {}
+
+# Whether to serve readers while cut off from the majority of three or more members.
+ready_without_majority = {}
+
+[folder]
+path = {}
+# group: a received file is visible at once, and is synced to disk together with others.
+# strict: each file is synced to disk before it becomes visible.
+durability = {}
+# send-receive, receive-only (local changes are not published), or send-only (remote changes are
+# not applied). `syncline folder list` shows what is held back.
+mode = {}
+
+[limits]
+# The time between full scans, which find changes that the system did not report.
+rescan_seconds = {}
+# If a scan misses more than this share of the files, the folder stops and nothing is deleted. With
+# 100, only an empty folder stops. To go on: syncline folder resume NAME --accept-deletions
+mass_delete_percent = {}
+# The sending rate to all other nodes together: "unlimited", "20 MiB/s", "100 Mbit/s".
+upload = {}
+# Other rates by local time, such as ["08:00-18:00 5 MiB/s"]. The first match counts.
+schedule = [{}]
+
+[balancer]
+# The TCP HOST:PORT for HAProxy's agent-check, open to anybody who can reach it. "" turns it off.
+agent = {}
+# The node is not ready while it has more pending changes than this, or an older one.
+changes_behind = {}
+seconds_behind = {}
+)",
       quoted(c.name), quoted(c.listen), example, quoted(c.http),
       quoted(kLevels[static_cast<std::size_t>(c.log)]), c.ready_without_majority,
       quoted(c.folder.path), quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]),

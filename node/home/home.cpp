@@ -41,7 +41,8 @@ Result<Identity> parse_identity(std::string_view text, const std::string& file) 
     const bool good = line.key == "signing"
                           ? take_hex(line.value, identity.signing)
                           : line.key == "link" && take_hex(line.value, identity.link.secret);
-    if (!good) return bad_line(file, line.number, "is no key");
+    if (!good)
+      return bad_line(file, line.number, "is not a valid key; restore the file from a backup");
   }
   if (identity.signing.is_zero() || identity.link.secret.is_zero())
     return bad_line(file, 1, "a key is missing");
@@ -50,7 +51,8 @@ Result<Identity> parse_identity(std::string_view text, const std::string& file) 
   crypto_sign_seed_keypair(identity.node.bytes.data(), derived.bytes.data(),
                            identity.signing.bytes.data());
   if (derived != identity.signing)
-    return bad_line(file, 1, "is damaged: the signing key does not fit itself");
+    return bad_line(file, 1,
+                    "is damaged: the signing key is inconsistent; restore the file from a backup");
   crypto_scalarmult_base(identity.link.public_key.bytes.data(), identity.link.secret.bytes.data());
   return identity;
 }
@@ -75,7 +77,9 @@ Result<std::vector<Member>> parse_members(std::string_view text, const std::stri
   std::vector<Member> members;
   for (const HomeLine& line : home_lines(text)) {
     const auto bytes = line.key == "member" ? from_hex(line.value) : std::nullopt;
-    if (!bytes) return bad_line(file, line.number, "is no member");
+    if (!bytes)
+      return bad_line(file, line.number,
+                      "is not a valid member; copy this file from another member");
     auto member = decode_member(*bytes);
     if (!member) return bad_line(file, line.number, member.error().message);
     if (!verify(*member, cluster))
@@ -118,7 +122,7 @@ std::string cluster_text(const ClusterSecrets& cluster) {
 }
 
 std::string members_text(const std::vector<Member>& members) {
-  std::string text = "# Whom to call on the first start.\n";
+  std::string text = "# The verified members. The node keeps this file up to date.\n";
   for (const auto& m : members)
     text += fmt::format("# {}\nmember {}\n", m.name, to_hex(encode_member(m)));
   return text;
@@ -149,7 +153,7 @@ Result<Home> load_home(const std::string& path) {
   if (!cluster && cluster.error().code == Error::Code::not_found)
     return fail(
         Error::Code::not_found,
-        fmt::format("no node in {}; found a cluster with: syncline init FOLDER, or join one with: "
+        fmt::format("no node in {}; create a cluster with: syncline init FOLDER, or join one with: "
                     "syncline cluster join TOKEN FOLDER",
                     path));
   const auto identity = read("identity"), config = read("config.toml");
@@ -167,7 +171,7 @@ Result<Home> load_home(const std::string& path) {
   if (!list) return tl::unexpected(list.error());
   if (std::ranges::none_of(*list, [&](const Member& m) { return m.node == keys->node; }))
     return bad_line(path + "/members", 1,
-                    "this node is not in it: the home is put together from two");
+                    "does not list this node; the files of this home come from different nodes");
   auto folders = load_folders(path, secrets->folders.front(), settings->folder);
   if (!folders) return tl::unexpected(folders.error());
   home.folders = *std::move(folders);

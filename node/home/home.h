@@ -7,39 +7,41 @@
 #include "node/link/transport.h"
 #include "protocol/member.h"
 
-// A node's home directory (0700; its files 0600):
-//   config.toml   what an administrator may edit (config.h)
-//   identity      this node's secret keys
-//   cluster       the cluster's id, its secrets, its folders; written last: without it there is no
-//   node here members       whom to call on the first start (afterwards the cluster's own records
-//   know better) invites       outstanding tokens (invites.h) folders.json  the folders that
-//   `syncline folder add` has brought, and which are paused (home_folders.h) http-token    wanted
-//   by HTTP on an address that is not loopback lock, control.sock, index/
+// A node's home directory has mode 0700, and its files 0600. It holds:
+// - config.toml: the administrator's settings (config.h).
+// - identity: this node's secret keys.
+// - cluster: the cluster's id, secrets and first folder. It is written last and completes the home.
+// - members: the verified members, so that a node that lost its index still knows its peers.
+// - invites: the outstanding tokens (invites.h).
+// - folders.json: added and paused folders (home_folders.h).
+// - http-token: the bearer token for HTTP.
+// - lock, control.sock and index/.
 namespace syncline {
 
 struct Identity {
   NodeId node;         // Ed25519 public key
-  SigningKey signing;  // its secret half
-  LinkKeys link;       // X25519, independent of it
+  SigningKey signing;  // the secret key for `node`
+  LinkKeys link;       // X25519, independent of the signing key
 };
-Identity make_identity();  // from the system's random generator
+// Returns new keys from the system's random generator.
+Identity make_identity();
 
 struct ClusterSecrets {
   ClusterId cluster;
-  Key32 hash_key;                   // of content_hash.h
-  Key32 psk;                        // of the links between members
-  std::vector<JoinFolder> folders;  // 1..limits::folders; names valid_folder_name(), ids from 1
+  Key32 hash_key;                   // for HashKey
+  Key32 psk;                        // the pre-shared key of the links between members
+  std::vector<JoinFolder> folders;  // 1 to limits::folders; no id is 0
 };
-// For a founder: random, one folder (id 1) of this name.
+// Returns the random secrets of a new cluster with one folder.
 ClusterSecrets make_cluster(const std::string& folder_name);
 
-// A folder that this node has.
+// A folder that this node syncs.
 struct HomeFolder {
   FolderId id = kFirstFolder;
   std::string name;
   FolderConfig config{};
   bool paused = false;
-  bool removing = false;  // not had any more, and the index is being told
+  bool removing = false;  // removed, but the index still has its disk state
   bool operator==(const HomeFolder&) const = default;
 };
 
@@ -48,34 +50,32 @@ struct Home {
   Config config;
   Identity identity;
   ClusterSecrets cluster;
-  std::vector<HomeFolder> folders;  // the one that the node was made with first
-  std::vector<Member> members;      // this node's own among them; every signature verified
+  std::vector<HomeFolder> folders;  // begins with the folder given to `init` or `join`
+  std::vector<Member> members;      // includes this node; each has passed verify()
 };
 
-// Reads and checks everything. Error::not_found: no node here (the message says how to make one).
-// Any other: one line naming the file, and its line where there is one. Does not look at the
-// folder: a folder that vanished is the node's to report.
+// Reads and checks a home. Fails with Error::not_found if it holds no node. Other errors name the
+// file and line. A missing synced folder is no error here: the running node reports that.
 Result<Home> load_home(const std::string& path);
 
-// The three texts, for the one who writes a home.
+// Convert to and from the texts of the files in a home.
 std::string identity_text(const Identity& identity);
 std::string cluster_text(const ClusterSecrets& cluster);
 std::string members_text(const std::vector<Member>& members);
 Result<ClusterSecrets> parse_cluster(std::string_view text, const std::string& file);
 
-// Where others can call a node that listens on `port` with this config: `advertise`, else the
-// address of `listen`, else (a wildcard) those of the interfaces, else
-// loopback. 1..limits::addresses.
+// Returns 1 to limits::addresses addresses for peers to dial: `advertise` if set, else `listen`. A
+// wildcard stands for the addresses of all interfaces, or for loopback if there are none.
 std::vector<std::string> own_addresses(const Config& config);
-// This node as a member, signed.
+// Returns the member record for `identity`, with its own signature but no admission.
 Member make_member(const Identity& identity, const ClusterId& cluster, const std::string& name,
                    std::vector<std::string> addresses, const NodeId& admitted_by);
 
-// HOME/http-token, made on first use: 64 hex digits.
+// Returns the content of HOME/http-token. Creates the file with 64 hex digits if it is missing.
 Result<std::string> http_token(const std::string& home);
 
-// --home as given, else SYNCLINE_HOME, else default_home() of control_text.h; made absolute. Error:
-// none can be told.
+// Returns the absolute path of the home: `option` (--home), else $SYNCLINE_HOME, else
+// default_home(). Fails with Error::refused if none of them is set.
 Result<std::string> resolve_home(const std::string& option);
 
 }  // namespace syncline

@@ -11,32 +11,31 @@
 // Thread-safe.
 namespace syncline {
 
-// Replaces (or makes) a file of mode 0600: whole or not at all, also across a power loss.
+// Creates or replaces a file with mode 0600. The change is atomic, even across a power loss.
 Status write_private(const std::string& path, BytesView content);
-// Error::not_found; Error::refused when group or others may read it (a secret that leaked is no
-// secret); Error::full above `limit`.
+// Reads a whole file. Fails with Error::not_found, with Error::refused if other users have access
+// to it, or with Error::full if it has more than `limit` bytes.
 Result<Bytes> read_private(const std::string& path, std::size_t limit);
 
-// Makes `path` and what is missing above it (those 0755), itself 0700. `made` gets what did not
-// exist, outermost first. An existing directory is taken when it is empty (and becomes 0700) or
-// when nobody else may enter it; Error::refused otherwise.
+// Creates `path` with mode 0700, and missing parents with 0755. Appends the new directories to
+// `made`, outermost first. An existing directory must be private or empty (Error::refused). An
+// empty one is made private.
 Status make_private_directory(const std::string& path, std::vector<std::string>& made);
 
-// Error::refused unless it is an existing directory in which this process may make files.
+// Fails with Error::refused unless `path` is a directory in which this process can create files.
 Status check_writable_directory(const std::string& path);
 
-// Lines "key value" of a private file; blank ones and those that start with '#' are left out.
+// A line "key value" of a home file. home_lines() skips blank lines and '#' comments.
 struct HomeLine {
   std::uint32_t number = 0;
   std::string_view key, value;  // borrowed from the text
 };
 std::vector<HomeLine> home_lines(std::string_view text);
 
-// Holds HOME/lock until destroyed: one process works with a home at a time. The system lets go of
-// it when the process dies.
+// Holds HOME/lock until it is destroyed or the process dies, so that one process uses a home.
 class HomeLock {
  public:
-  // Error::busy: "another synclined (pid N) runs with this home".
+  // Fails with Error::busy if another process holds the lock. The message names its pid.
   static Result<HomeLock> take(const std::string& home);
   HomeLock(HomeLock&& other) noexcept;
   HomeLock& operator=(HomeLock&& other) noexcept;
@@ -48,11 +47,10 @@ class HomeLock {
   std::intptr_t handle_ = -1;
 };
 
-std::string host_name();  // the machine's; empty if it has none
+std::string host_name();  // empty if the machine has none
 bool running_as_root();
 
-// Addresses of this machine's interfaces that are up, numeric, without loopback and link-local
-// ones.
+// Returns the numeric addresses of the interfaces that are up, except loopback and link-local ones.
 std::vector<std::string> interface_addresses(bool ipv4, bool ipv6);
 
 }  // namespace syncline

@@ -87,7 +87,7 @@ Status write_private(const std::string& path, BytesView content) {
     return ::unlink(fresh.c_str()), failed(path, "cannot be written", error);
   }
   if (const int error = sync_directory(fs::path(path).parent_path()); error != 0)
-    return failed(path, "cannot be made durable", error);
+    return failed(path, "cannot be synced to disk", error);
   return {};
 }
 
@@ -96,7 +96,7 @@ Result<Bytes> read_private(const std::string& path, std::size_t limit) {
   if (fd.get() < 0) return failed(path, "cannot be read", errno);
   struct stat info {};
   if (::fstat(fd.get(), &info) != 0) return failed(path, "cannot be read", errno);
-  if (!S_ISREG(info.st_mode)) return fail(Error::Code::invalid, path + ": is no file");
+  if (!S_ISREG(info.st_mode)) return fail(Error::Code::invalid, path + ": is not a regular file");
   if ((info.st_mode & 077) != 0)
     return fail(Error::Code::refused,
                 fmt::format("{}: others may read or write it (mode {:04o}); chmod 600 it", path,
@@ -122,11 +122,11 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
     ::chmod(above.c_str(), 0755);
   }
   if (::mkdir(path.c_str(), 0700) == 0) return made.push_back(path), Status{};
-  if (errno != EEXIST) return failed(path, "cannot be made", errno);
+  if (errno != EEXIST) return failed(path, "cannot be created", errno);
 
   struct stat info {};
-  if (::stat(path.c_str(), &info) != 0) return failed(path, "cannot be looked at", errno);
-  if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is no directory");
+  if (::stat(path.c_str(), &info) != 0) return failed(path, "cannot be examined", errno);
+  if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is not a directory");
   if ((info.st_mode & 077) == 0) return {};
   // Never tighten a directory that is somebody's for another purpose: `--home /etc` must not lock
   // up a machine.
@@ -143,7 +143,7 @@ Status check_writable_directory(const std::string& path) {
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0)
     return fail(Error::Code::refused, fmt::format("{}: {}", path, std::strerror(errno)));
-  if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is no directory");
+  if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is not a directory");
   if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0)
     return fail(Error::Code::refused,
                 fmt::format("{}: not writable: {}{}", path, std::strerror(errno),
@@ -167,7 +167,7 @@ Result<HomeLock> HomeLock::take(const std::string& home) {
     // to.
     struct stat locked {
     }, named{};
-    if (::fstat(fd.get(), &locked) != 0) return failed(path, "cannot be looked at", errno);
+    if (::fstat(fd.get(), &locked) != 0) return failed(path, "cannot be examined", errno);
     if (::stat(path.c_str(), &named) != 0 || named.st_ino != locked.st_ino) continue;
     if (::ftruncate(fd.get(), 0) != 0 || write_all(fd.get(), fmt::format("{}\n", ::getpid())) != 0)
       return failed(path, "cannot be written", errno);

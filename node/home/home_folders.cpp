@@ -44,7 +44,7 @@ std::string take(const Json& object, std::vector<HomeFolder>& folders) {
   const auto known = std::ranges::find(folders, *name, &HomeFolder::name);
   if (known == folders.begin()) return known->paused = paused, "";
   if (known != folders.end() || folders.size() >= limits::folders)
-    return fmt::format("\"{}\" is there twice, or one too many", *name);
+    return fmt::format("\"{}\" is listed twice, or there are too many folders", *name);
   HomeFolder folder{.id = folder_id_of(*name), .name = *name, .paused = paused};
   const auto path = field<std::string>(object, "path");
   if (!path || !path->starts_with('/'))
@@ -54,8 +54,9 @@ std::string take(const Json& object, std::vector<HomeFolder>& folders) {
   const auto durability = durability_named(
       field<std::string>(object, "durability").value_or(std::string(durability_name({}))));
   if (!mode || !durability)
-    return fmt::format("\"mode\" or \"durability\" of \"{}\" is no word that config.toml knows",
-                       *name);
+    return fmt::format(
+        "\"mode\" or \"durability\" of \"{}\" is not valid; see config.toml for the choices",
+        *name);
   folder.config = {without_symlinks(*path), *durability, *mode};
   folder.removing = field<bool>(object, "removing").value_or(false);
   folders.push_back(std::move(folder));
@@ -79,10 +80,11 @@ Result<std::vector<HomeFolder>> load_folders(const std::string& home, const Join
   if (!text) return tl::unexpected(text.error());
   const Json list = Json::parse(*text, nullptr, false);
   const auto bad = [&](const std::string& why) {
-    return fail(Error::Code::invalid,
-                fmt::format("{}: {}; mend it, or remove it and add the folders again", file, why));
+    return fail(
+        Error::Code::invalid,
+        fmt::format("{}: {}; correct the file, or remove it and add the folders again", file, why));
   };
-  if (!list.is_array()) return bad("is no JSON list");
+  if (!list.is_array()) return bad("is not a JSON list");
   for (const Json& object : list) {
     if (const std::string why = take(object, folders); !why.empty()) return bad(why);
   }
@@ -117,7 +119,7 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
   const std::string text = canonical.string();
   if (text.size() > limits::path_bytes || !is_utf8(text) ||
       !valid_folder_name(canonical.filename().string()))
-    return refuse("cannot be synced by this name");
+    return refuse("its name cannot be used; choose another directory");
   const fs::path own = fs::weakly_canonical(home, error);
   if (error || is_inside(own, canonical))
     return refuse(

@@ -4,21 +4,20 @@
 
 #include "node/home/home.h"
 
-// HOME/folders.json: what `syncline folder add`, `pause` and `remove` have changed; read when the
-// node starts.
+// HOME/folders.json stores the results of `syncline folder add`, `pause` and `remove`.
 namespace syncline {
 
-// The node's folders, `first` and its settings in front; their paths without symlinks, as far as
-// they are there. Error::invalid: one line that names the file.
+// Returns the node's folders, beginning with `first`. Resolves symlinks in the paths that exist.
+// Fails with Error::invalid, naming the file.
 Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
                                              const FolderConfig& settings);
 
-// Whole or not at all.
+// Replaces the file atomically.
 Status save_folders(const std::string& home, const std::vector<HomeFolder>& folders);
 
-// Whether `path` (absolute) can be synced by a node of this home that has these folders: a
-// directory that may be written to, outside of all of them, of the home and of any other node's
-// folder, and none of them inside. Its canonical form. Error::refused.
+// Returns the canonical form of the absolute `path`, if this node can sync it. It must be a
+// writable directory. It must not overlap the home, one of the given folders, or the folder of
+// another node. Fails with Error::refused.
 Result<std::string> usable_folder(const std::string& path, const std::string& home,
                                   const std::vector<HomeFolder>& folders);
 

@@ -36,11 +36,9 @@ Status take_address(const char* option, const std::string& given, bool any_port,
 Status take_name(const std::string& given, std::string& into) {
   into = given.empty() ? host_name().substr(0, limits::node_name_bytes) : given;
   if (valid_node_name(into)) return {};
-  return fail(
-      Error::Code::invalid,
-      fmt::format(
-          "\"{}\" is no node name: use 1 to {} letters, digits, '.', '-' or '_' (--name NODE)",
-          printable(into), limits::node_name_bytes));
+  return fail(Error::Code::invalid, fmt::format("\"{}\" is not a valid node name: use 1 to {} "
+                                                "letters, digits, '.', '-' or '_' (--name NODE)",
+                                                printable(into), limits::node_name_bytes));
 }
 
 }  // namespace

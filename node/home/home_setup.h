@@ -7,7 +7,7 @@
 
 namespace syncline {
 
-// What `init` and `join` were told. Empty = the default.
+// The arguments of `init` and `join`. An empty string stands for the default.
 struct SetupOptions {
   std::string home;  // absolute (resolve_home)
   std::string folder;
@@ -16,14 +16,14 @@ struct SetupOptions {
   std::string http;
 };
 
-// Makes a home, all or nothing: begin() refuses whatever can be refused and writes nothing but the
-// directory and its lock; finish() writes the files, marks the folder, and makes it a node by
-// writing HOME/cluster last. Destroyed without a finish(), it removes what it made. Killed in
-// between, it leaves a home that the next begin() takes over, marker included.
+// Creates a home completely or not at all. begin() makes all checks, and creates only the directory
+// and its lock. finish() writes the files, marks the folder, and writes HOME/cluster last.
+// Without a finish() the destructor removes what was created. If the process is killed in between,
+// the next begin() reuses the leftovers.
 class HomeSetup {
  public:
-  // Error::refused and the like, one line: the home has a node already, the folder is missing, not
-  // writable, of another cluster, inside the home or around it, --listen/--http/--name malformed.
+  // Fails if the home already holds a node, an option is malformed, or the folder is unusable or
+  // belongs to another cluster.
   static Result<HomeSetup> begin(const SetupOptions& options);
   HomeSetup(HomeSetup&&) noexcept = default;
   HomeSetup& operator=(HomeSetup&&) = delete;
@@ -31,9 +31,9 @@ class HomeSetup {
 
   const std::string& home() const { return home_; }
   const Config& config() const { return config_; }
-  std::string folder_name() const;  // the last part of its path
+  std::string folder_name() const;  // the last component of the folder's path
 
-  // members: this node's own among them.
+  // Completes the home. `members` must include this node.
   Status finish(const Identity& identity, const ClusterSecrets& cluster,
                 const std::vector<Member>& members);
 
@@ -52,7 +52,7 @@ class HomeSetup {
   bool marked_ = false;
 };
 
-// `synclined init`: founds a cluster with this folder. Returns the home.
+// Founds a cluster, as `syncline init` does. Returns the new home.
 Result<Home> init_home(const SetupOptions& options);
 
 }  // namespace syncline

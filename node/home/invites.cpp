@@ -56,7 +56,9 @@ Result<Invites> Invites::load(const std::string& file) {
   for (const HomeLine& line : home_lines(*text)) {
     const auto invite = line.key == "invite" ? parse(line.value) : std::nullopt;
     if (!invite || invites.list_.size() >= limits::invites)
-      return fail(Error::Code::invalid, fmt::format("{}:{}: is no invitation", file, line.number));
+      return fail(
+          Error::Code::invalid,
+          fmt::format("{}:{}: is not a valid invitation; remove this line", file, line.number));
     invites.list_.push_back(*invite);
   }
   return invites;
@@ -74,7 +76,7 @@ Status Invites::save(std::vector<Invite> next) {
 
 Result<Invites::Invite> Invites::create(std::uint32_t uses, std::uint64_t ttl_ms, WallTime now) {
   if (uses == 0 || uses > limits::invite_uses || ttl_ms == 0 || ttl_ms > limits::invite_ttl_ms)
-    return fail(Error::Code::invalid, "uses or time to live out of bounds");
+    return fail(Error::Code::invalid, "--uses or --ttl is out of range");
   auto next = list_;
   std::erase_if(next, [&](const Invite& i) { return i.expires <= now; });
   if (next.size() >= limits::invites)
@@ -99,7 +101,9 @@ std::optional<Key32> Invites::secret(const TokenId& id, WallTime now) const {
 Status Invites::consume(const TokenId& id, WallTime now) {
   auto next = list_;
   const auto at = find(next, id);
-  if (at == next.end()) return fail(Error::Code::refused, "the token is unknown or used up");
+  if (at == next.end())
+    return fail(Error::Code::refused,
+                "the token is unknown or used up; get a new one with: syncline cluster invite");
   if (at->expires <= now) return fail(Error::Code::refused, "the token has expired");
   if (--at->uses == 0) next.erase(at);
   std::erase_if(next, [&](const Invite& i) { return i.expires <= now; });

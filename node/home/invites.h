@@ -7,36 +7,35 @@
 
 namespace syncline {
 
-// The tokens this node gave out and still honours, in HOME/invites (0600, with their secrets: the
-// handshake needs them). Every change is on disk before the call returns, so that a token used once
-// stays used after a crash. Not thread-safe.
+// The valid tokens that this node has issued, stored with their secrets in HOME/invites. Every
+// change is durable before the call returns, so a used token stays used after a crash. Not
+// thread-safe.
 class Invites {
  public:
   struct Invite {
     TokenId id{};
     Key32 secret;
-    std::uint32_t uses = 0;  // left
+    std::uint32_t uses = 0;  // remaining
     WallTime expires;
   };
 
-  // A file that is missing is an empty list; one that cannot be read or understood is an error
-  // naming it.
+  // Reads the file. A missing file counts as empty. An unreadable or malformed file is an error.
   static Result<Invites> load(const std::string& file);
 
-  // A new token id and secret from the system's random generator. uses and ttl_ms as in
-  // InviteRequest. Error::full with limits::invites outstanding.
+  // Creates a random token within the bounds of InviteRequest. Fails with Error::full if
+  // limits::invites tokens are outstanding.
   Result<Invite> create(std::uint32_t uses, std::uint64_t ttl_ms, WallTime now);
-  // For the handshake: nullopt for a token that is unknown, used up or expired.
+  // Returns the secret for the handshake, or nullopt if the token is unknown, used up or expired.
   std::optional<Key32> secret(const TokenId& id, WallTime now) const;
-  // Takes one use. Error::refused: "the token is unknown or used up", "the token has expired".
+  // Counts one use. Fails with Error::refused if the token is unknown, used up or expired.
   Status consume(const TokenId& id, WallTime now);
 
   std::size_t outstanding(WallTime now) const;
 
  private:
   explicit Invites(std::string file) : file_(std::move(file)) {}
-  Status save(
-      std::vector<Invite> next);  // drops nothing itself; takes `next` over once it is on disk
+  // Writes `next` to disk, then makes it the current list.
+  Status save(std::vector<Invite> next);
 
   std::string file_;
   std::vector<Invite> list_;

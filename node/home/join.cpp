@@ -41,7 +41,7 @@ class Newcomer final : public TransportHandler {
     if (!outcome_) outcome_ = decode_join_reply(message);
   }
   void join_closed(JoinLinkId, const std::string& reason) override {
-    if (!outcome_) outcome_ = refused("the inviter does not let us in: " + printable(reason));
+    if (!outcome_) outcome_ = refused("the inviter did not accept the link: " + printable(reason));
   }
 
   // nullopt: no answer in time.
@@ -71,12 +71,12 @@ Status check_reply(const JoinReply& reply, const Token& token, const Member& sel
   const auto bad = [](std::string_view what) {
     return fail(Error::Code::invalid, fmt::format("bad answer from the inviter: {}", what));
   };
-  if (reply.cluster != token.cluster) return bad("it speaks for another cluster");
+  if (reply.cluster != token.cluster) return bad("it belongs to another cluster");
   if (reply.hash_key.is_zero() || reply.psk.is_zero()) return bad("no keys");
   if (reply.you.node != self.node || reply.you.link_key != self.link_key ||
       reply.you.name != self.name)
-    return bad("it admitted somebody else");
-  if (!verify(reply.you, token.cluster)) return bad("our own signature is broken");
+    return bad("it admitted a different node");
+  if (!verify(reply.you, token.cluster)) return bad("this node's signature is invalid");
   for (const Member& m : reply.members)
     if (!verify(m, token.cluster)) return bad(fmt::format("{}'s signature is wrong", m.name));
   if (std::ranges::none_of(reply.members,
@@ -84,7 +84,7 @@ Status check_reply(const JoinReply& reply, const Token& token, const Member& sel
     return bad("it is not in its own list of members");
   if (reply.folders.empty()) return bad("no folder");
   for (const JoinFolder& f : reply.folders)
-    if (f.id == kClusterFolder || !valid_folder_name(f.name)) return bad("a folder's name");
+    if (f.id == kClusterFolder || !valid_folder_name(f.name)) return bad("invalid folder name");
   return {};
 }
 
@@ -121,7 +121,7 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   const auto token = parse_token(text);
   if (!token) return tl::unexpected(token.error());
   if (const WallTime now = wall_clock(); token->expires <= now)
-    return refused(fmt::format("the token has expired: it was good until {}, and it is {} here",
+    return refused(fmt::format("the token has expired: it was valid until {}, and it is {} here",
                                iso8601(token->expires), iso8601(now)));
   // Whatever can be refused on this machine is refused before the token is used up.
   auto setup = HomeSetup::begin(options);

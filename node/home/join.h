@@ -19,12 +19,11 @@ using TransportFactory =
     std::function<Result<std::unique_ptr<Transport>>(const Transport::Options&, TransportHandler&)>;
 
 struct JoinTimes {
-  std::chrono::milliseconds total{10'000};  // until the answer is here
+  std::chrono::milliseconds total{10'000};  // how long to wait for the reply
 };
 
-// Asks the inviter that the token names, and writes the home (HomeSetup: all or nothing). Blocks;
-// makes a transport of its own. Errors are one line: the token malformed, refused (unknown, used,
-// expired, other version; by the inviter's word), or nobody answered.
+// Asks the token's inviter for admission, and creates the home. Blocks. Fails if the token is
+// malformed, the inviter refuses, or nobody answers. No home is left behind then.
 Result<Home> join_cluster(const std::string& token, const SetupOptions& options,
                           const TransportFactory& transport, const JoinTimes& times = {});
 
@@ -33,22 +32,21 @@ Result<Home> join_cluster(const std::string& token, const SetupOptions& options,
 struct AdmitContext {
   const ClusterSecrets& cluster;
   const SigningKey& key;            // the inviter's
-  std::span<const Member> members;  // all known: joined, left and evicted, this node first
+  std::span<const Member> members;  // current and former members, this node first
   Invites& invites;
   WallTime now;
 };
 struct Admission {
-  JoinReply reply;                 // to be sent in either case
-  std::optional<Member> admitted;  // to be written as a member record before the reply leaves
+  JoinReply reply;                 // to be sent, whether it admits or refuses
+  std::optional<Member> admitted;  // must be stored before the reply is sent
 };
-// Decides about a request that came over a join link. `link_key`, `token_id` and `address` are what
-// Transport::join_opened told: the request must be about that very key. A wildcard address of the
-// newcomer is replaced by the host of `address`. Consumes one use of the token if and only if it
-// admits.
+// Admits or refuses a JoinRequest. `link_key`, `token_id` and `address` come from
+// TransportHandler::join_opened. The host of `address` replaces wildcard hosts in the request.
+// Counts one use of the token only if the node is admitted.
 Admission admit(BytesView request, const Key32& link_key, const TokenId& token_id,
                 const std::string& address, const AdmitContext& context);
 
-// The text of a new token. addresses: own_addresses() of home.h.
+// Creates a token. `addresses` comes from own_addresses(). Fails like Invites::create().
 Result<InviteReply> make_invitation(const InviteRequest& request, const ClusterId& cluster,
                                     const Key32& own_link_key,
                                     const std::vector<std::string>& addresses, Invites& invites,

@@ -46,7 +46,7 @@ std::string objection(const JoinRequest& request, const Key32& link_key, const A
         "the inviter speaks protocol version {}, the new node {}: update Syncline on the older one",
         kProtocolVersion, request.version);
   if (m.link_key != link_key || m.state != MemberState::joined || !verify(m, c.cluster.cluster))
-    return "the newcomer's keys do not fit together";
+    return "the new node's keys do not fit together";
   for (const Member& other : c.members) {
     if (other.node == m.node || other.link_key == m.link_key)
       return fmt::format("a member with these keys is known already: {}", other.name);
@@ -55,9 +55,10 @@ std::string objection(const JoinRequest& request, const Key32& link_key, const A
                          m.name);
   }
   const auto joined = std::ranges::count(c.members, MemberState::joined, &Member::state);
-  if (static_cast<std::size_t>(joined) >= limits::members) return "the cluster is full";
+  if (static_cast<std::size_t>(joined) >= limits::members)
+    return "the cluster is full; remove a member with: syncline cluster evict NODE";
   if (c.members.size() >= limits::known_members)
-    return "the cluster has had as many members as it can remember";
+    return "the cluster cannot remember any more members; create a new cluster";
   return {};
 }
 

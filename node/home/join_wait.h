@@ -3,7 +3,7 @@
 
 namespace syncline {
 
-// Returns when the socket is readable or the time has come; sooner at will.
+// Blocks until the socket is readable or the deadline has passed. May return early.
 void wait_readable(int fd, Clock::time_point until);
 
 }  // namespace syncline

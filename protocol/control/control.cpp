@@ -36,7 +36,7 @@ Result<Json> parse_object(std::string_view text, std::size_t limit) {
   if (text.size() > limit) return fail(Error::Code::invalid, "too long");
   Json object = Json::parse(text, nullptr, false);
   if (object.is_discarded() || !object.is_object())
-    return fail(Error::Code::invalid, "no JSON object");
+    return fail(Error::Code::invalid, "not a JSON object");
   return object;
 }
 
@@ -61,7 +61,7 @@ Status check(const WaitRequest& wait) {
 }
 Status check(const InviteRequest& invite) {
   if (invite.uses == 0 || invite.ttl_ms == 0)
-    return fail(Error::Code::invalid, "0 uses or no time to live");
+    return fail(Error::Code::invalid, "uses and ttl_ms must be above 0");
   return {};
 }
 Status check(const EvictRequest& evict) {

@@ -9,12 +9,9 @@
 #include "protocol/error.h"
 #include "protocol/record.h"
 
-// What the command line asks of its node. One request is one line of JSON on the local stream
-// socket HOME/control.sock (0600), the reply one line: {"ok":true, ...} or {"ok":false,
-// "code":"not_found", "error":"one line"}. A client may ask again on the same connection once it
-// has the reply. Unknown fields are ignored, so that an older side understands a newer one. A
-// string that is not UTF-8 (a file name) is sent twice: as "path", for the eye, and exactly, as
-// "path_hex". PROTOCOL.md, "Control".
+// The requests of the command line and the node's replies. Each is one line of JSON on the socket
+// HOME/control.sock. Unknown fields are ignored, so different releases understand each other.
+// CONTROL.md has the format.
 namespace syncline {
 
 struct Done {
@@ -26,19 +23,19 @@ struct StatusRequest {
   bool operator==(const StatusRequest&) const = default;
 };
 
-// The cheap part of the status, for load balancers.
+// How far a folder lags behind. Cheap to compute, because load balancers ask often.
 struct FolderBehind {
   std::string name;
   std::uint64_t changes = 0;  // versions known but not yet visible
-  std::uint64_t seconds = 0;  // how long the oldest of them has been
+  std::uint64_t seconds = 0;  // how long the oldest of them has been known
   bool operator==(const FolderBehind&) const = default;
 };
 struct ReadyReply {
   bool ready = false;
-  std::string reason;  // why not
+  std::string reason;  // why the node is not ready
   NodeState state = NodeState::starting;
-  bool healthy = true;        // what an administrator must see to makes it false: /healthz
-  std::string unhealthy;      // why
+  bool healthy = true;        // false if an administrator must act; for /healthz
+  std::string unhealthy;      // why the node is not healthy
   std::uint64_t missing = 0;  // log entries that linked members have and this node lacks
   std::vector<FolderBehind> folders;
   bool operator==(const ReadyReply&) const = default;
@@ -55,9 +52,8 @@ struct MemberStatus {
   bool self = false;
   bool linked = false;  // true for self
   std::vector<std::string> addresses;
-  std::string http;  // HOST:PORT that its HTTP server is bound to; empty: it has not told
-  std::string
-      admitted_by;  // name, or hex id of a node that nobody knows any more; empty for the founder
+  std::string http;         // the HOST:PORT of its HTTP server; empty if unknown
+  std::string admitted_by;  // the inviter's name, else its hex id; empty for the founder
   bool operator==(const MemberStatus&) const = default;
 };
 struct MembersReply {
@@ -70,7 +66,7 @@ struct MembersRequest {
 };
 
 struct InviteReply {
-  std::string token;  // a secret: for the caller's eyes, never for a log
+  std::string token;  // secret: never log it
   WallTime expires;
   std::uint32_t uses = 1;
   bool operator==(const InviteReply&) const = default;
@@ -84,8 +80,8 @@ struct InviteRequest {
 
 // One side of a conflict.
 struct ConflictSide {
-  std::string node;  // name of the writer, or its actor's hex id where nobody knows
-  WallTime time;     // of the version (its HLC)
+  std::string node;  // the writer's name; a hex id if the name is unknown or ambiguous
+  WallTime time;     // from the version's HLC
   Kind kind = Kind::deleted;
   std::uint64_t size = 0;
   std::uint32_t mode = 0;
@@ -116,12 +112,12 @@ struct ConflictsRequest {
 
 struct ConflictShowReply {
   ConflictEntry conflict;
-  std::string
-      winner_file;  // absolute path of the live file on this machine, empty when there is none
-  std::string loser_file;  // absolute path of the kept bytes, empty when they are not on this node
+  std::string winner_file;  // absolute path of the live file; empty if there is none
+  std::string loser_file;   // absolute path of the kept bytes, empty when they are not on this node
   bool operator==(const ConflictShowReply&) const = default;
 };
-struct ConflictShowRequest {  // behind `show` and `diff`
+// Serves `conflicts show` and `conflicts diff`.
+struct ConflictShowRequest {
   using Reply = ConflictShowReply;
   std::string id;  // whole, or an unambiguous start of at least 4 digits
   bool operator==(const ConflictShowRequest&) const = default;
@@ -143,7 +139,7 @@ struct ConflictDropRequest {
   bool operator==(const ConflictDropRequest&) const = default;
 };
 
-// How many nodes must have the version, the asked one counted.
+// How many nodes must have a version, including the node that is asked.
 struct WaitFor {
   enum class What : std::uint8_t { all, majority, count };
   What what = What::all;    // all: every member that is linked and ready; majority: of all members
@@ -151,13 +147,14 @@ struct WaitFor {
   bool operator==(const WaitFor&) const = default;
 };
 struct WaitReply {
-  bool done = false;  // false: the time is over, or it cannot succeed any more
+  bool done = false;  // false after a timeout, or if the wait can no longer succeed
   std::vector<std::string> have, lacking, absent;  // names; absent: down, cut off or catching up
   bool operator==(const WaitReply&) const = default;
 };
-struct WaitRequest {  // Error::not_found: no such path on this node
+// Waits until other nodes have a path. Fails with Error::not_found if this node does not have it.
+struct WaitRequest {
   using Reply = WaitReply;
-  std::string folder;  // name; may be empty where there is one, or with an absolute path
+  std::string folder;  // name; optional with a single folder or an absolute path
   std::string path;    // absolute, or relative to the folder
   WaitFor nodes;
   bool durable = false;
@@ -165,40 +162,42 @@ struct WaitRequest {  // Error::not_found: no such path on this node
   bool operator==(const WaitRequest&) const = default;
 };
 
-// What was changed on this node in a folder that only receives is given up.
+// The reply to RevertRequest.
 struct RevertReply {
-  std::uint64_t paths = 0;  // so many were changed
+  std::uint64_t paths = 0;  // how many paths were reverted
   bool operator==(const RevertReply&) const = default;
 };
-struct RevertRequest {  // Error::not_found: nothing was changed there
+// Discards local changes in a receive-only folder. Fails with Error::not_found if there are none.
+struct RevertRequest {
   using Reply = RevertReply;
-  std::string folder;  // name; may be empty where there is one
-  std::string
-      path;  // absolute, or relative to the folder: it and all below; empty: the whole folder
+  std::string folder;  // name; optional with a single folder
+  std::string path;    // a subtree, absolute or relative to the folder; empty for all
   bool operator==(const RevertRequest&) const = default;
 };
 
-// Takes the node out of service: no reader is sent to it once another member has all that it has.
+// The reply to DrainRequest and LeaveRequest.
 struct DrainReply {
-  bool done = false;  // false: the time is over; the node goes on with it
+  bool done = false;  // false after a timeout; the node keeps draining
   NodeState state = NodeState::draining;
   std::vector<std::string> have, lacking, absent;  // names of the other members; absent: not linked
   bool operator==(const DrainReply&) const = default;
 };
-struct DrainRequest {  // Error::refused: there is no other member
+// Takes the node out of service, once another member has all its files. Fails with Error::refused
+// if there is no other member.
+struct DrainRequest {
   using Reply = DrainReply;
   std::uint64_t timeout_ms = 60'000;  // at most limits::wait_timeout_ms
   bool operator==(const DrainRequest&) const = default;
 };
-// Takes the node out of service as DrainRequest does, then out of the cluster, for good.
-// DrainReply::state is `stopped` once it has left.
-struct LeaveRequest {  // Error::refused: there is no other member
+// Drains the node, then leaves the cluster permanently. The reply's state is then `stopped`.
+// Fails with Error::refused if there is no other member.
+struct LeaveRequest {
   using Reply = DrainReply;
   std::uint64_t timeout_ms = 60'000;  // at most limits::wait_timeout_ms
   bool operator==(const LeaveRequest&) const = default;
 };
 
-// Takes another node out of the cluster, for good, wherever it is.
+// The reply to EvictRequest.
 struct EvictReply {
   std::string name;
   NodeId id;
@@ -211,34 +210,35 @@ struct EvictReply {
   std::vector<Admitted> admitted{};
   bool operator==(const EvictReply&) const = default;
 };
-struct EvictRequest {  // Error::not_found: no such member; refused: it is this node, or gone
-                       // already
+// Removes another member permanently, even one that is down. Fails with Error::not_found for an
+// unknown member, and with Error::refused for this node or a former member.
+struct EvictRequest {
   using Reply = EvictReply;
   std::string node;  // its name, or an unambiguous start of its id, of at least 4 digits
   bool operator==(const EvictRequest&) const = default;
 };
-// Reads every file and every kept version again, and compares them with the index. Asked until it
-// is done; meanwhile replies tell how far it is.
+// The progress or the result of a VerifyRequest.
 struct VerifyReply {
   std::uint64_t run = 0;
   bool done = false;
   bool repair = false;
   std::uint64_t files = 0, bytes = 0;  // read and compared
-  std::uint64_t kept = 0;              // losers of conflicts, the same
-  std::uint64_t changed = 0;  // passed over: being changed, or changed since the node looked last
-  std::uint64_t pending = 0;  // paths on their way to this node's disk
+  std::uint64_t kept = 0;              // losers of conflicts, read and compared
+  std::uint64_t changed = 0;           // files skipped because they have just changed
+  std::uint64_t pending = 0;           // paths on their way to this node's disk
   std::uint64_t damaged_count = 0, unreadable_count = 0, repaired = 0;
   std::vector<std::string> damaged, unreadable;  // at most limits::status_held paths
-  std::vector<std::string> agree, differ,
-      absent;  // members: with the same versions, with others, not linked
+  // The members that have the same versions, that have other versions, and that are not linked.
+  std::vector<std::string> agree, differ, absent;
   bool operator==(const VerifyReply&) const = default;
 };
-struct VerifyRequest {  // Error::busy: one is under way that does not do the same
+// Reads all files and kept versions, and compares them with the index. Repeat the request until the
+// reply says `done`. Fails with Error::busy during a run with other options.
+struct VerifyRequest {
   using Reply = VerifyReply;
   bool repair = false;
-  std::uint64_t run = 0;  // of an earlier reply; 0: begins
-  std::uint64_t timeout_ms =
-      10'000;  // at most limits::wait_timeout_ms: then the reply tells how far it is
+  std::uint64_t run = 0;              // from an earlier reply; 0 starts a run
+  std::uint64_t timeout_ms = 10'000;  // until a progress reply; at most limits::wait_timeout_ms
   bool operator==(const VerifyRequest&) const = default;
 };
 struct ResumeRequest {
@@ -246,43 +246,42 @@ struct ResumeRequest {
   bool operator==(const ResumeRequest&) const = default;
 };
 
-// A folder of the cluster, on this node. Its name is the same everywhere; where it is, is each
-// node's own affair.
+// A folder on this node. Its name is the same on all members, but each chooses its own path.
 struct FolderReply {
   std::string name;
-  std::string path;      // here
-  bool founded = false;  // the cluster had none of this name before
+  std::string path;      // on this node
+  bool founded = false;  // the folder is new to the cluster
   std::string note{};    // one line about a repair, or a warning; usually empty
   bool operator==(const FolderReply&) const = default;
 };
-// Takes part in the cluster's folder of this name, or founds it.
-struct FolderAddRequest {  // Error::refused: the path or the name is not usable, or in use
+// Starts to sync the cluster's folder of this name, and creates it if it is new.
+// Fails with Error::refused if the path or the name is unusable or taken.
+struct FolderAddRequest {
   using Reply = FolderReply;
   std::string path;        // absolute
   std::string name;        // empty: the last part of `path`
-  std::string mode;        // a word of config.toml; empty: send-receive
-  std::string durability;  // the same; empty: group
+  std::string mode;        // as in config.toml; empty for send-receive
+  std::string durability;  // as in config.toml; empty for group
   bool operator==(const FolderAddRequest&) const = default;
 };
-// This node takes no part any more; the files stay where they are.
-struct FolderRemoveRequest {  // Error::not_found; refused: it is the one that the node was made
-                              // with
+// Stops syncing a folder on this node. The files stay on the disk.
+// Fails with Error::not_found, or with Error::refused for the node's first folder.
+struct FolderRemoveRequest {
   using Reply = FolderReply;
   std::string name;
   bool operator==(const FolderRemoveRequest&) const = default;
 };
-// Nothing of it is looked at, taken over or served, across restarts, until it is resumed.
+// Suspends scanning, applying and serving a folder. The pause survives restarts.
 struct FolderPauseRequest {
   using Reply = FolderReply;
   std::string name;
   bool operator==(const FolderPauseRequest&) const = default;
 };
-// The end of a pause; a folder that has stopped itself is tried again at once.
+// Ends a pause, or retries a folder that has stopped by itself.
 struct FolderResumeRequest {
   using Reply = FolderReply;
   std::string name;
-  bool accept_deletions =
-      false;  // what its next scan misses was deleted on purpose, however much it is
+  bool accept_deletions = false;  // lift the mass-delete guard for the next scan
   bool operator==(const FolderResumeRequest&) const = default;
 };
 
@@ -296,20 +295,19 @@ using ControlReply = std::variant<Done, StatusReply, ReadyReply, MembersReply, I
                                   ConflictsReply, ConflictShowReply, RestoreReply, WaitReply,
                                   RevertReply, DrainReply, EvictReply, VerifyReply, FolderReply>;
 
-// Lines without their newline. Decoding fails with Error::invalid (malformed, missing or too long)
-// or, for a reply, with the error that the node sent. encode_reply turns a reply above
-// limits::control_reply_bytes into Error::full.
+// Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
+// error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.
 std::string encode_request(const ControlRequest& request);
 Result<ControlRequest> decode_request(std::string_view line);
 std::string encode_reply(const Result<ControlReply>& reply);
-template <class Reply>  // one of ControlReply's
+template <class Reply>  // an alternative of ControlReply
 Result<Reply> decode_reply(std::string_view line);
 
-// What `--json` prints and HTTP answers: the reply's fields; of ConflictsReply the bare array.
-// indent < 0: one line.
+// Returns the JSON for `--json` and HTTP. A ConflictsReply becomes a bare array. A negative
+// `indent` gives one line.
 std::string json_text(const ControlReply& reply, int indent = -1);
 
-// What `init` and `join` print with --json.
+// The JSON output of `init` and `join`.
 struct SetupReport {
   std::string node;
   NodeId id;
@@ -317,14 +315,13 @@ struct SetupReport {
   std::string home, folder, listen, http;
 };
 std::string json_text(const SetupReport& report);
-// What `syncline folder list --json` prints: the array of a status's folders, those elsewhere
-// behind them.
+// Returns the JSON array for `folder list`: this node's folders, then the cluster's other folders.
 std::string folders_json(const StatusReply& status);
 
-// The body of POST /v1/wait: WaitRequest's fields, all but "path" optional.
+// Parses the body of POST /v1/wait. Only "path" is required. Fails with Error::invalid.
 Result<WaitRequest> parse_wait(std::string_view json);
 
-// "all", "majority" or a number, as on the command line.
+// Parses "all", "majority" or a number. Fails with Error::invalid.
 Result<WaitFor> parse_wait_for(std::string_view text);
 
 std::string_view code_name(Error::Code code);
@@ -332,8 +329,7 @@ std::string_view kind_name(Kind kind);
 std::string_view state_name(FolderState state);
 std::string_view state_name(NodeState state);
 
-// 12 hex digits of BLAKE2b-128 over folder (u32), the loser's dot and path: the same on every node,
-// for ever.
+// Returns 12 hex digits of a hash of the loser's folder, dot and path. All nodes get the same id.
 std::string conflict_id(const Record& loser);
 
 }  // namespace syncline

@@ -5,7 +5,7 @@
 #include "protocol/control/json.h"
 #include "protocol/limits.h"
 
-// Private to protocol/control*.cpp: the fields of every request and reply, by their names in JSON.
+// The JSON names of the fields of every request and reply. Private to protocol/control/.
 namespace syncline {
 
 using Words = std::string_view;

@@ -12,9 +12,8 @@
 #include "protocol/error.h"
 #include "protocol/ids.h"
 
-// Private to protocol/control*.cpp: writing and reading structs as JSON objects. A struct is
-// described once, by `template <class Io, class T> void fields(Io& io, T& v)` naming its members,
-// so that both directions cannot drift apart.
+// Writes and reads structs as JSON objects. One `fields(io, value)` function per struct serves both
+// directions, so they cannot drift apart. Private to protocol/control/.
 namespace syncline::json {
 
 using Json = nlohmann::ordered_json;  // fields keep their order: people read this
@@ -31,7 +30,7 @@ template <class T>
 concept Described = requires(Out& io, const T& v) {
   fields(io, v);
 };
-// For those descriptions: T is S, const (written) or not (read).
+// Matches S when a struct is read, and const S when it is written.
 template <class T, class S>
 concept Is = std::same_as<std::remove_const_t<T>, S>;
 
@@ -89,16 +88,15 @@ class Out {
   Json& object_;
 };
 
-// Reads the fields that are there into the struct; the first that has the wrong type or is too long
-// makes it fail. What is absent keeps its value: which fields a request cannot do without, its
-// decoder says.
+// Reads a JSON object into a struct. Fails at the first field that is too long or of the wrong
+// type. Absent fields keep their values; the caller checks for required ones.
 class In {
  public:
   explicit In(const Json& object) : object_(object) {
-    if (!object.is_object()) fail("an object is wanted");
+    if (!object.is_object()) fail("expected an object");
   }
-  // `limit`: bytes of a string, items of a list, greatest value of an integer (0: no bound but its
-  // type's).
+  // Reads one field. `limit` bounds a string's bytes, a list's items or an integer's value. 0
+  // selects the default.
   template <class T>
   void operator()(const char* name, T& v, std::size_t limit = 0) {
     if (!error_.empty()) return;
@@ -117,7 +115,7 @@ class In {
   }
 
  private:
-  static constexpr std::size_t kText = 4096;  // bound of strings that name none
+  static constexpr std::size_t kText = 4096;  // the default limit of a string
 
   void wrong(const char* name, const char* wanted) {
     fail(fmt::format("\"{}\" must be {}", name, wanted));

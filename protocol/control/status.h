@@ -6,25 +6,24 @@
 #include "protocol/control/text.h"
 #include "protocol/ids.h"
 
-// What a node tells about itself: `syncline status`, GET /v1/status, GET /metrics. Plain data.
+// The data behind `syncline status`, GET /v1/status and GET /metrics.
 namespace syncline {
 
 struct PeerStatus {
   std::string name;
   NodeId id;
-  std::string address;  // where it is reached now, or is dialled
+  std::string address;  // of the current link, or the one being dialled
   bool linked = false;
-  bool ready = false;  // it says that it has caught up
-  std::uint64_t behind =
-      0;  // log entries that this node has and the peer, as far as we know, lacks
+  bool ready = false;        // by the peer's own account
+  std::uint64_t behind = 0;  // our log entries that the peer has not confirmed
   std::uint32_t rtt_us = 0;
   std::uint64_t sent_bytes = 0;  // UDP payloads, since this node started
   std::uint64_t received_bytes = 0;
-  std::uint64_t since_seconds = 0;  // linked, or not linked, for so long
+  std::uint64_t since_seconds = 0;  // since the link came up or went down
   bool operator==(const PeerStatus&) const = default;
 };
 
-// Whether readers may be sent to a node: the first two say yes.
+// The state of a node. It serves readers only while `ready` or `draining`.
 enum class NodeState : std::uint8_t {
   ready,
   draining,
@@ -36,14 +35,13 @@ enum class NodeState : std::uint8_t {
   paused
 };
 
-// paused: by `syncline folder pause`; elsewhere: the cluster has it, this node does not.
+// The state of a folder. `elsewhere` means that only other members sync it.
 enum class FolderState : std::uint8_t { ok, scanning, catching_up, stopped, paused, elsewhere };
 
-// A path that is not as the cluster has it, and is not to be.
+// A path that differs from the cluster's version because of the folder's mode.
 struct HeldStatus {
   std::string path;
-  bool here =
-      false;  // changed on this node and not published; else changed elsewhere and not taken over
+  bool here = false;  // true: an unpublished local change; false: an unapplied remote one
   bool operator==(const HeldStatus&) const = default;
 };
 
@@ -51,19 +49,17 @@ struct FolderStatus {
   std::string name;
   std::string path;
   FolderState state = FolderState::ok;
-  std::string reason;       // of any state but ok
+  std::string reason;       // empty if the state is ok
   std::uint64_t files = 0;  // live, as the index has them
   std::uint64_t bytes = 0;
   std::uint64_t directories = 0;
-  std::uint64_t pending = 0;    // versions known but not yet visible here
-  std::uint64_t conflicts = 0;  // open
-  std::uint64_t behind_seconds =
-      0;                    // how long the oldest pending one has been, large files left out
-  std::string mode{};       // send-receive, receive-only, send-only
-  std::uint64_t rules = 0;  // of .synclineignore
-  std::uint64_t unpublished = 0,
-                unapplied = 0;     // paths changed here, elsewhere, that the mode keeps back
-  std::vector<HeldStatus> held{};  // of these, at most limits::status_held
+  std::uint64_t pending = 0;         // versions known but not yet visible here
+  std::uint64_t conflicts = 0;       // open
+  std::uint64_t behind_seconds = 0;  // age of the oldest pending version, except large files
+  std::string mode{};                // send-receive, receive-only, send-only
+  std::uint64_t rules = 0;           // of .synclineignore
+  std::uint64_t unpublished = 0, unapplied = 0;  // local and remote changes held by the mode
+  std::vector<HeldStatus> held{};                // the first limits::status_held of those changes
   bool operator==(const FolderStatus&) const = default;
 };
 
@@ -73,11 +69,11 @@ struct TransferStatus {
   std::uint64_t size = 0;
   std::uint64_t done = 0;
   std::uint64_t rate_bytes_s = 0;
-  std::string peer;  // name of the one it comes from
+  std::string peer;  // the sender's name
   bool operator==(const TransferStatus&) const = default;
 };
 
-// Something an administrator should look at. Sync goes on around it.
+// A problem for an administrator to look at. Other paths keep syncing.
 struct ProblemStatus {
   std::string folder;   // empty: the node itself
   std::string path;     // empty: the folder itself
@@ -104,17 +100,16 @@ struct StatusReply {
   std::string version;  // of the program
   bool ready = false;
   NodeState state = NodeState::starting;
-  std::string reason;  // of any state but ready
+  std::string reason;  // empty if the state is ready
   bool healthy = true;
-  std::string unhealthy;  // why not
-  std::string listen;     // really bound
-  std::string http;       // really bound
+  std::string unhealthy;  // why the node is not healthy
+  std::string listen;     // the bound UDP address
+  std::string http;       // the bound TCP address
   WallTime now;           // this node's clock
   std::uint64_t uptime_seconds = 0;
   std::vector<PeerStatus> peers;
   std::vector<FolderStatus> folders;
-  std::vector<std::string>
-      elsewhere;  // names of the cluster's folders that this node does not have
+  std::vector<std::string> elsewhere;     // names of the folders that only other members sync
   std::vector<TransferStatus> transfers;  // at most limits::status_transfers
   std::vector<ProblemStatus> problems;    // at most limits::status_problems
   StatusTotals totals;

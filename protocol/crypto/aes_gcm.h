@@ -7,23 +7,22 @@
 
 namespace syncline {
 
-// AES-256-GCM (NIST SP 800-38D) with a key that is expanded once. Done by intel-ipsec-mb where the
-// build has found it, in a seventh of the time that libsodium takes for a datagram, else by
-// libsodium. Safe to share between threads. The key wipes itself.
+// AES-256-GCM (NIST SP 800-38D) with a key that is expanded once, and wiped on destruction. Uses
+// intel-ipsec-mb if the build finds it, which is seven times as fast as libsodium. Thread-safe.
 class AesGcm {
  public:
   using Nonce = std::span<const std::uint8_t, 12>;
   using Tag = std::span<std::uint8_t, 16>;
-  static bool
-  is_available();  // only where the CPU has AES: no other way takes the same time for every key
+  // True if the CPU has AES instructions. Without them, timing could leak the key.
+  static bool is_available();
 
   explicit AesGcm(const Key32& key);  // is_available() must hold
   ~AesGcm();
 
-  // In place. `head` is authenticated with it.
+  // Encrypts `text` in place. The tag also authenticates `head`.
   void seal(std::span<std::uint8_t> text, Tag tag, std::span<const std::uint8_t> head,
             Nonce nonce) const;
-  // Into `out`, of sealed.size() bytes. false: forged, and `out` is zeros.
+  // Decrypts sealed.size() bytes into `out`. Returns false and zeroes `out` if the tag is wrong.
   bool open(std::span<const std::uint8_t> sealed, std::span<const std::uint8_t, 16> tag,
             std::span<const std::uint8_t> head, Nonce nonce, std::span<std::uint8_t> out) const;
 

@@ -72,7 +72,7 @@ std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version
     case HandshakeRefusal::token:
       return "the token is unknown there, expired, used or mistyped";
     case HandshakeRefusal::stale:
-      return "this node's clock is behind what the other side has seen of it";
+      return "this node's clock is behind the time of its earlier handshakes; check the clock";
     case HandshakeRefusal::second:
       return "a second node with this node's keys is linked there: the copy must be stopped, and "
              "join with a new home";
@@ -175,7 +175,7 @@ HandshakeResponder::HandshakeResponder(HandshakeKind kind, BytesView init, noise
     : kind_(kind), init_(init), state_(std::move(state)) {}
 
 std::variant<HandshakeResponder, HandshakeRefusal> HandshakeResponder::open(const Options& options,
-                                                                   BytesView init) {
+                                                                            BytesView init) {
   if (byte_at(init, wire::version_at) != kLinkVersion) return HandshakeRefusal::version;
   const HandshakeKind kind =
       byte_at(init, wire::type_at) == static_cast<std::uint8_t>(DatagramType::join_init)

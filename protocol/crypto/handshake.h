@@ -7,16 +7,15 @@
 #include "protocol/crypto/secure_channel.h"
 #include "protocol/error.h"
 
-// How two nodes agree on the keys of a link: Noise IKpsk2 between members, IKpsk1 for a newcomer
-// with a token (LINKS.md, "Handshake"). Bytes in, outcome out; time, randomness and every decision
-// (is this a member? is the token good?) come from the caller. sodium_init() must have succeeded.
+// Key agreement for a link: Noise IKpsk2 between members, IKpsk1 with a token (LINKS.md,
+// "Handshake"). Does no IO. The caller supplies time and randomness, and decides whom to accept.
+// sodium_init() must have succeeded.
 namespace syncline {
 
 enum class HandshakeKind : std::uint8_t { member, join };
 using TokenId = std::array<std::uint8_t, wire::token_id_bytes>;
 
-// Why a responder sends an init away. Only whoever knows the responder's public key gets one
-// (mac1).
+// Why a responder refuses an init. Only callers who know its public key get a refusal.
 enum class HandshakeRefusal : std::uint8_t {
   version = 1,      // speaks another version
   cannot_read = 2,  // made for another cluster
@@ -25,48 +24,45 @@ enum class HandshakeRefusal : std::uint8_t {
   stale = 5,        // not newer than an init already seen
   second = 6,       // somebody else with the caller's key is linked already
 };
-// The 24 bytes that say so, in answer to `init` (wire::init_bytes long or, of another version, at
-// least that long).
+// Returns the 24-byte refusal datagram. `init` must have at least wire::init_bytes.
 Bytes refusal_reply(BytesView init, HandshakeRefusal why);
 
-// Keys of a new channel, and whether the responder took the init as a new link (fresh) or as new
-// keys of the session named in it. `session` names the link that began with this handshake, should
-// it be fresh: equal on both sides, never 0.
+// The result of a handshake. `fresh` is true for a new link, and false for new keys of an existing
+// one. `session` identifies a new link; it is equal on both sides and never 0.
 struct HandshakeDone {
   ChannelSecrets secrets;
   std::uint64_t session = 0;
   bool fresh = true;
 };
 
-// The caller's side of one handshake; one init, never sent twice (another try is another object).
+// The initiator's side of one handshake. Send its init once, and use a new object for a retry.
 class HandshakeInitiator {
  public:
   struct Options {
     HandshakeKind kind = HandshakeKind::member;
     noise::DhKeys own;
     Key32 responder;
-    ClusterId cluster;        // member only
-    Key32 psk;                // the cluster's, or the token's secret
-    TokenId token_id{};       // join only
-    std::uint32_t index = 0;  // the answer will carry it; random, unused
-    std::uint64_t timestamp =
-        0;  // nanoseconds since the epoch, above that of any earlier init to this responder
-    std::uint64_t session = 0;  // the link to get new keys for; 0: a new link
-    std::uint8_t ciphers = 0;   // bits of Cipher
-    noise::DhKeys ephemeral;    // random, used once
+    ClusterId cluster;            // member only
+    Key32 psk;                    // the cluster's, or the token's secret
+    TokenId token_id{};           // join only
+    std::uint32_t index = 0;      // the answer will carry it; random, unused
+    std::uint64_t timestamp = 0;  // nanoseconds since 1970; must rise with each init to a peer
+    std::uint64_t session = 0;    // the link to get new keys for; 0: a new link
+    std::uint8_t ciphers = 0;     // bits of Cipher
+    noise::DhKeys ephemeral;      // random, used once
   };
-  // Error: the responder's key is not a usable one.
+  // Builds the init. Fails if the responder's key is not a usable X25519 key.
   static Result<HandshakeInitiator> start(const Options& options, const std::optional<Mac>& cookie);
 
   const Bytes& message() const { return init_; }
 
-  struct Ignored {};  // not for us, or forged: the true answer may still come
+  struct Ignored {};  // not for us, or forged; keep waiting
   struct Refused {
     std::string reason;
-  };  // one line; a hint that the path to the peer can forge: go on waiting as well
-  using Outcome =
-      std::variant<Ignored, HandshakeDone, Refused, Mac>;  // Mac: the cookie for the next try
-  // Any datagram whose receiver index is ours and that is no data.
+  };  // only a hint, because it can be forged; keep waiting
+  // A Mac is the cookie for the next attempt.
+  using Outcome = std::variant<Ignored, HandshakeDone, Refused, Mac>;
+  // Handles a response, cookie or refusal that carries our index.
   Outcome receive(BytesView datagram);
 
  private:
@@ -87,15 +83,15 @@ class HandshakeResponder {
     noise::DhKeys own;
     ClusterId cluster;
   };
-  // `init` has passed Mac1Check. Two X25519 operations, some 100 us: rate-limit before.
-  static std::variant<HandshakeResponder, HandshakeRefusal> open(const Options& options, BytesView init);
+  // Opens an init that has passed Mac1Check. Costs about 0.1 ms, so limit the rate first.
+  static std::variant<HandshakeResponder, HandshakeRefusal> open(const Options& options,
+                                                                 BytesView init);
 
   HandshakeKind kind() const { return kind_; }
   const Key32& caller() const { return caller_; }  // authentic once read_payload() has succeeded
   const TokenId& token_id() const { return token_id_; }
 
-  // `psk`: the cluster's, or the secret of the token. False: the init is not authentic, or the
-  // token's secret differs.
+  // Authenticates the init with the cluster's key or the token's secret. False if that fails.
   bool read_payload(const Key32& psk);
   std::uint64_t timestamp() const { return timestamp_; }
   std::uint64_t session() const { return session_; }
@@ -104,8 +100,8 @@ class HandshakeResponder {
     Bytes response;
     HandshakeDone done;
   };
-  // `fresh`: not taken as new keys for session(). nullopt: no cipher in common, or keys that are
-  // not usable points.
+  // Builds the response. `fresh` starts a new link instead of rekeying session(). Returns nullopt
+  // if there is no common cipher or a key is unusable.
   std::optional<Accepted> accept(std::uint32_t own_index, std::uint8_t own_ciphers, bool fresh,
                                  const noise::DhKeys& ephemeral);
 
@@ -121,8 +117,7 @@ class HandshakeResponder {
   std::uint8_t ciphers_ = 0;
 };
 
-// The index a response, cookie, refusal or data datagram is addressed to; nullopt: it is none of
-// these.
+// Returns the receiver's index in a response, cookie, refusal or data datagram; else nullopt.
 std::optional<std::uint32_t> receiver_index(BytesView datagram);
 
 }  // namespace syncline

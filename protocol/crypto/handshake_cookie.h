@@ -5,9 +5,9 @@
 
 #include "protocol/crypto/handshake_wire.h"
 
-// The cheap checks in front of the handshake, as in WireGuard (Donenfeld, NDSS 2017,
-// section 5.4.7): mac1 proves that the caller knows whom he calls, mac2 that he can receive at the
-// address he calls from. Pure; times are monotonic milliseconds.
+// Cheap checks before the handshake, as in WireGuard (Donenfeld, NDSS 2017, section 5.4.7). mac1
+// proves that the caller knows our public key. mac2 proves that it receives at its source address.
+// Times are monotonic milliseconds.
 namespace syncline {
 
 // Fills a buffer with unpredictable bytes.
@@ -18,7 +18,7 @@ using Mac = FixedBytes<wire::mac_bytes, struct MacTag>;
 // Appends mac1 and mac2 (zero without a cookie) to an init addressed to `responder`.
 void append_macs(Bytes& init, const Key32& responder, const std::optional<Mac>& cookie);
 
-// Whether an init of the right length was made by somebody who knows our public key.
+// Checks the mac1 of an init. The caller must have checked the length.
 class Mac1Check {
  public:
   explicit Mac1Check(const Key32& own_public_key);
@@ -28,8 +28,8 @@ class Mac1Check {
   Key32 key_;
 };
 
-// The responder's side of cookies: makes and checks them without keeping anything about the caller.
-// The secret behind them changes every two minutes; the one before still counts.
+// Issues and checks cookies without any state per caller. The secret changes every two minutes, and
+// the previous secret stays valid. Not thread-safe.
 class CookieJar {
  public:
   CookieJar(const Key32& own_public_key, FillRandom random);
@@ -47,8 +47,7 @@ class CookieJar {
   std::uint64_t born_ms_ = 0;
 };
 
-// The caller's side: the cookie inside a reply to the init that carried `mac1`. nullopt: forged, or
-// not for that init.
+// Returns the cookie in a reply to the init with `mac1`, or nullopt if the reply is not authentic.
 std::optional<Mac> open_cookie(BytesView reply, const Key32& responder, BytesView mac1);
 
 }  // namespace syncline

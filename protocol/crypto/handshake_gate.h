@@ -7,8 +7,8 @@
 
 namespace syncline {
 
-// A budget that refills: `take` succeeds `burst` times at once and `per_second` times a second in
-// the long run.
+// A rate limiter. take() succeeds `burst` times at once, and `per_second` times a second after
+// that.
 class TokenBucket {
  public:
   TokenBucket(std::uint32_t per_second, std::uint32_t burst)
@@ -23,16 +23,15 @@ class TokenBucket {
   bool used_ = false;
 };
 
-// Decides what an init that passed mac1 may cost us. Few of them are answered at once; above that
-// rate the caller must first show by a cookie that it owns its address, and then each source has a
-// rate of its own. Bounds the work (some 160 us a handshake: a sixth of a core at most, whatever
-// comes in) and the memory (limits::handshake_sources).
+// Limits the rate of handshakes. Above a low rate a caller needs a cookie, and each source gets its
+// own limit. A flood then costs at most a sixth of a core, and limits::handshake_sources entries.
+// Not thread-safe.
 class HandshakeGate {
  public:
   enum class Verdict : std::uint8_t { answer, ask_cookie, drop };
 
-  // `source`: what one attacker has only one of, at most 16 bytes: an IPv4 address or an IPv6 /64.
-  // Monotonic milliseconds.
+  // Decides about an init that has passed mac1. `source` is an IPv4 address or an IPv6 /64 prefix.
+  // `now_ms` is monotonic.
   Verdict admit(bool has_cookie, BytesView source, std::uint64_t now_ms);
 
  private:

@@ -25,12 +25,11 @@ enum class PskAfter : std::uint8_t { first = 1, second = 2 };
 
 inline constexpr std::size_t kHashBytes = 64;
 inline constexpr std::size_t kTagBytes = 16;
-inline constexpr std::size_t kStaticEnd =
-    32 + 32 + kTagBytes;  // message 1: e, then the sealed static key, then the payload
+// Message 1: e, then the sealed static key, then the payload.
+inline constexpr std::size_t kStaticEnd = 32 + 32 + kTagBytes;
 using Hash512 = FixedBytes<kHashBytes, struct NoiseHashTag>;
 
-// What both sides hold when the handshake is done. `transcript` is the handshake hash: equal on
-// both sides, public.
+// The keys from a finished handshake. `transcript` is the public handshake hash.
 struct SplitKeys {
   ~SplitKeys();
   Key32 first;   // initiator to responder
@@ -50,8 +49,8 @@ class SymmetricState {
   void mix_key(BytesView input);
   void mix_key_and_hash(BytesView input);
   Bytes seal(BytesView plain);
-  std::optional<Bytes> open(
-      BytesView sealed);  // nullopt: not authentic; the state is then unchanged
+  // Decrypts. Returns nullopt and keeps the state if the input is not authentic.
+  std::optional<Bytes> open(BytesView sealed);
   SplitKeys split() const;
 
  private:
@@ -68,10 +67,10 @@ class Initiator {
   Initiator(PskAfter after, BytesView prologue, const DhKeys& own, const Key32& responder,
             const Key32& psk);
   ~Initiator();
-  // nullopt: the responder's key is not a usable point.
+  // Returns message 1, or nullopt if the responder's key is not a usable point.
   std::optional<Bytes> write_first(const DhKeys& ephemeral, BytesView payload);
-  // The payload of message 2. nullopt: forged, or the pre-shared keys differ; the true answer may
-  // still come.
+  // Returns the payload of message 2, or nullopt if it is forged or the pre-shared keys differ. May
+  // be called again after a failure.
   std::optional<Bytes> read_second(BytesView message);
   SplitKeys split() const { return state_.split(); }
 
@@ -82,19 +81,18 @@ class Initiator {
   SymmetricState state_;
 };
 
-// The side that answers. Message 1 is read in two steps, because who calls decides which pre-shared
-// key applies.
+// The side that answers. It reads message 1 in two steps, because the pre-shared key depends on the
+// initiator.
 class Responder {
  public:
   Responder(PskAfter after, BytesView prologue, const DhKeys& own);
   ~Responder();
-  // The initiator's static key. nullopt: forged, or made with another prologue or for another
-  // responder.
+  // Returns the initiator's static key, or nullopt if message 1 is forged or not meant for us.
   std::optional<Key32> read_static(BytesView message);
-  // The payload of the same message; `psk` counts here only with PskAfter::first. nullopt: forged
-  // or another key.
+  // Returns the payload of message 1, or nullopt if it is not authentic. A wrong `psk` is noticed
+  // here only with PskAfter::first.
   std::optional<Bytes> read_payload(BytesView message, const Key32& psk);
-  // nullopt: the initiator's keys are not usable points.
+  // Returns message 2, or nullopt if the initiator's keys are not usable points.
   std::optional<Bytes> write_second(const DhKeys& ephemeral, BytesView payload);
   SplitKeys split() const { return state_.split(); }
 

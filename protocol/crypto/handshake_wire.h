@@ -4,8 +4,7 @@
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
 
-// What the datagrams of a link look like from outside: the first byte and the places every parser
-// shares (LINKS.md).
+// The outer layout of a link's datagrams (LINKS.md).
 namespace syncline {
 
 enum class DatagramType : std::uint8_t {
@@ -17,19 +16,19 @@ enum class DatagramType : std::uint8_t {
   join_init = 6,  // newcomer calls its inviter
 };
 
-// Of everything a link carries, the messages above it included. Spoken by both ends or there is no
-// link.
+// The version of the handshake, datagrams and lanes. Both ends must use the same one, so raising it
+// prevents a rolling update. Messages have their own, negotiated version (protocol/negotiation.h).
 inline constexpr std::uint8_t kLinkVersion = 3;
 
-// Where the fields lie. Type, version, index and macs of an init stay there in every later version.
+// Offsets and sizes in bytes. An init's type, version, index and MACs never move in later versions.
 namespace wire {
 inline constexpr std::size_t type_at = 0, version_at = 1, code_at = 2, index_at = 4;
 inline constexpr std::size_t mac_bytes = 16;
 inline constexpr std::size_t token_id_bytes = 8;
-inline constexpr std::size_t init_header_bytes =
-    16;  // type, version, 2 zero, sender's index, token id
-inline constexpr std::size_t init_payload_bytes =
-    24;  // timestamp, session to continue, ciphers, 7 zero
+// Type, version, 2 zero, sender's index, token id.
+inline constexpr std::size_t init_header_bytes = 16;
+// Timestamp, session to continue, ciphers, 7 zero.
+inline constexpr std::size_t init_payload_bytes = 24;
 inline constexpr std::size_t init_mac1_at = init_header_bytes + 80 + init_payload_bytes + 16;
 inline constexpr std::size_t init_bytes = init_mac1_at + 2 * mac_bytes;
 inline constexpr std::size_t response_header_bytes = 8;   // type, version, 2 zero, receiver's index
@@ -40,7 +39,7 @@ inline constexpr std::size_t cookie_bytes = 8 + 24 + mac_bytes + 16;
 inline constexpr std::size_t refusal_bytes = 8 + mac_bytes;
 }  // namespace wire
 
-// Nothing that a stranger can make us send is longer than what he sent.
+// No reply is longer than the init, so a stranger cannot use a node to amplify traffic.
 static_assert(wire::response_bytes <= wire::init_bytes && wire::cookie_bytes <= wire::init_bytes &&
               wire::refusal_bytes <= wire::init_bytes);
 

@@ -9,30 +9,27 @@
 #include "protocol/crypto/handshake_wire.h"
 #include "protocol/ids.h"
 
-// Sealed datagrams between two ends that share keys: type, receiver's index, 64-bit counter,
-// ciphertext and tag (LINKS.md, "Data"). No IO, no clock (times are monotonic milliseconds of the
-// caller), one thread.
+// Encrypted, authenticated datagrams (LINKS.md, "Data"). Does no IO; the caller passes monotonic
+// milliseconds. Not thread-safe.
 namespace syncline {
 
 enum class Cipher : std::uint8_t { chacha20_poly1305 = 1, aes256_gcm = 2 };  // bits of an offer
-std::uint8_t available_ciphers();  // AES-GCM only where the CPU has it: libsodium has no other
+// Returns the bits of the usable ciphers. AES-GCM needs support from the CPU.
+std::uint8_t available_ciphers();
 
-// What a handshake yields. Wipes itself.
+// The keys from one handshake. Wiped on destruction.
 struct ChannelSecrets {
   ~ChannelSecrets();
   Key32 send, receive;
   Cipher cipher = Cipher::chacha20_poly1305;
-  std::uint32_t own_index = 0,
-                peer_index = 0;  // what the other end, and we, put into datagrams to be found by
+  std::uint32_t own_index = 0, peer_index = 0;  // receiver indices: incoming, outgoing
 };
 
 inline constexpr std::size_t kSealHeadBytes = 13;
 inline constexpr std::size_t kSealTagBytes = 16;
-inline constexpr std::size_t kSealBytes =
-    kSealHeadBytes + kSealTagBytes;  // what a datagram is longer than its content
+inline constexpr std::size_t kSealBytes = kSealHeadBytes + kSealTagBytes;  // overhead per datagram
 
-// The counters seen of late (RFC 6479). Counters may come in any order within a window of 8,128;
-// each counts once.
+// Detects replayed counters (RFC 6479). Accepts any order within a window of 8,128.
 class ReplayWindow {
  public:
   bool is_new(std::uint64_t counter) const;
@@ -40,8 +37,8 @@ class ReplayWindow {
   std::uint64_t end() const { return end_; }  // above the greatest counter marked
 
  private:
-  static constexpr std::size_t kWords =
-      128;  // 8,192 bits, one word of which is always in transition
+  // 8,192 bits, one word of which is always in transition.
+  static constexpr std::size_t kWords = 128;
   std::array<std::uint64_t, kWords> bits_{};
   std::uint64_t end_ = 0;
 };
@@ -74,24 +71,21 @@ class ChannelKeys {
   ReplayWindow window_;
 };
 
-// The keys of one link through its life: the current ones, the previous ones for what is still
-// under way, and as responder the next ones, which are not used for sending before the initiator
-// has shown that it has them. So new keys leave no gap.
+// Rotates the keys of one link without losing datagrams. The previous keys still open late
+// datagrams. A responder sends with new keys only after the initiator has used them.
 class SecureChannel {
  public:
   struct Limits {
     std::uint64_t rekey_after_ms = 120'000;            // the initiator asks for new keys
     std::uint64_t rekey_after_datagrams = 1ULL << 25;  // in either direction; some 46 GB
     std::uint64_t expire_after_ms = 240'000;  // without new keys by then, the channel is dead
-    std::uint64_t expire_after_datagrams = 1ULL
-                                           << 32;  // far below what AES-GCM allows for these sizes
-    std::uint64_t previous_for_ms = 10'000;        // how long old keys still open what comes late
+    std::uint64_t expire_after_datagrams = 1ULL << 32;  // far below the limit of AES-GCM
+    std::uint64_t previous_for_ms = 10'000;             // how long the previous keys stay valid
   };
   SecureChannel() = default;
   explicit SecureChannel(const Limits& limits) : limits_(limits) {}
 
-  // New keys. The initiator sends with them at once (and must send something: that confirms them),
-  // the responder from the first datagram that opens with them.
+  // Installs new keys. The initiator uses them at once, and must send something to confirm them.
   void install(const ChannelSecrets& secrets, bool initiator, std::uint64_t now_ms);
 
   bool can_send() const { return current_ != nullptr; }
@@ -99,8 +93,7 @@ class SecureChannel {
 
   struct Opened {
     std::size_t size = 0;
-    bool newest =
-        false;  // no later datagram has come: the peer's address is the one this came from
+    bool newest = false;     // the latest datagram so far, so its source is the peer's address
     bool confirmed = false;  // the first with new keys
   };
   std::optional<Opened> open(BytesView datagram, std::span<std::uint8_t> out, std::uint64_t now_ms);
@@ -108,8 +101,7 @@ class SecureChannel {
   bool wants_rekey(std::uint64_t now_ms) const;
   bool expired(std::uint64_t now_ms) const;
   void tick(std::uint64_t now_ms);  // forgets the previous keys when their time is over
-  // Every own index in use: what the owner's table of indices must hold. `changes` counts how often
-  // they changed.
+  // Returns our receiver indices that are in use. changes() rises whenever they change.
   std::vector<std::uint32_t> indices() const;
   std::uint64_t changes() const { return changes_; }
 

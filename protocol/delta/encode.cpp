@@ -151,7 +151,7 @@ struct DeltaEncoder::Lane {
     const std::size_t left =
         ZSTD_compressStream2(zstd.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_flush);
     if (left != 0 || out.pos > bytes + kPackedExcess)
-      return status = fail(Error::Code::invalid, "zstd packs to more than it says"), void();
+      return status = fail(Error::Code::invalid, "zstd exceeded its output bound"), void();
     head.varint(op_code(DeltaCode::literal_zstd, bytes)), head.varint(out.pos);
     piece.encoded.assign(head.data()).append(packed.data(), out.pos);
   }

@@ -9,11 +9,10 @@
 namespace syncline {
 
 inline constexpr BytesView kDeltaMagic{"SLD\x02", 4}, kReferringDeltaMagic{"SLD\x03", 4};
-// What a receiver keeps of the literals before, for the packed ones to refer to: so much at most,
-// and this much at least where there is as much.
+// The bounds of the zstd window for literals, as powers of two.
 inline constexpr int kDeltaWindowLogMax = 24, kDeltaWindowLogMin = 21;
-// By which a packed literal may be longer than its bytes: what comes before it in its frame decided
-// that it is packed at all.
+// By how many bytes a compressed literal may exceed its raw size. This happens because compression
+// is chosen for a whole frame.
 inline constexpr std::size_t kPackedExcess = 32;
 // The low two bits of the number that begins every operation (DELTA.md); the rest is its length in
 // target bytes.
@@ -49,13 +48,14 @@ class DeltaEncoder {
   const DeltaSink& sink_;
   const bool small_;  // its literals are one frame
   std::vector<std::unique_ptr<Lane>> lanes_;
-  std::vector<Piece> batch_;  // the first batched_ are in use; the others keep their buffers, which
-                              // the kernel would clear anew
+  // The first batched_ pieces are in use. The others keep their buffers, to avoid page faults.
+  std::vector<Piece> batch_;
   std::size_t batched_ = 0;
   std::size_t batch_literal_bytes_ = 0;
   DeltaHeader header_;
-  bool begun_ = false;  // the header is written: with the first batch, whose literals say whether
-                        // the reference is of use
+  // The header is written: with the first batch, whose literals say whether the reference is of
+  // use.
+  bool begun_ = false;
   std::uint64_t expected_ = 0;  // base offset at which the next copy is expected
   Bytes out_;
   DeltaStats stats_;

@@ -8,15 +8,14 @@
 
 namespace syncline {
 
-// Finds a block of full length by its sums. Blocks of equal content count once (the first of them);
-// where somebody has prepared many blocks whose weak sums collide, the later ones are left out:
-// that costs bytes on the wire, never time. Some 16 bytes a block. Immutable; the signature must
-// outlive it.
+// Finds a full-length block of the base by its sums, in about 16 bytes per block. Equal blocks
+// count once. Of many blocks with colliding weak sums the later ones are left out, so crafted input
+// costs bandwidth but no time. Immutable; the signature must outlive it.
 class BlockIndex {
  public:
   explicit BlockIndex(const Signature& base);
 
-  // False means that no block has this weak sum: to be asked before has(), which asks the table.
+  // Returns a filter that rules out most weak sums. Ask it before has(), which is slower.
   const WeakFilter& filter() const { return filter_; }
   bool has(std::uint32_t weak) const;
   std::optional<std::uint32_t> find(std::uint32_t weak, const Hash128& strong) const;

@@ -6,7 +6,7 @@
 
 namespace syncline {
 
-// Calls work(0) .. work(lanes - 1) by means of options.run, or here.
+// Calls work(0) to work(lanes - 1), through options.run or on this thread.
 template <class Work>
 void run_lanes(const DeltaOptions& options, std::size_t lanes, const Work& work) {
   if (!options.run || lanes <= 1) {

@@ -122,7 +122,7 @@ Status DeltaPatcher::start_operation(std::uint64_t code, std::uint64_t argument)
   const auto kind = static_cast<DeltaCode>(code & 3);
   if (kind == DeltaCode::end) {
     if (bytes_ != 0 || written_ != expected_.target_bytes)
-      return malformed("its end is not the target's");
+      return malformed("it ends before the target is complete");
     state_ = State::ended;
     return {};
   }

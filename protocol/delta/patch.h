@@ -12,14 +12,13 @@ namespace syncline {
 // Takes the target's bytes in order, in pieces of at most limits::range_bytes; its error ends the
 // patch.
 using PatchOutput = std::function<Status(BytesView piece)>;
-// Where the next piece of the base is to be read to, on its way to the output: one byte at least,
-// valid until that has it.
+// Returns a buffer of at least one byte for the next read from the base. The buffer must stay valid
+// until the output has received it.
 using PatchRoom = std::function<std::span<char>()>;
 
-// Turns a delta that arrives in pieces into the target, given the base. The delta is not trusted:
-// every length and offset is checked against `expected` before it is acted on, memory stays below 4
-// MiB, and no more than the announced number of bytes is ever put out. What was put out is the
-// target only once finish() has returned success. One thread.
+// Applies a delta piece by piece. The delta is untrusted: every length and offset is checked, and
+// the output never exceeds the announced size. The output is valid only after finish() has
+// succeeded. Not thread-safe.
 class DeltaPatcher {
  public:
   // `expected` is what the caller knows from the record; a delta with another header is Error
@@ -30,11 +29,10 @@ class DeltaPatcher {
                BytesView reference = {}, PatchRoom room = nullptr);
   ~DeltaPatcher();
 
-  // Errors: invalid (malformed), those of the base and of the output; busy where the base is
-  // shorter than announced. An error is final: every later call returns it again.
+  // Consumes the next piece. Fails with Error::invalid for a malformed delta, Error::busy for a
+  // base that is too short, or an error of the base or the output. Later calls repeat the error.
   Status update(BytesView piece);
-  // Error invalid also where the delta is cut short or the hash differs (the base was not what it
-  // was believed to be).
+  // Ends the delta. Fails with Error::invalid if it is incomplete or the result has the wrong hash.
   Status finish();
 
   std::uint64_t written() const { return written_; }
@@ -57,7 +55,7 @@ class DeltaPatcher {
   const BytesView reference_;
   std::optional<ContentHasher> hasher_;
   State state_ = State::header;
-  Bytes held_;               // the part of a header, an operation or a packed chunk that has come
+  Bytes held_;               // an incomplete header, operation or compressed chunk
   std::uint64_t bytes_ = 0;  // target bytes that the current literal still yields
   std::size_t packed_bytes_ = 0;
   std::uint64_t base_at_ = 0;  // base offset at which the next copy is expected

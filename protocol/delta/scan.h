@@ -9,8 +9,7 @@
 
 namespace syncline {
 
-// One piece of the new content, in its order: bytes of the base (from `offset` of the base), or
-// bytes that only the new content has (at `offset` of the new content).
+// One range of the target. `offset` refers to the base for a copy, and to the target for a literal.
 struct DeltaOp {
   enum class Kind : std::uint8_t { copy, literal };
   Kind kind = Kind::literal;
@@ -19,28 +18,26 @@ struct DeltaOp {
   bool operator==(const DeltaOp&) const = default;
 };
 
-// Appends, merging with the last one where the two are one run.
+// Appends `op`, or extends the last operation if the two are contiguous.
 void append(std::vector<DeltaOp>& ops, const DeltaOp& op);
 
-// Finds the blocks of a base in one segment of new content. While the content goes on as the base
-// does, it costs one strong hash a block; where it stops doing so (a gap) the weak sum rolls over
-// it, byte by byte, until some block of the base matches or the base's own course is met again. One
-// thread; several scanners may share all that they refer to.
+// Finds blocks of the base in one segment of the target. While the target follows the base, a block
+// costs one strong hash. In a gap, the weak sum rolls byte by byte until a block matches. Not
+// thread-safe, but scanners may share their arguments.
 class DeltaScanner {
  public:
-  // `own`: the target's signature, or null.
+  // `own` is the target's signature, or null. All arguments must outlive the scanner.
   DeltaScanner(const Signature& base, const HashKey& key, const BlockIndex& index,
                const DeltaSource& target, const Signature* own = nullptr);
 
-  // Covers [begin, end) of the target and, where a block begins before `end`, a little more (less
-  // than two blocks). `next` is the block expected at `begin`, base.blocks() or above for none.
+  // Returns operations that cover [begin, end) of the target, and less than two blocks beyond it.
+  // `next` is the block expected at `begin`, or base.blocks() for none. Fails if a read fails.
   Result<std::vector<DeltaOp>> scan(std::uint64_t begin, std::uint64_t end, std::uint64_t next);
 
-  // Where the last scan came to, and the block that it expected there: what a scan that goes on
-  // from it starts with.
+  // Return `begin` and `next` for a scan that continues the last one.
   std::uint64_t position() const { return at_; }
   std::uint64_t next() const { return next_; }
-  // Strong hashes of windows in a gap that were computed in vain.
+  // Returns how often a weak sum matched but the strong hash did not.
   std::uint64_t false_alarms() const { return false_alarms_; }
 
  private:

@@ -11,9 +11,8 @@
 
 namespace syncline {
 
-// What a node keeps of a file's last synced version, so that it can make a delta to the next one
-// without having the old bytes: two sums for each block, 20 bytes. Block i is the bytes [i *
-// block_bytes, i * block_bytes + block_length(i)).
+// Two checksums (20 bytes) for each block of a file. With the signature of the previous version a
+// node can make a delta without the old bytes. Block i starts at i * block_bytes.
 struct Signature {
   std::uint32_t block_bytes = limits::delta_block_bytes;  // a power of two within the limits
   std::uint64_t file_bytes = 0;
@@ -23,34 +22,30 @@ struct Signature {
   bool operator==(const Signature&) const = default;
 
   std::size_t blocks() const { return strong.size(); }
-  // Below block_bytes only for the last block of a file that is not a multiple of it.
+  // Returns block_bytes, or less for the last block.
   std::uint32_t block_length(std::size_t block) const;
 };
 
-// The smallest block size (not below limits::delta_block_bytes) with which a file of this size
-// stays within limits::signature_bytes: 4 KiB up to some 200 GiB.
+// Returns the smallest block size, from limits::delta_block_bytes on, that keeps the signature
+// within limits::signature_bytes. That is 4 KiB for files of up to about 200 GiB.
 std::uint32_t signature_block_bytes(std::uint64_t file_bytes);
-// The same for a file that begins so: half as much where it is not large and can be compressed, as
-// text can, which changes in many places. (Most of what users upload cannot, and is not changed.)
-// Two nodes need not agree on it.
+// As above, but halved for a smaller file whose beginning compresses well. Such a file is likely to
+// be text, which changes in many places. Nodes need not agree on the block size.
 std::uint32_t signature_block_bytes(std::uint64_t file_bytes, BytesView beginning);
 
-// Makes a signature of content that arrives in pieces, in order, together with the hash of the
-// whole: a drop-in for ContentHasher where a file is read anyway. One thread; must not outlive the
+// Computes a signature and the content hash piece by piece. Not thread-safe; must not outlive the
 // key.
 class SignatureBuilder {
  public:
   explicit SignatureBuilder(const HashKey& key,
                             std::uint32_t block_bytes = limits::delta_block_bytes);
 
-  // Before the first piece: the block size is to suit a file of this size, and what it begins with.
+  // Chooses the block size from the file's size and its first piece. Call it before update().
   void expect(std::uint64_t file_bytes) { expected_bytes_ = file_bytes; }
   void update(BytesView piece);
-  Hash128 file_hash() const {
-    return file_.digest();
-  }  // of everything so far, also where finish() refuses
-  // Ends the content; the builder is spent. Error full where the signature would exceed
-  // limits::signature_bytes.
+  // Returns the hash of the pieces so far, even if finish() fails.
+  Hash128 file_hash() const { return file_.digest(); }
+  // Returns the signature; call it once. Fails with Error::full beyond limits::signature_bytes.
   Result<Signature> finish();
 
  private:
@@ -65,10 +60,9 @@ class SignatureBuilder {
   std::optional<std::uint64_t> expected_bytes_;
 };
 
-// The form in which a signature is stored (DELTA.md, "Signature"); at most limits::signature_bytes.
+// Returns the stored form (DELTA.md, "Signature"), of at most limits::signature_bytes.
 Bytes encode_signature(const Signature& signature);
-// Error invalid for anything that encode_signature() cannot have written; allocates no more than
-// encoded.size().
+// Parses the stored form. Fails with Error::invalid. Allocates at most encoded.size() bytes.
 Result<Signature> decode_signature(BytesView encoded);
 
 }  // namespace syncline

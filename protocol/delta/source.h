@@ -9,14 +9,12 @@
 
 namespace syncline {
 
-// Reads up to into.size() bytes at `offset` and returns how many: fewer are allowed, 0 only at the
-// end. With more than one lane (DeltaOptions) it is called from several threads at once, as pread
-// allows.
+// Reads up to into.size() bytes at `offset`. Returns the count, which is 0 only at the end. Must be
+// thread-safe if DeltaOptions::lanes is above 1.
 using ReadAt = std::function<Result<std::size_t>(std::uint64_t offset, std::span<char> into)>;
 
-// Content that may be far larger than memory. Where `view` is set it is the whole content and
-// `read` is not used: a mapping is scanned without a copy. Content that changes meanwhile makes a
-// wrong delta, which the receiver's hash refuses.
+// The input of a delta: either a `view` of the whole content, or a `read` function. If the content
+// changes meanwhile, the receiver's hash check rejects the delta.
 struct DeltaSource {
   std::uint64_t bytes = 0;
   BytesView view;
@@ -26,7 +24,7 @@ struct DeltaSource {
   static DeltaSource from(std::uint64_t bytes, ReadAt read) { return {bytes, {}, std::move(read)}; }
 };
 
-// Fills `into` or fails; content that ends early is Error busy (somebody truncated it).
+// Fills `into`. Fails with Error::busy if the content has been truncated.
 Status read_exactly(const ReadAt& read, std::uint64_t offset, std::span<char> into);
 
 // A window that slides over a source, mostly forward, with a bounded buffer. One thread.
@@ -34,8 +32,8 @@ class SourceWindow {
  public:
   explicit SourceWindow(const DeltaSource& source) : source_(source) {}
 
-  // The bytes [offset, offset + bytes), which must lie inside the source; valid until the next
-  // call. nullptr once a read has failed, for good: error() says why.
+  // Returns a range inside the source, valid until the next call. After a failed read it always
+  // returns nullptr, and error() says why.
   const char* at(std::uint64_t offset, std::size_t bytes);
   const std::optional<Error>& error() const { return error_; }
 

@@ -108,10 +108,10 @@ TEST_F(HomeTest, two_homes_share_no_secret) {
 TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
   refused(options("home", "missing"), "missing: No such file");
   put((root_ / "file").string(), "x");
-  refused(options("home", "file"), "is no directory");
+  refused(options("home", "file"), "is not a directory");
   refused(options("uploads/home"), "must not be inside it: its secrets would be synced");
   refused(options("uploads"), "must not be inside it: its secrets would be synced");
-  refused(options("file/home"), "cannot be made");
+  refused(options("file/home"), "cannot be created");
   SetupOptions o = options();
   o.listen = "127.0.0.1";
   refused(o, "--listen: \"127.0.0.1\" is not HOST:PORT");
@@ -124,7 +124,7 @@ TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
   o.name = "web 1";
   refused(o, "\"web 1\" is no node name");
   fs::create_directory(root_ / "bad\xff");
-  refused(options("home", "bad\xff"), "cannot be synced by this name");
+  refused(options("home", "bad\xff"), "its name cannot be used");
   refused(options("a/b/home", "missing"), "missing");
   fs::create_directory(root_ / "foreign");
   put((root_ / "foreign/file").string(), "x");
@@ -210,7 +210,7 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   broken("identity", identity, "chmod 600", 0640);
   broken("cluster", cluster, "chmod 600", 0604);
   broken("identity", "", "a key is missing");
-  broken("identity", identity + "link zz\n", ":4: is no key");
+  broken("identity", identity + "link zz\n", ":4: is not a valid key");
   std::string flipped = identity;
   char& digit = flipped[flipped.find("signing ") + 8];
   digit = digit == '0' ? '1' : '0';
@@ -220,7 +220,7 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   broken("cluster", cluster + "folder 2 a/b\n", "is not understood");
   broken("config.toml", config + "\n[extra]\n", "unknown key");
   broken("members", "member 00\n", ":1: malformed member");
-  broken("members", "", "put together from two");
+  broken("members", "", "come from different nodes");
   broken("members", std::string(limits::home_file_bytes + 1, '#'), "longer than");
 
   ClusterSecrets other = *parse_cluster(cluster, "x");

@@ -178,7 +178,7 @@ TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
   auto old = *parse_token(token_);
   old.expires = {1000};
   refused(join_cluster(token_text(old), options(), none),
-          "has expired: it was good until 1970-01-01T00:00:01.000Z");
+          "has expired: it was valid until 1970-01-01T00:00:01.000Z");
 }
 
 TEST_F(JoinTest, what_this_machine_can_refuse_does_not_use_the_token_up) {

@@ -456,7 +456,8 @@ TEST(DeltaPatch, ChecksEveryLengthAndOffset) {
             "malformed delta: longer than the target");
   EXPECT_EQ(Forged().op(DeltaCode::literal, limits::delta_chunk_bytes + 1).error(),
             "malformed delta: literal too long");
-  EXPECT_EQ(Forged().op(DeltaCode::end, 0).error(), "malformed delta: its end is not the target's");
+  EXPECT_EQ(Forged().op(DeltaCode::end, 0).error(),
+            "malformed delta: it ends before the target is complete");
   Forged padded;
   padded.w.raw(BytesView("\x81\x80\x00", 3));
   EXPECT_EQ(padded.error(), "malformed delta: operation");
