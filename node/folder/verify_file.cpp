@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "protocol/limits.h"
-#include "protocol/planted_fault.h"
 
 namespace syncline {
 
@@ -17,7 +16,7 @@ Verdict verdict_of(const DiskState& known, const Observation& seen) {
   const bool same = seen.disk.content.hash == known.content.hash;
   if (seen.state != Observation::State::present || !(print == known.print) || (young && !same))
     return Verdict::changed;
-  return same || planted(Fault::rot_passed_over) ? Verdict::whole : Verdict::damaged;
+  return same ? Verdict::whole : Verdict::damaged;
 }
 
 bool is_kept_whole(Folder& folder, const HashKey& key, const Hash128& hash, std::uint64_t size) {

@@ -1,7 +1,6 @@
 // Making a new file, directory or symlink inside staging/, complete with its attributes.
 #include <fmt/format.h>
 
-#include "protocol/planted_fault.h"
 #include "protocol/record.h"
 #include "storage/folder/apply.h"
 
@@ -119,8 +118,7 @@ Result<FileStat> Applier::dress(File& file, const std::optional<Folder::Impl::Ow
     return tl::unexpected(timed.error());
   const auto now = file.stat();
   if (!now) return now;
-  const bool is_owned = !owner || (now->uid == owner->uid && now->gid == owner->gid) ||
-                        planted(Fault::owner_forgotten);
+  const bool is_owned = !owner || (now->uid == owner->uid && now->gid == owner->gid);
   if (Status owned = is_owned ? Status{} : file.set_owner(owner->uid, owner->gid); !owned)
     return tl::unexpected(owned.error());
   const bool has_mode = now->mode == r_.content.mode;

@@ -9,7 +9,6 @@
 
 #include "protocol/delta/delta.h"
 #include "protocol/limits.h"
-#include "protocol/planted_fault.h"
 #include "storage/folder/impl.h"
 
 namespace syncline {
@@ -176,8 +175,7 @@ void Observer::look_at_symlink(const FileStat& stat) {
 
 // Writers are not held back, so what was read counts only if no write came in the meantime.
 void Observer::look_at_file(File& file) {
-  const std::optional<bool> writer =
-      planted(Fault::half_written_published) ? false : file.guard(File::Purpose::read);
+  const std::optional<bool> writer = file.guard(File::Purpose::read);
   if (writer == true) return void(busy("open for writing"));
   const auto stat = file.stat();
   if (!stat) return void(refuse(stat.error()));

@@ -6,7 +6,6 @@
 
 #include "protocol/delta/patch.h"
 #include "protocol/limits.h"
-#include "protocol/planted_fault.h"
 #include "storage/folder/names.h"
 #include "storage/folder/piece_pipeline.h"
 
@@ -245,7 +244,7 @@ Status Staging::verify(const std::string& at, const Hash128& hash,
   const auto hashed = hash_file(**file, stat->print.size, key_);
   if (!hashed) return tl::unexpected(hashed.error());
   const bool fits = hashed->hash == hash && (!size || stat->print.size == *size);
-  if (!fits && !planted(Fault::base_not_compared)) {
+  if (!fits) {
     fs_.remove_file(at);
     return fail(Error::Code::invalid,
                 fmt::format("the content does not have the hash {}", to_hex(hash)));
@@ -326,7 +325,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
   auto patched = patcher.update(delta).and_then([&] { return patcher.finish(); }).and_then([&] {
     return writing.end();
   });
-  if (patched && builder.file_hash() != hash && !planted(Fault::base_not_compared))
+  if (patched && builder.file_hash() != hash)
     patched = fail(Error::Code::invalid,
                    fmt::format("what the delta makes does not have the hash {}", to_hex(hash)));
   if (patched) patched = accept(at, hash, wanted_signature(builder, size));

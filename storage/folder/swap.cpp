@@ -3,7 +3,6 @@
 
 #include <cstdlib>
 
-#include "protocol/planted_fault.h"
 #include "storage/folder/apply.h"
 
 namespace syncline {
@@ -25,7 +24,6 @@ std::string Applier::swap_name(std::uint64_t new_inode) {
 bool Applier::came_as_expected(const std::string& at, FileStat& came) {
   const auto stat = f_.fs.stat(at);
   came = stat ? *stat : FileStat{};
-  if (planted(Fault::not_looked_again)) return true;
   if (!stat || !is_as_expected(came, r_.expect, true)) return false;
   if (came.type == FileType::symlink) {
     const auto target = f_.fs.read_link(at);

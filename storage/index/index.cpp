@@ -8,7 +8,6 @@
 
 #include "protocol/codec.h"
 #include "protocol/limits.h"
-#include "protocol/planted_fault.h"
 #include "storage/index/entry_cache.h"
 #include "storage/index/view.h"
 
@@ -328,8 +327,6 @@ void Index::advance(const ActorId& actor, std::uint64_t seq) {
   impl_->vector.raise(actor, seq);
   Writer w;
   w.varint(seq);
-  if (planted(Fault::vector_before_records))
-    (void)impl_->kv.apply({{id_key(Table::vector, actor), Bytes(w.data())}});
   impl_->set(id_key(Table::vector, actor), w.take());
 }
 
