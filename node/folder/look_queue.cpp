@@ -16,6 +16,15 @@ constexpr std::size_t kRecheckedPathsMax = 512;  // a scan takes care of more
 constexpr std::chrono::milliseconds kBackPressureRetry{100};
 constexpr std::chrono::seconds kOverdue{1};
 constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
+
+// Returns whether a file with several hard links has been changed in place.
+bool changes_other_names(FileSystem& fs, const DiskState& known, const Observation& seen) {
+  if (seen.state != Observation::State::present || known.content.kind != Kind::file ||
+      seen.disk.print.inode != known.print.inode || seen.disk.content == known.content)
+    return false;
+  const auto stat = fs.stat(seen.path);
+  return stat && stat->links > 1;
+}
 }  // namespace
 
 // All that a worker needs for one look.
@@ -31,6 +40,7 @@ struct LookQueue::Order {
 struct LookQueue::Finding {
   Observation seen;
   bool half_written = false;
+  bool other_names_changed = false;
   Status marker{};  // checked before an absence is believed
 };
 
@@ -76,6 +86,16 @@ void LookQueue::recheck_below(const std::string& directory) {
   for (const auto& [path, entry] : known)
     if (entry.disk && entry.disk->state.present()) recheck(path);
   if (known.size() == kRecheckedPathsMax) listener_.scan_needed(directory, "");
+}
+
+// The watcher reports only the name that the application used. The index still has the file's other
+// names under the old content.
+void LookQueue::recheck_other_names(const DiskState& old) {
+  for (const std::string& path :
+       context_.index.paths_with(context_.options.id, old.content.hash, kRecheckedPathsMax)) {
+    if (known_at(path).print.inode == old.print.inode)
+      add_event({WatchEvent::Kind::attributes, path, {}, false, false, {}});
+  }
 }
 
 void LookQueue::add_scan_looks(std::vector<Look> looks) {
@@ -194,6 +214,9 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
   out.half_written = may_be_half_written(*open.fs, look, order.known, out.seen);
   if (out.half_written) out.seen.state = Observation::State::busy;
   if (out.seen.state == Observation::State::absent) out.marker = folder.check_marker();
+  // A recheck has neither flag, so it causes no further rechecks.
+  if (look.force || look.only_attributes)
+    out.other_names_changed = changes_other_names(*open.fs, order.known, out.seen);
   return out;
 }
 
@@ -201,6 +224,7 @@ void LookQueue::finish(const Order& order, Finding finding) {
   running_.end(order.number);
   scan_looks_running_ -= order.cause == Cause::scan;
   if (finding.half_written) do_without_leases();
+  if (finding.other_names_changed) recheck_other_names(order.known);
   if (finding.marker) return report(order.look, order.cause, std::move(finding.seen), order.as_of);
   listener_.marker_lost(finding.marker.error().message);
   if (order.cause == Cause::question) answer_unknown(order.look.path);

@@ -64,6 +64,7 @@ class LookQueue {
 
   std::shared_ptr<OpenFolder> folder() const;
   DiskState known_at(const std::string& path) const;
+  void recheck_other_names(const DiskState& old);
   void recheck_below(const std::string& directory);
   void start_due(Clock::time_point now);
   bool start_scan_looks();

@@ -92,6 +92,13 @@ class Writers(e2e_case.ClusterTest):
         os.truncate(self.here, 4)
         self.until(lambda: self.there.read_bytes() == b"many", "the shorter file arrives")
 
+    def test_a_write_through_one_hard_link_updates_the_other_name(self):
+        self.upload(b"old")
+        os.link(self.here, self.first.folder / "link")
+        self.wait_equal()
+        self.upload(b"new", "link")
+        self.until(lambda: self.there.read_bytes() == b"new", "the first name has the new bytes")
+
     def test_attributes_cost_no_reading(self):
         self.upload(os.urandom(3 * MB))
         before = bytes_read(self.first)
