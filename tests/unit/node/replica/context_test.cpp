@@ -1,5 +1,5 @@
 // Every run of a node that writes a path adds an actor to what the next version has seen.
-#include "node/replica/parts.h"
+#include "node/replica/ledger/ledger.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::context_cases {
@@ -14,7 +14,7 @@ TEST(ContextTest, StaysShortHoweverOftenItsWritersStart) {
     for (int i = 0; i < 3; ++i) farm.advance(200);
     for (const auto& machine : farm.machines) ASSERT_EQ(machine.disk->app_read("counter"), text);
   };
-  for (std::size_t start = 0; start < 2 * tuning::context_max - 40; ++start) {
+  for (std::size_t start = 0; start < 2 * core::kMaxContextActors - 40; ++start) {
     farm.restart(0);
     farm.feed(0, ScanFinished{1});
     farm.link(0, 1), farm.link(0, 2);
@@ -23,7 +23,7 @@ TEST(ContextTest, StaysShortHoweverOftenItsWritersStart) {
   }
   for (const auto& machine : farm.machines) {
     EXPECT_LE(machine.index->get(1, "counter")->live->context.entries().size(),
-              tuning::context_max + 1);
+              core::kMaxContextActors + 1);
     EXPECT_EQ(machine.index->counts(1).open_conflicts, 0u)
         << "everybody had seen what he wrote over";
   }

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/replica/find.h"
+#include "node/replica/queries/finds.h"
 #include "protocol/limits.h"
 #include "tests/unit/node/replica/farm.h"
 
@@ -290,14 +290,14 @@ TEST_F(FindTest, who_comes_after_the_upload_finds_it) {
 }
 
 TEST_F(FindTest, a_flood_of_misses_is_answered_from_memory) {
-  for (unsigned i = 0; i < tuning::misses_asked + 20; ++i) {
+  for (unsigned i = 0; i < core::kMissesUntilCached + 20; ++i) {
     const auto find = farm_.find(1, "p");
     farm_.run();
     EXPECT_EQ(farm_.state(1, find), State::nowhere);
     EXPECT_TRUE(farm_.over(1, find));
     farm_.machines[1].replica->end_find(find);
   }
-  EXPECT_EQ(farm_.lookups, 2u * tuning::misses_asked);
+  EXPECT_EQ(farm_.lookups, 2u * core::kMissesUntilCached);
   farm_.upload(0, "p", "bytes");  // becomes known: the memory is void
   farm_.run();
   EXPECT_EQ(farm_.shown(1, "p"), "bytes");
@@ -305,15 +305,15 @@ TEST_F(FindTest, a_flood_of_misses_is_answered_from_memory) {
   farm_.observe(1, "p");
   farm_.run();
   farm_.find(1, "p");
-  EXPECT_EQ(farm_.lookups, 2u * tuning::misses_asked + 2);
+  EXPECT_EQ(farm_.lookups, 2u * core::kMissesUntilCached + 2);
 }
 
 TEST_F(FindTest, memory_of_misses_is_short) {
-  for (unsigned i = 0; i < tuning::misses_asked; ++i) farm_.find(1, "p"), farm_.run();
+  for (unsigned i = 0; i < core::kMissesUntilCached; ++i) farm_.find(1, "p"), farm_.run();
   const auto before = farm_.lookups;
   farm_.find(1, "p"), farm_.run();
   EXPECT_EQ(farm_.lookups, before);
-  farm_.advance(tuning::miss_ms);
+  farm_.advance(core::kMissWindowMs);
   farm_.machines[0].disk->app_write("p", "bytes");
   const auto find = farm_.find(1, "p");
   farm_.run();
@@ -322,12 +322,12 @@ TEST_F(FindTest, memory_of_misses_is_short) {
 
 TEST_F(FindTest, finds_are_bounded) {
   hold<LookupAnswer>();
-  for (std::size_t i = 0; i < tuning::finds_max; ++i) farm_.find(1, "p" + std::to_string(i));
+  for (std::size_t i = 0; i < core::kMaxFinds; ++i) farm_.find(1, "p" + std::to_string(i));
   const auto more = farm_.machines[1].replica->start_find(1, "more", farm_.all_but(1), farm_.now());
   ASSERT_FALSE(more);
   EXPECT_EQ(more.error().code, Error::Code::full);
   farm_.advance(limits::find_timeout_ms);
-  for (std::uint64_t id = 1; id <= tuning::finds_max; ++id) farm_.machines[1].replica->end_find(id);
+  for (std::uint64_t id = 1; id <= core::kMaxFinds; ++id) farm_.machines[1].replica->end_find(id);
   EXPECT_TRUE(farm_.machines[1].replica->start_find(1, "more", farm_.all_but(1), farm_.now()));
 }
 

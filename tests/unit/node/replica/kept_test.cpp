@@ -38,7 +38,9 @@ TEST(KeptTest, WhileTheFolderIsAwayNothingIsTakenForPresent) {
   farm.machines[1].slow = true;
   farm.link(0, 1);
   farm.run();
-  for (FileDone& done : farm.machines[1].done) done.outcome = true;  // what the daemon answers then
+  for (FileDone& done : farm.machines[1].done) {
+    if (bool* found = std::get_if<bool>(&done.outcome)) *found = true;  // as the daemon answers
+  }
   farm.machines[1].slow = false;
   farm.run();
   farm.held = nullptr;

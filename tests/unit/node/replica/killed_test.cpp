@@ -16,7 +16,14 @@ class MadeParentTest : public ::testing::Test {
     farm_.link_all();
     farm_.machines[1].slow = true;
     farm_.machines[0].disk->app_make_directory("d");
-    farm_.upload(0, "d/f", "one");  // its directory's record does not come
+    farm_.machines[0].blind = true;
+    farm_.upload(0, "d/f", "one");
+    // The directory's record does not come, as if the log had been compacted.
+    Bytes& push = farm_.packets.back().message;
+    auto entries = std::get<Entries>(*decode(push));
+    std::erase_if(entries.items,
+                  [](const auto& item) { return std::get<Record>(item.entry).path == "d"; });
+    push = encode(entries);
     farm_.run();
   }
   void expect_nobodys() {

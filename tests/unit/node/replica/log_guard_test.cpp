@@ -1,5 +1,5 @@
 // A member that has been taken over sends what no honest node would.
-#include "node/replica/log_guard.h"
+#include "node/replica/ledger/log_guard.h"
 
 #include "node/home/home.h"
 #include "protocol/limits.h"

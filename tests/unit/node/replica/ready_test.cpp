@@ -315,7 +315,8 @@ TEST_F(CutOff, what_one_brings_that_takes_no_readers_makes_no_other_unready) {
     return p.is<Piece>();
   };
   farm_.upload(1, "for 0", std::string(300 * 1024, 'x'));
-  farm_.link_all();
+  farm_.link(0, 1), farm_.link(0, 2);
+  farm_.run();
   farm_.advance(300);
   ASSERT_EQ(of(0).state, State::catching_up);
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;

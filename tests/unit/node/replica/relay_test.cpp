@@ -2,7 +2,7 @@
 
 #include <numeric>
 
-#include "node/replica/parts.h"
+#include "node/replica/contents/wants.h"
 #include "tests/unit/node/replica/farm.h"
 
 // Large contents that members pass on to each other.
@@ -106,7 +106,7 @@ TEST_F(RelayTest, WriterIsAskedWhereTheOneBeforeStands) {
 
 // Whoever is asked is woken by each message.
 TEST_F(RelayTest, LargeContentIsAskedForByTheMiB) {
-  content_.resize(tuning::bulk_credit_bytes + (4 << 20), 'y');
+  content_.resize(core::kCreditBytes + (4 << 20), 'y');
   std::set<std::uint64_t> messages;
   hold = [&](const ReplicaFarm::Packet& p) {
     if (p.to == 0 && p.is<Want>())

@@ -2,7 +2,7 @@
 // nothing meanwhile.
 #include <gtest/gtest.h>
 
-#include "node/replica/due_times.h"
+#include "node/replica/base/path_timers.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::times_cases {
@@ -10,19 +10,19 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-TEST(DueTimesTest, GivesWhatIsDueAndKeepsItUntilItIsSettled) {
-  DueTimes times;
-  times.set({1, "late"}, 30), times.set({1, "early"}, 10), times.set({1, "moved"}, 15);
-  times.set({1, "moved"}, 40);
+TEST(PathTimersTest, GivesWhatIsDueAndKeepsItUntilItIsSettled) {
+  core::PathTimers times;
+  times.set("late", 30), times.set("early", 10), times.set("moved", 15);
+  times.set("moved", 40);
   EXPECT_EQ(times.next_ms(), 10u);
-  EXPECT_EQ(times.take_due(9), std::vector<PathKey>{});
-  EXPECT_EQ(times.take_due(30), (std::vector<PathKey>{{1, "early"}, {1, "late"}}));
-  EXPECT_TRUE(times.contains({1, "early"}));
-  EXPECT_EQ(times.at_ms({1, "early"}), DueTimes::never);
+  EXPECT_EQ(times.take_due(9), std::vector<std::string>{});
+  EXPECT_EQ(times.take_due(30), (std::vector<std::string>{"early", "late"}));
+  EXPECT_TRUE(times.contains("early"));
+  EXPECT_FALSE(times.is_running("early"));
   EXPECT_EQ(times.next_ms(), 40u);
-  times.set({1, "early"}, 35), times.erase({1, "late"}), times.erase({1, "moved"});
-  EXPECT_EQ(times.take_due(100), (std::vector<PathKey>{{1, "early"}}));
-  times.erase({1, "early"});
+  times.set("early", 35), times.erase("late"), times.erase("moved");
+  EXPECT_EQ(times.take_due(100), (std::vector<std::string>{"early"}));
+  times.erase("early");
   EXPECT_TRUE(times.empty());
 }
 

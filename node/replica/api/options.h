@@ -1,0 +1,47 @@
+#pragma once
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/replica/folder_mode.h"
+#include "protocol/bytes.h"
+#include "protocol/ids.h"
+
+namespace syncline {
+
+// How far a node may be behind and still take readers.
+struct ReadyLimits {
+  std::uint64_t changes = 64;        // pending in one folder, or not heard of yet
+  std::uint64_t behind_ms = 10'000;  // age of the oldest of these changes
+  bool without_majority = false;     // stay ready when cut off from the majority
+};
+
+// Which peers are told at once that another node's version has arrived here.
+struct GossipLimits {
+  std::size_t all_up_to = 8;  // with up to this many links: all peers
+  std::size_t factor = 2;     // with more: the peers at distance 1, factor, factor², ... by id
+};
+
+// The settings of a Replica at its start.
+struct ReplicaOptions {
+  NodeId self;
+  std::string name;
+  ActorId actor;            // fresh at each start, so that no dot is used twice
+  Bytes actor_certificate;  // stored at "actors/<hex>" before the actor's first version
+  // The secret of the LogSigner whose id is `actor`. Without it the actor's log is unsigned.
+  std::optional<Key32> actor_secret{};
+  // Actor certificates must be signed for this cluster. Unset where node ids are no public keys.
+  std::optional<ClusterId> cluster{};
+  std::vector<FolderId> folders{kFirstFolder};
+  std::map<FolderId, FolderMode> modes{};  // default: FolderMode::send_receive
+  std::vector<NodeId> members{};           // known before their records arrive
+  std::uint64_t random_seed = 0;           // for jitter and the choice among peers
+  std::uint64_t up_ms = 0;                 // a lower bound of the machine's uptime
+  ReadyLimits limits{};
+  GossipLimits gossip{};
+  std::uint64_t relay_from_bytes = 4 << 20;  // members pass contents of this size on in a chain
+  std::size_t whole_from_paths = 128;  // a renamed directory with this many paths moves as a whole
+};
+
+}  // namespace syncline

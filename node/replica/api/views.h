@@ -1,0 +1,107 @@
+#pragma once
+// What a Replica reports about itself. Plain values.
+#include <string>
+#include <vector>
+
+#include "storage/index/index.h"
+
+namespace syncline {
+
+// How far this node is behind in one folder.
+struct FolderLag {
+  FolderId folder = 0;
+  std::uint64_t changes = 0;    // pending paths, without the stuck ones
+  std::uint64_t behind_ms = 0;  // how long the oldest has been known; large files do not count
+  std::uint64_t full = 0;       // paths that wait for disk space
+  std::uint64_t promised = 0;   // `changes` without those written by members that are not ready
+};
+
+// Whether the balancer may send readers here.
+struct Readiness {
+  enum class State : std::uint8_t {
+    ready,
+    draining,  // ready until another member has everything that this node has
+    drained,
+    starting,     // scanning for the first time, or looking for the other members
+    catching_up,  // behind by more than ReadyLimits, or not caught up since the start
+    cut_off,      // linked to less than a majority
+    stopped,      // needs an administrator
+    paused,       // an administrator has paused a folder
+  } state = State::starting;
+  std::string reason{};                // empty if ready
+  std::uint64_t missing = 0;           // log entries that peers have and this node lacks
+  std::uint64_t missing_promised = 0;  // `missing` without those of members that are not ready
+  std::uint64_t missing_ms = 0;        // how long some entries have been missing
+  std::vector<FolderLag> folders{};
+  bool takes_readers() const { return state == State::ready || state == State::draining; }
+};
+
+// The progress of Replica::drain().
+struct DrainView {
+  enum class Phase : std::uint8_t {
+    off,
+    spreading,  // still ready; waits until another member has everything
+    leaving,    // not ready; waits until another member has the last uploads, too
+    drained,
+  } phase = Phase::off;
+  std::vector<NodeId> have{}, lacking{}, absent{};  // the other members; absent: not linked
+};
+
+struct PeerView {
+  NodeId node;
+  std::string name;
+  bool linked = false;
+  bool ready = false;
+  std::uint64_t behind = 0;  // log positions that this node has and the peer has not announced
+  std::uint64_t ahead = 0;   // log positions that the peer has and this node lacks
+};
+
+// A large file that is being fetched.
+struct TransferView {
+  FolderId folder = 0;
+  std::string path;
+  std::uint64_t size = 0, done = 0;  // bytes
+  NodeId peer;
+};
+
+struct ProblemView {
+  FolderId folder = kClusterFolder;
+  std::string path;  // empty: the problem concerns the whole node
+  std::string text;
+  std::uint64_t since_wall_ms = 0;
+};
+
+// A path that differs from the cluster because of the folder's mode.
+struct HeldView {
+  std::string path;
+  Held held = Held::no;  // unapplied or unpublished
+};
+
+// How many members must have a version for a wait to succeed.
+struct WaitGoal {
+  enum class Who : std::uint8_t { all, majority, count } who = Who::all;
+  std::size_t count = 0;
+  bool durable = false;  // the version must survive a power loss
+};
+
+struct WaitView {
+  bool over = false;
+  bool done = false;            // the goal is reached
+  std::vector<NodeId> have;     // this node included
+  std::vector<NodeId> lacking;  // asked, no answer yet
+  std::vector<NodeId> absent;   // not linked, not ready, or will never have the version
+};
+
+// The progress of fetch on miss for one path.
+struct FindView {
+  enum class State : std::uint8_t {
+    under_way,
+    here,         // the live version is on this disk now
+    nowhere,      // every member has said "no" since the find began
+    unavailable,  // a member could not be asked, or the bytes do not arrive
+  };
+  State state = State::under_way;
+  std::vector<NodeId> silent;  // the members that gave no answer, this node included
+};
+
+}  // namespace syncline

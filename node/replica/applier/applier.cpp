@@ -1,0 +1,377 @@
+#include "node/replica/applier/applier.h"
+
+#include <cassert>
+
+#include "node/replica/applier/lost_content.h"
+#include "node/replica/observer/displaced_writes.h"
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxLocalCopies = 4;
+constexpr std::size_t kApplyOverheadBytes = 16 << 10;  // what a file costs besides its bytes
+// After so many failures a directory is scanned, and a path is reported as stuck.
+constexpr unsigned kFailuresUntilScan = 3, kFailuresUntilStuck = 7;
+
+using Outcome = ApplyResult::Outcome;
+
+Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& contents,
+                 Observer& observer, IntentLog& intents, Durability& durability,
+                 const PowerLoss& power, const Peers& peers)
+    : backlog(folder, budget),
+      retries(folder, tasks, backlog),
+      space(folder, tasks, contents.fetcher, backlog, retries),
+      renames(folder, tasks, observer, intents, durability, power),
+      folder_(folder),
+      tasks_(tasks),
+      budget_(budget),
+      contents_(contents),
+      observer_(observer),
+      intents_(intents),
+      power_(power),
+      peers_(peers) {}
+
+void Applier::begin(const Record& version, Payload payload, bool bulk, std::uint64_t since_ms) {
+  assert(!tasks_.contains(version.path));
+  find_content(
+      tasks_.try_emplace(version.path, budget_, version, std::move(payload), bulk, since_ms)
+          .first->second);
+}
+
+// Tries the next source, the cheapest first: the message, a file on this disk, a delta, a peer.
+void Applier::find_content(Task& task) {
+  const std::string& path = task.target.path;
+  const Content& content = task.target.content;
+  if (content.kind != Kind::file || task.payload.bytes) return apply(task);
+  const Content old = disk_state(folder_.peek(path)).content;
+  if (same_bytes(old, content)) return apply(task);
+  if (content.size == 0) {
+    task.payload.bytes.emplace();
+    return apply(task);
+  }
+  if (!contents_.locks.acquire(path, content.hash)) return;  // see end()
+  if (!task.local_copies)
+    task.local_copies = folder_.index.paths_with(folder_.id, content.hash, kMaxLocalCopies);
+  if (!task.local_copies->empty()) {
+    if (try_move(task)) return;
+    stage(task, StageCopyJob{content.hash, content.size, task.local_copies->back()});
+    return task.local_copies->pop_back();
+  }
+  if (contents_.kept.may_have(content.hash) && !std::exchange(task.tried_kept, true))
+    return stage(task, StageCopyJob{content.hash, content.size, ""});
+  const bool has_base = !task.target.base.is_zero() && old.kind == Kind::file &&
+                        (old.hash == task.target.base || planted(Fault::base_not_compared));
+  if (!task.payload.delta || !has_base) return fetch(task, has_base);
+  task.tried_delta = true;
+  task.payload_bytes.set(0);
+  stage(task, StageDeltaJob{content.hash, content.size, path,
+                            *std::exchange(task.payload.delta, std::nullopt)});
+}
+
+// A task never ends while its job runs, so handlers may hold a reference to it.
+void Applier::stage(Task& task, Jobs::Work job) {
+  folder_.jobs.start<Result<Staged>>(
+      content_strand(task.target.content.hash), task.bulk, std::move(job),
+      [this, &task](const auto& result) { on_staged(task, result); });
+}
+
+void Applier::on_staged(Task& task, const Result<Staged>& result) {
+  if (!result && result.error().code == Error::Code::full)
+    return fail_for_space(task, task.target.content.size);
+  if (!result) return find_content(task);
+  task.signature = result->signature;
+  apply(task);
+}
+
+void Applier::fetch(Task& task, bool has_base) {
+  const Record& target = task.target;
+  FetchRequest request{.path = target.path,
+                       .hash = target.content.hash,
+                       .size = target.content.size,
+                       .first_peer = task.payload.sender,
+                       .version = target.dot};
+  if (!std::exchange(task.tried_delta, true) && has_base &&
+      request.size >= limits::signature_min_file_bytes)
+    request.delta_base = target.base;
+  request.done = [this, &task](const FetchResult& result) { on_fetched(task, result); };
+  if (!contents_.fetcher.start(std::move(request))) retry(task);  // a conflict is fetching it
+}
+
+void Applier::on_fetched(Task& task, const FetchResult& result) {
+  if (result.ok) {
+    (result.is_delta ? task.payload.delta : task.payload.bytes) = result.bytes;
+    task.payload_bytes.set(task.payload.size());
+    task.signature = result.signature;
+    return result.is_delta ? find_content(task) : apply(task);
+  }
+  const Record target = task.target;
+  if (result.disk_error && result.disk_error->code == Error::Code::full)
+    return fail_for_space(task, target.content.size);
+  if (result.disk_error)
+    space.on_error(target.path);
+  else if (retries.failures(target.path) + 1 == kFailuresUntilStuck)
+    folder_.problems.report_stuck(target.path,
+                                  "no linked member has its content; waiting for one that does");
+  retry(task, peers_.empty() || result.disk_error ? kMaxRetryMs : kMinRetryMs);
+  if (result.denied_by_all) on_content_lost(folder_, contents_, target.path, target.content.hash);
+}
+
+void Applier::cancel_fetch(const std::string& path, const Content& wanted) {
+  Task& task = tasks_.at(path);
+  const Hash128& hash = task.target.content.hash;
+  const FetchRequest* fetch = contents_.fetcher.find(hash);
+  if (hash == wanted.hash || !fetch || fetch->for_conflict || fetch->path != path) return;
+  contents_.fetcher.cancel(hash);
+  end(task);
+}
+
+// True if the path has `content`, is to be deleted, and nothing else needs its file.
+bool Applier::is_move_source(const std::string& path, const Content& content) {
+  const PathEntry entry = folder_.get(path);
+  return entry.pending() && !exists(entry) && entry.disk->state.content == content &&
+         !observer_.is_busy(path) && !renames.covers(path) &&
+         !folder_.index.conflict_needs(content.hash) && !folder_.hold_back(path, entry);
+}
+
+// Follows another node's rename of a file by one job for both paths. The source gets a task that
+// waits for this job. Returns false if the content has to be copied.
+bool Applier::try_move(Task& task) {
+  const std::string path = task.target.path;
+  if (std::exchange(task.tried_move, true) || is_on_disk(folder_.peek(path))) return false;
+  const auto found = std::ranges::find_if(*task.local_copies, [&](const std::string& copy) {
+    return is_move_source(copy, task.target.content);
+  });
+  if (found == task.local_copies->end()) return false;
+  const std::string source = *found;
+  const PathEntry entry = folder_.get(source);
+  const auto intent = intents_.begin_apply(*entry.live);
+  if (!intent) return false;
+  const std::uint64_t since_ms = retries.since_ms(source, folder_.now_ms());
+  Task& removal =
+      tasks_.try_emplace(source, budget_, *entry.live, Payload{}, false, since_ms).first->second;
+  removal.applying = true;
+  removal.expected = entry.disk->state;
+  removal.intent = intent;
+  task.moved_from = source;
+  apply(task);
+  if (!tasks_.contains(path)) on_not_moved(source, std::nullopt);
+  return true;
+}
+
+void Applier::apply(Task& task) {
+  const Record& target = task.target;
+  const PathEntry entry = folder_.get(target.path);
+  if (folder_.hold_back(target.path, entry) ||
+      folder_.policy.ignores(target.path, target.content.kind))
+    return end(task);
+  task.expected = disk_state(entry);
+  const Content& old = task.expected.content;
+  // After a power loss a member may yet report the old version as a conflict.
+  task.keep_displaced = old.kind == Kind::file && old.size > 0 &&
+                        !same_bytes(old, target.content) &&
+                        (power_.recovering() || folder_.index.conflict_needs(old.hash));
+  if (task.keep_displaced && contents_.kept.is_being_dropped(old.hash)) return retry(task);
+  task.intent = intents_.begin_apply(target);
+  if (!task.intent) return retry(task);
+
+  ApplyRequest request{.path = target.path,
+                       .content = target.content,
+                       .expect = task.expected,
+                       .bytes = task.payload.bytes,
+                       .keep_displaced = task.keep_displaced,
+                       .yields = folder_.policy.receive_only(),
+                       .dot = target.dot,
+                       .hlc = target.hlc,
+                       .from = task.moved_from};
+  if (!request.from.empty()) request.from_known = tasks_.at(request.from).expected;
+  if (task.keep_displaced) {
+    if (const auto conflict = folder_.conflict_with(target.path, old.hash))
+      request.loser = conflict->loser;
+  }
+  task.applying = true;
+  if (request.bytes && !request.bytes->empty())
+    task.writing_bytes.set(kApplyOverheadBytes + request.bytes->size());
+  folder_.jobs.start<ApplyResult>(target.path, false,
+                                  ApplyJob{std::move(request), retries.contains(target.path)},
+                                  [this, &task](const auto& result) { on_job_done(task, result); });
+}
+
+void Applier::on_job_done(Task& task, const ApplyResult& result) {
+  const std::string source = std::exchange(task.moved_from, {});
+  if (source.empty()) return finish(task, result);
+  if (result.outcome == Outcome::applied) {
+    ApplyResult removed;
+    removed.outcome = Outcome::applied;
+    removed.unordered = true;
+    finish(task, result);
+    return finish(tasks_.at(source), removed);
+  }
+  observer_.races.dirty_parent_time(source);  // the file may have been away for a moment
+  on_not_moved(source, result.given_back);
+  if (result.outcome != Outcome::no_content) return finish(task, result);
+  end_intent(task);
+  task.applying = false;
+  record_parents(task, result);
+  find_content(task);
+}
+
+// The source of a failed move becomes an ordinary deletion.
+void Applier::on_not_moved(const std::string& source,
+                           const std::optional<Fingerprint>& given_back) {
+  PathEntry entry = folder_.get(source);
+  if (given_back && entry.disk && entry.disk->state.print.inode == given_back->inode) {
+    entry.disk->state.print = *given_back;
+    folder_.amend(source, entry);
+  }
+  observer_.races.note_change(source, true);
+  retry(tasks_.at(source));
+}
+
+void Applier::finish(Task& task, const ApplyResult& result) {
+  const std::string& path = task.target.path;
+  observer_.races.note_change(
+      path, result.outcome == Outcome::applied && (result.unordered || !task.expected.present()));
+  record_parents(task, result);
+  switch (result.outcome) {
+    case Outcome::applied:
+      record_success(task, result);
+      break;
+    case Outcome::changed: {
+      const std::string known(folder_.problems.text(path));
+      folder_.look_at(path);
+      on_obstacle(path, known.empty() ? "what is here in its place is not synced, or keeps changing"
+                                      : known);
+      break;
+    }
+    case Outcome::busy:
+      on_obstacle(path, "what is here cannot be replaced yet: " + result.problem);
+      break;
+    case Outcome::not_empty:
+      on_not_empty(path);
+      break;
+    case Outcome::blocked:
+      if (!parent_path(path).empty()) folder_.look_at(parent_of(path));
+      on_obstacle(path,
+                  "what is here in the place of its directory is not synced, or keeps changing");
+      break;
+    case Outcome::no_content:
+      retries.add(path);
+      break;
+    case Outcome::full:
+      return fail_for_space(task, same_bytes(task.expected.content, task.target.content)
+                                      ? 0
+                                      : task.target.content.size);
+    case Outcome::failed:
+      space.on_error(path);
+      [[fallthrough]];
+    case Outcome::unsupported:
+      folder_.problems.report_stuck(path, result.problem);
+      retries.add(path, kMaxRetryMs);
+  }
+  const bool misfit = result.outcome == Outcome::not_empty || result.outcome == Outcome::blocked;
+  if ((misfit && retries.failures(path) >= kFailuresUntilScan) || !result.made_parents.empty())
+    folder_.ledger.repair_tree(folder_.id, path);
+  end(task);
+}
+
+void Applier::record_parents(const Task& task, const ApplyResult& result) {
+  for (const std::string& parent : result.made_parents) {
+    if (task.target.dot.actor == folder_.env.options.actor) {  // no peer will send their records
+      folder_.look_at(parent);
+      observer_.races.dirty_parent_time(parent);
+      continue;
+    }
+    const PathEntry entry = folder_.get(parent);
+    if (const auto other = tasks_.find(parent); other != tasks_.end())
+      other->second.recreated = true;
+    else if (shows_version(entry) && is_leaf_on_disk(entry) && !folder_.is_distrusted(parent))
+      observer_.publisher.remove(parent, entry, !folder_.scanned);  // no look can see that now
+    record_implicit_directory(folder_, observer_.races, parent);
+  }
+}
+
+void Applier::record_success(const Task& task, const ApplyResult& result) {
+  const Record& target = task.target;
+  const std::string& path = target.path;
+  const bool deleted = target.content.kind == Kind::deleted;
+  PathEntry entry = folder_.get(path);
+  const PathEntry before{.disk = entry.disk};
+  if (entry.live && entry.live->dot.seq == 0) entry.live.reset();  // see Holds::revert()
+  if (deleted && task.recreated) {
+    folder_.amend(path, entry);
+    retries.add(path);  // nobody knows which job came last
+  } else {
+    entry.disk = deleted ? std::nullopt : std::optional(as_version(result.disk, target));
+    if (planted(Fault::tombstone_dropped) && !entry.disk && !entry.pending()) entry.live.reset();
+    folder_.set(path, entry);
+    retries.erase(path);
+  }
+  folder_.ledger.replace_signature(folder_.id, path, task.expected.content, target.content.hash,
+                                   task.signature.get());
+  if (task.keep_displaced) contents_.kept.drop_later(task.expected.content.hash);
+  contents_.kept.unpin(target.content.hash);
+  folder_.problems.clear_stuck(path);
+  observer_.races.dirty_parent_time(path);
+  if (target.content.kind == Kind::directory) observer_.races.dirty_time(path);
+  if (deleted) folder_.post(parent_of(path), ChildRemoved{});
+  if (result.displaced)
+    publish_displaced(folder_, contents_.kept, path, result.displaced->content, before);
+}
+
+// The directory has entries that are not known to go: new files, or files that are not synced.
+void Applier::on_not_empty(const std::string& path) {
+  const unsigned failures = retries.failures(path);
+  if (failures >= kFailuresUntilScan) folder_.look_below(path);
+  if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path))
+    return on_obstacle(path, "deleted elsewhere, but it has entries here that are not synced");
+  PathEntry entry = folder_.get(path);
+  entry.held = Held::kept;  // as rsync keeps a directory with excluded files
+  folder_.set(path, entry);
+  folder_.problems.clear(path);
+  folder_.env.info(path + ": deleted elsewhere, but kept here: it has entries that are not synced");
+}
+
+void Applier::on_obstacle(const std::string& path, std::string what) {
+  if (retries.failures(path) >= kFailuresUntilStuck)
+    folder_.problems.report_stuck(path, std::move(what));
+  retries.add(path);
+}
+
+void Applier::fail_for_space(Task& task, std::uint64_t bytes) {
+  const Hash128 hash = task.target.content.hash;
+  space.on_full(task.target.path, bytes);
+  end(task);
+  contents_.fetcher.drop_staged(hash);  // the partial file would keep the disk full
+}
+
+void Applier::retry(Task& task, std::uint64_t min_delay_ms) {
+  retries.add(task.target.path, min_delay_ms);
+  end(task);
+}
+
+void Applier::end(Task& task) {
+  const auto ended = tasks_.extract(task.target.path);  // keeps `task` alive
+  const std::string& path = ended.key();
+  const Hash128& hash = task.target.content.hash;
+  end_intent(task);
+  if (contents_.locks.holds(path, hash)) {
+    for (const std::string& waiter : contents_.locks.release(hash)) find_content(tasks_.at(waiter));
+    const PathEntry& entry = folder_.peek(path);
+    if (!entry.live || entry.live->content.hash != hash) contents_.fetcher.drop_staged(hash);
+  }
+  contents_.server.resume_relays(hash, true);
+  observer_.races.on_free(path);
+  renames.on_task_ended(path);
+  folder_.post(path, TaskEnded{task.target.dot});
+}
+
+void Applier::end_intent(Task& task) {
+  if (task.intent) intents_.end_apply(*std::exchange(task.intent, std::nullopt));
+}
+
+void Applier::forget_intents() {
+  for (auto& [path, task] : tasks_) end_intent(task);
+  renames.forget_all();
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,60 @@
+#pragma once
+#include "node/replica/applier/disk_space.h"
+#include "node/replica/applier/renames.h"
+#include "node/replica/contents/contents.h"
+
+namespace syncline::core {
+
+// Runs the tasks of one folder: finds the bytes, starts the apply job, and records its outcome.
+// Posts TaskEnded for every task. The Scheduler decides when a task begins.
+class Applier {
+ public:
+  Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& contents, Observer& observer,
+          IntentLog& intents, Durability& durability, const PowerLoss& power, const Peers& peers);
+
+  Backlog backlog;
+  Retries retries;
+  DiskSpace space;
+  Renames renames;
+
+  // The path must have no task. See Task for the arguments.
+  void begin(const Record& version, Payload payload, bool bulk, std::uint64_t since_ms);
+  // Ends the path's task if it is fetching another content than `wanted`.
+  void cancel_fetch(const std::string& path, const Content& wanted);
+  // Ends the intents of all running jobs. For a folder that is given up.
+  void forget_intents();
+
+ private:
+  // Each of these may end the task.
+  void find_content(Task& task);
+  void stage(Task& task, Jobs::Work job);
+  void on_staged(Task& task, const Result<Staged>& result);
+  void fetch(Task& task, bool has_base);
+  void on_fetched(Task& task, const FetchResult& result);
+  bool try_move(Task& task);
+  void apply(Task& task);
+  void on_job_done(Task& task, const ApplyResult& result);
+  void on_not_moved(const std::string& source, const std::optional<Fingerprint>& given_back);
+  void finish(Task& task, const ApplyResult& result);
+  void fail_for_space(Task& task, std::uint64_t bytes);
+  void retry(Task& task, std::uint64_t min_delay_ms = kMinRetryMs);
+  void end(Task& task);
+
+  bool is_move_source(const std::string& path, const Content& content);
+  void end_intent(Task& task);
+  void record_parents(const Task& task, const ApplyResult& result);
+  void record_success(const Task& task, const ApplyResult& result);
+  void on_not_empty(const std::string& path);
+  void on_obstacle(const std::string& path, std::string what);
+
+  FolderScope& folder_;
+  Tasks& tasks_;
+  Budget& budget_;
+  Contents& contents_;
+  Observer& observer_;
+  IntentLog& intents_;
+  const PowerLoss& power_;
+  const Peers& peers_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,71 @@
+#include "node/replica/applier/disk_space.h"
+
+namespace syncline::core {
+
+bool DiskSpace::reserve(const std::string& path, const Content& content) {
+  if (!shortage_) return true;
+  if (content.size <= shortage_->free_bytes) {
+    shortage_->free_bytes -= content.size;
+    return true;
+  }
+  const bool may_be_a_move =
+      !folder_.problems.is_stuck(path) && !folder_.path_with(content.hash).empty();
+  if (!may_be_a_move) wait_for_space(path, content.size);
+  return may_be_a_move;
+}
+
+void DiskSpace::on_full(const std::string& path, std::uint64_t bytes) {
+  if (!shortage_) shortage_ = Shortage{};
+  shortage_->misled |= bytes > 0 && shortage_->probed;
+  shortage_->free_bytes = 0;
+  wait_for_space(path, bytes);
+}
+
+void DiskSpace::on_error(const std::string& path) {
+  if (!shortage_ && retries_.failures(path) > 0) shortage_ = Shortage{};
+}
+
+void DiskSpace::wait_for_space(const std::string& path, std::uint64_t bytes) {
+  shortage_->smallest_waiting = std::min(shortage_->smallest_waiting.value_or(bytes), bytes);
+  folder_.problems.report_stuck(path, refusal().empty() ? kNoSpace : refusal(), true);
+  retries_.erase(path);
+}
+
+void DiskSpace::tick() {
+  if (!shortage_ || folder_.now_ms() < shortage_->probe_ms || folder_.stopped()) return;
+  if (folder_.problems.lacking_space_count() == 0) shortage_->smallest_waiting.reset();
+  if (shortage_->probed && !shortage_->smallest_waiting && refusal().empty()) {
+    shortage_.reset();
+    return backlog_.request_pass();
+  }
+  const std::uint64_t wanted = shortage_->smallest_waiting.value_or(0);
+  const RoomJob probe{wanted == 0 || wanted > limits::range_bytes ? 1 : wanted};
+  shortage_->probe_ms = kNever;
+  folder_.jobs.start<Result<std::uint64_t>>(content_strand({}), false, probe,
+                                            [this](const auto& free) { on_probed(free); });
+}
+
+void DiskSpace::on_probed(const Result<std::uint64_t>& free_bytes) {
+  Shortage& shortage = *shortage_;
+  shortage.probed = true;
+  shortage.pause_ms = std::exchange(shortage.misled, false)
+                          ? std::min(shortage.pause_ms * 2, kMaxProbeMs)
+                          : kMinProbeMs;
+  shortage.probe_ms = folder_.now_ms() + shortage.pause_ms;
+  shortage.refusal =
+      free_bytes || free_bytes.error().code == Error::Code::full ? "" : free_bytes.error().message;
+  shortage.free_bytes =
+      free_bytes && !shortage.smallest_waiting ? UINT64_MAX : free_bytes.value_or(0);
+  for (const auto& [path, task] : tasks_) {
+    const Content& content = task.target.content;
+    const std::uint64_t unwritten =
+        content.size - std::min(content.size, fetcher_.staged_bytes(content.hash));
+    shortage.free_bytes -= std::min(shortage.free_bytes, unwritten);
+  }
+  folder_.post({}, LagChanged{});
+  if (shortage.smallest_waiting.value_or(UINT64_MAX) > shortage.free_bytes) return;
+  shortage.smallest_waiting.reset();
+  backlog_.request_full_pass();
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,61 @@
+#include "node/replica/applier/lost_content.h"
+
+namespace syncline::core {
+
+namespace {
+
+constexpr unsigned kLiveDenials = 8;
+
+// The writer decides. If it is no member any more, the member with the least id decides.
+bool decides_for(const FolderScope& folder, const Dot& version) {
+  const Members& members = folder.ledger.members;
+  const NodeId writer = members.node_of(version.actor), self = folder.env.options.self;
+  const bool departed = !writer.is_zero() && !std::ranges::binary_search(members.ids(), writer);
+  return writer == self || (departed && members.ids().front() == self);
+}
+
+// Returns the newest open loser that was written over the version on disk.
+std::optional<Record> newest_loser(const FolderScope& folder, const PathEntry& entry) {
+  std::optional<Record> newest;
+  if (!shows_version(entry)) return newest;
+  for (const Conflict& conflict : folder.conflicts_of(entry.live->path)) {
+    const Record& loser = conflict.loser;
+    if (!conflict.resolved && loser.context.covers(entry.disk->dot) &&
+        (!newest || newest->hlc < loser.hlc))
+      newest = loser;
+  }
+  return newest;
+}
+
+}  // namespace
+
+void on_content_lost(FolderScope& folder, Contents& contents, const std::string& path,
+                     const Hash128& content) {
+  if (contents.fetcher.denials(content) < kLiveDenials) return;
+  const PathEntry entry = folder.get(path);
+  const bool waits = entry.pending() && entry.live->content.hash == content;
+  if (waits && !decides_for(folder, entry.live->dot)) {
+    // A receive-only folder with rules of its own may want a file that all others ignore by now.
+    if (folder.peek(kIgnoreFile).held == Held::unpublished)
+      folder.set(path, {entry.live, entry.disk, Held::unapplied});
+    return;
+  }
+  contents.fetcher.forget_denials(content);
+  if (!waits) return;
+  const auto loser = newest_loser(folder, entry);
+  Draft draft(folder.id, path, loser ? loser->content : disk_state(entry).content);
+  draft.record.base = content;
+  draft.follow(*entry.live);
+  if (is_on_disk(entry)) draft.follow(*entry.disk);
+  if (loser)
+    draft.follow(*loser);
+  else
+    draft.on_disk = disk_state(entry);
+  if (loser && loser->content.kind == Kind::file) contents.kept.pin(loser->content.hash);
+  folder.env.warn(path +
+                  ": the bytes of its latest version are lost; what this node has stands instead");
+  folder.ledger.write(std::move(draft), entry);
+  if (loser) folder.ledger.conflicts.resolve(folder.id, path, loser->dot);
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,234 @@
+#include "node/replica/applier/renames.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxRenames = 2, kMaxRenamePaths = 65'536;
+constexpr std::uint64_t kRenameSilenceMs = 500, kRenameTimeoutMs = 5'000;
+
+Renames::Rename* Renames::find(const std::string& path) {
+  for (Rename& rename : renames_) {
+    if (is_within(path, rename.from) || is_within(path, rename.to)) return &rename;
+  }
+  return nullptr;
+}
+
+bool Renames::is_worthwhile(const std::string& from, const std::string& to) {
+  const auto overlap = [](std::string_view a, std::string_view b) {
+    return is_within(a, b) || is_within(b, a);
+  };
+  if (!is_canonical_path(from) || from == kRootPath || overlap(from, to) ||
+      renames_.size() >= kMaxRenames)
+    return false;
+  for (const Rename& other : renames_) {
+    if (overlap(other.from, from) || overlap(other.from, to) || overlap(other.to, from) ||
+        overlap(other.to, to))
+      return false;
+  }
+  if (!folder_.scanned || folder_.policy.send_only() || folder_.policy.receive_only() ||
+      power_.recovering() || observer_.crash.has_intents())
+    return false;
+  const PathEntry source = folder_.get(from);
+  const std::size_t enough = folder_.env.options.whole_from_paths;
+  return source.live && disk_kind(source) == Kind::directory && !is_on_disk(folder_.peek(to)) &&
+         folder_.index.below(folder_.id, from, "", enough).size() >= enough;
+}
+
+void Renames::on(const std::string& path, const VersionArrived& arrival) {
+  if (!arrival.renamed_from.empty() && is_worthwhile(arrival.renamed_from, path))
+    renames_.push_back({arrival.renamed_from, path, folder_.now_ms() + kRenameTimeoutMs});
+  Rename* rename = find(path);
+  if (!rename || rename->phase > Phase::checking) return;
+  const bool old_name_lives = arrival.kind != Kind::deleted && is_within(path, rename->from);
+  if (old_name_lives || ++rename->records > 2 * kMaxRenamePaths) rename->deadline_ms = 0;
+  rename->last_record_ms = folder_.now_ms();
+  if (rename->has_tombstone) rename->phase = Phase::checking;
+}
+
+bool Renames::defers_task(const Record& live) {
+  Rename* rename = find(live.path);
+  if (rename && rename->phase == Phase::waiting && live.path == rename->from) {
+    rename->has_tombstone = live.content.kind == Kind::deleted;
+    rename->phase = Phase::checking;
+    if (!rename->has_tombstone) end(*rename);
+  }
+  return rename != nullptr;
+}
+
+bool Renames::defers_look(const std::string& path) {
+  Rename* rename = find(path);
+  if (!rename || rename->phase < Phase::moving) return false;
+  rename->dropped_looks = true;
+  return true;
+}
+
+bool Renames::is_moving_below(const std::string& directory) const {
+  return std::ranges::any_of(renames_, [&](const Rename& rename) {
+    return rename.phase >= Phase::moving &&
+           (is_within(rename.from, directory) || is_within(rename.to, directory));
+  });
+}
+
+void Renames::on_task_ended(const std::string& path) {
+  Rename* rename = find(path);
+  if (rename && rename->has_tombstone && rename->phase == Phase::waiting && !has_tasks(*rename))
+    rename->phase = Phase::checking;
+}
+
+void Renames::on_durable() {
+  for (Rename& rename : renames_) {
+    if (rename.has_tombstone && rename.phase == Phase::waiting) rename.phase = Phase::checking;
+  }
+}
+
+bool Renames::has_tasks(const Rename& rename) const {
+  const auto within = [&](const std::string& directory) {
+    return tasks_.contains(directory) ||
+           any_task_below(tasks_, directory, [](const Task&) { return true; });
+  };
+  return within(rename.from) || within(rename.to);
+}
+
+// True if the records say that what is on disk at `source` has moved to `target` unchanged.
+bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const {
+  if (!source.pending() || exists(source) || !target.pending() || is_on_disk(target) ||
+      folder_.is_distrusted(source.live->path))
+    return false;
+  for (const PathEntry* entry : {&source, &target}) {
+    if (observer_.is_publishing(entry->live->path) ||
+        folder_.problems.is_unreadable(entry->live->path))
+      return false;
+  }
+  const Content& content = source.disk->state.content;
+  if (content.kind == Kind::directory) return live_kind(target) == Kind::directory;
+  return target.live->content == content &&
+         (folder_.counts().open_conflicts == 0 || !folder_.index.conflict_needs(content.hash));
+}
+
+// Returns false if the directory cannot move as a whole.
+bool Renames::check_slice(Rename& rename) {
+  rename.phase = Phase::waiting;
+  if (rename.cursor.empty() && has_tasks(rename)) return true;
+  const auto slice = folder_.index.below(folder_.id, rename.from, rename.cursor, kRenameSlice);
+  if (slice.empty()) return start_job(rename);
+  for (const auto& [path, source] : slice) {
+    if (is_on_disk(source)) {
+      const PathEntry target = folder_.get(rename.new_name(path));
+      if (!target.live) return true;  // the writer's looks may overtake each other
+      if (!has_moved(source, target) || rename.inside->size() >= kMaxRenamePaths) return false;
+      const DiskState& state = source.disk->state;
+      rename.inside->push_back({path, state});
+      rename.results.push_back(as_version_if_equal(state, *target.live));
+      if (state.content.kind == Kind::file)
+        rename.newest_ctime_ns = std::max(rename.newest_ctime_ns, state.print.ctime_ns);
+    }
+    rename.cursor = path;
+  }
+  rename.phase = Phase::checking;
+  return true;
+}
+
+bool Renames::start_job(Rename& rename) {
+  // A VersionMark holds only at the path where it was written. After the move a torn file would not
+  // be recognised, so all files must be durable first.
+  if (rename.sync == 0 && rename.newest_ctime_ns / 1'000'000 >=
+                              static_cast<std::int64_t>(durability_.synced_wall_ms())) {
+    if (rename.inside->size() <= 4 * folder_.env.options.whole_from_paths) return false;  // faster
+    rename.sync = durability_.request();
+  }
+  if (!durability_.is_durable(rename.sync)) return true;
+  const PathEntry source = folder_.get(rename.from), target = folder_.get(rename.to);
+  if (!has_moved(source, target)) return false;
+  rename.phase = Phase::moving;
+  rename.intent = intents_.begin_rename(folder_.id, rename.from, rename.to);
+  ApplyJob job{{.path = rename.to,
+                .content = target.live->content,
+                .expect = {},
+                .bytes = {},
+                .dot = target.live->dot,
+                .hlc = target.live->hlc,
+                .from = rename.from,
+                .from_known = source.disk->state,
+                .inside = rename.inside}};
+  folder_.jobs.start<ApplyResult>(
+      rename.to, false, std::move(job),
+      [this, &rename](const auto& result) { on_moved(rename, result); });
+  return true;
+}
+
+void Renames::on_moved(Rename& rename, const ApplyResult& result) {
+  Races& races = observer_.races;
+  races.note_change(rename.to);
+  races.note_change(rename.from, true);
+  races.dirty_parent_time(rename.from);
+  races.dirty_parent_time(rename.to);
+  if (result.outcome != ApplyResult::Outcome::applied) return end(rename);
+  rename.phase = Phase::recording;
+  record(rename, rename.from, as_version_if_equal(result.disk, *folder_.get(rename.to).live));
+}
+
+void Renames::record(const Rename& rename, const std::string& path, OnDisk result) {
+  const std::string new_path = rename.new_name(path);
+  PathEntry source = folder_.get(path), target = folder_.get(new_path);
+  source.disk.reset();
+  target.disk = std::move(result);
+  folder_.set(path, source);
+  folder_.set(new_path, target);
+  Races& races = observer_.races;
+  if (races.dirty_times.contains(path)) races.dirty_time(new_path);
+  races.dirty_times.erase(path);
+  folder_.problems.clear(path);
+}
+
+void Renames::end(Rename& rename) {
+  const bool moved = rename.phase == Phase::recording;
+  if (rename.intent) intents_.end_rename(*rename.intent);
+  if (moved || rename.dropped_looks) folder_.look_below(rename.to);
+  if (rename.dropped_looks) folder_.look_below(rename.from);
+  folder_.post(rename.to, RenameEnded{rename.from});
+  if (moved) {
+    observer_.races.note_change(rename.from);  // looks at the parents have waited for this
+    observer_.races.note_change(rename.to);
+    folder_.post(parent_of(rename.from), ChildRemoved{});
+  }
+  renames_.remove_if([&](const Rename& other) { return &other == &rename; });
+}
+
+std::uint64_t Renames::give_up_ms(const Rename& rename) const {
+  const bool awaits_records = rename.phase == Phase::waiting && durability_.is_durable(rename.sync);
+  return std::min(rename.deadline_ms,
+                  awaits_records ? rename.last_record_ms + kRenameSilenceMs : kNever);
+}
+
+void Renames::advance(Rename& rename) {
+  if (rename.phase == Phase::moving) return;
+  if (rename.phase == Phase::recording) {
+    const std::size_t upto = std::min(rename.inside->size(), rename.recorded + kRenameSlice);
+    for (std::size_t& i = rename.recorded; i < upto; ++i)
+      record(rename, (*rename.inside)[i].path, std::move(rename.results[i]));
+    if (upto == rename.inside->size()) end(rename);
+  } else if (!folder_.scanned || folder_.now_ms() >= give_up_ms(rename) ||
+             (rename.phase == Phase::checking && !check_slice(rename))) {
+    end(rename);
+  }
+}
+
+void Renames::tick() {
+  for (auto next = renames_.begin(); next != renames_.end();) advance(*next++);
+}
+
+std::uint64_t Renames::next_tick_ms() const {
+  std::uint64_t due = kNever;
+  for (const Rename& rename : renames_) {
+    if (rename.phase != Phase::moving)
+      due = std::min(due, rename.phase == Phase::waiting ? give_up_ms(rename) : 0);
+  }
+  return due;
+}
+
+void Renames::forget_all() {
+  for (const Rename& rename : renames_) {
+    if (rename.intent) intents_.end_rename(*rename.intent);
+  }
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,92 @@
+#pragma once
+#include <list>
+
+#include "node/replica/base/durability.h"
+#include "node/replica/observer/observer.h"
+
+namespace syncline::core {
+
+// Follows another node's rename of a large directory by one rename here, so that readers find all
+// of it under one name or the other.
+//
+// The new name's record carries the old name, and the old name's tombstone comes last. Until then
+// no task begins below either name. If records and disk agree that everything has moved, the
+// directory moves. Otherwise its paths are applied one by one. Posts RenameEnded in both cases.
+class Renames {
+ public:
+  Renames(FolderScope& folder, const Tasks& tasks, Observer& observer, IntentLog& intents,
+          Durability& durability, const PowerLoss& power)
+      : folder_(folder),
+        tasks_(tasks),
+        observer_(observer),
+        intents_(intents),
+        durability_(durability),
+        power_(power) {}
+
+  void on(const std::string& path, const VersionArrived& arrival);
+  void on_task_ended(const std::string& path);
+  void on_durable();
+
+  // True if the path is below the old or new name of a rename.
+  bool covers(const std::string& path) { return find(path) != nullptr; }
+  // Returns true if no task may begin for the version now.
+  bool defers_task(const Record& live);
+  // Returns true if a look at the path must be dropped. Another look follows the rename.
+  bool defers_look(const std::string& path);
+  bool is_moving_below(const std::string& directory) const;
+
+  void tick();
+  std::uint64_t next_tick_ms() const;
+  bool idle() const { return renames_.empty(); }
+  void forget_all();
+
+ private:
+  enum class Phase : std::uint8_t {
+    waiting,    // for records, for older tasks, or for a sync
+    checking,   // whether everything has moved
+    moving,     // the job is running
+    recording,  // the index follows, a slice per tick
+  };
+  struct Rename {
+    std::string from, to;
+    std::uint64_t deadline_ms = 0, last_record_ms = 0;
+    Phase phase = Phase::waiting;
+    std::size_t records = 0;
+    bool has_tombstone = false, dropped_looks = false;
+    std::string cursor{};  // of the check
+    // By old names. The job shares the list.
+    std::shared_ptr<std::vector<KnownFile>> inside = std::make_shared<std::vector<KnownFile>>();
+    std::vector<OnDisk> results{};  // what each of `inside` is under its new name
+    std::int64_t newest_ctime_ns = 0;
+    Durability::Ticket sync = 0;
+    std::optional<unsigned> intent{};
+    std::size_t recorded = 0;
+
+    std::string new_name(const std::string& path) const { return to + path.substr(from.size()); }
+  };
+
+  Rename* find(const std::string& path);
+  bool is_worthwhile(const std::string& from, const std::string& to);
+  bool has_tasks(const Rename& rename) const;
+  bool has_moved(const PathEntry& source, const PathEntry& target) const;
+  bool check_slice(Rename& rename);
+  bool start_job(Rename& rename);
+  void on_moved(Rename& rename, const ApplyResult& result);
+  void record(const Rename& rename, const std::string& path, OnDisk result);
+  void advance(Rename& rename);
+  std::uint64_t give_up_ms(const Rename& rename) const;
+  void end(Rename& rename);
+
+  FolderScope& folder_;
+  const Tasks& tasks_;
+  Observer& observer_;
+  IntentLog& intents_;
+  Durability& durability_;
+  const PowerLoss& power_;
+  std::list<Rename> renames_;
+};
+
+// Paths of a renamed directory that are handled in one tick.
+inline constexpr std::size_t kRenameSlice = 512;
+
+}  // namespace syncline::core

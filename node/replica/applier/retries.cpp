@@ -1,0 +1,52 @@
+#include "node/replica/applier/retries.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxRetries = 16'384;
+constexpr std::uint64_t kExpediteMs = 10, kRearmMs = 100;
+
+void Retries::add(const std::string& path, std::uint64_t min_delay_ms) {
+  if (planted(Fault::retry_forgotten)) return;
+  if (entries_.size() >= kMaxRetries && !contains(path)) return backlog_.defer();
+  Entry& entry = entries_[path];
+  entry.backoff_ms = std::clamp(entry.backoff_ms * 2, min_delay_ms, kMaxRetryMs);
+  ++entry.failures;
+  if (const auto task = tasks_.find(path); task != tasks_.end())
+    entry.since_ms = task->second.bulk ? kNever : task->second.since_ms;
+  timers_.set(path, folder_.now_ms() + entry.backoff_ms);
+}
+
+void Retries::erase(const std::string& path) {
+  if (entries_.erase(path) > 0) timers_.erase(path);
+}
+
+void Retries::expedite(const std::string& path) {
+  if (!timers_.is_running(path)) return;
+  Entry& entry = entries_.at(path);
+  entry = {.since_ms = entry.since_ms};
+  timers_.set(path, folder_.now_ms() + kExpediteMs);
+}
+
+void Retries::expedite_all() {
+  for (auto& [path, entry] : entries_) {
+    entry = {.since_ms = entry.since_ms};
+    if (timers_.is_running(path)) timers_.set(path, folder_.now_ms());
+  }
+}
+
+void Retries::rearm(const std::string& path) {
+  if (contains(path) && !timers_.is_running(path) && !tasks_.contains(path))
+    timers_.set(path, folder_.now_ms() + kRearmMs);
+}
+
+std::uint64_t Retries::oldest_ms() const {
+  std::uint64_t oldest = kNever;
+  for (const auto& [path, entry] : entries_) {
+    if (!folder_.problems.is_stuck(path)) oldest = std::min(oldest, entry.since_ms);
+  }
+  return oldest;
+}
+
+}  // namespace syncline::core

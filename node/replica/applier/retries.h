@@ -1,0 +1,53 @@
+#pragma once
+#include <map>
+
+#include "node/replica/applier/backlog.h"
+
+namespace syncline::core {
+
+// Paths whose task has failed, with exponential back-off. A path stays listed during its next
+// attempt, so that the back-off grows until it succeeds.
+class Retries {
+ public:
+  Retries(const FolderScope& folder, const Tasks& tasks, Backlog& backlog)
+      : folder_(folder), tasks_(tasks), backlog_(backlog) {}
+
+  bool contains(const std::string& path) const { return entries_.contains(path); }
+  unsigned failures(const std::string& path) const {
+    return contains(path) ? entries_.at(path).failures : 0;
+  }
+  // Returns since when the path has been pending, or `otherwise` if it is not listed.
+  std::uint64_t since_ms(const std::string& path, std::uint64_t otherwise) const {
+    return contains(path) ? entries_.at(path).since_ms : otherwise;
+  }
+  // Returns the least since_ms() of the paths that count as lag.
+  std::uint64_t oldest_ms() const;
+
+  // Counts a failure and sets the path's timer. If the list is full, the backlog takes over.
+  void add(const std::string& path, std::uint64_t min_delay_ms = kMinRetryMs);
+  void erase(const std::string& path);
+  // Resets the back-off of one waiting path, or of all paths: the obstacle may be gone.
+  void expedite(const std::string& path);
+  void expedite_all();
+
+  // The caller tries each path, and then calls rearm().
+  std::vector<std::string> take_due() { return timers_.take_due(folder_.now_ms()); }
+  // Restarts the timer of a listed path that has neither a timer nor a task.
+  void rearm(const std::string& path);
+  std::uint64_t next_tick_ms() const { return timers_.next_ms(); }
+
+ private:
+  struct Entry {
+    std::uint64_t backoff_ms = 0;
+    unsigned failures = 0;
+    std::uint64_t since_ms = kNever;  // kNever for large files
+  };
+
+  const FolderScope& folder_;
+  const Tasks& tasks_;
+  Backlog& backlog_;
+  std::map<std::string, Entry> entries_;
+  PathTimers timers_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,175 @@
+#include "node/replica/applier/scheduler.h"
+
+namespace syncline::core {
+
+constexpr unsigned kMaxDeletionDelays = 5;
+
+bool Scheduler::schedule(const std::string& path, Payload payload) {
+  const PathEntry& cached = folder_.peek(path);
+  if (!cached.pending()) {
+    applier_.retries.erase(path);
+    parked_.erase(path);
+    return true;
+  }
+  const PathEntry entry = cached;
+  // Until a look the index may be wrong about the disk, and an application's change would be lost.
+  if (tasks_.contains(path) || (folder_.scanned && !folder_.is_distrusted(path)))
+    return begin(entry, std::move(payload));
+  await_look(path, std::move(payload));
+  return false;
+}
+
+void Scheduler::await_look(const std::string& path, Payload payload) {
+  if (!awaiting_look_.contains(path)) {
+    if (folder_.stopped() || awaiting_look_.size() >= Budget::kMaxTasks)
+      return applier_.backlog.defer();
+    awaiting_look_.insert(path);
+    folder_.look_at(path);
+  }
+  park(path, std::move(payload));
+}
+
+void Scheduler::park(const std::string& path, Payload payload) {
+  if (payload.sender.is_zero()) return;
+  parked_.erase(path);
+  if (parked_.size() >= 2 * Budget::kMaxTasks ||
+      budget_.payload_bytes + payload.size() > Budget::kMaxPayloadBytes)
+    return;
+  for (auto* data : {&payload.bytes, &payload.delta}) {
+    if (*data) *data = SharedBytes(Bytes(**data));  // a copy, so that the whole message can go
+  }
+  parked_.try_emplace(path, budget_, std::move(payload));
+}
+
+Payload Scheduler::unpark(const std::string& path) {
+  auto parked = parked_.extract(path);
+  return parked ? std::move(parked.mapped().payload) : Payload{};
+}
+
+bool Scheduler::begin(const PathEntry& entry, Payload payload) {
+  const Record& live = *entry.live;
+  const std::string& path = live.path;
+  if (const auto task = tasks_.find(path); task != tasks_.end()) {
+    if (task->second.target.dot == live.dot) return true;
+    park(path, std::move(payload));
+    applier_.cancel_fetch(path, live.content);
+    return true;
+  }
+  if (observer_.is_publishing(path) || folder_.hold_back(path, entry)) return false;
+  if (applier_.renames.defers_task(live)) {
+    if (payload.has_data()) park(path, std::move(payload));
+    return false;
+  }
+  if (Payload parked = unpark(path); payload.sender.is_zero()) payload = std::move(parked);
+  if (payload.dot != live.dot) payload = {.sender = payload.sender};
+  if (observer_.crash.has_intent(path) ||
+      (is_on_disk(entry) && folder_.problems.is_unreadable(path))) {
+    folder_.look_at(path);
+    applier_.retries.add(path);
+    return false;
+  }
+  if (!exists(entry) && defers_deletion(entry)) return true;
+  const bool has_bytes = same_bytes(disk_state(entry).content, live.content);
+  const bool bulk = live.content.size > limits::range_bytes && !payload.has_data() && !has_bytes;
+  if (!has_capacity(path, bulk, payload.size())) return applier_.backlog.defer(bulk), false;
+  if (!has_bytes && !applier_.space.reserve(path, live.content)) return true;
+  const auto queued_ms =
+      payload.sender.is_zero() ? applier_.backlog.overloaded_since_ms() : std::nullopt;
+  applier_.begin(live, std::move(payload), bulk,
+                 applier_.retries.since_ms(path, queued_ms.value_or(folder_.now_ms())));
+  return true;
+}
+
+// A renamed folder arrives as new names and deletions. The new files are copied from the old ones.
+bool Scheduler::defers_deletion(const PathEntry& entry) {
+  if (applier_.backlog.defer_deletion()) return true;
+  const std::string& path = entry.live->path;
+  if (!locks_.is_locked(entry.disk->state.content.hash) ||
+      applier_.retries.failures(path) >= kMaxDeletionDelays)
+    return false;
+  applier_.retries.add(path);
+  return true;
+}
+
+bool Scheduler::has_capacity(const std::string& path, bool bulk, std::size_t bytes) const {
+  const std::size_t extra = folder_.urgent.contains(path) ? kMaxUrgentPaths : 0;
+  return !folder_.stopped() && budget_.tasks < Budget::kMaxTasks + extra &&
+         (!bulk || budget_.bulk_tasks < Budget::kMaxBulkTasks + extra) &&
+         budget_.payload_bytes + bytes <= Budget::kMaxPayloadBytes;
+}
+
+bool Scheduler::is_scheduled(const std::string& path) const {
+  return tasks_.contains(path) || awaiting_look_.contains(path) ||
+         (applier_.backlog.is_active() && !applier_.retries.contains(path));
+}
+
+void Scheduler::on(const std::string& path, VersionArrived arrival) {
+  applier_.renames.on(path, arrival);
+  arrived_.emplace_back(path, std::move(arrival));
+}
+
+void Scheduler::schedule_arrived() {
+  // The writer may have looked at a file before it looked at the file's directory.
+  std::ranges::stable_partition(arrived_,
+                                [](const auto& a) { return a.second.kind == Kind::directory; });
+  for (auto& [path, arrival] : std::exchange(arrived_, {})) {
+    schedule(path, std::move(arrival.payload));
+    // A power loss may have taken the path and left the directory that was made for it.
+    if (arrival.kind == Kind::deleted && !folder_.peek(path).disk)
+      observer_.publisher.discard_if_unused(parent_of(path));
+  }
+}
+
+void Scheduler::on(const std::string& path, const PathInspected& note) {
+  const bool awaited = awaiting_look_.erase(path) > 0 && !note.ignored;
+  // If nothing has changed, a task that has failed would fail again.
+  if (awaited || note.changed || !applier_.retries.contains(path)) begin_inspected(path);
+}
+
+void Scheduler::begin_inspected(const std::string& path) {
+  folder_.peek(path).pending() ? begin(folder_.get(path), {}) : schedule(path);
+}
+
+void Scheduler::on(const std::string& path, const TaskEnded& note) {
+  const PathEntry& entry = folder_.peek(path);
+  if (entry.live && entry.live->dot != note.version) schedule(path);
+  applier_.retries.rearm(path);
+}
+
+// Begins the new names first, which are made from the old files. Those go from the leaves up.
+void Scheduler::on(const std::string& path, const RenameEnded& note) {
+  schedule(path);
+  const auto coming = folder_.index.below(folder_.id, path, "", kRenameSlice + 1);
+  const auto going = folder_.index.below(folder_.id, note.from, "", kRenameSlice + 1);
+  if (std::max(coming.size(), going.size()) > kRenameSlice) {
+    // Parked payloads use the budget that the backlog needs.
+    std::vector<std::string> parked;
+    for (const auto& entry : parked_) parked.push_back(entry.first);
+    for (const std::string& other : parked) schedule(other);
+    return applier_.backlog.defer();
+  }
+  for (const auto& entry : coming) schedule(entry.first);
+  for (auto entry = going.rbegin(); entry != going.rend(); ++entry) schedule(entry->first);
+  schedule(note.from);
+}
+
+void Scheduler::begin_awaited() {
+  for (const std::string& path : std::exchange(awaiting_look_, {})) begin_inspected(path);
+}
+
+void Scheduler::defer_awaited() {
+  if (!awaiting_look_.empty()) applier_.backlog.defer();
+  for (const std::string& path : std::exchange(awaiting_look_, {})) parked_.erase(path);
+}
+
+void Scheduler::tick() {
+  for (const std::string& path : applier_.retries.take_due()) {
+    if (!tasks_.contains(path)) schedule(path);
+    applier_.retries.rearm(path);
+  }
+  applier_.backlog.tick([this](const std::string& path) {
+    return tasks_.contains(path) || applier_.retries.contains(path) || schedule(path);
+  });
+}
+
+}  // namespace syncline::core

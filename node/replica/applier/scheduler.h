@@ -1,0 +1,73 @@
+#pragma once
+#include <map>
+#include <set>
+
+#include "node/replica/applier/applier.h"
+
+namespace syncline::core {
+
+// Tasks beyond the Budget for paths that readers wait for.
+inline constexpr std::size_t kMaxUrgentPaths = 256;
+
+// Decides when a pending path of one folder gets its task. A path that cannot begin stays on the
+// index's pending list, and a look, a retry or the backlog brings it up again.
+class Scheduler {
+ public:
+  Scheduler(FolderScope& folder, const Tasks& tasks, Budget& budget, const StagingLocks& locks,
+            Observer& observer, Applier& applier)
+      : folder_(folder),
+        tasks_(tasks),
+        budget_(budget),
+        locks_(locks),
+        observer_(observer),
+        applier_(applier) {}
+
+  // Begins the path's task if the path is pending and may begin. Returns false if the backlog has
+  // to offer the path again.
+  bool schedule(const std::string& path, Payload payload = {});
+  // True if a pending path has its task, or will get it without a back-off.
+  bool is_scheduled(const std::string& path) const;
+
+  // Collects a message's versions until schedule_arrived(): the two paths of a renamed file must
+  // both be known before either begins.
+  void on(const std::string& path, VersionArrived arrival);
+  void schedule_arrived();
+  void on(const std::string& path, const PathInspected& note);
+  void on(const std::string& path, const TaskEnded& note);
+  void on(const std::string& path, const RenameEnded& note);
+
+  // Ends all waiting for looks: begins those paths, or leaves them to the backlog.
+  void begin_awaited();
+  void defer_awaited();
+  void tick();
+
+ private:
+  struct Parked {
+    Parked(Budget& budget, Payload data)
+        : payload(std::move(data)), bytes(budget.payload_bytes, payload.size()) {}
+    Payload payload;
+    Charge bytes;
+  };
+
+  void await_look(const std::string& path, Payload payload);
+  void park(const std::string& path, Payload payload);
+  Payload unpark(const std::string& path);
+  void begin_inspected(const std::string& path);
+  bool begin(const PathEntry& entry, Payload payload);
+  bool defers_deletion(const PathEntry& entry);
+  bool has_capacity(const std::string& path, bool bulk, std::size_t bytes) const;
+
+  FolderScope& folder_;
+  const Tasks& tasks_;
+  Budget& budget_;
+  const StagingLocks& locks_;
+  Observer& observer_;
+  Applier& applier_;
+  std::vector<std::pair<std::string, VersionArrived>> arrived_;
+  std::set<std::string> awaiting_look_;
+  // Payloads of paths that wait for a look, a rename or an older task. The writer may be gone by
+  // the time they begin.
+  std::map<std::string, Parked> parked_;
+};
+
+}  // namespace syncline::core

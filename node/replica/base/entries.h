@@ -1,0 +1,84 @@
+#pragma once
+// Predicates on paths and index entries that every part of the core uses.
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/index/index.h"
+
+namespace syncline::core {
+
+// What the disk shows at a path, according to the index. Tells what a zero OnDisk::dot means.
+enum class Shown : std::uint8_t {
+  nothing,
+  version,      // the version OnDisk::dot
+  unpublished,  // a local change in a receive-only folder
+  placeholder,  // nobody's work: an implicit directory, a torn file, a file with bit rot
+};
+
+inline Shown shown(const PathEntry& entry) {
+  if (!entry.disk) return Shown::nothing;
+  if (entry.disk->dot.seq > 0) return Shown::version;
+  return entry.held == Held::unpublished ? Shown::unpublished : Shown::placeholder;
+}
+inline bool shows_version(const PathEntry& entry) { return shown(entry) == Shown::version; }
+
+inline OnDisk placeholder(const DiskState& state) { return {state, {}, {}, {}}; }
+inline OnDisk as_version(const DiskState& state, const Record& version) {
+  return {state, version.dot, version.context, version.hlc};
+}
+// Returns `state` as `version` if all attributes match, else as a placeholder for it.
+inline OnDisk as_version_if_equal(const DiskState& state, const Record& version) {
+  return state.content == version.content ? as_version(state, version) : placeholder(state);
+}
+
+// Both return Kind::deleted where there is nothing.
+inline Kind disk_kind(const PathEntry& e) {
+  return e.disk ? e.disk->state.content.kind : Kind::deleted;
+}
+inline Kind live_kind(const PathEntry& e) { return e.live ? e.live->content.kind : Kind::deleted; }
+
+inline bool is_on_disk(const PathEntry& e) { return disk_kind(e) != Kind::deleted; }
+inline bool is_leaf_on_disk(const PathEntry& e) {
+  return is_on_disk(e) && disk_kind(e) != Kind::directory;
+}
+inline bool exists(const PathEntry& e) { return live_kind(e) != Kind::deleted; }
+inline bool has_tombstone(const PathEntry& e) { return e.live && !exists(e); }
+inline DiskState disk_state(const PathEntry& e) { return e.disk ? e.disk->state : DiskState{}; }
+
+inline bool same_but_for_mtime(Content a, const Content& b) {
+  a.mtime_ns = b.mtime_ns;
+  return a == b;
+}
+inline bool same_bytes(const Content& a, const Content& b) {
+  return a.kind == Kind::file && b.kind == Kind::file && a.hash == b.hash && a.size == b.size;
+}
+
+// Returns the content of a directory that is made only to hold its children.
+inline Content implicit_directory() { return {.kind = Kind::directory, .mode = 0755}; }
+
+inline std::string parent_of(std::string_view path) { return std::string(parent_path(path)); }
+// True for `directory` itself and for every path below it.
+inline bool is_within(std::string_view path, std::string_view directory) {
+  return path.starts_with(directory) &&
+         (path.size() == directory.size() || path[directory.size()] == '/');
+}
+
+// Entries that one read of the index returns, where a caller pages through many.
+inline constexpr std::size_t kPageEntries = 1000;
+
+// Calls `visit(path, entry)` for the entries below `directory` until it returns true. Returns
+// whether it did.
+template <class Visit>
+bool any_below(const Index& index, FolderId folder, std::string_view directory, Visit visit) {
+  for (std::string after;;) {
+    const auto page = index.below(folder, directory, after, kPageEntries);
+    if (page.empty()) return false;
+    for (const auto& [path, entry] : page) {
+      if (visit(path, entry)) return true;
+    }
+    after = page.back().first;
+  }
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,87 @@
+#pragma once
+#include <deque>
+#include <random>
+#include <utility>
+#include <vector>
+
+#include "node/replica/api/options.h"
+#include "node/replica/base/notes.h"
+#include "node/replica/events.h"
+#include "protocol/messages.h"
+#include "protocol/packing.h"
+#include "storage/index/index.h"
+
+namespace syncline::core {
+
+inline constexpr std::uint64_t kNever = UINT64_MAX;  // as a due time
+// The shortest and the longest pause before another attempt.
+inline constexpr std::uint64_t kMinRetryMs = 50, kMaxRetryMs = 5'000;
+
+// The inputs and outputs of a step, shared by all parts of the core. Env knows none of the parts.
+//
+// Conventions of the core: one thread; times named *_ms are monotonic milliseconds; a reference
+// given to a constructor must outlive the object; tick() does what is due, and next_tick_ms() says
+// when to call it at the latest.
+class Env {
+ public:
+  Env(Index& index_to_use, ReplicaOptions settings)
+      : index(index_to_use),
+        options(std::move(settings)),
+        random(options.random_seed),
+        store_(index_to_use) {}
+
+  const Index& index;  // Ledger writes it
+  const ReplicaOptions options;
+  std::mt19937_64 random;
+  Now now;
+  std::uint64_t started_ms = 0;  // of the first step
+  std::uint64_t ticked_ms = 0;   // of the last tick
+  std::uint64_t look_stamp = 0;  // see Replica::looks_as_of() and Races
+
+  void emit(Effect effect) { effects_.push_back(std::move(effect)); }
+  void info(std::string text) { emit(LogLine{false, std::move(text)}); }
+  void warn(std::string text) { emit(LogLine{true, std::move(text)}); }
+  // Compresses only the small lane: large files are mostly compressed already.
+  void send(const NodeId& peer, Lane lane, const Message& message) {
+    SharedParts parts = encode_shared(message);
+    emit(Send{peer, lane, lane == Lane::small ? pack(std::move(parts)) : std::move(parts)});
+  }
+  // Returns the job that the latest effect of this step starts, or null.
+  FileJob* last_job() {
+    StartJob* start = effects_.empty() ? nullptr : std::get_if<StartJob>(&effects_.back());
+    return start ? &start->job : nullptr;
+  }
+  std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
+
+  void post(FolderId folder, std::string path, Note::Body body) {
+    notes_.push_back({folder, std::move(path), std::move(body)});
+  }
+  bool has_notes() const { return !notes_.empty(); }
+  Note take_note() {
+    Note note = std::move(notes_.front());
+    notes_.pop_front();
+    return note;
+  }
+
+  // Keeps a part's own state across restarts. load() returns "" for an unknown name.
+  void save(std::string_view name, BytesView value) { store_.put_meta(name, value); }
+  Bytes load(std::string_view name) const { return index.meta(name).value_or(Bytes{}); }
+
+  JobId new_job_id() { return ++last_job_id_; }
+  std::uint64_t new_lookup_id() { return ++last_lookup_id_; }
+
+ private:
+  Index& store_;
+  std::vector<Effect> effects_;
+  std::deque<Note> notes_;
+  JobId last_job_id_ = 0;
+  std::uint64_t last_lookup_id_ = 0;
+};
+
+// Returns a hash that every node computes alike. Not for input from strangers.
+inline Hash128 unkeyed_hash(BytesView bytes) {
+  static const HashKey key{Key32{}};
+  return key.hash(bytes);
+}
+
+}  // namespace syncline::core

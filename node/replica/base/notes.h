@@ -1,0 +1,85 @@
+#pragma once
+// A part of the core never calls a part above it. It posts a note, and the replica delivers all
+// notes in order at the end of the event. Tree::deliver() shows what follows from each note.
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "protocol/bytes.h"
+#include "protocol/record.h"
+
+namespace syncline::core {
+
+// What arrived together with a version.
+struct Payload {
+  Dot dot{};
+  NodeId sender{};
+  std::optional<SharedBytes> bytes{};  // the whole content
+  std::optional<SharedBytes> delta{};  // from Record::base
+
+  bool has_data() const { return bytes || delta; }
+  std::size_t size() const { return (bytes ? bytes->size() : 0) + (delta ? delta->size() : 0); }
+};
+
+// The live version, the version on disk or the hold of the path has changed.
+struct PathChanged {};
+// A peer's version has become the live one.
+struct VersionArrived {
+  Kind kind = Kind::deleted;
+  Payload payload;
+  std::string renamed_from{};  // of a directory
+};
+// This node has removed an entry of the directory, which may be empty now.
+struct ChildRemoved {};
+// The observer is done with the path: the index says what is on disk.
+struct PathInspected {
+  bool changed = false;
+  bool ignored = false;
+};
+// The task that was to bring `version` to the path has ended, with or without success.
+struct TaskEnded {
+  Dot version;
+};
+// The rename of directory `from` to the path is done or given up.
+struct RenameEnded {
+  std::string from;
+};
+// A pending version with this content is not live any more.
+struct ContentSuperseded {
+  Hash128 hash;
+};
+// More of a content is in staging.
+struct ContentProgressed {
+  Hash128 hash;
+};
+// A conflict was opened or resolved.
+struct ConflictChanged {
+  Conflict conflict;
+  bool opened_by_peer = false;
+};
+// The bytes of an open conflict's loser have arrived with its record.
+struct LoserArrived {
+  Content content;
+  SharedBytes bytes;
+};
+// The lag should be measured at once.
+struct LagChanged {};
+
+struct Note {
+  using Body =
+      std::variant<PathChanged, VersionArrived, ChildRemoved, PathInspected, TaskEnded, RenameEnded,
+                   ContentSuperseded, ContentProgressed, ConflictChanged, LoserArrived, LagChanged>;
+  FolderId folder = 0;
+  std::string path;
+  Body body;
+};
+
+// Makes one visitor of several lambdas.
+template <class... Handlers>
+struct Overloaded : Handlers... {
+  using Handlers::operator()...;
+};
+template <class... Handlers>
+Overloaded(Handlers...) -> Overloaded<Handlers...>;
+
+}  // namespace syncline::core

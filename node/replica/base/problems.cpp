@@ -1,0 +1,80 @@
+#include "node/replica/base/problems.h"
+
+#include <algorithm>
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxProblems = 1000;
+constexpr std::size_t kMaxStuck = 32'768;
+constexpr std::size_t kPruneSlice = 1024;
+constexpr std::uint64_t kRereadMs = 15'000;
+
+void Problems::report(const std::string& path, std::string text) {
+  const auto it = listed_.find(path);
+  if (it != listed_.end() ? it->second.text == text : listed_.size() >= kMaxProblems) return;
+  env_.warn(path.empty() ? text : path + ": " + text);
+  listed_[path] = {folder_, path, std::move(text), env_.now.wall_ms};
+}
+
+void Problems::clear(const std::string& path) {
+  listed_.erase(path);
+  unreadable_.erase(path);
+}
+
+std::string_view Problems::text(const std::string& path) const {
+  const auto it = listed_.find(path);
+  return it == listed_.end() ? std::string_view() : it->second.text;
+}
+
+void Problems::append_to(std::vector<ProblemView>& views) const {
+  for (const auto& [path, view] : listed_) views.push_back(view);
+}
+
+void Problems::clear_ignored(const IgnoreRules& rules) {
+  std::erase_if(listed_,
+                [&](const auto& p) { return !is_stuck(p.first) && rules.ignores_either(p.first); });
+}
+
+// An unknown path is polled, because nothing else would notice its removal. A known path gets one
+// more look before anything replaces it: an application may have written there.
+void Problems::report_unreadable(const std::string& path, std::string why, bool known) {
+  const bool again = listed_.contains(path);
+  report(path, std::move(why));
+  if (known && again) return unreadable_.erase(path);
+  if (listed_.contains(path))
+    unreadable_.set(path, env_.now.mono_ms + (known ? kMinRetryMs : kRereadMs));
+}
+
+void Problems::tick() {
+  for (const std::string& path : unreadable_.take_due(env_.now.mono_ms)) {
+    unreadable_.set(path, env_.now.mono_ms + kRereadMs);
+    env_.emit(LookAt{folder_, path});
+  }
+}
+
+void Problems::report_stuck(const std::string& path, std::string why, bool lacks_space) {
+  report(path, std::move(why));
+  if (stuck_.empty()) env_.post(folder_, {}, LagChanged{});  // only once: measuring is O(stuck)
+  if (stuck_.size() < kMaxStuck || is_stuck(path)) stuck_[path] = lacks_space;
+}
+
+void Problems::clear_stuck(const std::string& path) {
+  clear(path);
+  stuck_.erase(path);
+}
+
+std::size_t Problems::lacking_space_count() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(stuck_, [](const auto& s) { return s.second; }));
+}
+
+void Problems::prune_stuck() {
+  for (std::size_t n = std::min(stuck_.size(), kPruneSlice); n > 0; --n) {
+    const auto next = stuck_.upper_bound(prune_cursor_);
+    prune_cursor_ = (next == stuck_.end() ? stuck_.begin() : next)->first;
+    const PathEntry* entry = env_.index.peek(folder_, prune_cursor_);
+    if (!entry || !entry->pending()) clear_stuck(prune_cursor_);
+  }
+}
+
+}  // namespace syncline::core

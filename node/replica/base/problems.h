@@ -1,0 +1,50 @@
+#pragma once
+#include <map>
+#include <string>
+
+#include "node/replica/api/views.h"
+#include "node/replica/base/path_timers.h"
+
+namespace syncline::core {
+
+inline constexpr const char* kNoSpace = "no space left on this node for it; free some";
+
+// What `status` shows about the paths of one folder. The path "" stands for the whole node.
+class Problems {
+ public:
+  Problems(Env& env, FolderId folder) : env_(env), folder_(folder) {}
+
+  // Lists and logs a problem, unless it is known or the list is full.
+  void report(const std::string& path, std::string text);
+  void clear(const std::string& path);
+  // Returns "" if the path has no problem.
+  std::string_view text(const std::string& path) const;
+  void append_to(std::vector<ProblemView>& views) const;
+  // Clears the problems of paths that nobody will look at any more.
+  void clear_ignored(const IgnoreRules& rules);
+
+  // Reports a failed look and schedules another one. `known`: the index has the path on disk.
+  void report_unreadable(const std::string& path, std::string why, bool known);
+  bool is_unreadable(const std::string& path) const { return unreadable_.contains(path); }
+  void tick();
+  std::uint64_t next_tick_ms() const { return unreadable_.next_ms(); }
+
+  // Reports a problem that keeps a path pending. Stuck paths do not count as lag.
+  void report_stuck(const std::string& path, std::string why, bool lacks_space = false);
+  void clear_stuck(const std::string& path);
+  bool is_stuck(const std::string& path) const { return stuck_.contains(path); }
+  std::size_t stuck_count() const { return stuck_.size(); }
+  std::size_t lacking_space_count() const;
+  // Checks the next slice of the stuck paths, and clears those that are not pending any more.
+  void prune_stuck();
+
+ private:
+  Env& env_;
+  FolderId folder_;
+  std::map<std::string, ProblemView> listed_;
+  PathTimers unreadable_;
+  std::map<std::string, bool> stuck_;  // true: for lack of space
+  std::string prune_cursor_;
+};
+
+}  // namespace syncline::core

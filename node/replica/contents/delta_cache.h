@@ -1,0 +1,39 @@
+#pragma once
+#include <deque>
+
+#include "protocol/bytes.h"
+#include "protocol/ids.h"
+
+namespace syncline::core {
+
+// The latest deltas that this node has made, for peers that ask for them.
+class DeltaCache {
+ public:
+  static constexpr std::size_t kMaxBytes = 64 << 20, kMaxDeltaBytes = kMaxBytes / 2;
+
+  void add(const Hash128& base, const Hash128& target, SharedBytes delta) {
+    bytes_ += delta.size();
+    deltas_.push_back({base, target, std::move(delta)});
+    for (; bytes_ > kMaxBytes || deltas_.size() > kMaxDeltas; deltas_.pop_front())
+      bytes_ -= deltas_.front().bytes.size();
+  }
+  // Returns null if there is none. The pointer is valid until add().
+  const SharedBytes* find(const Hash128& base, const Hash128& target) const {
+    for (const Delta& delta : deltas_) {
+      if (delta.base == base && delta.target == target) return &delta.bytes;
+    }
+    return nullptr;
+  }
+
+ private:
+  static constexpr std::size_t kMaxDeltas = 64;
+  struct Delta {
+    Hash128 base, target;
+    SharedBytes bytes;
+  };
+
+  std::deque<Delta> deltas_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace syncline::core

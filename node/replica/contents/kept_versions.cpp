@@ -1,0 +1,162 @@
+#include "node/replica/contents/kept_versions.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxKeepJobs = 4;
+constexpr unsigned kLoserDenials = 3;
+constexpr std::string_view kCannotKeep = "what lost here cannot be kept: ";
+
+// Calls `done` only if the conflict is still open.
+template <class Outcome>
+void KeptVersions::start_job(const Record& loser, bool bulk, Jobs::Work work,
+                             void (KeptVersions::*done)(const Record&, const Outcome&)) {
+  ++running_;
+  const auto handler = [this, loser, done](const Outcome& outcome) {
+    --running_;
+    if (folder_.ledger.conflicts.find_open(folder_.id, loser.path, loser.dot))
+      return (this->*done)(loser, outcome);
+    clear_problem(loser.path);
+    recheck(loser.content.hash);  // other conflicts may have relied on this job
+  };
+  folder_.jobs.start<Outcome>(content_strand(loser.content.hash), bulk, std::move(work), handler);
+}
+
+void KeptVersions::on(const ConflictChanged& note) {
+  const Record& loser = note.conflict.loser;
+  if (loser.content.kind != Kind::file || loser.content.size == 0) return;
+  if (note.conflict.resolved) return release(loser);
+  if (note.opened_by_peer) fetcher_.forget_denials(loser.content.hash);  // it may have the bytes
+  if (!planted(Fault::loser_bytes_lost)) queue_.push_back(loser);
+}
+
+void KeptVersions::on(const LoserArrived& note) {
+  const Content& content = note.content;
+  folder_.jobs.start_detached(content_strand(content.hash), false,
+                              StageVersionJob{content.hash, content.size, note.bytes});
+}
+
+void KeptVersions::recheck(const std::optional<Hash128>& content) {
+  if (content && !folder_.index.conflict_needs(*content)) return;
+  for (const Conflict& conflict : folder_.index.conflicts(folder_.id, false, SIZE_MAX)) {
+    if (!content || conflict.loser.content.hash == *content) on(ConflictChanged{conflict});
+  }
+}
+
+void KeptVersions::tick(bool verify) {
+  while (!retries_.empty() && retries_.begin()->first <= folder_.now_ms())
+    queue_.push_back(std::move(retries_.extract(retries_.begin()).mapped()));
+  for (; !queue_.empty() && running_ < kMaxKeepJobs; queue_.pop_front()) {
+    const Record& loser = queue_.front();
+    start_job(loser, false, HasVersionJob{loser.content.hash, verify}, &KeptVersions::on_checked);
+  }
+  drop_due();
+}
+
+void KeptVersions::on_checked(const Record& loser, const bool& found) {
+  if (found) return clear_problem(loser.path);
+  const Content& content = loser.content;
+  const std::string source = folder_.path_with(content.hash);
+  if (source.empty()) return fetch(loser);
+  start_job(loser, content.size > limits::range_bytes,
+            StageCopyJob{content.hash, content.size, source, true}, &KeptVersions::on_copied);
+}
+
+void KeptVersions::on_copied(const Record& loser, const Result<Staged>& result) {
+  if (result || result.error().code == Error::Code::full) return on_stored(loser, result);
+  // An apply may have moved the source into the kept versions meanwhile.
+  if (folder_.path_with(loser.content.hash).empty()) return queue_.push_back(loser);
+  fetch(loser);
+}
+
+void KeptVersions::on_stored(const Record& loser, const Result<Staged>& result) {
+  if (result) return clear_problem(loser.path);
+  const Error& error = result.error();
+  folder_.problems.report(
+      loser.path,
+      std::string(kCannotKeep) + (error.code == Error::Code::full ? kNoSpace : error.message));
+  retries_.emplace(folder_.now_ms() + kMaxRetryMs, loser);
+}
+
+void KeptVersions::fetch(const Record& loser) {
+  FetchRequest request{.path = loser.path,
+                       .hash = loser.content.hash,
+                       .size = loser.content.size,
+                       .for_conflict = true};
+  request.done = [this, loser](const FetchResult& result) { on_fetched(loser, result); };
+  if (!fetcher_.start(std::move(request)))
+    retries_.emplace(folder_.now_ms() + kMaxRetryMs / 5, loser);
+}
+
+void KeptVersions::on_fetched(const Record& loser, const FetchResult& result) {
+  const Hash128& hash = loser.content.hash;
+  if (result.ok && !result.bytes) return folder_.problems.clear(loser.path);
+  const auto conflict = folder_.conflict_with(loser.path, hash);
+  if (!conflict) return;
+  if (result.ok)
+    return start_job(conflict->loser, false,
+                     StageVersionJob{hash, loser.content.size, *result.bytes},
+                     &KeptVersions::on_stored);
+  const unsigned denials = fetcher_.denials(hash);
+  if (!result.denied_by_all || denials < kLoserDenials) {
+    retries_.emplace(folder_.now_ms() + (kMaxRetryMs << std::min(denials, 2U)), conflict->loser);
+    return;
+  }
+  // Most likely the loser was overwritten before its bytes had travelled.
+  fetcher_.forget_denials(hash);
+  folder_.env.warn(loser.path +
+                   ": no member has the bytes of a version that lost; its conflict is closed");
+  folder_.ledger.conflicts.resolve(*conflict);
+}
+
+void KeptVersions::release(const Record& loser) {
+  const Hash128& hash = loser.content.hash;
+  clear_problem(loser.path);
+  if (folder_.index.conflict_needs(hash)) return;
+  if (const FetchRequest* fetch = fetcher_.find(hash); fetch && fetch->for_conflict)
+    fetcher_.cancel(hash);
+  fetcher_.drop_staged(hash);
+  const auto restores = [&](const auto& task) { return task.second.target.content.hash == hash; };
+  if (std::ranges::any_of(tasks_, restores)) pin(hash);
+  drop_later(hash);
+}
+
+void KeptVersions::clear_problem(const std::string& path) {
+  if (folder_.problems.text(path).starts_with(kCannotKeep)) folder_.problems.clear(path);
+}
+
+void KeptVersions::unpin(const Hash128& hash) {
+  if (pinned_.erase(hash) > 0) drop_later(hash);
+}
+
+// Not at once: a resolved conflict is often followed by another with the same bytes.
+void KeptVersions::drop_later(const Hash128& hash) {
+  if (!is_needed(hash)) drop_at_ms_.try_emplace(hash, folder_.now_ms() + kMaxRetryMs);
+}
+
+bool KeptVersions::is_being_dropped(const Hash128& hash) const {
+  const auto it = drop_at_ms_.find(hash);
+  return it != drop_at_ms_.end() && it->second == kNever;
+}
+
+void KeptVersions::drop_due() {
+  std::erase_if(drop_at_ms_, [&](const auto& drop) {
+    return drop.second <= folder_.now_ms() && is_needed(drop.first);
+  });
+  for (auto& drop : drop_at_ms_) {
+    if (folder_.now_ms() < drop.second) continue;
+    const Hash128 hash = drop.first;
+    const bool in_use = std::ranges::any_of(tasks_, [&](const auto& entry) {
+      const Task& task = entry.second;
+      return task.target.content.hash == hash ||
+             (task.applying && task.expected.content.hash == hash);
+    });
+    drop.second = in_use ? folder_.now_ms() + kMaxRetryMs : kNever;
+    if (!in_use)
+      folder_.jobs.start<FileOutcome>(content_strand(hash), false, DropVersionJob{hash},
+                                      [this, hash](const auto&) { drop_at_ms_.erase(hash); });
+  }
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,69 @@
+#pragma once
+#include <deque>
+#include <map>
+#include <set>
+
+#include "node/replica/base/tasks.h"
+#include "node/replica/contents/fetcher.h"
+
+namespace syncline::core {
+
+// Manages .syncline/versions/ of one folder: brings the bytes of every open conflict's loser there,
+// and drops them when nothing needs them any more.
+class KeptVersions {
+ public:
+  KeptVersions(FolderScope& folder, Fetcher& fetcher, const Tasks& tasks)
+      : folder_(folder), fetcher_(fetcher), tasks_(tasks) {}
+
+  // True if the content should be there.
+  bool is_needed(const Hash128& hash) const {
+    return pinned_.contains(hash) || folder_.index.conflict_needs(hash);
+  }
+  // True also for a content that has not been dropped yet.
+  bool may_have(const Hash128& hash) const { return drop_at_ms_.contains(hash) || is_needed(hash); }
+  bool is_being_dropped(const Hash128& hash) const;
+
+  // Keeps a content that no conflict names, until unpin().
+  void pin(const Hash128& hash) { pinned_.insert(hash); }
+  void unpin(const Hash128& hash);
+  // Drops the content in a while, unless it is needed by then.
+  void drop_later(const Hash128& hash);
+
+  void on(const ConflictChanged& note);
+  void on(const LoserArrived& note);
+  // Checks that the bytes of the open conflicts are there: all, or those with one content.
+  void recheck(const std::optional<Hash128>& content = std::nullopt);
+
+  // `verify`: hash the files that are found, because a power loss may have torn them.
+  void tick(bool verify);
+  bool has_jobs() const { return running_ > 0; }
+  bool idle() const { return queue_.empty() && !has_jobs(); }
+  // True if the bytes of every open conflict are here.
+  bool is_complete() const {
+    return idle() && retries_.empty() && !fetcher_.is_fetching_for_conflicts();
+  }
+
+ private:
+  template <class Outcome>
+  void start_job(const Record& loser, bool bulk, Jobs::Work work,
+                 void (KeptVersions::*done)(const Record&, const Outcome&));
+  void on_checked(const Record& loser, const bool& found);
+  void on_copied(const Record& loser, const Result<Staged>& result);
+  void on_stored(const Record& loser, const Result<Staged>& result);
+  void fetch(const Record& loser);
+  void on_fetched(const Record& loser, const FetchResult& result);
+  void release(const Record& loser);
+  void clear_problem(const std::string& path);
+  void drop_due();
+
+  FolderScope& folder_;
+  Fetcher& fetcher_;
+  const Tasks& tasks_;
+  std::set<Hash128> pinned_;
+  std::deque<Record> queue_;                      // losers to check
+  std::multimap<std::uint64_t, Record> retries_;  // by when to check them again
+  std::size_t running_ = 0;
+  std::map<Hash128, std::uint64_t> drop_at_ms_;  // kNever: the job is running
+};
+
+}  // namespace syncline::core

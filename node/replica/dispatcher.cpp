@@ -1,0 +1,224 @@
+#include "node/replica/dispatcher.h"
+
+namespace syncline {
+
+using core::Peer;
+
+constexpr std::uint64_t kIdleTickMs = 1000, kLeftoverTickMs = 10;
+
+Replica::Dispatcher::Dispatcher(Index& index, ReplicaOptions options)
+    : env(index, std::move(options)), ledger(env, index) {
+  const auto& modes = env.options.modes;
+  for (const FolderId folder : env.options.folders)
+    add_folder(folder, modes.contains(folder) ? modes.at(folder) : FolderMode::send_receive);
+}
+
+void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
+  env.now = now;
+  if (!std::exchange(started_, true)) {
+    env.started_ms = now.mono_ms;
+    shared.power.on_first_step();
+  }
+  deliver_notes();  // of requests since the last step
+  dispatch(event);
+  deliver_notes();
+  if (more) return;
+  tick();
+  gossip.flush();
+  lookups.flush();
+  shared.wants.flush();
+  ledger.clock.save();
+}
+
+// The one place where a change has its consequences: first the work in the tree, then the answers
+// to whoever waits for the path. Both may post further notes.
+void Replica::Dispatcher::deliver_notes() {
+  while (env.has_notes()) {
+    std::vector<PathKey> changed;
+    while (env.has_notes()) {
+      core::Note note = env.take_note();
+      if (auto* concerned = tree(note.folder)) concerned->deliver(note);
+      if (std::holds_alternative<core::LagChanged>(note.body)) health.measure_soon();
+      if (std::holds_alternative<core::PathChanged>(note.body) ||
+          std::holds_alternative<core::VersionArrived>(note.body))
+        changed.push_back({note.folder, std::move(note.path)});
+    }
+    for (auto& [id, each] : trees) each.schedule_arrived();
+    for (const PathKey& key : changed) {
+      probes.on_path_changed(key);
+      finds.on_path_changed(key);
+    }
+  }
+}
+
+void Replica::Dispatcher::dispatch(const Event& event) {
+  const auto to_its_tree = [&](const auto& e) {
+    if (auto* concerned = tree(e.folder)) concerned->on(e);
+  };
+  const core::Overloaded handlers{
+      [&](const LinkUp& e) {
+        on_link_down({e.peer});  // in case the new link replaces one
+        gossip.on(e);
+      },
+      [&](const LinkDown& e) { on_link_down(e); },
+      [&](const LinkPath& e) { gossip.on(e); },
+      [&](const SendRefused& e) { gossip.on(e); },
+      [&](const LaneWritable& e) { gossip.on(e); },
+      [&](const Received& e) {
+        Peer* peer = gossip.peers.find(e.peer);
+        if (auto message = peer ? gossip.decode(*peer, e.message) : std::nullopt)
+          dispatch(*peer, *message);
+      },
+      [&](const Observed& e) {
+        to_its_tree(e);
+        if (!e.asked) return;
+        deliver_notes();
+        for (const LookupAnswer& answer : lookups.on_look(e.folder, e.observation))
+          finds.on_answer(env.options.self, answer);
+      },
+      [&](const FileDone& e) {
+        for (auto& [id, each] : trees) {
+          if (each.on(e)) return;
+        }
+        orphaned_jobs_.erase(e.id);
+      },
+      [&](const Durable& e) {
+        shared.durability.on_durable(e.batch);
+        for (auto& [id, each] : trees) each.on_durable();
+        probes.check_all();
+      },
+      [](const Tick&) {},
+      to_its_tree,
+  };
+  std::visit(handlers, event);
+}
+
+void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
+  const core::Overloaded handlers{
+      [&](Hello& m) {
+        if (gossip.on(peer, m)) on_greeted(peer);
+      },
+      [&](Announce& m) {
+        if (m.ready && !peer.ready) waits.ask_again(peer.node);
+        gossip.on(peer, m);
+      },
+      [&](Digest& m) { gossip.on(peer, m); },
+      [&](AskVector&) { gossip.announcer.announce(peer, true); },
+      [&](Need& m) {
+        for (const Need::Item& need : m.items) gossip.sender.answer(peer, need);
+      },
+      [&](Entries& m) { gossip.receiver.on_entries(peer, m); },
+      [&](ClockRefusal& m) { gossip.clock.on_refusal(peer, m); },
+      [&](Want& m) {
+        for (const Want::Item& want : m.items) on_want(peer.node, want);
+      },
+      [&](Piece& m) { on_content(peer.node, m.id, &m); },
+      [&](Unavailable& m) { on_content(peer.node, m.id, nullptr); },
+      [&](Probe& m) { probes.on_probe(peer.node, std::move(m)); },
+      [&](ProbeAnswer& m) { waits.on_answer(peer.node, m); },
+      [&](Lookup& m) { lookups.on_lookup(peer.node, m); },
+      [&](LookupAnswer& m) {
+        if (!health.take_confirmation(peer, m)) finds.on_answer(peer.node, m);
+      },
+      [&](Settle& m) { drain.on(peer, std::move(m)); },
+      [&](Settled& m) { drain.on(peer, m); },
+  };
+  std::visit(handlers, message);
+}
+
+void Replica::Dispatcher::on_greeted(Peer& peer) {
+  spread_clock_state();
+  for (auto& [id, each] : trees) each.on_link_up();
+  waits.ask_again(peer.node);
+  finds.on_link_up(peer.node);
+  drain.on_link_up(peer);
+  health.on_link_up(peer);
+}
+
+void Replica::Dispatcher::on_link_down(const LinkDown& event) {
+  const NodeId& peer = event.peer;
+  if (!gossip.peers.find(peer)) return;
+  gossip.on(event);
+  shared.wants.on_link_down(peer);
+  for (auto& [id, each] : trees) each.on_link_down(peer);
+  health.on_link_down(peer);
+  probes.on_link_down(peer);
+  lookups.on_link_down(peer);
+  finds.on_link_down(peer);
+  drain.on_link_down(peer);
+}
+
+void Replica::Dispatcher::on_want(const NodeId& peer, const Want::Item& want) {
+  if (auto* concerned = tree(want.folder)) return concerned->contents().server.serve(peer, want);
+  env.send(peer, Lane::small, Unavailable{want.id});
+}
+
+void Replica::Dispatcher::on_content(const NodeId& peer, std::uint64_t id, const Piece* piece) {
+  const auto want = shared.wants.take(peer, id);
+  if (!want) return;
+  if (auto* concerned = tree(want->folder))
+    concerned->contents().fetcher.on_answer(peer, *want, piece);
+  on_credit(peer);
+}
+
+void Replica::Dispatcher::on_credit(const NodeId& peer) {
+  for (auto& [id, each] : trees) each.contents().fetcher.on_credit(peer);
+}
+
+void Replica::Dispatcher::spread_clock_state() {
+  for (auto& [id, each] : trees) each.set_clock_wrong(!gossip.clock.problem().empty());
+}
+
+void Replica::Dispatcher::tick() {
+  env.ticked_ms = env.now.mono_ms;
+  gossip.tick();
+  spread_clock_state();
+  if (shared.wants.expire()) {
+    for (const auto& [node, peer] : gossip.peers) on_credit(node);
+  }
+  finds.tick();
+  for (auto& [id, each] : trees) each.tick();
+  deliver_notes();
+  recover_from_power_loss();
+  waits.tick();
+  drain.tick();
+  health.tick(drain.phase());
+}
+
+// Looks at every distrusted path once more, when the members' records can explain it.
+void Replica::Dispatcher::recover_from_power_loss() {
+  if (!shared.power.recovering() || !shared.power.has_heard_members()) return;
+  judging_leftovers_ = std::ranges::any_of(
+      trees, [](auto& t) { return t.second.folder().scanned && t.second.look_at_leftovers(); });
+  const auto unscanned = [](const core::Tree& each) { return !each.folder().scanned; };
+  if (!judging_leftovers_ && !any_tree(trees, unscanned)) shared.power.finish();
+}
+
+std::uint64_t Replica::Dispatcher::next_tick_ms() const {
+  std::uint64_t due = env.ticked_ms + (judging_leftovers_ ? kLeftoverTickMs : kIdleTickMs);
+  due = std::min({due, gossip.next_tick_ms(), health.next_tick_ms(), waits.next_tick_ms(),
+                  finds.next_tick_ms(), drain.next_tick_ms()});
+  for (const auto& [id, each] : trees) due = std::min(due, each.next_tick_ms());
+  return std::max(due, env.ticked_ms + 1);
+}
+
+void Replica::Dispatcher::add_folder(FolderId folder, FolderMode mode) {
+  trees.try_emplace(folder, env, ledger, gossip.peers, shared, folder, mode);
+  spread_clock_state();
+  health.measure_soon();
+}
+
+void Replica::Dispatcher::remove_folder(FolderId folder) {
+  if (!trees.contains(folder)) return;
+  for (const JobId job : trees.at(folder).close()) orphaned_jobs_[job] = folder;
+  trees.erase(folder);
+  probes.check_all();
+  lookups.on_folder_removed(folder);
+}
+
+bool Replica::Dispatcher::is_busy(FolderId folder) const {
+  if (trees.contains(folder)) return trees.at(folder).is_busy();
+  return std::ranges::any_of(orphaned_jobs_, [&](const auto& job) { return job.second == folder; });
+}
+
+}  // namespace syncline

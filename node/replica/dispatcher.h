@@ -1,0 +1,58 @@
+#pragma once
+#include <map>
+
+#include "node/replica/health/health.h"
+#include "node/replica/queries/drain.h"
+#include "node/replica/queries/finds.h"
+#include "node/replica/queries/waits.h"
+#include "node/replica/replica.h"
+
+namespace syncline {
+
+// Owns the parts of the core, and hands each event, message and note to the parts that it concerns.
+// A part may call only parts that are declared before it. No part knows the Dispatcher.
+class Replica::Dispatcher {
+ public:
+  Dispatcher(Index& index, ReplicaOptions options);
+
+  core::Env env;
+  core::Ledger ledger;
+  core::Gossip gossip{env, ledger};
+  core::TreeResources shared{env, ledger.members, gossip.peers};
+  core::Trees trees;
+  core::Health health{env, ledger.members, gossip, trees, shared.power};
+  core::UnsyncedFiles unsynced{ledger, trees, shared.durability};
+  core::Probes probes{env, trees, shared.durability, unsynced};
+  core::Waits waits{env, ledger.members, gossip, trees, shared.durability, unsynced};
+  core::Lookups lookups{env, ledger, trees};
+  core::Finds finds{env, gossip, trees, lookups};
+  core::Drain drain{env, ledger, gossip, trees};
+
+  // See the methods of Replica with these names.
+  void step(const Event& event, Now now, bool more);
+  std::uint64_t next_tick_ms() const;
+  void add_folder(FolderId folder, FolderMode mode);
+  void remove_folder(FolderId folder);
+  bool is_busy(FolderId folder) const;
+
+  core::Tree* tree(FolderId folder) { return core::find_tree(trees, folder); }
+
+ private:
+  void dispatch(const Event& event);
+  void dispatch(core::Peer& peer, Message& message);
+  void on_greeted(core::Peer& peer);
+  void on_link_down(const LinkDown& event);
+  void on_want(const NodeId& peer, const Want::Item& want);
+  void on_content(const NodeId& peer, std::uint64_t id, const Piece* piece);
+  void on_credit(const NodeId& peer);
+  void deliver_notes();
+  void spread_clock_state();
+  void tick();
+  void recover_from_power_loss();
+
+  bool started_ = false;
+  bool judging_leftovers_ = false;
+  std::map<JobId, FolderId> orphaned_jobs_;  // still running in folders that were given up
+};
+
+}  // namespace syncline

@@ -1,0 +1,174 @@
+#include "node/replica/health/health.h"
+
+#include <fmt/format.h>
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::string_view kWasReadyKey = "been ready";
+// A member that is not linked does not wait for this node. So it gets this long to link.
+constexpr std::uint64_t kSearchMs = 3'000;
+constexpr std::uint64_t kRepeatOfferMs = 10'000;
+
+using State = Readiness::State;
+
+Health::Health(Env& env, const Members& members, Gossip& gossip, Trees& trees,
+               const PowerLoss& power)
+    : env_(env),
+      members_(members),
+      gossip_(gossip),
+      trees_(trees),
+      power_(power),
+      lag_(env, gossip, trees),
+      was_ever_ready_(!env.load(kWasReadyKey).empty()) {}
+
+void Health::tick(DrainView::Phase drain) {
+  const bool was_ready = ready_, was_fit = gossip_.announcer.fit;
+  lag_.tick(ready_);
+  bool fit = judge_fitness(drain);
+  if (was_fit && !fit && lag_.is_stale()) {
+    lag_.measure(ready_);
+    fit = judge_fitness(drain);
+  }
+  if (fit != was_fit) set_fit(fit);
+  if (fit && !ready_) confirm();
+  if (ready_ != was_ready)
+    env_.info(ready_ ? "readers may come" : "readers may not come: " + readiness_.reason);
+}
+
+bool Health::judge_fitness(DrainView::Phase drain) {
+  using Phase = DrainView::Phase;
+  readiness_ = lag_.figures();
+  std::optional<Verdict> verdict = find_stop();
+  if (!verdict && drain >= Phase::leaving)
+    verdict = {State::drained, "out of service until `syncline resume`"};
+  // After an ordinary restart the index says what is on disk, and readers need not wait for a scan.
+  const auto needs_scan = [&](const Tree& tree) {
+    return !tree.folder().scanned && (power_.recovering() || tree.folder().was_never_scanned());
+  };
+  if (!verdict && any_tree(trees_, needs_scan)) verdict = {State::starting, "first scan under way"};
+  if (!verdict) verdict = find_isolation();
+  if (!verdict) verdict = find_lag();
+  if (!verdict && drain == Phase::spreading)
+    verdict = {State::draining, "waiting until another member has everything"};
+  std::tie(readiness_.state, readiness_.reason) = verdict.value_or(Verdict{State::ready, ""});
+  return readiness_.takes_readers();
+}
+
+std::optional<Health::Verdict> Health::find_stop() const {
+  if (!members_.departure().empty() && !planted(Fault::departed_is_ready))
+    return Verdict{State::stopped, members_.departure()};
+  for (const auto& [id, tree] : trees_) {
+    if (tree.folder().stopped() && !tree.folder().paused)
+      return Verdict{State::stopped, "stopped: " + tree.folder().stop_reason};
+  }
+  if (!gossip_.clock.problem().empty()) return Verdict{State::stopped, gossip_.clock.problem()};
+  for (const auto& [id, tree] : trees_) {
+    if (tree.folder().paused) return Verdict{State::paused, tree.folder().stop_reason};
+  }
+  for (const FolderLag& lag : readiness_.folders) {
+    if (lag.full == 0) continue;
+    const std::string refusal = trees_.at(lag.folder).disk_refusal();
+    if (!refusal.empty())
+      return Verdict{State::stopped, "this node's disk takes no files: " + refusal};
+    return Verdict{State::stopped,
+                   fmt::format("no space left on this node for {} files", lag.full)};
+  }
+  return std::nullopt;
+}
+
+std::optional<Health::Verdict> Health::find_isolation() {
+  constexpr const char* kSearching = "looking for the other members";
+  const Peers& peers = gossip_.peers;
+  const std::uint64_t now_ms = env_.now.mono_ms;
+  if (now_ms < env_.started_ms + kSearchMs && !peers.all_members_linked())
+    return Verdict{State::starting, kSearching};
+  const std::size_t members = members_.ids().size(), linked = 1 + peers.linked_members();
+  // Two members may go on without each other, but a new member may not begin alone.
+  if (linked == 1 && members >= 2 && !was_ever_ready_)
+    return Verdict{State::starting,
+                   "it has not caught up with the cluster yet, and no member is linked"};
+  if (!env_.options.limits.without_majority && members >= 3 && linked * 2 <= members) {
+    search_until_ms_ = now_ms + kSearchMs;
+    return Verdict{State::cut_off, "linked to less than a majority of the members"};
+  }
+  if (now_ms < search_until_ms_ && !peers.all_members_linked())
+    return Verdict{State::catching_up, kSearching};
+  return std::nullopt;
+}
+
+// A fit node may be behind within ReadyLimits. To become fit, a node has to catch up completely.
+std::optional<Health::Verdict> Health::find_lag() const {
+  const bool fit = gossip_.announcer.fit;
+  if (!fit) {
+    for (const auto& [node, peer] : gossip_.peers) {
+      if (!gossip_.peers.has_caught_up_with(peer))
+        return Verdict{State::catching_up, "catching up with " + peer.name};
+    }
+  }
+  const auto exceeds = [&limits = env_.options.limits](std::uint64_t changes, std::uint64_t ms) {
+    return changes > limits.changes || (changes > 0 && ms > limits.behind_ms);
+  };
+  if (exceeds(readiness_.missing_promised, readiness_.missing_ms))
+    return Verdict{State::catching_up,
+                   fmt::format("{} changes not heard of yet, {} s behind", readiness_.missing,
+                               readiness_.missing_ms / 1000)};
+  for (const FolderLag& lag : readiness_.folders) {
+    if ((!fit && !lag_.has_caught_up() && lag.changes > 0) || exceeds(lag.promised, lag.behind_ms))
+      return Verdict{State::catching_up, fmt::format("{} files on their way, {} s behind",
+                                                     lag.changes, lag.behind_ms / 1000)};
+  }
+  return std::nullopt;
+}
+
+void Health::set_fit(bool fit) {
+  gossip_.announcer.fit = fit;
+  ready_ = false;
+  offers_.clear();
+  for (auto& [node, peer] : gossip_.peers) {
+    if (peer.greeted) fit ? offer(peer) : gossip_.announcer.announce(peer);
+  }
+  fit ? lag_.measure(false) : lag_.measure_soon();
+}
+
+void Health::on_link_up(Peer& peer) {
+  if (gossip_.announcer.fit && !ready_) offer(peer);
+  if (peer.told.fit != gossip_.announcer.fit) gossip_.announcer.announce(peer);
+  lag_.measure_soon();
+}
+
+// The peer reads these messages in order. From the Announce on it counts on us. Its vector names
+// all that earlier waits have passed. The Lookup is a ping: its answer shows that both were read.
+void Health::offer(Peer& peer) {
+  Offer& offer = offers_[peer.node];
+  if (offer.id == 0) offer.id = env_.new_lookup_id();
+  offer.repeat_ms = env_.now.mono_ms + kRepeatOfferMs;
+  gossip_.announcer.announce(peer);
+  env_.send(peer.node, Lane::control, AskVector{});
+  env_.send(peer.node, Lane::control, Lookup{offer.id, kClusterFolder, "members"});
+}
+
+bool Health::take_confirmation(Peer& peer, const LookupAnswer& answer) {
+  const auto offer = offers_.find(peer.node);
+  if (offer == offers_.end() || offer->second.id != answer.id) return false;
+  offers_.erase(offer);
+  peer.catch_up_goal = peer.vector;
+  lag_.measure_soon();
+  return true;
+}
+
+void Health::confirm() {
+  Peers& peers = gossip_.peers;
+  for (const auto& [node, open] : offers_) {
+    if (env_.now.mono_ms >= open.repeat_ms) offer(*peers.find(node));
+  }
+  ready_ = offers_.empty() && lag_.has_caught_up() &&
+           !peers.any([&](const Peer& peer) { return !peers.has_caught_up_with(peer); });
+  if (ready_ && !std::exchange(was_ever_ready_, true)) env_.save(kWasReadyKey, "1");
+  if (ready_) return;
+  readiness_.state = State::catching_up;
+  readiness_.reason = "telling the other members";
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,56 @@
+#pragma once
+#include <map>
+
+#include "node/replica/health/lag.h"
+
+namespace syncline::core {
+
+// Decides whether the balancer may send readers here.
+//
+// A node is *fit* when it has caught up by its own account. It is *ready* once every peer has
+// confirmed that its waits count on this node, and what those waits passed before is here. So a
+// file that `wait` has confirmed is on every ready node.
+class Health {
+ public:
+  Health(Env& env, const Members& members, Gossip& gossip, Trees& trees, const PowerLoss& power);
+
+  // As of the last tick.
+  const Readiness& readiness() const { return readiness_; }
+
+  void on_link_up(Peer& peer);
+  void on_link_down(const NodeId& peer) { offers_.erase(peer); }
+  // Returns false if the answer is no confirmation of fitness.
+  bool take_confirmation(Peer& peer, const LookupAnswer& answer);
+  void measure_soon() { lag_.measure_soon(); }
+
+  void tick(DrainView::Phase drain);
+  std::uint64_t next_tick_ms() const { return lag_.next_tick_ms(); }
+
+ private:
+  using Verdict = std::pair<Readiness::State, std::string>;
+  // Our word to a peer that we are fit, until the peer has confirmed it.
+  struct Offer {
+    std::uint64_t id = 0, repeat_ms = 0;
+  };
+
+  bool judge_fitness(DrainView::Phase drain);
+  std::optional<Verdict> find_stop() const;
+  std::optional<Verdict> find_isolation();
+  std::optional<Verdict> find_lag() const;
+  void set_fit(bool fit);
+  void offer(Peer& peer);
+  void confirm();
+
+  Env& env_;
+  const Members& members_;
+  Gossip& gossip_;
+  const Trees& trees_;
+  const PowerLoss& power_;
+  LagMeter lag_;
+  Readiness readiness_{.reason = "first scan under way"};
+  std::map<NodeId, Offer> offers_;
+  bool ready_ = false, was_ever_ready_;
+  std::uint64_t search_until_ms_ = 0;  // for all members, after the majority is back
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,97 @@
+#include "node/replica/health/lag.h"
+
+namespace syncline::core {
+
+constexpr std::uint64_t kReadyIntervalMs = 250, kUnreadyIntervalMs = 50;
+constexpr std::size_t kMaxAttributed = 4096;
+
+// Counts the pending paths, except those known to come from `unready` writers.
+static std::uint64_t count_promised(const FolderScope& folder, const std::set<ActorId>& unready) {
+  std::uint64_t count = folder.counts().pending;
+  for (const std::string& path : folder.index.pending(folder.id, "", kMaxAttributed)) {
+    const auto& live = folder.peek(path).live;
+    count -= live && unready.contains(live->dot.actor);
+  }
+  return count;
+}
+
+void LagMeter::tick(bool ready) {
+  stale_ = true;
+  if (env_.now.mono_ms >= due_ms_) measure(ready);
+}
+
+void LagMeter::measure(bool ready) {
+  stale_ = false;
+  due_ms_ = env_.now.mono_ms + (ready ? kReadyIntervalMs : kUnreadyIntervalMs);
+  const std::set<ActorId> unready = unready_writers();
+  samples_.clear();
+  for (auto& [id, tree] : trees_) {
+    const Problems& problems = tree.folder().problems;
+    Sample& sample = samples_[id];
+    sample.delay_ms = tree.measure_delay_ms();
+    sample.stuck = problems.stuck_count();
+    sample.lacking_space =
+        std::max<std::size_t>(problems.lacking_space_count(), !tree.disk_refusal().empty());
+    if (!unready.empty()) sample.promised = count_promised(tree.folder(), unready);
+  }
+  caught_up_ = !ready && !has_pending_goal();
+  measure_missing(unready);
+}
+
+// No reader was promised what an unready member writes. Otherwise a member that joins with a large
+// tree would make all others unready.
+std::set<ActorId> LagMeter::unready_writers() const {
+  std::set<ActorId> actors;
+  for (const auto& [node, peer] : gossip_.peers) {
+    if (!peer.ready && !peer.actor.is_zero()) actors.insert(peer.actor);
+  }
+  return actors;
+}
+
+bool LagMeter::has_pending_goal() const {
+  if (!any_tree(trees_, [](const Tree& tree) { return tree.folder().counts().pending > 0; }))
+    return false;
+  VersionVector goal = start_vector_;
+  for (const auto& [node, peer] : gossip_.peers) goal.merge(peer.catch_up_goal);
+  return any_tree(trees_, [&](const Tree& tree) { return tree.has_pending(goal, false); });
+}
+
+void LagMeter::measure_missing(const std::set<ActorId>& unready) {
+  const VersionVector& own = env_.index.vector();
+  VersionVector missing;
+  for (const auto& [node, peer] : gossip_.peers) {
+    for (const ActorId& actor : peer.leads) {
+      // One member's wrong clock must not take all others out of service.
+      if (peer.vector.get(actor) > own.get(actor) &&
+          !gossip_.clock.refuses(actor, ClockGuard::kRefusalMs))
+        missing.raise(actor, peer.vector.get(actor));
+    }
+  }
+  missing_ = missing_promised_ = 0;
+  for (const auto& [actor, seq] : missing.entries()) {
+    missing_ += seq - own.get(actor);
+    if (!unready.contains(actor)) missing_promised_ += seq - own.get(actor);
+  }
+  VersionVector rest;
+  for (const auto& [actor, seq] : watermark_.entries()) {
+    if (own.get(actor) < seq) rest.raise(actor, std::min(seq, missing.get(actor)));
+  }
+  if (rest.empty()) watermark_ms_ = env_.now.mono_ms;
+  watermark_ = rest.empty() ? missing : rest;
+}
+
+Readiness LagMeter::figures() const {
+  Readiness figures{.missing = missing_,
+                    .missing_promised = missing_promised_,
+                    .missing_ms = watermark_.empty() ? 0 : env_.now.mono_ms - watermark_ms_};
+  for (const auto& [id, tree] : trees_) {
+    const Sample sample = samples_.contains(id) ? samples_.at(id) : Sample{};
+    const std::uint64_t pending = tree.folder().counts().pending;
+    const std::uint64_t changes = pending - std::min(pending, sample.stuck);
+    figures.folders.push_back({id, changes, changes > 0 ? sample.delay_ms : 0, sample.lacking_space,
+                               std::min(sample.promised, changes)});
+  }
+  return figures;
+}
+
+}  // namespace syncline::core

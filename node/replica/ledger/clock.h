@@ -1,0 +1,50 @@
+#pragma once
+#include "node/replica/base/env.h"
+#include "protocol/limits.h"
+
+namespace syncline::core {
+
+// The node's hybrid logical clock, kept across restarts. See Hlc for epochs.
+class LogicalClock {
+ public:
+  explicit LogicalClock(Env& env) : env_(env) {
+    const Bytes saved = env.load(kName);
+    Reader in(saved);
+    if (in.left() > 0) clock_.observe(saved_ = {in.u64()});
+    if (in.left() > 0) epoch_start_ = {in.u64()};
+  }
+
+  Hlc last() const { return clock_.last(); }
+  std::uint8_t epoch() const { return last().epoch(); }
+  bool is_far_future(Hlc time) const {
+    return time.ms() > env_.now.wall_ms + limits::clock_ahead_ms;
+  }
+
+  void observe(Hlc time) {
+    clock_.observe(time);
+    if (epoch() != epoch_start_.epoch()) epoch_start_ = Hlc::at_ms(env_.now.wall_ms, epoch());
+  }
+  Hlc tick() { return clock_.tick(env_.now.wall_ms); }
+  // Returns the time of a write in the past. A write from before the current epoch must not win by
+  // its epoch.
+  Hlc at(std::uint64_t wall_ms) const {
+    return Hlc::at_ms(wall_ms, wall_ms >= epoch_start_.ms() ? epoch() : 0);
+  }
+
+  // Call before each commit.
+  void save() {
+    if (std::exchange(saved_, last()) == last()) return;
+    Writer out;
+    out.u64(saved_.value), out.u64(epoch_start_.value);
+    env_.save(kName, out.data());
+  }
+
+ private:
+  static constexpr std::string_view kName = "hlc";
+
+  Env& env_;
+  HlcClock clock_;
+  Hlc saved_, epoch_start_;
+};
+
+}  // namespace syncline::core

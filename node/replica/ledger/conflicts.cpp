@@ -1,0 +1,87 @@
+#include "node/replica/ledger/conflicts.h"
+
+#include <algorithm>
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxOverwritten = 4096;
+
+// A context covers all earlier versions of an actor, even those that lost unseen. The base tells
+// what the writer really had.
+static bool overwrites(const Record& version, const Record& loser) {
+  return version.context.covers(loser.dot) && !version.base.is_zero() &&
+         version.base == loser.content.hash;
+}
+
+std::optional<Conflict> Conflicts::find_open(FolderId folder, const std::string& path,
+                                             const Dot& loser) const {
+  if (index_.counts(folder).open_conflicts == 0) return std::nullopt;
+  const auto conflict = index_.conflict(folder, path, loser);
+  return conflict && !conflict->resolved ? conflict : std::nullopt;
+}
+
+void Conflicts::open(const Record& loser, const Dot& winner) {
+  if (loser.folder == kClusterFolder || was_overwritten_here(loser.dot)) return;
+  // The loser may arrive after its own successor, which may have lost as well.
+  for (const Conflict& known : index_.conflicts_of(loser.folder, loser.path)) {
+    if (known.loser.dot == loser.dot || overwrites(known.loser, loser)) return;
+  }
+  publish({.loser = loser, .winner = winner, .detected = Hlc::at_ms(env_.now.wall_ms)});
+}
+
+void Conflicts::resolve(Conflict conflict) {
+  conflict.resolved = true;
+  publish(std::move(conflict));
+}
+
+bool Conflicts::resolve(FolderId folder, const std::string& path, const Dot& loser) {
+  const auto conflict = find_open(folder, path, loser);
+  if (conflict) resolve(*conflict);
+  return conflict.has_value();
+}
+
+void Conflicts::publish(Conflict conflict) {
+  conflict.dot = log_.next_dot();
+  index_.put_conflict(conflict);
+  log_.append({conflict, std::nullopt});
+  env_.post(conflict.loser.folder, conflict.loser.path, ConflictChanged{conflict});
+}
+
+void Conflicts::resolve_overwritten_by(const Record& version) {
+  if (planted(Fault::dominated_listed)) return;
+  if (index_.counts(version.folder).open_conflicts == 0) return;
+  for (const Conflict& conflict : index_.conflicts_of(version.folder, version.path)) {
+    if (!conflict.resolved && overwrites(version, conflict.loser)) resolve(conflict);
+  }
+}
+
+void Conflicts::accept(const Conflict& conflict) {
+  const Record& loser = conflict.loser;
+  const auto known = index_.conflict(loser.folder, loser.path, loser.dot);
+  if (known && !newer(conflict, *known) && !planted(Fault::resolution_undone)) return;
+  index_.put_conflict(conflict);
+  if (known && (known->resolved || !conflict.resolved)) return;
+  env_.post(loser.folder, loser.path, ConflictChanged{conflict, !conflict.resolved});
+  if (conflict.resolved) return;
+  if (was_overwritten_here(loser.dot)) return resolve(conflict);
+  // The version that makes the conflict void may have arrived first.
+  const auto entry = index_.get(loser.folder, loser.path);
+  if (entry && entry->live) resolve_overwritten_by(*entry->live);
+  resolve_overwritten_by(loser);
+  for (const Conflict& other : index_.conflicts_of(loser.folder, loser.path)) {
+    if (overwrites(other.loser, loser)) resolve_overwritten_by(other.loser);
+  }
+}
+
+void Conflicts::remember_overwritten(const Dot& version) {
+  overwritten_.push_back(version);
+  if (overwritten_.size() > kMaxOverwritten) overwritten_.pop_front();
+}
+
+bool Conflicts::was_overwritten_here(const Dot& version) const {
+  return std::ranges::find(overwritten_, version) != overwritten_.end();
+}
+
+}  // namespace syncline::core

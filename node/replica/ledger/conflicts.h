@@ -1,0 +1,41 @@
+#pragma once
+#include <deque>
+
+#include "node/replica/ledger/own_log.h"
+
+namespace syncline::core {
+
+// Opens and resolves conflicts. Posts ConflictChanged for each change.
+class Conflicts {
+ public:
+  Conflicts(Env& env, Index& index, OwnLog& log) : env_(env), index_(index), log_(log) {}
+
+  // Returns the open conflict that `loser` has lost, if any.
+  std::optional<Conflict> find_open(FolderId folder, const std::string& path,
+                                    const Dot& loser) const;
+
+  // Lists `loser`, unless it is listed or somebody has overwritten it knowingly.
+  void open(const Record& loser, const Dot& winner);
+  void resolve(Conflict conflict);
+  // Returns false if there is no such open conflict.
+  bool resolve(FolderId folder, const std::string& path, const Dot& loser);
+  // Resolves the conflicts whose loser the writer of `version` has overwritten knowingly.
+  void resolve_overwritten_by(const Record& version);
+  // Merges a conflict from a peer's log.
+  void accept(const Conflict& conflict);
+
+  // Notes that a local application has overwritten `version`. The successor may be overwritten in
+  // turn before a peer hears of it. Then only this node knows that `version` is no conflict.
+  void remember_overwritten(const Dot& version);
+
+ private:
+  bool was_overwritten_here(const Dot& version) const;
+  void publish(Conflict conflict);
+
+  Env& env_;
+  Index& index_;
+  OwnLog& log_;
+  std::deque<Dot> overwritten_;  // the latest last
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,41 @@
+#pragma once
+#include <optional>
+
+#include "protocol/messages.h"
+#include "storage/index/index.h"
+
+namespace syncline::core {
+
+// A version that this node is about to write. Ledger::write() gives it a dot and a time.
+struct Draft {
+  // A value of `written_ms`: the version loses to every write that its writer had not seen.
+  static constexpr std::uint64_t kEarliest = 0;
+
+  Draft(FolderId folder, std::string path, Content content = {})
+      : record{.folder = folder, .path = std::move(path), .content = std::move(content)} {}
+  // Begins as a successor of `version` with the same content.
+  explicit Draft(const Record& version) : record(version) { follow(version); }
+
+  // Makes the new version win over `time`.
+  void date_after(Hlc time) { record.hlc = std::max(record.hlc, time); }
+  // Says that the writer had seen `version`, a Record or an OnDisk.
+  template <class Version>
+  void follow(const Version& version) {
+    record.context.merge(version.context);
+    record.context.raise(version.dot);
+    date_after(version.hlc);
+  }
+  // Says that the writer had the bytes of `disk` and replaced them.
+  void overwrite(const OnDisk& disk) {
+    follow(disk);
+    if (disk.state.content.kind == Kind::file) record.base = disk.state.content.hash;
+  }
+
+  Record record;                            // without a dot; `hlc` is the time to exceed
+  std::optional<std::uint64_t> written_ms;  // by the wall clock; nullopt: now
+  std::optional<DiskState> on_disk;         // set if the disk shows the new version already
+  std::optional<Entries::Attachment> attachment;
+  bool keeps_hold = false;
+};
+
+}  // namespace syncline::core

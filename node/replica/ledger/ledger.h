@@ -1,0 +1,74 @@
+#pragma once
+#include <map>
+
+#include "node/replica/ledger/conflicts.h"
+#include "node/replica/ledger/draft.h"
+#include "node/replica/ledger/policy.h"
+
+namespace syncline::core {
+
+// Actors that the context of a new version may name.
+inline constexpr std::size_t kMaxContextActors = 128;
+
+// The versions and conflicts of all folders, also of folders that this node does not have. The only
+// writer of the index's entries. Calls no other part; posts notes.
+class Ledger {
+ public:
+  Ledger(Env& env, Index& index);
+
+  Members members;
+  LogicalClock clock;
+  LogGuard guard;
+  OwnLog log;
+  Conflicts conflicts;
+
+  // The policy lives until remove_policy().
+  Policy& add_policy(FolderId folder, FolderMode mode);
+  void remove_policy(FolderId folder) { policies_.erase(folder); }
+
+  // Returns an empty entry for an unknown path.
+  PathEntry get(FolderId folder, std::string_view path) const {
+    return index_.get(folder, path).value_or(PathEntry{});
+  }
+  // Stores the entry and posts PathChanged.
+  void set(FolderId folder, const std::string& path, const PathEntry& entry);
+  // Stores the entry without a note: for changes that give nobody anything to do.
+  void amend(FolderId folder, const std::string& path, const PathEntry& entry) {
+    index_.put(folder, path, entry);
+  }
+
+  // Makes a version, merges it into `entry`, and queues it for the peers.
+  void write(Draft draft, PathEntry entry);
+  // Returns the time that write() would give to the draft.
+  Hlc time_of(const Draft& draft);
+  // Merges an entry of a peer's log.
+  void accept(Entries::Item item, const NodeId& sender);
+  // Notes that this node holds the actor's log up to `seq`.
+  void advance(const ActorId& actor, std::uint64_t seq) { index_.advance(actor, seq); }
+  // Writes directory versions where live paths at or below `path` lack their directory.
+  void repair_tree(FolderId folder, const std::string& path);
+
+  // See Index::is_distrusted().
+  void distrust(FolderId folder, const std::string& path) { index_.distrust(folder, path); }
+  void trust(FolderId folder, const std::string& path) { index_.trust(folder, path); }
+  // Keeps the signature of a file's new content, so that the next edit travels as a delta. Drops
+  // the signature of `old` unless another path has that content.
+  void replace_signature(FolderId folder, const std::string& path, const Content& old,
+                         const Hash128& hash, const Signature* signature);
+
+ private:
+  Policy policy_of(FolderId folder) const;
+  void accept(const Record& record, std::optional<Entries::Attachment> attachment,
+              const NodeId& sender);
+  bool merge_into(PathEntry& entry, const Record& record);
+  void store(const Record& record, const PathEntry& entry);
+  void prune_context(VersionVector& context) const;
+  void write_directory(FolderId folder, std::string_view path);
+  bool undo_needless_repair(const Record& repair, const PathEntry& entry);
+
+  Env& env_;
+  Index& index_;
+  std::map<FolderId, Policy> policies_;
+};
+
+}  // namespace syncline::core

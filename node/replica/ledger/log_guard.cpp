@@ -1,0 +1,172 @@
+#include "node/replica/ledger/log_guard.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cassert>
+
+#include "protocol/control/text.h"
+#include "protocol/limits.h"
+#include "protocol/member.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::string_view kLogHeadPrefix = "head/";
+constexpr std::uint64_t kConfirmDelayMs = 2'000;  // catching up comes first
+constexpr std::uint64_t kConfirmRetryMs = 10'000;
+
+}  // namespace
+
+LogGuard::LogGuard(Index& index, const ReplicaOptions& options)
+    : index_(index), self_(options.self), own_actor_(options.actor), cluster_(options.cluster) {
+  if (options.actor_secret) signer_.emplace(self_, *options.actor_secret);
+  assert(!signer_ || signer_->actor() == own_actor_);
+  for (const auto& entry : index.vector().entries()) logs_.try_emplace(entry.actor);
+  for (const auto& [name, value] : index.metas(kLogHeadPrefix)) {
+    Reader key(BytesView(name).substr(kLogHeadPrefix.size())), r(value);
+    const auto actor = key.id<ActorId>();
+    const Log log{read_log_head(r), r.varint()};
+    if (key.done() && r.done()) track(actor, logs_[actor] = log);
+  }
+}
+
+void LogGuard::wrote(std::uint64_t seq) {
+  if (signer_) save(own_actor_, logs_[own_actor_] = {signer_->head_at(seq), seq});
+}
+
+std::optional<LogHead> LogGuard::head(const ActorId& actor) const {
+  const auto log = logs_.find(actor);
+  if (log == logs_.end() || log->second.head.seq == 0) return std::nullopt;
+  return log->second.head;
+}
+
+Status LogGuard::check(const NodeId& sender, Entries& entries) {
+  if (entries.upto == entries.after) return {};  // claims nothing
+  const auto known = head(entries.actor);
+  const bool needs_proof = signs_its_log(entries.actor) && (!known || known->seq < entries.upto);
+  if (needs_proof && (!entries.head || entries.head->seq < entries.upto ||
+                      !verify(*entries.head, entries.actor, known ? &*known : nullptr)))
+    return fail(Error::Code::refused, "changes that their writer has not signed");
+  if (!logs_.contains(entries.actor) && !make_room(sender, entries))
+    return fail(Error::Code::refused, "changes of more writers than a cluster can hold");
+  Log& log = logs_[entries.actor];
+  if (needs_proof) {
+    log.head = *entries.head;
+    save(entries.actor, log);
+  }
+  std::erase_if(entries.items, [this](const Entries::Item& item) { return !is_allowed(item); });
+  return {};
+}
+
+// A version vector must fit into a Hello, or no link would come up again. After a flood of actors
+// the reserve still lets each peer introduce its own.
+bool LogGuard::make_room(const NodeId& sender, const Entries& entries) {
+  if (logs_.size() < limits::actors) return true;
+  return logs_.size() < limits::actors + limits::reserved_actors && entries.head &&
+         entries.head->node == sender && reserve_used_[sender]++ < limits::reserved_actors_per_peer;
+}
+
+// The verdict depends on the item alone, so all nodes drop the same items. Paths that this release
+// does not know are kept for later releases.
+bool LogGuard::is_allowed(const Entries::Item& item) const {
+  const Record* record = std::get_if<Record>(&item.entry);
+  if (!record) return std::get<Conflict>(item.entry).loser.folder != kClusterFolder;
+  if (record->folder != kClusterFolder) return true;
+  if (record->path.starts_with("gone/")) {  // nothing may undo an eviction
+    const auto departure = decode_departure(record->content.target);
+    return departure && departure_path(departure->node) == record->path;
+  }
+  if (!record->path.starts_with("actors/")) return true;
+  const ActorId& writer = record->dot.actor;
+  const auto certificate = decode_actor(record->content.target);
+  if (!certificate || certificate->actor != writer || record->path != actor_path(writer))
+    return false;
+  const auto proof = head(writer);
+  return (!proof || proof->node == certificate->node) &&
+         (!cluster_ || verify(*certificate, *cluster_));
+}
+
+bool LogGuard::continues_first_hand(const NodeId& sender, const Entries& entries) const {
+  const Log& log = logs_.at(entries.actor);
+  return log.head.seq > 0 && log.head.node == sender && entries.after <= log.first_hand &&
+         entries.upto > log.first_hand;
+}
+
+std::uint64_t LogGuard::merge_above(const NodeId& sender, const Entries& entries,
+                                    std::uint64_t held) const {
+  if (!continues_first_hand(sender, entries)) return held;
+  return std::min(held, logs_.at(entries.actor).first_hand);
+}
+
+std::optional<std::string> LogGuard::find_forgery(const Entries& entries,
+                                                  std::uint64_t held) const {
+  for (const Entries::Item& item : entries.items) {
+    const Record* record = std::get_if<Record>(&item.entry);
+    if (!record || record->dot.seq > held) continue;
+    const auto found = index_.log(entries.actor, record->dot.seq - 1, 1, limits::message_bytes);
+    const Record* stored = found.empty() ? nullptr : std::get_if<Record>(&found.front().item);
+    if (!stored || stored->dot != record->dot) continue;
+    if (stored->path != record->path || stored->content != record->content)
+      return fmt::format("a member has forged a change of {}: check the file, then see SECURITY.md",
+                         printable(stored->path));
+  }
+  return std::nullopt;
+}
+
+void LogGuard::merged(const NodeId& sender, const Entries& entries, std::uint64_t held) {
+  if (!continues_first_hand(sender, entries)) return;
+  Log& log = logs_.at(entries.actor);
+  log.first_hand = entries.upto;
+  save(entries.actor, log);
+  const auto rest = unconfirmed_.find(sender);
+  if (rest != unconfirmed_.end() && entries.upto <= held) rest->second.due_ms = 0;
+}
+
+std::optional<Need> LogGuard::next_need(const Unconfirmed& logs, const VersionVector* peer) const {
+  if (!peer) return std::nullopt;
+  for (const ActorId& actor : logs.actors) {
+    const std::uint64_t after = logs_.at(actor).first_hand;
+    if (after < peer->get(actor)) return Need{{{actor, after}}};
+  }
+  return std::nullopt;
+}
+
+std::vector<LogGuard::Request> LogGuard::take_due(std::uint64_t mono_ms,
+                                                  const PeerVectors& vectors) {
+  std::vector<Request> requests;
+  for (auto& [node, logs] : unconfirmed_) {
+    if (!logs.due_ms) logs.due_ms = mono_ms + kConfirmDelayMs;
+    if (mono_ms < *logs.due_ms) continue;
+    auto need = next_need(logs, vectors(node));
+    logs.due_ms = mono_ms + (need ? kConfirmRetryMs : kConfirmDelayMs);
+    if (need) requests.push_back({node, *std::move(need)});
+  }
+  return requests;
+}
+
+bool LogGuard::idle(const PeerVectors& vectors) const {
+  return std::ranges::none_of(unconfirmed_, [&](const auto& of_node) {
+    return next_need(of_node.second, vectors(of_node.first)).has_value();
+  });
+}
+
+void LogGuard::track(const ActorId& actor, const Log& log) {
+  if (log.head.node == self_) return;
+  std::set<ActorId>& actors = unconfirmed_[log.head.node].actors;
+  if (log.first_hand < log.head.seq)
+    actors.insert(actor);
+  else
+    actors.erase(actor);
+  if (actors.empty()) unconfirmed_.erase(log.head.node);
+}
+
+void LogGuard::save(const ActorId& actor, const Log& log) {
+  Writer w;
+  w.reserve(sizeof log);
+  write(w, log.head), w.varint(log.first_hand);
+  index_.put_meta(Bytes(kLogHeadPrefix).append(actor.view()), w.data());
+  track(actor, log);
+}
+
+}  // namespace syncline

@@ -1,0 +1,81 @@
+#pragma once
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "node/replica/api/options.h"
+#include "protocol/messages.h"
+#include "storage/index/index.h"
+
+namespace syncline {
+
+// Limits what one member can do to the logs of the others. See SECURITY.md, "Members".
+//
+// - Entries need a LogHead, so only an actor itself can make its log longer.
+// - A member that relays a log could still leave entries out. So whatever came second-hand is
+//   requested again from the node that wrote it, in the background.
+//
+// Keeps one meta value per actor in the index, which must outlive it. Runs on the replica's thread.
+class LogGuard {
+ public:
+  // Returns the version vector of a peer, or null if the peer is not linked.
+  using PeerVectors = std::function<const VersionVector*(const NodeId&)>;
+  struct Request {
+    NodeId peer;
+    Need need;
+  };
+
+  LogGuard(Index& index, const ReplicaOptions& options);
+
+  // Notes that this node's actor has written entry `seq`. Call it before the index commits.
+  void wrote(std::uint64_t seq);
+  // Returns the head to send with entries of `actor`.
+  std::optional<LogHead> head(const ActorId& actor) const;
+
+  // Checks a received message, and removes the items that no honest node writes. After
+  // Error::refused the whole message must be ignored; the error's text follows "NAME sent".
+  Status check(const NodeId& sender, Entries& entries);
+  // Returns the seq above which the items are to be merged. That is `held`, the position up to
+  // which this node has taken the log, or less if the writer repeats what came second-hand.
+  std::uint64_t merge_above(const NodeId& sender, const Entries& entries, std::uint64_t held) const;
+  // Returns a warning if a record in the index differs from the one that its writer now repeats.
+  std::optional<std::string> find_forgery(const Entries& entries, std::uint64_t held) const;
+  // Notes that the items have been merged. `held` is the position from before the merge.
+  void merged(const NodeId& sender, const Entries& entries, std::uint64_t held);
+
+  // Returns the requests to send now, at most one per peer. Call it at least once a second.
+  std::vector<Request> take_due(std::uint64_t mono_ms, const PeerVectors& vectors);
+  // True if no linked peer has anything to repeat.
+  bool idle(const PeerVectors& vectors) const;
+
+ private:
+  struct Log {
+    LogHead head;                  // the highest one seen; seq 0 for none
+    std::uint64_t first_hand = 0;  // up to here the writer's node itself has sent the log
+  };
+  // The logs of one node that have not come first-hand up to their head.
+  struct Unconfirmed {
+    std::set<ActorId> actors;
+    std::optional<std::uint64_t> due_ms;  // nullopt until take_due() has started the delay
+  };
+
+  bool make_room(const NodeId& sender, const Entries& entries);
+  bool is_allowed(const Entries::Item& item) const;
+  bool continues_first_hand(const NodeId& sender, const Entries& entries) const;
+  std::optional<Need> next_need(const Unconfirmed& logs, const VersionVector* peer) const;
+  void track(const ActorId& actor, const Log& log);
+  void save(const ActorId& actor, const Log& log);
+
+  Index& index_;
+  NodeId self_;
+  ActorId own_actor_;
+  std::optional<ClusterId> cluster_;
+  std::optional<LogSigner> signer_;
+  std::map<ActorId, Log> logs_;  // of every known actor
+  std::map<NodeId, Unconfirmed> unconfirmed_;
+  std::map<NodeId, std::size_t> reserve_used_;  // new actors taken beyond limits::actors
+};
+
+}  // namespace syncline

@@ -1,0 +1,62 @@
+#include "node/replica/ledger/members.h"
+
+#include <algorithm>
+
+#include "node/replica/base/entries.h"
+#include "protocol/limits.h"
+#include "protocol/member.h"
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+const Members::Roll& Members::roll() const {
+  if (cache_) return *cache_;
+  std::set<NodeId> ids(given_.begin(), given_.end());
+  if (!verified_) {
+    for (const auto& [path, entry] :
+         env_.index.below(kClusterFolder, "members", "", limits::known_members)) {
+      const auto id = from_hex(std::string_view(path).substr(path.find('/') + 1));
+      if (exists(entry) && id && id->size() == NodeId::size) ids.insert(NodeId::from(*id));
+    }
+  }
+  std::string departure;
+  for (const auto& [path, entry] : env_.index.below(kClusterFolder, "gone", "", SIZE_MAX)) {
+    if (!exists(entry)) continue;
+    const auto gone = decode_departure(entry.live->content.target);
+    if (!gone || departure_path(gone->node) != path) continue;
+    ids.erase(gone->node);
+    if (gone->node != env_.options.self) continue;
+    departure =
+        gone->state == MemberState::left
+            ? "this node has left the cluster"
+            : "this node was evicted from the cluster; to come back it joins with a new home";
+  }
+  return cache_.emplace(Roll{{ids.begin(), ids.end()}, std::move(departure)});
+}
+
+bool Members::all_others_in(const std::set<NodeId>& nodes) const {
+  return !ids().empty() && std::ranges::all_of(ids(), [&](const NodeId& member) {
+    return member == env_.options.self || nodes.contains(member);
+  });
+}
+
+NodeId Members::node_of(const ActorId& actor) const {
+  if (actor == env_.options.actor) return env_.options.self;
+  const auto entry = env_.index.get(kClusterFolder, actor_path(actor));
+  if (!entry || !entry->live) return {};
+  const auto certificate = decode_actor(entry->live->content.target);
+  return certificate && certificate->actor == actor ? certificate->node : NodeId{};
+}
+
+void Members::set_verified(std::vector<NodeId> members) {
+  given_ = std::move(members);
+  verified_ = true;
+  invalidate();
+}
+
+void Members::invalidate() {
+  cache_.reset();
+  if (!planted(Fault::members_miscounted)) ++generation_;
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,47 @@
+#pragma once
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/replica/base/env.h"
+
+namespace syncline::core {
+
+// The members of the cluster, and which member is behind which actor.
+class Members {
+ public:
+  explicit Members(const Env& env) : env_(env), given_(env.options.members) {}
+
+  // Ascending. This node is among them once its own record exists.
+  const std::vector<NodeId>& ids() const { return roll().ids; }
+  // Returns why this node is no member any more, or "".
+  const std::string& departure() const { return roll().departure; }
+  bool all_others_in(const std::set<NodeId>& nodes) const;
+  // Changes whenever ids() may have changed.
+  std::uint64_t generation() const { return generation_; }
+
+  // Returns zero for an unknown actor.
+  NodeId node_of(const ActorId& actor) const;
+  // True if this node wrote the version, in this run or an earlier one.
+  bool is_own(const Dot& dot) const { return node_of(dot.actor) == env_.options.self; }
+
+  // See Replica::set_members().
+  void set_verified(std::vector<NodeId> members);
+  // Call after a record below "members" or "gone" has changed.
+  void invalidate();
+
+ private:
+  struct Roll {
+    std::vector<NodeId> ids;
+    std::string departure;
+  };
+  const Roll& roll() const;
+
+  const Env& env_;
+  std::vector<NodeId> given_;
+  bool verified_ = false;
+  std::uint64_t generation_ = 0;
+  mutable std::optional<Roll> cache_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,42 @@
+#include "node/replica/ledger/own_log.h"
+
+#include <algorithm>
+
+#include "protocol/member.h"
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+Dot OwnLog::next_dot() {
+  const ActorId& actor = env_.options.actor;
+  if (last_seq_ == 0 && planted(Fault::counter_restored))
+    last_seq_ = pushed_seq_ = index_.vector().get(actor);
+  if (last_seq_ == 0) {
+    // An actor's first entry names its node, so that conflicts can say who wrote what.
+    const Record certificate{
+        .folder = kClusterFolder,
+        .path = actor_path(actor),
+        .content = {.kind = Kind::value, .target = env_.options.actor_certificate},
+        .dot = {actor, ++last_seq_},
+        .hlc = clock_.tick()};
+    index_.put(kClusterFolder, certificate.path, {.live = certificate});
+    append({certificate, std::nullopt});
+  }
+  if (planted(Fault::dot_used_again) && last_seq_ % 4 == 3) --last_seq_;
+  index_.advance(actor, ++last_seq_);
+  guard_.wrote(last_seq_);
+  return {actor, last_seq_};
+}
+
+// A version gets its dot before the conflicts that it causes, but is appended after them.
+void OwnLog::append(Entries::Item item) {
+  const auto place = std::ranges::lower_bound(unpushed_, seq_of(item), {}, seq_of);
+  unpushed_.insert(place, std::move(item));
+}
+
+std::vector<Entries::Item> OwnLog::take_unpushed() {
+  pushed_seq_ = last_seq_;
+  return std::exchange(unpushed_, {});
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,101 @@
+#include "node/replica/ledger/policy.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+bool Policy::receive_only() const {
+  return mode_ == FolderMode::receive_only && !planted(Fault::receiver_publishes);
+}
+bool Policy::send_only() const {
+  return mode_ == FolderMode::send_only && !planted(Fault::sender_takes_over);
+}
+
+bool Policy::ignores(const std::string& path, Kind kind) const {
+  return rules && rules->ignores(path, kind == Kind::directory) &&
+         !planted(Fault::ignored_is_synced);
+}
+
+bool Policy::ignores(const std::string& path, const PathEntry& entry) const {
+  return (exists(entry) && ignores(path, live_kind(entry))) ||
+         (is_on_disk(entry) && ignores(path, disk_kind(entry)));
+}
+
+bool Policy::ignores(const Observation& seen, const PathEntry& entry) const {
+  using State = Observation::State;
+  if (seen.state == State::present || seen.state == State::unchanged)
+    return ignores(seen.path, seen.disk.content.kind);
+  if (seen.state == State::absent) return ignores(seen.path, entry);
+  return rules && rules->ignores_either(seen.path);
+}
+
+Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
+  if (entry.held == Held::unpublished) return Held::unpublished;
+  // The path may have been removed while it was ignored. Only a scan can tell.
+  if (ignores(path, entry) || (entry.held == Held::ignored && awaits_scan)) return Held::ignored;
+  if (is_still_kept(path, entry)) return Held::kept;
+  if (!entry.behind()) return Held::no;
+  if (receive_only() && index_.counts(folder_).unpublished > 0 &&
+      is_below_held_file(path, Held::unpublished))
+    return Held::unapplied;
+  if (!send_only()) return Held::no;
+  // A send-only folder does take back its own versions, which a power loss may have destroyed.
+  const bool restores =
+      members_.is_own(entry.live->dot) && !is_below_held_file(path, Held::unapplied);
+  return restores ? Held::no : Held::unapplied;
+}
+
+bool Policy::is_below_held_file(const std::string& path, Held held) const {
+  for (auto above = parent_path(path); !above.empty(); above = parent_path(above)) {
+    const PathEntry* entry = index_.peek(folder_, above);
+    if (entry && entry->held == held && is_leaf_on_disk(*entry)) return true;
+  }
+  return false;
+}
+
+bool Policy::has_synced_child(const std::string& directory) const {
+  if (!index_.has_live_child(folder_, directory)) return false;
+  return !has_rules() ||
+         any_below(index_, folder_, directory, [&](const auto& path, const auto& entry) {
+           return exists(entry) && !ignores(path, live_kind(entry));
+         });
+}
+
+bool Policy::has_only_held(const std::string& directory) const {
+  bool has_entries = has_rules();  // the index does not know ignored files
+  const auto is_removable = [&](const std::string& path, const PathEntry& entry) {
+    if (!is_on_disk(entry)) return false;
+    has_entries = true;
+    const bool only_holds_children = disk_kind(entry) == Kind::directory && !exists(entry);
+    return entry.held == Held::no && !only_holds_children && !ignores(path, entry);
+  };
+  return !any_below(index_, folder_, directory, is_removable) && has_entries;
+}
+
+bool Policy::is_still_kept(const std::string& path, const PathEntry& entry) const {
+  return entry.held == Held::kept && entry.live && live_kind(entry) != Kind::directory &&
+         disk_kind(entry) == Kind::directory && has_only_held(path);
+}
+
+bool Policy::adopt_directory_time(PathEntry& entry) const {
+  if (!send_only() || disk_kind(entry) != Kind::directory || !entry.behind() ||
+      !same_but_for_mtime(entry.disk->state.content, entry.live->content))
+    return false;
+  entry.disk = as_version(entry.disk->state, *entry.live);
+  entry.held = Held::no;
+  return true;
+}
+
+bool release_if_equal(PathEntry& entry) {
+  if (entry.held != Held::unpublished || !entry.disk) return false;
+  if (!is_on_disk(entry) && !exists(entry))
+    entry.disk.reset();
+  else if (exists(entry) && same_but_for_mtime(entry.disk->state.content, entry.live->content))
+    entry.disk = placeholder(entry.disk->state);
+  else
+    return false;
+  entry.held = Held::no;
+  return true;
+}
+
+}  // namespace syncline::core

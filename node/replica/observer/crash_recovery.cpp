@@ -1,0 +1,96 @@
+#include "node/replica/observer/crash_recovery.h"
+
+namespace syncline::core {
+
+void record_implicit_directory(FolderScope& folder, Races& races, const std::string& path) {
+  PathEntry entry = folder.get(path);
+  if (entry.held == Held::unpublished && !is_on_disk(entry)) entry.held = Held::no;
+  entry.disk = placeholder({implicit_directory(), {}});
+  release_if_equal(entry);
+  if (entry.held == Held::no) entry.held = folder.policy.hold_for(path, entry);
+  folder.amend(path, entry);
+  races.dirty_parent_time(path);
+  if (live_kind(entry) == Kind::directory) folder.post(path, PathChanged{});
+}
+
+bool CrashRecovery::has_intent_below(const std::string& directory) const {
+  const auto next = open_.applies.lower_bound(directory + '/');
+  return next != open_.applies.end() && is_within(next->first, directory);
+}
+
+bool CrashRecovery::explain(Finding& finding) {
+  const auto [first, last] = open_.applies.equal_range(finding.path());
+  if (first == last || !finding.is_conclusive()) return false;
+  std::vector<Record> targets;
+  for (auto it = first; it != last; ++it) targets.push_back(it->second.target);
+  forget(finding.path());
+  if (finding.seen.state == Seen::unchanged) return false;
+  for (const Record& target : targets) {
+    if (finding.is_absent() ? target.content.kind == Kind::deleted
+                            : same_but_for_mtime(target.content, finding.content()))
+      return adopt(finding, target);
+  }
+  for (const Record& target : targets)
+    finding.interrupted = std::max(finding.interrupted.value_or(Hlc{}), target.hlc);
+  return false;
+}
+
+// The disk shows `target`, perhaps with another mtime. Returns false if an application has set it.
+bool CrashRecovery::adopt(Finding& finding, const Record& target) {
+  std::optional<OnDisk>& disk = finding.entry.disk;
+  const DiskState& found = finding.seen.disk;
+  bool explained = true;
+  if (finding.is_absent()) {
+    disk.reset();
+  } else if (found.content == target.content) {
+    disk = as_version(found, target);
+  } else if (finding.is_directory() ||
+             (disk && disk->state.content.mtime_ns == found.content.mtime_ns)) {
+    if (!disk) disk.emplace();
+    disk->state = found;  // still pending: the time is yet to be set
+  } else {
+    disk = as_version({target.content, found.print}, target);
+    explained = false;
+  }
+  folder_.amend(finding.path(), finding.entry);
+  if (!explained || finding.is_absent()) return explained;
+  for (auto above = parent_of(finding.path()); !above.empty() && !folder_.peek(above).disk;
+       above = parent_of(above))
+    record_implicit_directory(folder_, races_, above);
+  return true;
+}
+
+bool CrashRecovery::follow_rename(Finding& finding) {
+  const std::string& path = finding.path();
+  PathEntry& entry = finding.entry;
+  for (const IntentLog::Rename& rename : open_.renames) {
+    if (is_within(path, rename.from))
+      return finding.is_absent() && entry.pending() && !exists(entry);
+    if (!is_within(path, rename.to) || !finding.is_present() || entry.disk || !entry.live) continue;
+    const std::string old_path = rename.from + path.substr(rename.to.size());
+    PathEntry old = folder_.get(old_path);
+    if (!is_on_disk(old) || old.disk->state.print.inode != finding.seen.disk.print.inode) continue;
+    entry.disk = as_version_if_equal(old.disk->state, *entry.live);
+    folder_.amend(path, entry);
+    old.disk.reset();
+    folder_.amend(old_path, old);
+  }
+  return false;
+}
+
+void CrashRecovery::forget(const std::string& path) {
+  while (const auto intent = open_.applies.extract(path)) log_.end_apply(intent.mapped().slot);
+}
+
+void CrashRecovery::forget_all() {
+  for (const auto& [path, intent] : std::exchange(open_.applies, {})) log_.end_apply(intent.slot);
+  on_scan_finished();
+}
+
+// The scan reports neither unchanged nor busy paths.
+void CrashRecovery::on_scan_finished() {
+  for (const auto& rename : std::exchange(open_.renames, {})) log_.end_rename(rename.slot);
+  for (const auto& [path, intent] : open_.applies) folder_.look_at(path);
+}
+
+}  // namespace syncline::core

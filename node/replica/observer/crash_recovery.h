@@ -1,0 +1,41 @@
+#pragma once
+#include "node/replica/observer/finding.h"
+#include "node/replica/observer/intent_log.h"
+#include "node/replica/observer/races.h"
+
+namespace syncline::core {
+
+// Notes that an apply has made the directory `path` to hold something below it.
+void record_implicit_directory(FolderScope& folder, Races& races, const std::string& path);
+
+// Recognises what an earlier run was doing in this folder when it was killed. See IntentLog.
+class CrashRecovery {
+ public:
+  CrashRecovery(FolderScope& folder, Races& races, IntentLog& log)
+      : folder_(folder), races_(races), log_(log), open_(log.take_interrupted(folder.id)) {}
+
+  bool has_intents() const { return !open_.applies.empty(); }
+  bool has_intent(const std::string& path) const { return open_.applies.contains(path); }
+  bool has_intent_below(const std::string& directory) const;
+
+  // Ends the path's intents. Returns true if one of them explains the finding. Otherwise may update
+  // Finding::entry and set Finding::interrupted.
+  bool explain(Finding& finding);
+  // Follows a file that has moved with its directory. Returns true if the finding must be dropped:
+  // nothing follows from an old name's absence before the new name has been looked at.
+  bool follow_rename(Finding& finding);
+
+  void forget(const std::string& path);
+  void forget_all();
+  void on_scan_finished();
+
+ private:
+  bool adopt(Finding& finding, const Record& target);
+
+  FolderScope& folder_;
+  Races& races_;
+  IntentLog& log_;
+  IntentLog::Interrupted open_;
+};
+
+}  // namespace syncline::core

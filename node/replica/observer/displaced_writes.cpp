@@ -1,0 +1,77 @@
+#include "node/replica/observer/displaced_writes.h"
+
+namespace syncline::core {
+
+namespace {
+
+// After a crash Folder may report a write again. The index remembers the latest reports.
+bool is_first_report(FolderScope& folder, const std::string& path, const Content& content) {
+  constexpr std::string_view kReportsKey = "late";
+  constexpr std::size_t kMaxReports = 256;
+  Writer out;
+  out.varint(folder.id), out.bytes(path), out.id(content.hash), out.raw(content.target);
+  const Hash128 tag = unkeyed_hash(out.data());
+  Bytes tags = folder.env.load(kReportsKey);
+  if (tags.find(tag.view()) != Bytes::npos) return false;
+  if (tags.size() >= kMaxReports * Hash128::size) tags.erase(0, Hash128::size);
+  folder.env.save(kReportsKey, tags.append(tag.view()));
+  return true;
+}
+
+// A crash can lose a long path. The best guess is the longest path with the old or new content.
+std::string path_of(const FolderScope& folder, const LateWrite& write) {
+  constexpr std::size_t kMaxCandidates = 64;
+  if (!write.path.empty()) return write.path;
+  for (const Hash128& content : {write.by, write.replaced}) {
+    const auto paths = folder.index.paths_with(folder.id, content, kMaxCandidates);
+    if (!paths.empty()) return std::ranges::max(paths, {}, [](const auto& p) { return p.size(); });
+  }
+  return {};
+}
+
+void write_from_kept(FolderScope& folder, KeptVersions& kept, Draft draft) {
+  const std::string path = draft.record.path;
+  const Hash128 hash = draft.record.content.hash;
+  if (!hash.is_zero()) kept.pin(hash);
+  if (!folder.policy.receive_only()) return folder.ledger.write(std::move(draft), folder.get(path));
+  folder.problems.report(
+      path, "another server's version replaced a local change, and this folder only receives; " +
+                (hash.is_zero() ? "the local link is gone"
+                                : "the bytes are kept in .syncline/versions/" + to_hex(hash)));
+}
+
+}  // namespace
+
+void publish_displaced(FolderScope& folder, KeptVersions& kept, const std::string& path,
+                       const Content& written, const PathEntry& before) {
+  Draft draft(folder.id, path, written);
+  if (shows_version(before)) draft.overwrite(*before.disk);
+  is_first_report(folder, path, written);
+  write_from_kept(folder, kept, std::move(draft));
+}
+
+void publish_displaced(FolderScope& folder, KeptVersions& kept, const LateWrite& write) {
+  kept.recheck(write.replaced);  // that very file may have been kept for a conflict
+  const Content& written = write.disk.content;
+  const std::string path = path_of(folder, write);
+  if (path.empty()) {
+    kept.pin(written.hash);
+    return folder.problems.report(
+        ".syncline/versions/" + to_hex(written.hash),
+        "an application wrote these bytes into a replaced file whose name is not known any more");
+  }
+  const auto live = folder.get(path).live;
+  if (!is_first_report(folder, path, written) ||
+      (live && !worth_a_conflict(live->content, written)))
+    return;
+  for (const Conflict& conflict : folder.conflicts_of(path)) {  // reported before a power loss
+    if (!conflict.resolved && !worth_a_conflict(conflict.loser.content, written)) return;
+  }
+  Draft draft(folder.id, path, written);
+  draft.record.base = write.replaced;
+  if (const auto opened = folder.conflict_with(path, write.replaced)) draft.follow(opened->loser);
+  if (live) draft.date_after(live->hlc);
+  write_from_kept(folder, kept, std::move(draft));
+}
+
+}  // namespace syncline::core

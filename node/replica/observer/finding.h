@@ -1,0 +1,42 @@
+#pragma once
+#include <optional>
+
+#include "storage/folder/folder.h"
+#include "storage/index/index.h"
+
+namespace syncline::core {
+
+using Seen = Observation::State;
+
+// An observation on its way through the observer, with what is known about its path.
+struct Finding {
+  const Observation& seen;
+  PathEntry entry;
+  // Found by the first scan: the change happened at an unknown time, while nobody watched.
+  bool offline = false;
+  std::uint64_t as_of = UINT64_MAX;  // see Races
+  // Set if a crash interrupted an apply here, and the path shows neither the old nor the new
+  // version. The writer may have seen either. The value is the new version's time.
+  std::optional<Hlc> interrupted{};
+
+  const std::string& path() const { return seen.path; }
+  const Content& content() const { return seen.disk.content; }
+  bool is_present() const { return seen.state == Seen::present; }
+  bool is_absent() const { return seen.state == Seen::absent; }
+  bool is_directory() const { return is_present() && content().kind == Kind::directory; }
+  // True if the look has established what is at the path.
+  bool is_conclusive() const {
+    return is_present() || is_absent() || seen.state == Seen::unchanged;
+  }
+};
+
+// Returns what a look would report if it found `state` at the path.
+inline Observation observation_of(const std::string& path, const DiskState& state = {}) {
+  Observation seen;
+  seen.state = state.present() ? Seen::present : Seen::absent;
+  seen.path = path;
+  seen.disk = state;
+  return seen;
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,84 @@
+#include "node/replica/observer/holds.h"
+
+namespace syncline::core {
+
+template <class Visit>
+void Holds::for_each_held_below(const std::string& directory, Visit visit) {
+  std::string after = directory;
+  // Most directories have nothing held below them, so the first page is short.
+  for (std::size_t limit = 1;; limit = kPageEntries) {
+    const auto page = folder_.index.held(folder_.id, after, limit);
+    if (page.empty()) return;
+    for (const std::string& path : page) {
+      if (!directory.empty() && !is_within(path, directory)) return;
+      visit(path, folder_.get(path));
+    }
+    after = page.back();
+  }
+}
+
+void Holds::on_rules(std::shared_ptr<const IgnoreRules> rules) {
+  Policy& policy = folder_.policy;
+  policy.rules = std::move(rules);
+  if (policy.rules->text() == folder_.env.load(rules_key()) && !policy.awaits_scan) return;
+  folder_.problems.clear_ignored(*policy.rules);
+  policy.awaits_scan = true;
+  folder_.env.save(rules_key(), Bytes(1, '\0'));  // equals no rules, so a crash restarts the sweep
+  sweep_ = Sweep{};
+}
+
+void Holds::on_scan_finished() {
+  if (std::exchange(folder_.policy.awaits_scan, false)) sweep_ = Sweep{{}, true};
+  // The mode may have changed since the last run.
+  for_each_held_below("", [&](const std::string& path, const PathEntry& entry) {
+    if (entry.held == Held::unapplied) folder_.hold_back(path, entry);
+    if (entry.held != Held::unpublished || folder_.policy.receive_only()) return;
+    if (!entry.disk) return folder_.release(path, Held::unpublished);
+    if (!is_on_disk(entry)) return publisher_.remove(path, entry, true);
+    publisher_.publish({observation_of(path, entry.disk->state), entry, true});
+  });
+}
+
+bool Holds::tick() {
+  if (!sweep_) return false;
+  const bool releases = sweep_->releases;
+  const auto page = folder_.index.below(folder_.id, "", sweep_->cursor, kPageEntries);
+  for (const auto& [path, entry] : page) {
+    if (entry.held == Held::ignored ? releases
+                                    : folder_.policy.hold_for(path, entry) == Held::ignored)
+      folder_.hold_back(path, entry);
+    if (!releases) continue;
+    folder_.release(path, Held::kept);
+    folder_.ledger.repair_tree(folder_.id, path);  // ignored paths kept no directory alive
+  }
+  if (!page.empty()) return sweep_->cursor = page.back().first, false;
+  if (releases) folder_.env.save(rules_key(), folder_.policy.rules->text());
+  sweep_.reset();
+  return releases;
+}
+
+void Holds::release_below(const std::string& path) {
+  const Policy& policy = folder_.policy;
+  if ((!policy.receive_only() && !policy.send_only()) || folder_.counts().unapplied == 0) return;
+  for_each_held_below(path, [&](const std::string& below, const PathEntry& entry) {
+    if (policy.hold_for(below, entry) == Held::no) folder_.release(below, Held::unapplied);
+  });
+}
+
+Result<std::size_t> Holds::revert(const std::string& path) {
+  std::size_t count = 0;
+  for_each_held_below("", [&](const std::string& held, PathEntry entry) {
+    if (entry.held != Held::unpublished || (!path.empty() && !is_within(held, path))) return;
+    entry.held = Held::no;
+    // A tombstone without a dot removes what only this node has. The Applier drops it afterwards.
+    if (!entry.live) entry.live = Record{.folder = folder_.id, .path = held};
+    if (!exists(entry) && !is_on_disk(entry)) entry.disk.reset();
+    folder_.set(held, entry);
+    ++count;
+  });
+  if (count == 0)
+    return fail(Error::Code::not_found, "nothing was changed here that could be reverted");
+  return count;
+}
+
+}  // namespace syncline::core

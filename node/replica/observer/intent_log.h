@@ -1,0 +1,48 @@
+#pragma once
+#include <map>
+#include <set>
+#include <vector>
+
+#include "node/replica/base/env.h"
+
+namespace syncline::core {
+
+// Writes down what the node is about to do to a tree. The index commits before the job starts, so
+// whatever a kill -9 leaves behind can be told from an application's work.
+class IntentLog {
+ public:
+  struct Apply {
+    Record target;
+    unsigned slot = 0;
+  };
+  struct Rename {
+    std::string from, to;
+    unsigned slot = 0;
+  };
+  // What earlier runs have left unfinished in one folder.
+  struct Interrupted {
+    std::multimap<std::string, Apply> applies;
+    std::vector<Rename> renames;
+  };
+
+  explicit IntentLog(Env& env);
+
+  // The caller has to end each of the returned intents.
+  Interrupted take_interrupted(FolderId folder) { return std::exchange(interrupted_[folder], {}); }
+
+  // Returns nullopt if all slots are in use, which takes a series of crashes.
+  std::optional<unsigned> begin_apply(const Record& target);
+  void end_apply(unsigned slot);
+  unsigned begin_rename(FolderId folder, const std::string& from, const std::string& to);
+  void end_rename(unsigned slot);
+
+ private:
+  std::map<unsigned, Bytes> load(std::string_view prefix) const;
+
+  Env& env_;
+  std::vector<unsigned> free_apply_slots_;
+  std::set<unsigned> used_rename_slots_;
+  std::map<FolderId, Interrupted> interrupted_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,309 @@
+#include "node/replica/observer/observer.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, DeltaCache& deltas,
+                   IntentLog& intents, PowerLoss& power)
+    : races(folder),
+      crash(folder, races, intents),
+      distrusted(folder, power),
+      publisher(folder, tasks, races, crash, distrusted),
+      leftovers(folder, power, distrusted, crash, publisher),
+      holds(folder, publisher),
+      folder_(folder),
+      tasks_(tasks),
+      peers_(peers),
+      deltas_(deltas),
+      power_(power) {}
+
+void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
+  const std::string& path = seen.path;
+  if (is_busy(path)) return races.look_when_free(path);
+  Finding finding{seen, folder_.get(path), !folder_.scanned, as_of};
+  PathEntry& entry = finding.entry;
+  // A path that vanished while it was ignored was not deleted. Note that even if this look is
+  // dropped below: the next look may come after the scan's end has released the path.
+  if (finding.is_absent() && entry.held == Held::ignored && entry.disk &&
+      !folder_.policy.ignores(path, entry)) {
+    entry.disk.reset();
+    folder_.amend(path, entry);
+  }
+  if (may_be_side_effect(finding) &&
+      (renaming_below || any_task_below(tasks_, path, std::mem_fn(&Task::applying))))
+    return races.look_after_change_below(path);
+  if (races.is_stale(seen, as_of)) {
+    // Only the first scan lists leftovers, and the next look may come after it.
+    if (power_.recovering()) distrusted.check(finding, crash.has_intent(path));
+    return folder_.look_at(path);
+  }
+  if (folder_.policy.ignores(seen, entry)) return on_ignored(finding);
+  const bool changed = finding.is_present() && disk_state(entry) != seen.disk;
+  if (!changed && !finding.is_absent() && folder_.policy.is_still_kept(path, entry))
+    return folder_.problems.clear(path);
+  release_hold(finding);
+  if (!power_.recovering() && crash.follow_rename(finding)) return;
+  if (finding.is_conclusive()) folder_.problems.clear(path);
+  if (!leftovers.judge(finding) && !is_left_by_crash(finding)) compare(finding);
+  if (!is_publishing(path) && !folder_.is_distrusted(path))
+    folder_.post(path, PathInspected{changed});
+}
+
+// True for what an apply below the path can cause: a new directory, a new mtime, a brief absence.
+bool Observer::may_be_side_effect(const Finding& finding) const {
+  if (!finding.is_directory()) return finding.is_absent();
+  if (!finding.entry.disk) return true;
+  const Content& known = finding.entry.disk->state.content;
+  return known != finding.content() && same_but_for_mtime(known, finding.content()) &&
+         !races.dirty_times.contains(finding.path());
+}
+
+void Observer::on_ignored(Finding& finding) {
+  const std::string& path = finding.path();
+  const Policy& policy = folder_.policy;
+  PathEntry& entry = finding.entry;
+  // Something ignored has replaced a version that is not ignored.
+  if (finding.is_present() && is_on_disk(entry) && shows_version(entry) &&
+      (entry.held == Held::no || entry.held == Held::ignored) && !policy.ignores(path, entry)) {
+    publisher.remove_tree(finding);
+    entry = folder_.get(path);
+  }
+  crash.forget(path);
+  const std::optional<OnDisk> before = entry.disk;
+  if (finding.is_present() && exists(entry) && !policy.ignores(path, live_kind(entry))) {
+    entry.disk = placeholder(finding.seen.disk);  // keeps the live version out
+  } else if (finding.is_present() && is_on_disk(entry) && entry.held != Held::unpublished) {
+    // A changed file is no version any more. If it is ever synced again, it is a new file.
+    if (before->state.content.hash != finding.content().hash ||
+        disk_kind(entry) != finding.content().kind)
+      entry.disk.reset();
+  } else if (finding.is_absent() && entry.held == Held::ignored) {
+    entry.disk.reset();
+  }
+  if (entry.disk != before) folder_.amend(path, entry);
+  folder_.hold_back(path, entry);
+  folder_.post(path, PathInspected{.ignored = true});
+  folder_.problems.clear(path);
+}
+
+void Observer::release_hold(Finding& finding) {
+  PathEntry& entry = finding.entry;
+  if (entry.held != Held::kept && !(entry.held == Held::ignored && finding.is_conclusive())) return;
+  entry.held = Held::no;
+  folder_.amend(finding.path(), entry);
+}
+
+bool Observer::is_left_by_crash(Finding& finding) {
+  const bool had_intent = crash.has_intent(finding.path());
+  if (crash.explain(finding)) return true;
+  if (finding.entry.disk) return false;
+  if (had_intent && finding.is_absent()) publisher.discard_if_unused(parent_of(finding.path()));
+  if (!finding.is_directory() || !crash.has_intent_below(finding.path())) return false;
+  finding.entry.disk = placeholder(finding.seen.disk);
+  folder_.amend(finding.path(), finding.entry);
+  return true;
+}
+
+void Observer::compare(Finding& finding) {
+  const std::string& path = finding.path();
+  const PathEntry& entry = finding.entry;
+  switch (finding.seen.state) {
+    case Seen::unchanged:
+      // An earlier look found the path absent after this one was ordered: it has come back.
+      if (!entry.disk) folder_.look_at(path);
+      if (planted(Fault::rescan_publishes) && entry.disk &&
+          entry.disk->state == finding.seen.disk && !entry.pending())
+        publisher.publish(finding);
+      return;
+    case Seen::busy:  // another look follows its close
+      return;
+    case Seen::unsupported:
+    case Seen::failed:
+      return folder_.problems.report_unreadable(path, finding.seen.problem, is_on_disk(entry));
+    case Seen::absent:
+      if (path == kRootPath || !is_on_disk(entry)) return;
+      if (is_leaf_on_disk(entry) || is_directory_gone(finding)) publisher.remove_tree(finding);
+      return;
+    case Seen::present:
+      return on_present(finding);
+  }
+}
+
+// Returns whether to believe a look that found no directory. The directory may have been made again
+// since, and its new entries reported first. If in doubt, orders a second look and returns false.
+bool Observer::is_directory_gone(const Finding& finding) {
+  const std::string& path = finding.path();
+  const bool gone =
+      races.confirms(path, finding.as_of) || finding.offline || !folder_.has_live_child(path);
+  gone ? races.close_question(path) : folder_.look_at(path);
+  return gone;
+}
+
+// If the index has a file above the finding, that file is gone, or the finding is out of date.
+// Returns false if a second look has to decide. The first scan gets no second look, which would
+// date an old change as new.
+bool Observer::remove_files_above(const Finding& finding) {
+  for (auto above = parent_of(finding.path()); !above.empty(); above = parent_of(above)) {
+    const Kind kind = disk_kind(folder_.peek(above));
+    if (tasks_.contains(above) || kind == Kind::deleted) continue;
+    if (kind == Kind::directory) {
+      races.close_question(above);  // it was there just now: no running look can prove it gone
+      continue;
+    }
+    const PathEntry file = folder_.get(above);
+    if (folder_.is_distrusted(above))
+      distrusted.trust(above, {file.live, std::nullopt, file.held});  // lost, not deleted
+    else if (races.confirms(above, finding.as_of) || finding.offline)
+      publisher.remove(above, file, finding.offline, finding.interrupted);
+    else
+      return folder_.look_at(finding.path()), false;
+  }
+  return true;
+}
+
+void Observer::on_present(Finding& finding) {
+  const std::string& path = finding.path();
+  PathEntry& entry = finding.entry;
+  const bool replaces_directory = disk_kind(entry) == Kind::directory && !finding.is_directory();
+  if (replaces_directory && !is_directory_gone(finding)) return;
+  races.close_question(path);
+  if (!remove_files_above(finding) || (is_on_disk(entry) && is_no_news(finding))) return;
+  if (replaces_directory) publisher.remove_below(path, finding.offline);
+  if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.ids().size() > 1 &&
+      !folder_.policy.receive_only()) {
+    Draft root(folder_.id, path, finding.content());  // a new member's root follows the others'
+    root.written_ms = Draft::kEarliest;
+    root.on_disk = finding.seen.disk;
+    return folder_.ledger.write(std::move(root), entry);
+  }
+  entry = folder_.get(path);
+  if (finding.offline && entry.pending() &&
+      same_but_for_mtime(entry.live->content, finding.content()))
+    return adopt_live(finding);
+  if (!start_delta(finding)) publisher.publish(finding, attachment_for(finding));
+}
+
+// Returns true if the difference from the known state is no application's write.
+bool Observer::is_no_news(Finding& finding) {
+  const Observation& seen = finding.seen;
+  PathEntry& entry = finding.entry;
+  DiskState& known = entry.disk->state;
+  const bool untouched = !seen.written && known.content.kind == Kind::file &&
+                         known.print.ctime_ns != 0 && known.print == seen.disk.print;
+  if (untouched && known.content.hash != finding.content().hash && !planted(Fault::rot_published)) {
+    folder_.problems.report(seen.path,
+                            "its bytes are not what they were, though nobody has written to it: "
+                            "see `syncline verify --repair`");
+    return true;
+  }
+  if (!same_but_for_mtime(known.content, finding.content())) return false;
+  const bool same_time = known.content == finding.content();
+  if (!finding.is_directory()) {
+    // An equal copy in the file's place is a write: a deletion elsewhere has not seen it.
+    const bool replaced =
+        !finding.offline && known.print.inode != 0 && known.print.inode != seen.disk.print.inode;
+    if (replaced || !same_time) return false;
+  } else if (!same_time && shows_version(entry)) {
+    // An unpublished change, or our own apply before a crash, must not undo a directory's deletion.
+    const bool may_be_unpublished =
+        folder_.policy.has_rules() || finding.offline || folder_.policy.receive_only();
+    const bool doomed = entry.live && live_kind(entry) != Kind::directory;
+    if (!doomed || !may_be_unpublished) return races.dirty_times.contains(seen.path);
+  }
+  if (std::exchange(known, seen.disk) != seen.disk) {
+    folder_.amend(seen.path, entry);
+    publisher.keep_signature(finding);
+  }
+  if (finding.is_directory()) publisher.discard_if_unused(seen.path);
+  return true;
+}
+
+// The live version's bytes are here already: the folder is a copy, or the index was lost.
+void Observer::adopt_live(Finding& finding) {
+  PathEntry& entry = finding.entry;
+  // Whoever put them here has seen what was here before.
+  if (shows_version(entry) && entry.disk->state.content.hash != finding.content().hash &&
+      !finding.interrupted)
+    folder_.ledger.conflicts.resolve(folder_.id, finding.path(), entry.disk->dot);
+  publisher.keep_signature(finding);
+  if (!entry.disk || entry.live->content == finding.content())
+    entry.disk = as_version_if_equal(finding.seen.disk, *entry.live);
+  entry.disk->state = finding.seen.disk;
+  folder_.set(finding.path(), entry);
+}
+
+// Returns true if the finding will be published once its delta is made.
+bool Observer::start_delta(const Finding& finding) {
+  const Observation& seen = finding.seen;
+  const Content& content = finding.content();
+  if (finding.interrupted || content.kind != Kind::file || seen.content ||
+      disk_kind(finding.entry) != Kind::file || folder_.policy.receive_only())
+    return false;
+  const Hash128 base = finding.entry.disk->state.content.hash;
+  const auto signature = base == content.hash ? nullptr : folder_.index.signature(base);
+  if (!signature || signature->file_bytes == 0) return false;
+  publishing_.insert(seen.path);
+  const auto max_bytes = std::min<std::size_t>(content.size / 2, DeltaCache::kMaxDeltaBytes);
+  MakeDeltaJob job{seen.path, seen.disk.print, signature, seen.signature,
+                   base,      content.hash,    max_bytes};
+  const auto done = [this, seen, offline = finding.offline, base](const auto& delta) {
+    on_delta(seen, offline, base, delta);
+  };
+  folder_.jobs.start<Result<SharedBytes>>(seen.path, true, std::move(job), done);
+  return true;
+}
+
+void Observer::on_delta(const Observation& seen, bool offline, const Hash128& base,
+                        const Result<SharedBytes>& delta) {
+  const std::string& path = seen.path;
+  publishing_.erase(path);
+  const Finding finding{seen, folder_.get(path), offline};
+  // The file has changed meanwhile, or is gone with its directory.
+  const bool outdated = !finding.entry.disk || (!delta && delta.error().code == Error::Code::busy);
+  if (!outdated) {
+    std::optional<Entries::Attachment> attachment;
+    if (delta) deltas_.add(base, seen.disk.content.hash, *delta);
+    if (delta && delta->size() <= limits::inline_content_bytes)
+      attachment = {Encoding::delta, *delta};
+    publisher.publish(finding, std::move(attachment));
+  }
+  if (outdated || finding.entry.pending()) races.look_when_free(path);
+  races.on_free(path);
+}
+
+std::optional<Entries::Attachment> Observer::attachment_for(const Finding& finding) {
+  const Observation& seen = finding.seen;
+  if (finding.is_directory() && !seen.vacated.empty())
+    return {{Encoding::raw, SharedBytes(Bytes(seen.vacated))}};
+  if (!seen.content || seen.content->empty() || do_peers_have(finding)) return std::nullopt;
+  return {{Encoding::raw, *seen.content}};
+}
+
+// Lets a renamed folder travel as names, not bytes. A peer that lacks the bytes asks for them.
+bool Observer::do_peers_have(const Finding& finding) {
+  const Hash128& hash = finding.content().hash;
+  const PathEntry& entry = finding.entry;
+  if (disk_state(entry).content.hash == hash || (entry.live && entry.live->content.hash == hash))
+    return true;
+  // Most new files are no copies. After a run of such files, only a sample is looked up.
+  constexpr unsigned kRun = 64, kSampleOneIn = 8;
+  if (++unique_in_a_row_ > kRun && unique_in_a_row_ % kSampleOneIn != 0) return false;
+  for (const std::string& path : folder_.index.paths_with(folder_.id, hash, 2)) {
+    const PathEntry& copy = folder_.peek(path);
+    if (!shows_version(copy) ||
+        peers_.any([&](const Peer& peer) { return !peer.vector.covers(copy.disk->dot); }))
+      continue;
+    unique_in_a_row_ = 0;
+    return true;
+  }
+  return false;
+}
+
+bool Observer::proves_vacated(const Observation& moved, std::uint64_t as_of) const {
+  return !moved.vacated.empty() && moved.disk.content.kind == Kind::file &&
+         disk_state(folder_.peek(moved.path)) == moved.disk && !is_publishing(moved.path) &&
+         !is_busy(moved.vacated) && !races.has_changed_since(moved.vacated, as_of);
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,154 @@
+#include "node/replica/observer/publisher.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
+  if (folder_.policy.receive_only()) return hold_unpublished(finding);
+  const PathEntry& entry = finding.entry;
+  // A new member's files may be an old copy. Their writer has seen nothing of what happened since.
+  const bool brought_along = finding.offline && folder_.was_never_scanned();
+  Draft draft(folder_.id, finding.path(), finding.content());
+  switch (shown(entry)) {
+    case Shown::version:
+      finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
+      break;
+    case Shown::unpublished:
+      draft.follow(*entry.disk);
+      break;
+    case Shown::nothing:  // the writer has seen what a tombstone did
+      if (has_tombstone(entry) && !brought_along) draft.follow(*entry.live);
+      break;
+    case Shown::placeholder:
+      break;
+  }
+  if (planted(Fault::context_forgotten)) draft.record.context = {};
+  draft.date_after(finding.interrupted.value_or(Hlc{}));
+  draft.written_ms = written_ms(finding, brought_along);
+  draft.on_disk = finding.seen.disk;
+  draft.attachment = std::move(attachment);
+  if (!entry.live || folder_.ledger.time_of(draft) > entry.live->hlc) imply_parents(finding.path());
+  keep_signature(finding);
+  folder_.ledger.write(std::move(draft), entry);
+}
+
+// Dates an offline change by its ctime, which an application cannot set.
+std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
+                                                   bool brought_along) const {
+  if (!finding.offline) return std::nullopt;
+  const Content& content = finding.content();
+  // Our own apply may have changed the time just before a crash. That must not undo a deletion.
+  if (finding.is_directory() && same_but_for_mtime(disk_state(finding.entry).content, content))
+    return Draft::kEarliest;
+  std::uint64_t ms = ctime_ms(finding.seen);
+  if (brought_along && content.kind == Kind::file) {  // a copy's ctime is the time of copying
+    const auto mtime_ms =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(content.mtime_ns / 1'000'000, 1));
+    ms = ms == 0 ? mtime_ms : std::min(ms, mtime_ms);
+  }
+  return ms > 0 && ms < folder_.env.now.wall_ms ? std::optional(ms) : std::nullopt;
+}
+
+// Records the directories above `child` as being on disk, where no look has reported them yet.
+// Looks end in any order, but a path that was seen proves its directories. Without these records
+// Ledger::repair_tree() would order the directories to be made, perhaps after the application has
+// removed them. A look follows, which finds their real attributes or their removal.
+void Publisher::imply_parents(const std::string& child) {
+  std::vector<std::string> unknown;
+  for (auto above = parent_path(child); !above.empty(); above = parent_path(above)) {
+    const PathEntry& entry = folder_.peek(above);
+    if (entry.disk || entry.behind()) break;
+    unknown.emplace_back(above);
+  }
+  for (auto path = unknown.rbegin(); path != unknown.rend(); ++path) {
+    if (tasks_.contains(*path) || folder_.is_distrusted(*path)) return;
+    PathEntry entry = folder_.get(*path);
+    Draft draft(folder_.id, *path, implicit_directory());
+    if (entry.live) draft.follow(*entry.live);
+    draft.written_ms = Draft::kEarliest;
+    draft.on_disk = {implicit_directory(), {}};
+    folder_.ledger.write(std::move(draft), std::move(entry));
+    folder_.look_at(*path);
+  }
+}
+
+void Publisher::remove(const std::string& path, const PathEntry& entry, bool offline,
+                       std::optional<Hlc> interrupted) {
+  if (folder_.policy.ignores(path, entry)) return;
+  races_.dirty_times.erase(path);
+  if (!folder_.problems.is_stuck(path)) folder_.problems.clear(path);
+  const Observation absence = observation_of(path);
+  Finding finding{.seen = absence, .entry = entry, .interrupted = interrupted};
+  if (crash_.explain(finding)) return folder_.post(path, PathChanged{});
+  if (folder_.policy.receive_only()) return hold_unpublished(finding);
+  if (shown(entry) == Shown::placeholder) return folder_.set(path, {.live = entry.live});
+  Draft draft(folder_.id, path);
+  finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
+  draft.date_after(finding.interrupted.value_or(Hlc{}));
+  if (offline) draft.written_ms = Draft::kEarliest;  // nobody knows when it happened
+  draft.on_disk = DiskState{};
+  folder_.ledger.write(std::move(draft), std::move(finding.entry));
+}
+
+// Goes from the leaves up: a directory's tombstone does not hold while something below it lives.
+void Publisher::remove_below(const std::string& directory, bool offline) {
+  std::vector<std::string> gone;
+  any_below(folder_.index, folder_.id, directory,
+            [&](const std::string& path, const PathEntry& entry) {
+              if (tasks_.contains(path))
+                races_.look_when_free(path);
+              else if (is_on_disk(entry))
+                gone.push_back(path);
+              return false;
+            });
+  std::ranges::sort(gone, preorder_less);  // the index orders very long paths differently
+  for (auto path = gone.rbegin(); path != gone.rend(); ++path) {
+    const PathEntry entry = folder_.get(*path);
+    if (entry.disk && !distrusted_.may_be_lost(*path, entry)) remove(*path, entry, offline);
+  }
+}
+
+void Publisher::remove_tree(const Finding& finding) {
+  if (disk_kind(finding.entry) == Kind::directory) remove_below(finding.path(), finding.offline);
+  remove(finding.path(), finding.entry, finding.offline, finding.interrupted);
+  discard_if_unused(parent_of(finding.path()));
+}
+
+void Publisher::discard(const std::string& path, const PathEntry& entry) {
+  Draft draft(folder_.id, path);
+  draft.written_ms = Draft::kEarliest;
+  folder_.ledger.write(std::move(draft), entry);
+}
+
+void Publisher::discard_if_unused(const std::string& directory) {
+  if (directory.empty()) return;
+  const PathEntry entry = folder_.get(directory);
+  // A power loss may have taken this directory and left its parent.
+  if (!entry.live && !entry.disk) return discard_if_unused(parent_of(directory));
+  if (!is_on_disk(entry) || shows_version(entry) || entry.held != Held::no || exists(entry) ||
+      folder_.has_live_child(directory))
+    return;
+  entry.live ? folder_.post(directory, PathChanged{}) : discard(directory, entry);
+}
+
+void Publisher::hold_unpublished(const Finding& finding) {
+  PathEntry entry = finding.entry;
+  const OnDisk before = entry.disk.value_or(OnDisk{});
+  entry.disk = placeholder(finding.seen.disk);
+  if (finding.path() == kRootPath)
+    return folder_.amend(finding.path(), entry);  // follows the peers
+  entry.disk->context = before.context;
+  entry.disk->context.raise(before.dot);
+  entry.disk->hlc = std::max(before.hlc, finding.interrupted.value_or(Hlc{}));
+  entry.held = Held::unpublished;
+  release_if_equal(entry);
+  folder_.set(finding.path(), entry);
+}
+
+void Publisher::keep_signature(const Finding& finding) {
+  folder_.ledger.replace_signature(folder_.id, finding.path(), disk_state(finding.entry).content,
+                                   finding.content().hash, finding.seen.signature.get());
+}
+
+}  // namespace syncline::core

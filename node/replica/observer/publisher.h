@@ -1,0 +1,43 @@
+#pragma once
+#include "node/replica/base/tasks.h"
+#include "node/replica/observer/crash_recovery.h"
+#include "node/replica/observer/distrusted.h"
+
+namespace syncline::core {
+
+// Turns an application's changes into versions. In a receive-only folder, holds them instead.
+class Publisher {
+ public:
+  Publisher(FolderScope& folder, const Tasks& tasks, Races& races, CrashRecovery& crash,
+            DistrustedPaths& distrusted)
+      : folder_(folder), tasks_(tasks), races_(races), crash_(crash), distrusted_(distrusted) {}
+
+  // Publishes a file, link or directory.
+  void publish(const Finding& finding, std::optional<Entries::Attachment> attachment = {});
+  // Publishes the removal of one path that `entry` has on disk. See Finding for the arguments.
+  void remove(const std::string& path, const PathEntry& entry, bool offline,
+              std::optional<Hlc> interrupted = {});
+  // Publishes the removal of everything below a directory.
+  void remove_below(const std::string& directory, bool offline);
+  // Publishes the removal of the finding's path, with everything below it.
+  void remove_tree(const Finding& finding);
+
+  // Has a placeholder removed, by a tombstone that loses to every real version.
+  void discard(const std::string& path, const PathEntry& entry);
+  // Discards the directory if it is implicit and has nothing left to hold.
+  void discard_if_unused(const std::string& directory);
+  void keep_signature(const Finding& finding);
+
+ private:
+  std::optional<std::uint64_t> written_ms(const Finding& finding, bool brought_along) const;
+  void imply_parents(const std::string& child);
+  void hold_unpublished(const Finding& finding);
+
+  FolderScope& folder_;
+  const Tasks& tasks_;
+  Races& races_;
+  CrashRecovery& crash_;
+  DistrustedPaths& distrusted_;
+};
+
+}  // namespace syncline::core

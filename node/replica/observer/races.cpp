@@ -1,0 +1,68 @@
+#include "node/replica/observer/races.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxStampedPaths = 8192;
+
+void Races::dirty_time(const std::string& directory) {
+  if (!dirty_times.is_running(directory))
+    dirty_times.set(directory, folder_.now_ms() + kMinRetryMs);
+}
+
+void Races::dirty_parent_time(const std::string& path) {
+  const std::string_view parent = parent_path(path);
+  if (path != kRootPath) dirty_time(std::string(parent.empty() ? kRootPath : parent));
+}
+
+void Races::note_change(const std::string& path, bool unordered) {
+  if (stamps_.size() > kMaxStampedPaths) {
+    stamps_.clear();
+    forgotten_upto_ = folder_.env.look_stamp;
+  }
+  const std::uint64_t stamp = ++folder_.env.look_stamp;
+  Stamps& own = stamps_[path];
+  own.change = stamp;
+  if (unordered) own.unordered_change = stamp;
+  for (std::string above = parent_of(path); !above.empty(); above = parent_of(above)) {
+    stamps_[above].change_below = stamp;
+    if (after_change_.erase(above) > 0) folder_.look_at(above);
+  }
+}
+
+Races::Stamps Races::stamps_of(std::string_view path) const {
+  const auto it = stamps_.find(path);
+  return it == stamps_.end() ? Stamps{} : it->second;
+}
+
+bool Races::is_stale(const Observation& seen, std::uint64_t as_of) const {
+  if (as_of >= folder_.env.look_stamp) return false;
+  const Stamps own = stamps_of(seen.path);
+  if (as_of < forgotten_upto_ || as_of < (seen.unordered ? own.change : own.unordered_change))
+    return true;
+  for (auto above = parent_path(seen.path); !above.empty(); above = parent_path(above)) {
+    if (as_of < stamps_of(above).change) return true;
+  }
+  const bool is_directory =
+      seen.state == Observation::State::present && seen.disk.content.kind == Kind::directory;
+  return !is_directory && as_of < own.change_below;
+}
+
+bool Races::has_changed_since(const std::string& path, std::uint64_t as_of) const {
+  return as_of < forgotten_upto_ || as_of < stamps_of(path).change;
+}
+
+void Races::on_free(const std::string& path) {
+  if (when_free_.erase(path) > 0) folder_.look_at(path);
+}
+
+bool Races::confirms(const std::string& path, std::uint64_t as_of) {
+  std::uint64_t& question = stamps_[path].question;
+  if (question == 0) question = ++folder_.env.look_stamp;
+  return as_of >= question;
+}
+
+void Races::close_question(const std::string& path) {
+  if (const auto it = stamps_.find(path); it != stamps_.end()) it->second.question = 0;
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,121 @@
+#include "node/replica/peers/announcer.h"
+
+namespace syncline::core {
+
+constexpr std::uint64_t kAnnounceDelayMs = 100;
+constexpr std::size_t kAnnounceAfterBytes = 1 << 20;
+constexpr std::uint64_t kDigestMs = 15'000;
+constexpr std::uint64_t kQuietMs = 1'000;  // after this long without news most vectors are equal
+constexpr std::uint64_t kMaxDigestDelayMs = 5'000;
+
+Hash128 digest_of(const VersionVector& vector) {
+  Writer out;
+  write(out, vector);
+  return unkeyed_hash(out.data());
+}
+
+void Announcer::on_link_up(Peer& peer) {
+  peer.told = {env_.index.vector(), ledger_.log.actor(), fit};
+  schedule_digest(peer);
+  greet(peer);
+}
+
+void Announcer::greet(const Peer& peer) {
+  env_.send(peer.node, Lane::control,
+            Hello{.name = env_.options.name,
+                  .wall_ms = env_.now.wall_ms,
+                  .actor = ledger_.log.actor(),
+                  .ready = fit,
+                  .vector = env_.index.vector(),
+                  .epoch = ledger_.clock.epoch()});
+}
+
+// Everybody hears of a version from its writer. Announcements are for nodes that the writer cannot
+// reach. If every node told every other, a change would cost O(n²) messages. Neighbours at
+// exponential distances in the ring of ids spread the news in O(log n) steps.
+void Announcer::on_peers_changed() {
+  std::vector<Peer*> ring;
+  for (auto& [node, peer] : peers_) {
+    if (peer.greeted) ring.push_back(&peer);
+  }
+  std::ranges::rotate(ring, std::ranges::upper_bound(ring, env_.options.self, {}, &Peer::node));
+  const GossipLimits& limits = env_.options.gossip;
+  for (Peer* peer : ring) {
+    peer->told.is_neighbour = ring.size() <= limits.all_up_to;
+    due_ms_ = std::min(due_ms_, peer->told.digest_ms);
+  }
+  for (std::size_t distance = 1; distance <= ring.size(); distance *= limits.factor)
+    ring[distance - 1]->told.is_neighbour = true;
+}
+
+void Announcer::on_advance(const ActorId& actor) {
+  advanced_ms_ = env_.now.mono_ms;
+  for (auto& [node, peer] : peers_) {
+    const bool concerned = actor == env_.options.actor
+                               ? !peer.push.on || peer.told.actor != actor
+                               : peer.told.is_neighbour || peer.actor == actor;
+    if (concerned && peer.greeted) schedule(peer, env_.now.mono_ms + kAnnounceDelayMs);
+  }
+}
+
+void Announcer::on_received(Peer& peer, std::size_t bytes) {
+  peer.told.unacknowledged_bytes += bytes;
+  if (peer.told.unacknowledged_bytes >= kAnnounceAfterBytes && peer.told.announce_ms != kNever)
+    schedule(peer, env_.now.mono_ms);
+}
+
+void Announcer::schedule(Peer& peer, std::uint64_t at_ms) {
+  peer.told.announce_ms = std::min(peer.told.announce_ms, at_ms);
+  due_ms_ = std::min(due_ms_, at_ms);
+}
+
+void Announcer::announce(Peer& peer, bool everything) {
+  Announce message{ledger_.log.actor(), fit, {}};
+  for (const auto& [actor, seq] : env_.index.vector().entries()) {
+    if (everything || peer.told.vector.get(actor) < seq) message.vector.raise(actor, seq);
+  }
+  peer.told.announce_ms = kNever;
+  peer.told.vector = env_.index.vector();
+  peer.told.actor = message.actor;
+  peer.told.fit = fit;
+  env_.send(peer.node, Lane::control, message);
+}
+
+void Announcer::announce_news(Peer& peer) {
+  Peer::Told& told = peer.told;
+  told.announce_ms = kNever;
+  told.unacknowledged_bytes = 0;
+  if (told.actor != ledger_.log.actor() || told.fit != fit ||
+      !told.vector.covers(env_.index.vector()))
+    announce(peer);
+}
+
+void Announcer::schedule_digest(Peer& peer) {
+  peer.told.digest_ms = env_.now.mono_ms + kDigestMs + env_.random() % 1000;
+  peer.told.digest_deadline_ms = peer.told.digest_ms + kMaxDigestDelayMs;
+}
+
+// A peer that does not recognise the digest asks for the whole vector. So a digest waits for a
+// quiet moment. If none comes, an announcement goes first.
+void Announcer::send_digest(Peer& peer) {
+  const std::uint64_t quiet_ms = advanced_ms_ + kQuietMs;
+  peer.told.digest_ms = std::min(quiet_ms, peer.told.digest_deadline_ms);
+  if (env_.now.mono_ms < peer.told.digest_ms) return;
+  if (env_.now.mono_ms < quiet_ms) announce_news(peer);
+  schedule_digest(peer);
+  env_.send(peer.node, Lane::control, Digest{digest_of(env_.index.vector())});
+  peer.told.vector = env_.index.vector();
+}
+
+void Announcer::tick() {
+  if (env_.now.mono_ms < due_ms_) return;
+  due_ms_ = kNever;
+  for (auto& [node, peer] : peers_) {
+    if (!peer.greeted) continue;
+    if (env_.now.mono_ms >= peer.told.announce_ms) announce_news(peer);
+    if (env_.now.mono_ms >= peer.told.digest_ms) send_digest(peer);
+    due_ms_ = std::min({due_ms_, peer.told.announce_ms, peer.told.digest_ms});
+  }
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,47 @@
+#pragma once
+#include "node/replica/ledger/ledger.h"
+#include "node/replica/peers/peers.h"
+
+namespace syncline::core {
+
+// Returns the hash that a Digest carries.
+Hash128 digest_of(const VersionVector& vector);
+
+// Tells the peers what this node holds and whether it is fit for readers: Hello, Announce, Digest.
+class Announcer {
+ public:
+  Announcer(Env& env, const Ledger& ledger, Peers& peers)
+      : env_(env), ledger_(ledger), peers_(peers) {}
+
+  // Fit for readers by our own account. The peers' waits count on a node that says so.
+  bool fit = false;
+
+  void on_link_up(Peer& peer);
+  // Call when a peer has greeted or is gone.
+  void on_peers_changed();
+  // Call when this node holds more of the actor's log.
+  void on_advance(const ActorId& actor);
+  // Counts received Entries. Their writer waits for our announcement before it sends much more.
+  void on_received(Peer& peer, std::size_t bytes);
+
+  void greet(const Peer& peer);
+  // Sends the entries of our vector that the peer has not been told, or all of them.
+  void announce(Peer& peer, bool everything = false);
+
+  void tick();
+  std::uint64_t next_tick_ms() const { return due_ms_; }
+
+ private:
+  void schedule(Peer& peer, std::uint64_t at_ms);
+  void announce_news(Peer& peer);
+  void schedule_digest(Peer& peer);
+  void send_digest(Peer& peer);
+
+  Env& env_;
+  const Ledger& ledger_;
+  Peers& peers_;
+  std::uint64_t due_ms_ = kNever;
+  std::uint64_t advanced_ms_ = 0;  // when our vector last rose
+};
+
+}  // namespace syncline::core

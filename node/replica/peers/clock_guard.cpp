@@ -1,0 +1,133 @@
+#include "node/replica/peers/clock_guard.h"
+
+#include <fmt/format.h>
+
+namespace syncline::core {
+
+constexpr auto kToleranceMs = static_cast<std::int64_t>(limits::clock_ahead_ms);
+constexpr std::int64_t kClockStepMs = 10'000;  // more than this is no drift
+
+std::int64_t ClockGuard::offset_ms(std::uint64_t wall_ms) const {
+  return static_cast<std::int64_t>(std::min(wall_ms, Hlc::kMaxMs) - env_.now.mono_ms);
+}
+
+// Returns how far the peer's wall clock is ahead of ours.
+std::int64_t ClockGuard::lead_ms(const Peer& peer) const {
+  return peer.clock.offset_ms - offset_ms(env_.now.wall_ms);
+}
+
+std::string_view ClockGuard::problem() const {
+  if (!ahead_of_all_) return {};
+  return "this node's clock is more than a minute ahead of every linked member's; set the clocks "
+         "(chrony or ntpd)";
+}
+
+bool ClockGuard::refuses(const ActorId& actor, std::uint64_t grace_ms) const {
+  const auto until = refused_until_ms_.find(actor);
+  return until != refused_until_ms_.end() && env_.now.mono_ms < until->second + grace_ms;
+}
+
+bool ClockGuard::refuses_any() const {
+  return std::ranges::any_of(refused_until_ms_, [&](const auto& r) { return refuses(r.first); });
+}
+
+void ClockGuard::on_hello(Peer& peer, const Hello& hello, bool first) {
+  peer.clock.offset_ms = offset_ms(hello.wall_ms);
+  ledger_.clock.observe(Hlc::at_ms(0, hello.epoch));
+  if (!first) return;  // the peer's clock has moved, which says nothing against ours
+  peer.clock.far_behind = lead_ms(peer) < -kToleranceMs;
+  judge_own_clock();
+  leave_future();
+}
+
+void ClockGuard::judge_own_clock() {
+  if (!peers_.any([](const Peer& peer) { return peer.greeted; })) return;
+  const bool ahead =
+      !peers_.any([](const Peer& peer) { return peer.greeted && !peer.clock.far_behind; });
+  if (!std::exchange(ahead_of_all_, ahead) && ahead) env_.warn(std::string(problem()));
+}
+
+void ClockGuard::on_refusal(const Peer& peer, const ClockRefusal& refusal) {
+  if (refusal.actor != env_.options.actor) return;
+  problems_.report("", fmt::format("this node's clock is {} s ahead of {}'s, which refuses what it "
+                                   "writes; set the clocks (chrony or ntpd)",
+                                   refusal.ahead_ms / 1000, peer.name));
+}
+
+// One record from the far future would drag every clock in the cluster with it. A record of a past
+// epoch drags nothing and loses to every new write, so a peer with a sound clock may send it.
+bool ClockGuard::admit(const Peer& peer, const Entries& entries) {
+  const bool sound = lead_ms(peer) <= kToleranceMs;
+  for (const Entries::Item& item : entries.items) {
+    const auto* record = std::get_if<Record>(&item.entry);
+    const Hlc time = record ? record->hlc : std::get<Conflict>(item.entry).loser.hlc;
+    if (!ledger_.clock.is_far_future(time) || (sound && time.epoch() < ledger_.clock.epoch()))
+      continue;
+    const std::uint64_t ahead_ms = time.ms() - env_.now.wall_ms;
+    refused_until_ms_[entries.actor] = env_.now.mono_ms + kRefusalMs;
+    problems_.report(
+        "", fmt::format("what {} writes is refused: its clock is {} s ahead of this node's",
+                        peer.name, ahead_ms / 1000));
+    env_.send(peer.node, Lane::control, ClockRefusal{entries.actor, ahead_ms});
+    return false;
+  }
+  if (!entries.items.empty()) refused_until_ms_.erase(entries.actor);
+  return true;
+}
+
+bool ClockGuard::tick() {
+  leave_future();
+  if (!restamping_.empty()) restamp_slice();
+  if (ahead_of_all_) {
+    for (auto& [node, peer] : peers_) peer.clock.far_behind &= lead_ms(peer) < -kToleranceMs;
+    judge_own_clock();
+  }
+  const bool new_epoch = std::exchange(told_epoch_, ledger_.clock.epoch()) != ledger_.clock.epoch();
+  if (new_epoch) refused_until_ms_.clear();
+  const std::int64_t offset = offset_ms(env_.now.wall_ms);
+  const bool stepped = told_offset_ms_ && std::abs(offset - *told_offset_ms_) > kClockStepMs;
+  if (stepped || !told_offset_ms_) told_offset_ms_ = offset;
+  return stepped || new_epoch;
+}
+
+// Begins a new epoch if the HLC is far ahead of every known wall clock. A majority must confirm our
+// wall clock: to a node whose clock is years behind, every correct record looks wrong.
+void ClockGuard::leave_future() {
+  LogicalClock& clock = ledger_.clock;
+  if (!clock.is_far_future(clock.last()) || clock.epoch() == Hlc::kMaxEpoch) return;
+  std::size_t agreeing = 1;
+  VersionVector published;
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.greeted) continue;
+    if (lead_ms(peer) > kToleranceMs) return;
+    agreeing += lead_ms(peer) >= -kToleranceMs;
+    published.merge(peer.vector);
+  }
+  if (agreeing < 2 || agreeing * 2 <= ledger_.members.ids().size()) return;
+  env_.warn("a wrong clock had dated changes in the future; new changes get the right time again");
+  clock.observe(Hlc::at_ms(env_.now.wall_ms, static_cast<std::uint8_t>(clock.epoch() + 1)));
+  for (const auto& [actor, seq] : env_.index.vector().entries()) {
+    if (ledger_.members.is_own({actor, seq})) restamping_[actor] = published.get(actor);
+  }
+}
+
+// Replaces some of our unpublished versions from the future by versions of the present.
+void ClockGuard::restamp_slice() {
+  auto& [actor, after] = *restamping_.begin();
+  const auto slice = env_.index.log(actor, after, kPageEntries, kBatchBytes);
+  if (slice.empty()) return void(restamping_.erase(restamping_.begin()));
+  after = slice.back().seq;
+  for (const LogEntry& logged : slice) {
+    const Record* old = std::get_if<Record>(&logged.item);
+    if (!old || old->folder == kClusterFolder || old->hlc.epoch() == ledger_.clock.epoch() ||
+        !ledger_.clock.is_far_future(old->hlc))
+      continue;
+    PathEntry entry = ledger_.get(old->folder, old->path);
+    if (entry.held != Held::no || entry.live->dot != old->dot) continue;
+    Draft draft(*old);
+    if (!entry.behind()) draft.on_disk = disk_state(entry);
+    ledger_.write(std::move(draft), std::move(entry));
+  }
+}
+
+}  // namespace syncline::core

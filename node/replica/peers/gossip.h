@@ -1,0 +1,45 @@
+#pragma once
+#include "node/replica/peers/log_receiver.h"
+#include "node/replica/peers/log_sender.h"
+
+namespace syncline::core {
+
+// Keeps the ledgers of linked nodes equal (anti-entropy). See protocol/PROTOCOL.md.
+class Gossip {
+ public:
+  Gossip(Env& env, Ledger& ledger);
+
+  Peers peers;
+  Problems problems;  // of the whole node
+  ClockGuard clock;
+  Announcer announcer;
+  LogSender sender;
+  LogReceiver receiver;
+
+  void on(const LinkUp& event) { announcer.on_link_up(peers.add(event.peer)); }
+  void on(const LinkPath& event);
+  void on(const LinkDown& event);
+  void on(const SendRefused& event);
+  void on(const LaneWritable& event);
+
+  // Returns nullopt for a message that is to be ignored.
+  std::optional<Message> decode(Peer& peer, const SharedBytes& bytes);
+  // Returns true for the Hello that completes the link.
+  bool on(Peer& peer, const Hello& hello);
+  void on(Peer& peer, const Announce& announce);
+  void on(Peer& peer, const Digest& digest);
+
+  void tick();
+  std::uint64_t next_tick_ms() const;
+  // Sends what this step has written.
+  void flush();
+  std::vector<PeerView> views() const;
+
+ private:
+  bool is_in_agreement() const;
+
+  Env& env_;
+  Ledger& ledger_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,136 @@
+#include "node/replica/peers/log_receiver.h"
+
+#include <fmt/format.h>
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::uint64_t kGapMs = 250;
+constexpr std::uint64_t kSecondHandGapMs = 2'000;  // while the writer itself is linked
+
+static bool claims_nothing(const Entries& entries) {
+  return entries.items.empty() && entries.upto == entries.after;
+}
+
+void LogReceiver::learn(Peer& peer, const ActorId& actor, std::uint64_t seq) {
+  peer.vector.raise(actor, seq);
+  if (env_.index.vector().get(actor) >= seq) return;
+  peer.leads.insert(actor);
+  any_leads_ = true;
+}
+
+void LogReceiver::fill_gaps(Peer& peer, bool at_once) {
+  std::erase_if(peer.leads, [&](const ActorId& actor) {
+    return env_.index.vector().get(actor) >= peer.vector.get(actor);
+  });
+  for (const ActorId& actor : peer.leads) {
+    if (clock_.refuses(actor)) continue;
+    const std::uint64_t since_ms = gap_since_ms_.try_emplace(actor, env_.now.mono_ms).first->second;
+    if (claims_.keep_waiting(actor, peer.vector.get(actor))) continue;
+    const bool lost = peer.lost_pushes == actor;
+    if (lost) peer.lost_pushes = {};
+    if (at_once || lost || env_.now.mono_ms >= since_ms + patience_ms(peer, actor))
+      request(peer.node, actor);
+  }
+}
+
+std::uint64_t LogReceiver::patience_ms(const Peer& peer, const ActorId& actor) const {
+  const auto is_writer = [&](const Peer& other) { return other.actor == actor; };
+  return !is_writer(peer) && peers_.any(is_writer) ? kSecondHandGapMs : kGapMs;
+}
+
+void LogReceiver::request(const NodeId& peer, const ActorId& actor) {
+  const auto it = requests_.find(actor);
+  if (it != requests_.end() && env_.now.mono_ms < it->second.sent_ms + kRequestTimeoutMs) return;
+  const std::uint64_t after = claims_.taken_upto(actor);
+  requests_[actor] = {peer, after, env_.now.mono_ms};
+  env_.send(peer, Lane::control, Need{{{actor, after}}});
+}
+
+// Returns whether the message answers our request, which is then over.
+bool LogReceiver::take_request(const NodeId& peer, const Entries& reply) {
+  const auto it = requests_.find(reply.actor);
+  if (it == requests_.end() || it->second.peer != peer ||
+      (!claims_nothing(reply) && it->second.after != reply.after))
+    return false;
+  requests_.erase(it);
+  return true;
+}
+
+void LogReceiver::on_entries(Peer& peer, Entries& entries) {
+  LogGuard& guard = ledger_.guard;
+  if (const Status checked = guard.check(peer.node, entries); !checked)
+    return problems_.report(
+        "", fmt::format("{} (id {:.16}) sent {}; they were ignored, see SECURITY.md", peer.name,
+                        to_hex(peer.node), checked.error().message));
+  const ActorId& actor = entries.actor;
+  const bool is_reply = take_request(peer.node, entries);
+  if (actor == env_.options.actor) return;
+  if (claims_nothing(entries)) {
+    if (!is_reply) peer.lost_pushes = actor;
+    if (is_reply && gap_since_ms_.contains(actor)) gap_since_ms_[actor] = env_.now.mono_ms;
+    return;
+  }
+  learn(peer, actor, entries.upto);
+  const std::uint64_t taken = claims_.taken_upto(actor);
+  const std::uint64_t above = guard.merge_above(peer.node, entries, taken);
+  if (entries.upto <= above) return;
+  if (entries.after > taken && !planted(Fault::gap_skipped)) return fill_gaps(peer, true);
+  if (!clock_.admit(peer, entries)) {
+    gap_since_ms_.erase(actor);
+    requests_.erase(actor);
+    return;
+  }
+  if (auto forgery = guard.find_forgery(entries, taken)) env_.warn(*std::move(forgery));
+  for (Entries::Item& item : entries.items) {
+    if (seq_of(item) > above) ledger_.accept(std::move(item), peer.node);
+  }
+  guard.merged(peer.node, entries, taken);
+  if (entries.upto <= taken) return;
+  advance(claims_.add(entries));
+  if (is_reply && peer.vector.get(actor) > entries.upto) request(peer.node, actor);
+}
+
+void LogReceiver::advance(const std::vector<Dot>& positions) {
+  for (const Dot& position : positions) {
+    ledger_.advance(position.actor, position.seq);
+    gap_since_ms_.erase(position.actor);
+    announcer_.on_advance(position.actor);
+  }
+}
+
+// What only this peer had may never arrive: it may have lost power, and the entries with it.
+void LogReceiver::on_link_down(const NodeId& node) {
+  std::erase_if(requests_, [&](const auto& request) { return request.second.peer == node; });
+  std::erase_if(gap_since_ms_, [&](const auto& gap) { return !peers_.has_more_of(gap.first); });
+}
+
+LogGuard::PeerVectors LogReceiver::peer_vectors() const {
+  return [this](const NodeId& node) {
+    const Peer* peer = peers_.greeted(node);
+    return peer ? &peer->vector : nullptr;
+  };
+}
+
+void LogReceiver::tick() {
+  if (std::exchange(any_leads_, false)) {
+    for (auto& [node, peer] : peers_) {
+      fill_gaps(peer, false);
+      any_leads_ |= !peer.leads.empty();
+    }
+  }
+  advance(claims_.expire());
+  for (const auto& [peer, need] : ledger_.guard.take_due(env_.now.mono_ms, peer_vectors()))
+    env_.send(peer, Lane::control, need);
+}
+
+std::uint64_t LogReceiver::next_tick_ms() const {
+  return gap_since_ms_.empty() && claims_.empty() ? kNever : env_.ticked_ms + kGapMs;
+}
+
+bool LogReceiver::idle() const {
+  return requests_.empty() && gap_since_ms_.empty() && ledger_.guard.idle(peer_vectors());
+}
+
+}  // namespace syncline::core

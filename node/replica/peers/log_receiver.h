@@ -1,0 +1,59 @@
+#pragma once
+#include <map>
+
+#include "node/replica/peers/announcer.h"
+#include "node/replica/peers/claims.h"
+#include "node/replica/peers/clock_guard.h"
+
+namespace syncline::core {
+
+// Requests the log entries that peers hold and this node lacks, and hands them to the ledger.
+class LogReceiver {
+ public:
+  LogReceiver(Env& env, Ledger& ledger, Peers& peers, ClockGuard& clock, Announcer& announcer,
+              Problems& problems)
+      : env_(env),
+        ledger_(ledger),
+        peers_(peers),
+        clock_(clock),
+        announcer_(announcer),
+        problems_(problems),
+        claims_(env, peers) {}
+
+  // Notes that the peer holds the actor's log up to `seq`.
+  void learn(Peer& peer, const ActorId& actor, std::uint64_t seq);
+  // Requests what the peer has more of. Without `at_once`, gives pushes time to arrive first.
+  void fill_gaps(Peer& peer, bool at_once);
+  // Sends a Need, unless one for this actor is under way.
+  void request(const NodeId& peer, const ActorId& actor);
+  void on_entries(Peer& peer, Entries& entries);
+  // Call after the peer has been removed.
+  void on_link_down(const NodeId& node);
+
+  void tick();
+  std::uint64_t next_tick_ms() const;
+  bool idle() const;
+
+ private:
+  struct Request {
+    NodeId peer;
+    std::uint64_t after = 0, sent_ms = 0;
+  };
+  bool take_request(const NodeId& peer, const Entries& reply);
+  std::uint64_t patience_ms(const Peer& peer, const ActorId& actor) const;
+  void advance(const std::vector<Dot>& positions);
+  LogGuard::PeerVectors peer_vectors() const;
+
+  Env& env_;
+  Ledger& ledger_;
+  Peers& peers_;
+  ClockGuard& clock_;
+  Announcer& announcer_;
+  Problems& problems_;
+  Claims claims_;
+  std::map<ActorId, Request> requests_;
+  std::map<ActorId, std::uint64_t> gap_since_ms_;
+  bool any_leads_ = false;  // false: Peer::leads is empty for all peers
+};
+
+}  // namespace syncline::core

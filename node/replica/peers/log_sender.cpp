@@ -1,0 +1,114 @@
+#include "node/replica/peers/log_sender.h"
+
+namespace syncline::core {
+
+// Back-pressure: pushed contents that a peer cannot take are dropped, asked for and read again.
+constexpr std::size_t kMaxFlightBytes = 16 << 20;
+constexpr std::uint64_t kMaxStallMs = 500;  // a slower peer holds nobody up
+constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
+constexpr std::uint64_t kDeferNeedMs = 2'000;
+
+// Returns an upper bound of the item's encoded size.
+static std::size_t wire_bytes(const Entries::Item& item) {
+  const auto* conflict = std::get_if<Conflict>(&item.entry);
+  const Record& record = conflict ? conflict->loser : std::get<Record>(item.entry);
+  return 256 + record.path.size() + record.content.target.size() + record.extensions.size() +
+         record.context.entries().size() * 26 + (conflict ? 128 + conflict->extensions.size() : 0) +
+         (item.attachment ? item.attachment->bytes.size() + 8 : 0);
+}
+
+void LogSender::push() {
+  const ActorId& actor = env_.options.actor;
+  std::uint64_t after = ledger_.log.pushed_seq();
+  std::vector<Entries::Item> items = ledger_.log.take_unpushed();
+  for (auto next = items.begin(); after < ledger_.log.last_seq();) {
+    Entries entries{actor, after, ledger_.log.last_seq(), {}, {}, ledger_.guard.head(actor)};
+    for (std::size_t bytes = 0; next != items.end() && bytes < kBatchBytes &&
+                                entries.items.size() < limits::entries_per_message;
+         ++next) {
+      bytes += wire_bytes(*next);
+      entries.items.push_back(std::move(*next));
+    }
+    if (next != items.end()) entries.upto = seq_of(entries.items.back());
+    after = entries.upto;
+    broadcast(std::move(entries));
+  }
+}
+
+void LogSender::broadcast(Entries entries) {
+  const auto takes_pushes = [](const Peer& peer) { return peer.greeted && peer.push.on; };
+  if (!peers_.any(takes_pushes)) return;
+  const std::uint64_t upto = entries.upto;
+  const SharedParts encoded = pack(encode_shared(Message(std::move(entries))));
+  for (auto& [node, peer] : peers_) {
+    if (!takes_pushes(peer)) continue;
+    env_.emit(Send{node, Lane::small, encoded, false});
+    peer.told.vector.raise(env_.options.actor, upto);
+    auto& flights = peer.push.flights;
+    if (flights.empty()) peer.push.progress_ms = env_.now.mono_ms;
+    if (flights.empty() || (flights.back().bytes >= kFlightBytes && flights.size() < kMaxFlights))
+      flights.emplace_back();
+    flights.back() = {upto, flights.back().bytes + size_of(encoded)};
+    peer.push.flight_bytes += size_of(encoded);
+  }
+}
+
+void LogSender::on_acknowledged(Peer& peer) {
+  Peer::Push& push = peer.push;
+  const std::uint64_t held = peer.vector.get(env_.options.actor);
+  for (; !push.flights.empty() && push.flights.front().upto <= held; push.flights.pop_front()) {
+    push.flight_bytes -= push.flights.front().bytes;
+    push.progress_ms = env_.now.mono_ms;
+  }
+  if (push.on || ledger_.log.last_seq() == 0 || held < ledger_.log.pushed_seq()) return;
+  push.on = true;
+  push.from_seq = ledger_.log.pushed_seq();
+}
+
+bool LogSender::is_ahead(std::uint64_t now_ms) const {
+  bool any = false;
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.greeted || !peer.push.on) continue;
+    if (peer.push.flight_bytes <= kMaxFlightBytes || now_ms >= peer.push.progress_ms + kMaxStallMs)
+      return false;
+    any = true;
+  }
+  return any;
+}
+
+// A push that overtook our Hello is lost. So a peer that keeps asking gets its answer after all.
+bool LogSender::is_being_pushed(Peer& peer, const Need::Item& need) {
+  Peer::Push& push = peer.push;
+  if (need.actor != env_.options.actor || !push.on || need.after < push.from_seq) return false;
+  if (std::exchange(push.deferred_seq, need.after) != need.after)
+    push.deferred_until_ms = env_.now.mono_ms + kDeferNeedMs;
+  return env_.now.mono_ms < push.deferred_until_ms;
+}
+
+void LogSender::answer(Peer& peer, const Need::Item& need) {
+  const std::uint64_t held = env_.index.vector().get(need.actor);
+  if (is_being_pushed(peer, need) || held <= need.after || clock_.is_restamping(need.actor))
+    return env_.send(peer.node, Lane::small, Entries{need.actor, need.after, need.after, {}, {}});
+  Entries reply{need.actor, need.after, held, {}, {}, ledger_.guard.head(need.actor)};
+  std::size_t bytes = 0;
+  for (LogEntry& entry :
+       env_.index.log(need.actor, need.after, limits::entries_per_message, kBatchBytes)) {
+    if (entry.seq > held || bytes > kBatchBytes) break;  // above `held`: see Claims
+    reply.items.push_back({std::move(entry.item), std::nullopt});
+    reply.upto = entry.seq;
+    bytes += wire_bytes(reply.items.back());
+  }
+  if (reply.items.size() < reply.upto - reply.after) {
+    for (const auto& [actor, seq] : env_.index.vector().entries()) {
+      if (actor != need.actor && peer.vector.get(actor) < seq) reply.needs.raise(actor, seq);
+    }
+  }
+  // The lane keeps the order, so pushes may follow the last reply. Earlier they would meet a gap.
+  if (need.actor == env_.options.actor) {
+    peer.push.on = reply.upto == held;
+    peer.push.from_seq = need.after;
+  }
+  env_.send(peer.node, Lane::small, reply);
+}
+
+}  // namespace syncline::core

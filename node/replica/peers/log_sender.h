@@ -1,0 +1,30 @@
+#pragma once
+#include "node/replica/peers/clock_guard.h"
+
+namespace syncline::core {
+
+// Sends log entries: pushes our own as they are written, and answers Need for any actor.
+class LogSender {
+ public:
+  LogSender(Env& env, Ledger& ledger, Peers& peers, const ClockGuard& clock)
+      : env_(env), ledger_(ledger), peers_(peers), clock_(clock) {}
+
+  // Sends what this step has written, small contents included: an upload needs no round trip.
+  void push();
+  void answer(Peer& peer, const Need::Item& need);
+  // Call when the peer's vector has risen.
+  void on_acknowledged(Peer& peer);
+  // See Replica::is_ahead().
+  bool is_ahead(std::uint64_t now_ms) const;
+
+ private:
+  void broadcast(Entries entries);
+  bool is_being_pushed(Peer& peer, const Need::Item& need);
+
+  Env& env_;
+  Ledger& ledger_;
+  Peers& peers_;
+  const ClockGuard& clock_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,73 @@
+#include "node/replica/peers/peers.h"
+
+namespace syncline::core {
+
+Peer* Peers::find(const NodeId& node) {
+  const auto link = links_.find(node);
+  return link == links_.end() ? nullptr : &link->second;
+}
+
+const Peer* Peers::greeted(const NodeId& node) const {
+  const auto link = links_.find(node);
+  return link != links_.end() && link->second.greeted ? &link->second : nullptr;
+}
+
+bool Peers::has_more_of(const ActorId& actor) const {
+  return any(
+      [&](const Peer& peer) { return peer.vector.get(actor) > env_.index.vector().get(actor); });
+}
+
+std::size_t Peers::linked_members() const {
+  if (!linked_members_ || counted_generation_ != members_.generation()) {
+    counted_generation_ = members_.generation();
+    linked_members_ = std::ranges::count_if(members_.ids(), [&](const NodeId& member) {
+      return member != env_.options.self && greeted(member);
+    });
+  }
+  return *linked_members_;
+}
+
+bool Peers::all_members_linked() const {
+  return std::ranges::all_of(members_.ids(), [&](const NodeId& member) {
+    return member == env_.options.self || greeted(member);
+  });
+}
+
+bool Peers::may_have_readers(const NodeId& node) const {
+  if (const Peer* peer = greeted(node); peer && peer->ready) return true;
+  const auto until = readers_until_ms_.find(node);
+  return until != readers_until_ms_.end() && env_.now.mono_ms < until->second;
+}
+
+std::uint64_t Peers::next_readers_change_ms() const {
+  std::uint64_t due = kNever;
+  for (const auto& [node, until_ms] : readers_until_ms_) {
+    if (until_ms > env_.now.mono_ms) due = std::min(due, until_ms);
+  }
+  return due;
+}
+
+Peer& Peers::add(const NodeId& node) {
+  linked_members_.reset();
+  return links_[node] = {.node = node, .name = to_hex(node).substr(0, 8)};
+}
+
+void Peers::remove(const NodeId& node) {
+  // A member without a link cannot confirm anything. Waits allow only for a link being replaced.
+  constexpr std::uint64_t kRelinkMs = 200;
+  if (may_have_readers(node)) readers_until_ms_[node] = env_.now.mono_ms + kRelinkMs;
+  links_.erase(node);
+  linked_members_.reset();
+}
+
+void Peers::mark_greeted(Peer& peer) {
+  peer.greeted = true;
+  linked_members_.reset();
+}
+
+void Peers::set_ready(Peer& peer, bool ready) {
+  if (peer.ready && !ready) readers_until_ms_[peer.node] = env_.now.mono_ms + kBalancerDelayMs;
+  peer.ready = ready;
+}
+
+}  // namespace syncline::core

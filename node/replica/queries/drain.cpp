@@ -1,0 +1,130 @@
+#include "node/replica/queries/drain.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::string_view kDrainKey = "drain";
+constexpr std::uint64_t kCheckRequestsMs = 50;
+
+Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, const Trees& trees)
+    : env_(env),
+      ledger_(ledger),
+      gossip_(gossip),
+      trees_(trees),
+      phase_(env.load(kDrainKey) == "1" ? Phase::leaving : Phase::off) {}
+
+Status Drain::start() {
+  const auto is_self = [&](const NodeId& member) { return member == env_.options.self; };
+  if (std::ranges::all_of(ledger_.members.ids(), is_self))
+    return fail(Error::Code::refused, "this node is the only member: nobody else has its files");
+  env_.save(kDrainKey, "1");
+  phase_ = std::clamp(phase_, Phase::spreading, Phase::leaving);
+  asking_ = false;
+  return {};
+}
+
+void Drain::resume() {
+  env_.save(kDrainKey, "0");
+  phase_ = Phase::off;
+  asking_ = false;
+  confirmed_.clear();
+}
+
+void Drain::ask(Peer& peer) {
+  gossip_.announcer.announce(peer, true);  // everything: a refused push counts as told
+  Settle message{round_, {}};
+  for (const auto& [id, tree] : trees_) {
+    if (!tree.folder().paused) message.folders.push_back(id);
+  }
+  env_.send(peer.node, Lane::control, message);
+}
+
+void Drain::on(const Peer& peer, const Settled& answer) {
+  if (!asking_ || answer.id != round_) return;
+  confirmed_.insert(peer.node);
+  if (phase_ == Phase::spreading) {
+    phase_ = Phase::leaving;
+    unready_ms_ = env_.now.mono_ms;
+    asking_ = false;
+    env_.info(peer.name + " has everything that is here; no longer ready, until `syncline resume`");
+  } else if (phase_ == Phase::leaving && ledger_.log.last_seq() > asked_seq_) {
+    asking_ = false;  // more uploads have come: another round
+  } else if (phase_ == Phase::leaving) {
+    phase_ = Phase::drained;
+    env_.info(peer.name + " has what was written since, too: out of service");
+  }
+}
+
+void Drain::on(const Peer& peer, Settle request) {
+  requests_[peer.node] = {std::move(request), peer.vector};
+  check_requests_ms_ = 0;
+}
+
+// Everything: the records, and the bytes of live versions and of open conflicts.
+bool Drain::has_everything(const Request& request) const {
+  if (!env_.index.vector().covers(request.vector)) return false;
+  if (planted(Fault::records_are_enough)) return true;
+  for (const FolderId folder : request.message.folders) {
+    if (!trees_.contains(folder)) return false;
+    const IndexCounts counts = env_.index.counts(folder);
+    if (counts.unapplied + counts.unpublished > 0) return false;
+  }
+  return !any_tree(trees_, [&](const Tree& tree) {
+    return !tree.folder().scanned || !tree.contents().kept.is_complete() ||
+           tree.has_pending(request.vector, true);
+  });
+}
+
+void Drain::on_link_up(Peer& peer) {
+  if (asking_) ask(peer);
+}
+
+void Drain::on_link_down(const NodeId& peer) {
+  requests_.erase(peer);
+  confirmed_.erase(peer);
+}
+
+void Drain::tick() {
+  if (env_.now.mono_ms >= check_requests_ms_) {
+    check_requests_ms_ = env_.now.mono_ms + kCheckRequestsMs;
+    std::erase_if(requests_, [&](const auto& entry) {
+      const bool settled = has_everything(entry.second);
+      if (settled) env_.send(entry.first, Lane::control, Settled{entry.second.message.id});
+      return settled;
+    });
+  }
+  const bool due = phase_ == Phase::spreading ||
+                   (phase_ == Phase::leaving && env_.now.mono_ms >= unready_ms_ + kBalancerDelayMs);
+  const auto has_unpublished = [](const Tree& tree) {
+    return tree.is_publishing() || (!tree.folder().scanned && !tree.folder().paused);
+  };
+  if (!due || asking_ || any_tree(trees_, has_unpublished)) return;
+  asking_ = true;
+  ++round_;
+  asked_seq_ = ledger_.log.last_seq();
+  confirmed_.clear();
+  for (auto& [node, peer] : gossip_.peers) {
+    if (peer.greeted) ask(peer);
+  }
+}
+
+std::uint64_t Drain::next_tick_ms() const {
+  const std::uint64_t ask_ms = unready_ms_ + kBalancerDelayMs;
+  return std::min(requests_.empty() ? kNever : check_requests_ms_,
+                  phase_ == Phase::leaving && ask_ms > env_.ticked_ms ? ask_ms : kNever);
+}
+
+DrainView Drain::view() const {
+  DrainView view{.phase = phase_};
+  for (const NodeId& member : ledger_.members.ids()) {
+    if (member == env_.options.self) continue;
+    (confirmed_.contains(member)     ? view.have
+     : gossip_.peers.greeted(member) ? view.lacking
+                                     : view.absent)
+        .push_back(member);
+  }
+  return view;
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,53 @@
+#pragma once
+#include <map>
+#include <set>
+
+#include "node/replica/peers/gossip.h"
+#include "node/replica/tree/tree.h"
+
+namespace syncline::core {
+
+// Takes this node out of service once a peer has all its records and bytes, and tells a draining
+// peer when this node has all of that peer's. See Replica::drain().
+class Drain {
+ public:
+  Drain(Env& env, const Ledger& ledger, Gossip& gossip, const Trees& trees);
+
+  Status start();
+  void resume();
+  DrainView::Phase phase() const { return phase_; }
+  DrainView view() const;
+
+  void on(const Peer& peer, Settle request);
+  void on(const Peer& peer, const Settled& answer);
+  void on_link_up(Peer& peer);
+  void on_link_down(const NodeId& peer);
+  void tick();
+  std::uint64_t next_tick_ms() const;
+
+ private:
+  using Phase = DrainView::Phase;
+  struct Request {
+    Settle message;
+    VersionVector vector;  // the peer's, when it asked
+  };
+  void ask(Peer& peer);
+  bool has_everything(const Request& request) const;
+
+  Env& env_;
+  const Ledger& ledger_;
+  Gossip& gossip_;
+  const Trees& trees_;
+
+  Phase phase_;
+  bool asking_ = false;
+  std::uint64_t round_ = 0;       // the id of our latest Settle
+  std::uint64_t asked_seq_ = 0;   // the length of our log at that time
+  std::uint64_t unready_ms_ = 0;  // when Phase::leaving began
+  std::set<NodeId> confirmed_;    // in the latest round
+
+  std::map<NodeId, Request> requests_;
+  std::uint64_t check_requests_ms_ = 0;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,163 @@
+#include "node/replica/queries/finds.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxMisses = 4096;
+
+Result<std::uint64_t> Finds::start(const PathKey& key, std::vector<NodeId> members) {
+  const Find* active = active_.contains(key) ? active_.at(key) : nullptr;
+  if (active && !active->asked_disk && !active->asked_members) return active->id;
+  if (queued_.contains(key)) return queued_.at(key)->id;
+  if (finds_.size() >= kMaxFinds)
+    return fail(Error::Code::full, "too many missing files are looked for at once");
+  const std::uint64_t id = env_.new_lookup_id();
+  Find& find =
+      finds_[id] = {id, key, std::move(members), env_.now.mono_ms + limits::find_timeout_ms};
+  const Misses misses = misses_.contains(key) ? misses_.at(key) : Misses{};
+  if (env_.now.mono_ms < misses.until_ms && misses.count >= kMissesUntilCached)
+    finish(find, State::nowhere);
+  else if (active)
+    queued_[key] = &find;
+  else
+    activate(find);
+  return id;
+}
+
+void Finds::activate(Find& find) {
+  find.queued = false;
+  find.waiting.insert(env_.options.self);
+  active_[find.key] = &find;
+  if (Tree* tree = find_tree(trees_, find.key.folder)) tree->set_urgent(find.key.path, true);
+  advance(find);
+}
+
+void Finds::advance(Find& find, bool index_is_current) {
+  if (find.queued || find.state != State::under_way) return;
+  const std::string& path = find.key.path;
+  Tree* tree = find_tree(trees_, find.key.folder);
+  if (!tree || tree->folder().stopped()) {
+    find.silent.insert(env_.options.self);
+    return finish(find, State::unavailable);
+  }
+  if (is_withheld(tree->folder(), path)) return finish(find, State::nowhere);
+  const PathEntry entry = tree->folder().get(path);
+  if (exists(entry) && entry.pending()) {
+    if (!tree->has_task(path)) tree->expedite(path, !std::exchange(find.expedited, true));
+    return;
+  }
+  if (exists(entry) && (index_is_current || !find.waiting.contains(env_.options.self)))
+    return finish(find, State::here);
+  if (!std::exchange(find.asked_disk, true)) lookups_.ask_disk(find.key, find.id);
+  if (exists(entry)) return;
+  if (!std::exchange(find.asked_members, true)) {
+    find.answers_deadline_ms = env_.now.mono_ms + limits::lookup_timeout_ms;
+    for (const NodeId& member : find.members) ask(find, member);
+  }
+  // If we hold every reported version and the path does not exist, it was deleted since.
+  const auto is_held = [&](const Dot& dot) { return env_.index.vector().covers(dot); };
+  if (find.waiting.empty() && std::ranges::all_of(find.reported, is_held))
+    finish(find, find.silent.empty() ? State::nowhere : State::unavailable);
+}
+
+void Finds::ask(Find& find, const NodeId& member) {
+  if (!gossip_.peers.greeted(member)) {
+    if (!planted(Fault::silence_is_no)) find.silent.insert(member);
+    return;
+  }
+  find.waiting.insert(member);
+  env_.send(member, Lane::control, Lookup{find.id, find.key.folder, find.key.path});
+}
+
+void Finds::finish(Find& find, State state) {
+  find.state = state;
+  env_.emit(FindOver{find.id});
+  const auto next = queued_.extract(find.key);
+  if (find.queued) return;
+  if (state == State::nowhere) count_miss(find.key);
+  active_.erase(find.key);
+  if (Tree* tree = find_tree(trees_, find.key.folder)) tree->set_urgent(find.key.path, false);
+  if (next) state == State::here ? finish(*next.mapped(), state) : activate(*next.mapped());
+}
+
+void Finds::count_miss(const PathKey& key) {
+  const std::uint64_t now_ms = env_.now.mono_ms;
+  if (misses_.size() >= kMaxMisses)
+    std::erase_if(misses_, [&](const auto& m) { return m.second.until_ms <= now_ms; });
+  if (misses_.size() >= kMaxMisses) misses_.clear();
+  Misses& misses = misses_[key];
+  if (misses.until_ms <= now_ms) misses = {now_ms + kMissWindowMs, 0};
+  ++misses.count;
+}
+
+void Finds::on_answer(const NodeId& node, const LookupAnswer& answer) {
+  const auto it = finds_.find(answer.id);
+  if (it == finds_.end() || it->second.waiting.erase(node) == 0) return;
+  Find& find = it->second;
+  const ActorId& writer = answer.dot.actor;
+  const bool peer_has_it = answer.what == LookupAnswer::What::live && node != env_.options.self;
+  if (answer.what == LookupAnswer::What::unsure || (peer_has_it && gossip_.clock.refuses(writer))) {
+    find.silent.insert(node);
+  } else if (peer_has_it) {
+    find.reported.push_back(answer.dot);
+    if (!env_.index.vector().covers(answer.dot) && writer != env_.options.actor)
+      gossip_.receiver.request(node, writer);
+  }
+  advance(find);
+}
+
+void Finds::on_path_changed(const PathKey& key) {
+  misses_.erase(key);
+  if (const auto it = active_.find(key); it != active_.end()) advance(*it->second, true);
+}
+
+void Finds::on_link_up(const NodeId& peer) {
+  for (const auto& [key, find] : active_) {
+    if (find->silent.erase(peer) > 0) ask(*find, peer);
+  }
+}
+
+void Finds::on_link_down(const NodeId& peer) {
+  for (const auto& [id, find] : finds_) on_answer(peer, {id, LookupAnswer::What::unsure});
+}
+
+void Finds::tick() {
+  for (auto& [id, find] : finds_) {
+    if (find.state != State::under_way) continue;
+    const bool expired = env_.now.mono_ms >= find.deadline_ms;
+    const bool unanswered = !find.waiting.empty() && env_.now.mono_ms >= find.answers_deadline_ms;
+    if (expired || unanswered) find.silent.merge(std::exchange(find.waiting, {}));
+    const Tree* tree = find_tree(trees_, find.key.folder);
+    if (expired)
+      finish(find, State::unavailable);
+    else if (unanswered || !tree || tree->folder().stopped() ||
+             (find.expedited && !tree->has_task(find.key.path)))
+      advance(find);
+  }
+}
+
+std::uint64_t Finds::next_tick_ms() const {
+  std::uint64_t due = kNever;
+  for (const auto& [id, find] : finds_) {
+    if (find.state == State::under_way)
+      due = std::min(
+          {due, find.deadline_ms, find.waiting.empty() ? kNever : find.answers_deadline_ms});
+  }
+  return due;
+}
+
+FindView Finds::view(std::uint64_t id) const {
+  const auto it = finds_.find(id);
+  if (it == finds_.end()) return {State::unavailable, {}};
+  return {it->second.state, {it->second.silent.begin(), it->second.silent.end()}};
+}
+
+void Finds::end(std::uint64_t id) {
+  const auto it = finds_.find(id);
+  if (it == finds_.end()) return;
+  if (it->second.state == State::under_way) finish(it->second, State::unavailable);
+  finds_.erase(it);
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,49 @@
+#pragma once
+#include <map>
+#include <vector>
+
+#include "node/replica/path_key.h"
+#include "node/replica/tree/tree.h"
+
+namespace syncline::core {
+
+// True if the file at the path is neither published nor replaced by this node.
+inline bool is_withheld(const FolderScope& folder, const std::string& path) {
+  return folder.peek(path).held != Held::no || folder.policy.ignores(path, Kind::file);
+}
+
+// The answering side of fetch on miss: says whether this node has a path. A "no" needs a look at
+// the disk that began after the question, because the watcher may not have reported the file yet.
+class Lookups {
+ public:
+  Lookups(Env& env, const Ledger& ledger, const Trees& trees)
+      : env_(env), ledger_(ledger), trees_(trees) {}
+
+  void on_lookup(const NodeId& peer, const Lookup& lookup);
+  // Asks about this node's disk for a find of its own.
+  void ask_disk(const PathKey& key, std::uint64_t id) { enqueue(key, {env_.options.self, id}); }
+  // Call after the tree has handled the look. Returns the answers to ask_disk().
+  std::vector<LookupAnswer> on_look(FolderId folder, const Observation& seen);
+  void on_link_down(const NodeId& peer);
+  void on_folder_removed(FolderId folder);
+  // Sends the answers. Call after Gossip::flush(), so that a new version arrives first.
+  void flush();
+
+ private:
+  struct Question {
+    NodeId asker;
+    std::uint64_t id = 0;
+    bool precedes_look = false;
+  };
+  void enqueue(const PathKey& key, Question question);
+  LookupAnswer judge(const Tree& tree, const Observation& seen) const;
+
+  Env& env_;
+  const Ledger& ledger_;
+  const Trees& trees_;
+  std::map<PathKey, std::vector<Question>> looks_;  // one look per path at a time
+  std::size_t questions_ = 0;
+  std::vector<std::pair<NodeId, LookupAnswer>> unsent_;
+};
+
+}  // namespace syncline::core

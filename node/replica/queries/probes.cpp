@@ -1,0 +1,67 @@
+#include "node/replica/queries/probes.h"
+
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+// True if the disk shows the probed version, or a greater one.
+static bool shows(const PathEntry& entry, const Probe& probe) {
+  if (entry.held == Held::unpublished) return false;
+  if (entry.disk && (entry.disk->dot == probe.dot || entry.disk->context.covers(probe.dot)))
+    return true;
+  return entry.live && !entry.behind() &&
+         (entry.live->dot == probe.dot || entry.live->hlc > probe.hlc ||
+          entry.live->context.covers(probe.dot));
+}
+
+void Probes::on_probe(const NodeId& peer, Probe probe) {
+  if (open_.size() < kMaxProbes) {  // otherwise the peer asks again, or times out
+    Open& open = open_[{peer, probe.id}];
+    open = {std::move(probe), env_.now.mono_ms + kProbeLifetimeMs};
+    inspect(open);
+  }
+  check_all();
+}
+
+void Probes::on_path_changed(const PathKey& key) {
+  for (auto& [id, open] : open_) {
+    if (!open.shown && open.probe.folder == key.folder && open.probe.path == key.path)
+      inspect(open);
+  }
+  check_all();
+}
+
+void Probes::inspect(Open& open) {
+  const Probe& probe = open.probe;
+  const Tree* tree = find_tree(trees_, probe.folder);
+  if (!tree) return;
+  const FolderScope& folder = tree->folder();
+  const PathEntry entry = folder.get(probe.path);
+  if (planted(Fault::durable_at_once)) open.probe.durable = false;
+  if (shows(entry, probe) ||
+      (planted(Fault::known_is_had) && env_.index.vector().covers(probe.dot)))
+    open.shown = probe.durable ? durability_.request() : 0;
+  else
+    open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||
+                 (folder.policy.send_only() && !folder.ledger.members.is_own(probe.dot));
+}
+
+void Probes::check_all() {
+  std::erase_if(open_, [&](const auto& entry) {
+    const Open& open = entry.second;
+    const Probe& probe = open.probe;
+    const bool never = open.never || !trees_.contains(probe.folder) ||
+                       (probe.durable && !unsynced_.can_become_durable(probe.folder));
+    const bool answered =
+        never || (open.shown && (!probe.durable ||
+                                 unsynced_.is_durable({probe.folder, probe.path}, *open.shown)));
+    if (answered) env_.send(entry.first.first, Lane::control, ProbeAnswer{probe.id, never});
+    return answered || env_.now.mono_ms > open.expires_ms;
+  });
+}
+
+void Probes::on_link_down(const NodeId& peer) {
+  std::erase_if(open_, [&](const auto& entry) { return entry.first.first == peer; });
+}
+
+}  // namespace syncline::core

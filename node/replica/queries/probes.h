@@ -1,0 +1,39 @@
+#pragma once
+#include <map>
+
+#include "node/replica/queries/unsynced_files.h"
+
+namespace syncline::core {
+
+inline constexpr std::size_t kMaxProbes = 4096;
+inline constexpr std::uint64_t kProbeLifetimeMs = 60'000;
+
+// The answering side of `wait`: tells a peer when this node shows a version, or that it never will.
+class Probes {
+ public:
+  Probes(Env& env, const Trees& trees, Durability& durability, UnsyncedFiles& unsynced)
+      : env_(env), trees_(trees), durability_(durability), unsynced_(unsynced) {}
+
+  void on_probe(const NodeId& peer, Probe probe);
+  void on_path_changed(const PathKey& key);
+  void on_link_down(const NodeId& peer);
+  // Answers what has become durable, and what concerns a folder that is gone.
+  void check_all();
+
+ private:
+  struct Open {
+    Probe probe;
+    std::uint64_t expires_ms = 0;
+    std::optional<Durability::Ticket> shown{};
+    bool never = false;
+  };
+  void inspect(Open& open);
+
+  Env& env_;
+  const Trees& trees_;
+  Durability& durability_;
+  UnsyncedFiles& unsynced_;
+  std::map<std::pair<NodeId, std::uint64_t>, Open> open_;
+};
+
+}  // namespace syncline::core

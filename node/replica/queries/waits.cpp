@@ -1,0 +1,125 @@
+#include "node/replica/queries/waits.h"
+
+namespace syncline::core {
+
+std::string Waits::find_refusal(const FolderScope& folder, const std::string& path) const {
+  if (folder.stopped()) return "the folder is stopped: " + folder.stop_reason;
+  if (!members_.departure().empty()) return members_.departure();
+  if (!gossip_.clock.problem().empty()) return std::string(gossip_.clock.problem());
+  if (folder.policy.ignores(path, Kind::file))
+    return path + ": is ignored by " + std::string(kIgnoreFile);
+  if (folder.peek(path).held == Held::unpublished)
+    return path + ": was changed here, and this folder only receives";
+  return {};
+}
+
+Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
+  const Tree* tree = find_tree(trees_, key.folder);
+  if (std::string why = tree ? find_refusal(tree->folder(), key.path) : ""; !why.empty())
+    return fail(Error::Code::refused, std::move(why));
+  if (!tree || !shows_version(tree->folder().peek(key.path)))
+    return fail(Error::Code::not_found, key.path + ": this node has no such path");
+  if (waits_.size() >= kMaxProbes) return fail(Error::Code::full, "too many waits at once");
+  const std::uint64_t id = ++last_id_;
+  advance(waits_[id] = {Probe{id, key.folder, key.path, {}, {}, goal.durable}, goal});
+  return id;
+}
+
+void Waits::advance(Wait& wait) {
+  if (wait.over) return;
+  Probe& probe = wait.probe;
+  const Tree* tree = find_tree(trees_, probe.folder);
+  if (!tree) return finish(wait);
+  if (probe.dot.seq == 0) {
+    if (tree->is_changing(probe.path)) return;
+    const PathEntry entry = tree->folder().get(probe.path);
+    if (!shows_version(entry)) return finish(wait);  // removed meanwhile
+    probe.dot = entry.disk->dot;
+    probe.hlc = entry.disk->hlc;
+    if (probe.durable) wait.own_sync = durability_.request();
+  }
+  if (env_.now.mono_ms >= wait.ask_ms) {
+    wait.ask_ms = env_.now.mono_ms + kProbeLifetimeMs / 3;
+    for (const auto& [node, peer] : gossip_.peers) {
+      if (peer.greeted && !wait.have.contains(node) && !wait.never.contains(node))
+        env_.send(node, Lane::control, probe);
+    }
+  }
+  const NodeId& self = env_.options.self;
+  if (probe.durable && !unsynced_.can_become_durable(probe.folder)) wait.never.insert(self);
+  if (!wait.never.contains(self) &&
+      (!probe.durable || unsynced_.is_durable({probe.folder, probe.path}, wait.own_sync)))
+    wait.have.insert(self);
+  count(wait);
+}
+
+// Ends the wait if it has succeeded, or cannot succeed any more.
+void Waits::count(Wait& wait) {
+  const bool for_all = wait.goal.who == WaitGoal::Who::all;
+  const Peers& peers = gossip_.peers;
+  const std::set<NodeId> members = everybody();
+  std::size_t have = 0;
+  wait.absent.clear();
+  for (const NodeId& member : members) {
+    const bool counts = member == env_.options.self || (for_all ? peers.may_have_readers(member)
+                                                                : peers.greeted(member) != nullptr);
+    if (wait.have.contains(member))
+      ++have;
+    else if (!counts || wait.never.contains(member))
+      wait.absent.insert(member);
+  }
+  const std::size_t possible = members.size() - wait.absent.size(),
+                    majority = members.size() / 2 + 1;
+  std::size_t goal = wait.goal.who == WaitGoal::Who::count ? wait.goal.count : majority;
+  // A minority has no readers, and cannot speak for the members that have.
+  if (for_all)
+    goal = std::max(possible,
+                    members.size() >= 3 && !env_.options.limits.without_majority ? majority : 1);
+  wait.done = have >= goal;
+  if (wait.done || possible < goal) finish(wait);
+}
+
+void Waits::finish(Wait& wait) {
+  wait.over = true;
+  env_.emit(WaitOver{wait.probe.id});
+}
+
+std::set<NodeId> Waits::everybody() const {
+  std::set<NodeId> all(members_.ids().begin(), members_.ids().end());
+  all.insert(env_.options.self);
+  return all;
+}
+
+void Waits::on_answer(const NodeId& peer, const ProbeAnswer& answer) {
+  const auto it = waits_.find(answer.id);
+  if (it == waits_.end()) return;
+  (answer.never ? it->second.never : it->second.have).insert(peer);
+  advance(it->second);
+}
+
+void Waits::ask_again(const NodeId& peer) {
+  for (auto& [id, wait] : waits_) {
+    if (wait.over || wait.probe.dot.seq == 0 || wait.have.contains(peer)) continue;
+    wait.never.erase(peer);
+    env_.send(peer, Lane::control, wait.probe);
+  }
+}
+
+void Waits::tick() {
+  for (auto& [id, wait] : waits_) advance(wait);
+}
+
+WaitView Waits::view(std::uint64_t id) const {
+  const auto it = waits_.find(id);
+  if (it == waits_.end()) return {};
+  const Wait& wait = it->second;
+  WaitView view{wait.over, wait.done, {}, {}, {}};
+  for (const NodeId& member : everybody())
+    (wait.have.contains(member)     ? view.have
+     : wait.absent.contains(member) ? view.absent
+                                    : view.lacking)
+        .push_back(member);
+  return view;
+}
+
+}  // namespace syncline::core

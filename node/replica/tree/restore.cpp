@@ -1,0 +1,52 @@
+#include "node/replica/tree/restore.h"
+
+namespace syncline::core {
+
+// Returns why nothing can be restored at `target`, or "". A restore may replace only the version
+// that has won the conflict.
+static std::string find_obstacle(const Index& index, const Record& loser,
+                                 const std::string& target) {
+  const auto kind_at = [&](std::string_view path) {
+    const PathEntry entry = index.get(loser.folder, path).value_or(PathEntry{});
+    return exists(entry) ? live_kind(entry) : disk_kind(entry);
+  };
+  for (auto above = parent_of(target); !above.empty(); above = parent_of(above)) {
+    if (kind_at(above) != Kind::deleted && kind_at(above) != Kind::directory)
+      return above + " is no directory; choose another path with --as";
+  }
+  if (kind_at(target) == Kind::directory && index.has_live_child(loser.folder, target))
+    return target + " is a directory with files in it; choose another path with --as";
+  if (kind_at(target) != Kind::deleted && target != loser.path)
+    return target + " is there already; choose another path";
+  return {};
+}
+
+Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Conflict& conflict,
+                        const std::string& target) {
+  const Record& loser = conflict.loser;
+  if (!is_canonical_path(target) || target == kRootPath)
+    return fail(Error::Code::invalid, "not a path inside the folder: " + target);
+  if (tree && tree->folder().policy.receive_only())
+    return fail(Error::Code::refused, "this node only receives: restore it on another one");
+  if (tree && tree->folder().policy.ignores(target, loser.content.kind))
+    return fail(Error::Code::refused, target + " is ignored by " + std::string(kIgnoreFile));
+  if (std::string why = find_obstacle(index, loser, target); !why.empty())
+    return fail(Error::Code::refused, std::move(why));
+
+  const PathEntry entry = ledger.get(loser.folder, target);
+  Draft draft(loser.folder, target, loser.content);
+  draft.record.extensions = loser.extensions;
+  // The administrator has not seen a version that is still pending here. It becomes a conflict.
+  if (entry.live && !entry.behind())
+    draft.follow(*entry.live);
+  else if (shows_version(entry))
+    draft.follow(*entry.disk);
+  if (entry.live) draft.date_after(entry.live->hlc);
+  if (target == loser.path) draft.follow(loser);
+  if (tree && loser.content.kind == Kind::file) tree->contents().kept.pin(loser.content.hash);
+  ledger.write(std::move(draft), entry);
+  ledger.conflicts.resolve(loser.folder, loser.path, loser.dot);
+  return {};
+}
+
+}  // namespace syncline::core

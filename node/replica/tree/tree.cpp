@@ -1,0 +1,200 @@
+#include "node/replica/tree/tree.h"
+
+#include "node/replica/observer/displaced_writes.h"
+#include "protocol/planted_fault.h"
+
+namespace syncline::core {
+
+Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, FolderId id,
+           FolderMode mode)
+    : power_(shared.power),
+      folder_(env, ledger, id, mode),
+      contents_(folder_, peers, shared.wants, shared.deltas, tasks_,
+                [this](const std::string& path) { return scheduler_.is_scheduled(path); }),
+      observer_(folder_, tasks_, peers, shared.deltas, shared.intents, shared.power),
+      applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
+               shared.durability, shared.power, peers),
+      scheduler_(folder_, tasks_, shared.budget, contents_.locks, observer_, applier_),
+      directory_times_(folder_, tasks_, applier_.renames, observer_.races.dirty_times) {
+  contents_.kept.recheck();
+}
+
+std::vector<JobId> Tree::close() {
+  contents_.fetcher.cancel_all();
+  applier_.forget_intents();
+  observer_.crash.forget_all();
+  power_.set_scanned(folder_.id, false);
+  return folder_.jobs.running();
+}
+
+void Tree::deliver(Note& note) {
+  const std::string& path = note.path;
+  const Overloaded handlers{
+      [&](PathChanged&) {
+        scheduler_.schedule(path);
+        observer_.holds.release_below(path);
+      },
+      [&](VersionArrived& arrival) {
+        scheduler_.on(path, std::move(arrival));
+        observer_.holds.release_below(path);
+      },
+      [&](ChildRemoved&) {
+        applier_.retries.expedite(path);
+        observer_.publisher.discard_if_unused(path);
+        folder_.release(path, Held::kept);
+      },
+      [&](PathInspected& body) { scheduler_.on(path, body); },
+      [&](TaskEnded& body) { scheduler_.on(path, body); },
+      [&](RenameEnded& body) { scheduler_.on(path, body); },
+      [&](ContentSuperseded& body) {
+        if (!has_task(path)) contents_.fetcher.drop_staged(body.hash);
+      },
+      [&](ContentProgressed& body) { contents_.server.resume_relays(body.hash, false); },
+      [&](ConflictChanged& body) { contents_.kept.on(body); },
+      [&](LoserArrived& body) { contents_.kept.on(body); },
+      [](LagChanged&) {},
+  };
+  std::visit(handlers, note.body);
+}
+
+void Tree::on(const Observed& event) {
+  if (folder_.stopped() || clock_wrong_) return;
+  observe(event.observation, event.as_of);
+  // Both paths of a renamed file go out in one message, so that the peers can move their file.
+  if (observer_.proves_vacated(event.observation, event.as_of))
+    observe(observation_of(event.observation.vacated), event.as_of);
+}
+
+void Tree::observe(const Observation& seen, std::uint64_t as_of) {
+  Renames& renames = applier_.renames;
+  if (!renames.defers_look(seen.path))
+    observer_.observe(seen, as_of, renames.is_moving_below(seen.path));
+}
+
+void Tree::on(const FolderStopped& event) {
+  if (std::exchange(folder_.stop_reason, event.reason) == event.reason) return;
+  folder_.paused = folder_.stopped() && event.paused;
+  if (folder_.stopped()) {
+    folder_.scanned = false;
+    return scheduler_.defer_awaited();
+  }
+  applier_.backlog.request_pass();
+  contents_.kept.recheck();
+}
+
+void Tree::on(const ScanFinished&) {
+  if (folder_.stopped() || clock_wrong_) return;
+  folder_.scanned = true;
+  if (folder_.was_never_scanned()) folder_.env.save(FolderScope::scanned_key(folder_.id), "1");
+  power_.set_scanned(folder_.id, true);
+  applier_.backlog.request_pass();
+  observer_.holds.on_scan_finished();
+  scheduler_.begin_awaited();
+  observer_.crash.on_scan_finished();
+}
+
+void Tree::on(const WroteLate& event) { publish_displaced(folder_, contents_.kept, event.late); }
+
+void Tree::on(const KeptFound& event) {
+  for (const Hash128& content : event.contents) contents_.kept.pin(content);
+  for (const Record& loser : event.losers) observer_.leftovers.relist(loser);
+}
+
+void Tree::on_link_up() {
+  contents_.fetcher.on_link_up();
+  applier_.retries.expedite_all();
+}
+
+void Tree::on_link_down(const NodeId& peer) {
+  contents_.server.on_link_down(peer);
+  contents_.fetcher.on_link_down(peer);
+}
+
+void Tree::set_clock_wrong(bool wrong) {
+  if (std::exchange(clock_wrong_, wrong) == wrong) return;
+  wrong ? scheduler_.defer_awaited() : folder_.look_below("");
+}
+
+void Tree::tick() {
+  directory_times_.tick();
+  folder_.problems.tick();
+  contents_.fetcher.tick();
+  contents_.server.tick();
+  contents_.kept.tick(power_.recovering() || folder_.index.after_power_loss());
+  if (observer_.holds.tick()) applier_.backlog.request_pass();
+  applier_.space.tick();
+  scheduler_.tick();
+  applier_.renames.tick();
+}
+
+std::uint64_t Tree::next_tick_ms() const {
+  if (!observer_.holds.idle()) return 0;
+  return std::min({observer_.races.dirty_times.next_ms(), folder_.problems.next_tick_ms(),
+                   contents_.server.next_tick_ms(), applier_.retries.next_tick_ms(),
+                   applier_.backlog.next_tick_ms(), applier_.renames.next_tick_ms()});
+}
+
+// The damaged file becomes a placeholder. An edit of it before the repair causes a conflict.
+Status Tree::repair(const std::string& path, const DiskState& known, const Hash128& found) {
+  if (planted(Fault::repair_forgotten)) return {};
+  PathEntry entry = folder_.get(path);
+  if (!exists(entry) || entry.behind() || entry.disk->state != known || entry.held != Held::no ||
+      is_changing(path))
+    return fail(Error::Code::refused, path + " has changed meanwhile");
+  entry.disk->state.content.hash = found;
+  entry.disk->context.raise(std::exchange(entry.disk->dot, {}));
+  folder_.set(path, entry);
+  return {};
+}
+
+bool Tree::is_busy() const {
+  return !tasks_.empty() || is_publishing() || contents_.kept.has_jobs();
+}
+
+bool Tree::idle() const {
+  return !is_busy() && applier_.renames.idle() && contents_.fetcher.idle() &&
+         contents_.kept.idle() && observer_.races.dirty_times.empty() && observer_.holds.idle();
+}
+
+void Tree::set_urgent(const std::string& path, bool urgent) {
+  if (urgent)
+    folder_.urgent.insert(path);
+  else
+    folder_.urgent.erase(path);
+}
+
+void Tree::expedite(const std::string& path, bool skip_backoff) {
+  if (skip_backoff) applier_.retries.erase(path);
+  if (!applier_.retries.contains(path)) scheduler_.schedule(path);
+}
+
+bool Tree::has_pending(const VersionVector& vector, bool count_stuck) const {
+  constexpr std::size_t kMaxInspected = 256;
+  const std::size_t limit = kMaxInspected + folder_.problems.stuck_count();
+  const std::uint64_t pending = folder_.counts().pending;
+  if (pending == 0 || pending > limit) return pending > 0;
+  const auto is_covered = [&](const auto& seen) { return vector.get(seen.actor) >= seen.seq; };
+  std::size_t inspected = 0;
+  for (const std::string& path : folder_.index.pending(folder_.id, "", limit)) {
+    if (!count_stuck && folder_.problems.is_stuck(path)) continue;
+    const auto& live = folder_.peek(path).live;
+    if (++inspected > kMaxInspected ||
+        (live &&
+         (is_covered(live->dot) || std::ranges::any_of(live->context.entries(), is_covered))))
+      return true;
+  }
+  return false;
+}
+
+std::uint64_t Tree::measure_delay_ms() {
+  folder_.problems.prune_stuck();
+  if (folder_.counts().pending == 0) return 0;
+  std::uint64_t oldest = std::min({folder_.now_ms(), applier_.retries.oldest_ms(),
+                                   applier_.backlog.overloaded_since_ms().value_or(kNever)});
+  for (const auto& [path, task] : tasks_) {
+    if (!task.bulk && !folder_.problems.is_stuck(path)) oldest = std::min(oldest, task.since_ms);
+  }
+  return folder_.now_ms() - oldest;
+}
+
+}  // namespace syncline::core

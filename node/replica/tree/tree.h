@@ -1,0 +1,110 @@
+#pragma once
+#include <map>
+
+#include "node/replica/applier/directory_times.h"
+#include "node/replica/applier/scheduler.h"
+
+namespace syncline::core {
+
+// What the trees of a node have in common.
+struct TreeResources {
+  TreeResources(Env& env, const Members& members, const Peers& peers)
+      : wants(env), intents(env), durability(env), power(env, members, peers) {}
+
+  Budget budget;
+  Wants wants;
+  DeltaCache deltas;
+  IntentLog intents;
+  Durability durability;
+  PowerLoss power;
+};
+
+// Everything that this node does in one folder. Wires the folder's parts together, and hands each
+// event and note to the part that it concerns.
+class Tree {
+ public:
+  Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, FolderId id,
+       FolderMode mode);
+  // Call before the folder is given up. Returns the jobs that are still running.
+  std::vector<JobId> close();
+
+  const FolderScope& folder() const { return folder_; }
+  Contents& contents() { return contents_; }
+  const Contents& contents() const { return contents_; }
+
+  void on(const Observed& event);
+  void on(const FolderStopped& event);
+  void on(const ScanFinished& event);
+  void on(const IgnoreChanged& event) { observer_.holds.on_rules(event.rules); }
+  void on(const WroteLate& event);
+  void on(const KeptFound& event);
+  // Returns false for another tree's job.
+  bool on(const FileDone& event) { return folder_.jobs.complete(event); }
+  void on_durable() { applier_.renames.on_durable(); }
+  void on_link_up();
+  void on_link_down(const NodeId& peer);
+  // While the node's clock is wrong, looks are dropped. A scan makes up for them.
+  void set_clock_wrong(bool wrong);
+
+  void deliver(Note& note);
+  // Call when all notes are delivered.
+  void schedule_arrived() { scheduler_.schedule_arrived(); }
+  void tick();
+  std::uint64_t next_tick_ms() const;
+  // See DistrustedPaths::look_at_next_slice().
+  bool look_at_leftovers() { return observer_.distrusted.look_at_next_slice(); }
+
+  // See the methods of Replica with these names.
+  Result<std::size_t> revert(const std::string& path) { return observer_.holds.revert(path); }
+  Status repair(const std::string& path, const DiskState& known, const Hash128& found);
+  bool is_busy() const;
+  bool idle() const;
+
+  // Notes whether a reader waits for the path.
+  void set_urgent(const std::string& path, bool urgent);
+  // Begins a pending path out of its turn.
+  void expedite(const std::string& path, bool skip_backoff);
+  void report(const std::string& path, std::string problem) {
+    folder_.problems.report(path, std::move(problem));
+  }
+
+  bool has_task(const std::string& path) const { return tasks_.contains(path); }
+  // True while the index may lag behind the disk at the path.
+  bool is_changing(const std::string& path) const { return observer_.is_busy(path); }
+  bool is_publishing() const { return observer_.is_publishing(); }
+  // True if a version that `vector` covers, or a successor of one, may be pending.
+  bool has_pending(const VersionVector& vector, bool count_stuck) const;
+  // Returns how long the oldest small change has been pending. Costs O(tasks + retries).
+  std::uint64_t measure_delay_ms();
+  std::string disk_refusal() const { return applier_.space.refusal(); }
+
+ private:
+  void observe(const Observation& seen, std::uint64_t as_of);
+
+  PowerLoss& power_;
+  FolderScope folder_;
+  Tasks tasks_;
+  Contents contents_;
+  Observer observer_;
+  Applier applier_;
+  Scheduler scheduler_;
+  DirectoryTimes directory_times_;
+  bool clock_wrong_ = false;
+};
+
+// The folders that this node has.
+using Trees = std::map<FolderId, Tree>;
+
+// Returns null if this node does not have the folder.
+template <class TreeMap>
+auto* find_tree(TreeMap& trees, FolderId folder) {
+  const auto it = trees.find(folder);
+  return it == trees.end() ? nullptr : &it->second;
+}
+
+template <class Predicate>
+bool any_tree(const Trees& trees, Predicate holds) {
+  return std::ranges::any_of(trees, [&](const auto& entry) { return holds(entry.second); });
+}
+
+}  // namespace syncline::core
