@@ -1,0 +1,146 @@
+#include "node/daemon/availability.h"
+
+#include <fmt/format.h>
+
+namespace syncline {
+
+// HAProxy keeps an agent's "drain" until it reads "ready". But "ready" also overrides a state that
+// an administrator has set by hand, so we send it only for a while.
+constexpr std::chrono::seconds kSayReady{60};
+constexpr std::uint64_t kResumeTimeoutMs = 2'000;
+constexpr std::chrono::milliseconds kDrainRecheck{200};
+
+static NodeState state_of(Readiness::State state) {
+  switch (state) {
+    case Readiness::State::ready:
+      return NodeState::ready;
+    case Readiness::State::draining:
+      return NodeState::draining;
+    case Readiness::State::drained:
+      return NodeState::drained;
+    case Readiness::State::starting:
+      return NodeState::starting;
+    case Readiness::State::catching_up:
+      return NodeState::catching_up;
+    case Readiness::State::cut_off:
+      return NodeState::cut_off;
+    case Readiness::State::paused:
+      return NodeState::paused;
+    case Readiness::State::stopped:
+      break;
+  }
+  return NodeState::stopped;
+}
+
+Availability::Availability(Loop& loop, ReplicaDriver& driver, Members& members,
+                           const Folders& folders)
+    : driver_(driver),
+      members_(members),
+      folders_(folders),
+      drains_(loop, [this] { poll(); }),
+      resumes_(loop, [this] { poll(); }),
+      leaves_(loop, [this] { poll(); }) {}
+
+// Returns a problem that needs an administrator, or an empty string.
+std::string Availability::unhealthy() const {
+  if (!driver_.problem().empty()) return driver_.problem();
+  for (const auto& f : folders_.all()) {
+    if (!f->runner || f->runner->paused()) continue;
+    const std::string stopped = driver_.replica().folder_stopped(f->id());
+    const std::string why = stopped.empty() ? f->runner->blind() : "stopped: " + stopped;
+    if (!why.empty())
+      return folders_.all().size() == 1 ? why : fmt::format("{}: {}", f->home.name, why);
+  }
+  return "";
+}
+
+ReadyReply Availability::ready() const {
+  const Readiness& r = driver_.replica().readiness();
+  ReadyReply reply;
+  reply.unhealthy = unhealthy();
+  if (reply.unhealthy.empty() && r.state == Readiness::State::stopped) reply.unhealthy = r.reason;
+  reply.healthy = reply.unhealthy.empty();
+  reply.ready = reply.healthy && r.takes_readers();
+  reply.state = reply.healthy ? state_of(r.state) : NodeState::stopped;
+  reply.reason = reply.healthy ? r.reason : reply.unhealthy;
+  reply.missing = r.missing;
+  for (const FolderLag& f : r.folders)
+    reply.folders.push_back({folders_.name_of(f.folder), f.changes, f.behind_ms / 1000});
+  return reply;
+}
+
+std::string Availability::agent_line() {
+  const ReadyReply reply = ready();
+  if (reply.ready) {
+    if (!ready_since_) ready_since_ = Clock::now();
+    return Clock::now() < *ready_since_ + kSayReady ? "up ready 100%" : "up 100%";
+  }
+  if (reply.state == NodeState::drained) return "up drain";
+  return fmt::format("down # {}: {}", state_name(reply.state), printable(reply.reason));
+}
+
+void Availability::drain(const DrainRequest& request, ControlAnswer answer) {
+  if (const Status s = driver_.replica().drain(current_time()); !s)
+    return answer(tl::unexpected(s.error()));
+  drains_.add(std::move(answer), request.timeout_ms);
+  driver_.post(Tick{});
+}
+
+void Availability::resume(ControlAnswer answer) {
+  driver_.replica().resume(current_time());
+  ready_since_.reset();
+  resumes_.add(std::move(answer), kResumeTimeoutMs);
+  driver_.post(Tick{});
+}
+
+void Availability::leave(const LeaveRequest& request, ControlAnswer answer) {
+  if (members_.is_gone())
+    return answer(fail(Error::Code::refused, "this node is not a member any more"));
+  if (const Status s = driver_.replica().drain(current_time()); !s)
+    return answer(tl::unexpected(s.error()));
+  leaves_.add(std::move(answer), request.timeout_ms);
+  driver_.post(Tick{});
+}
+
+// Peers can confirm only the changes that this node has read. If it was behind, it drains again.
+bool Availability::is_drained() {
+  if (driver_.replica().drain_view().phase != DrainView::Phase::drained) return false;
+  const auto behind = [](const auto& f) { return f->runner && f->runner->overdue(); };
+  const bool overdue = std::ranges::any_of(folders_.all(), behind);
+  drain_was_early_ |= overdue;
+  if (!drain_was_early_) return true;
+  if (overdue || !driver_.replica().drain(current_time())) return false;
+  drain_was_early_ = false;
+  driver_.post(Tick{});
+  return false;
+}
+
+Result<ControlReply> Availability::drain_reply(bool done, bool gone) const {
+  const DrainView view = driver_.replica().drain_view();
+  using Phase = DrainView::Phase;
+  if (view.phase == Phase::off && !gone)
+    return fail(Error::Code::refused, "cancelled by `syncline resume`");
+  const NodeState state = view.phase == Phase::spreading ? NodeState::draining : NodeState::drained;
+  return DrainReply{.done = done,
+                    .state = gone ? NodeState::stopped : state,
+                    .have = members_.names_of(view.have),
+                    .lacking = members_.names_of(view.lacking),
+                    .absent = members_.names_of(view.absent)};
+}
+
+// A leaving node drains first, then publishes its departure, then waits for a peer to receive it.
+void Availability::poll() {
+  resumes_.answer(driver_.replica().readiness().takes_readers(), [this] { return ready(); });
+  const bool left = members_.confirm_departure(), gone = members_.is_gone();
+  if (drains_.empty() && leaves_.empty()) return;
+  const bool resumed = driver_.replica().drain_view().phase == DrainView::Phase::off;
+  const bool drained = is_drained();
+  if (drained && !gone && !leaves_.empty()) members_.leave();
+  const auto recheck = drain_was_early_ ? Clock::now() + kDrainRecheck : Clock::time_point::max();
+  drains_.answer(
+      drained || resumed, [&] { return drain_reply(drained, false); }, recheck);
+  leaves_.answer(
+      left || (resumed && !gone), [&] { return drain_reply(left, gone); }, recheck);
+}
+
+}  // namespace syncline

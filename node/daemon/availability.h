@@ -1,0 +1,34 @@
+#pragma once
+#include "node/daemon/folders.h"
+#include "node/daemon/members.h"
+#include "node/daemon/pending_replies.h"
+
+namespace syncline {
+
+// Tells balancers whether this node takes readers. Carries out `drain`, `resume` and `leave`.
+class Availability {
+ public:
+  Availability(Loop& loop, ReplicaDriver& driver, Members& members, const Folders& folders);
+
+  ReadyReply ready() const;
+  std::string agent_line();  // the reply to HAProxy's agent-check, without the newline
+  // Each answers when its goal is reached, or at the timeout with the state so far.
+  void drain(const DrainRequest& request, ControlAnswer answer);
+  void resume(ControlAnswer answer);
+  void leave(const LeaveRequest& request, ControlAnswer answer);
+  void poll();  // call every turn
+
+ private:
+  std::string unhealthy() const;
+  bool is_drained();
+  Result<ControlReply> drain_reply(bool done, bool gone) const;
+
+  ReplicaDriver& driver_;
+  Members& members_;
+  const Folders& folders_;
+  PendingReplies drains_, resumes_, leaves_;
+  std::optional<Clock::time_point> ready_since_;  // as told to agents; reset by resume()
+  bool drain_was_early_ = false;  // it finished while local changes were still unread
+};
+
+}  // namespace syncline

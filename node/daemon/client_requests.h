@@ -1,0 +1,40 @@
+#pragma once
+#include "node/daemon/folders.h"
+#include "node/daemon/members.h"
+#include "node/server/file_source.h"
+
+namespace syncline {
+
+// Holds the clients that wait for other members: `wait`, and reads of files that are not here.
+class ClientRequests final : public FileSource {
+ public:
+  ClientRequests(const Home& home, Loop& loop, ReplicaDriver& driver, const Members& members,
+                 const Folders& folders);
+
+  void wait(const WaitRequest& request, ControlAnswer answer);
+  Result<OpenedFile> open(const std::string& folder, std::string& path) override;
+  void find(const std::string& folder, const std::string& path, FindAnswer answer) override;
+  // These answer the clients, after the effects WaitOver and FindOver.
+  void end_wait(std::uint64_t id);
+  void end_find(std::uint64_t id);
+  // Returns whether a single dead member would hold up a client.
+  bool need_every_member() const;
+
+ private:
+  struct PendingWait {
+    ControlAnswer answer;
+    Clock::time_point deadline;
+    WaitGoal goal;
+  };
+  void expire_waits();
+
+  const Home& home_;
+  ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  Loop::Alarm& wait_alarm_;
+  std::map<std::uint64_t, PendingWait> waits_;
+  std::map<std::uint64_t, std::vector<FindAnswer>> finds_;
+};
+
+}  // namespace syncline

@@ -1,0 +1,74 @@
+#pragma once
+#include "node/daemon/replica_driver.h"
+#include "node/folder/folder_runner.h"
+#include "node/server/control_server.h"
+
+namespace syncline {
+
+// One synced folder of this node.
+struct LocalFolder {
+  HomeFolder home;
+  std::unique_ptr<FolderRunner> runner;  // null in the last phase of a removal
+  std::string removal_cursor;            // the index has forgotten the paths up to this one
+  ControlAnswer removal_answer;          // empty if the removal began before a restart
+  FolderId id() const { return home.id; }
+  const std::string& path() const { return home.config.path; }
+};
+
+// Owns this node's folders and their runners, and carries out `syncline folder`.
+class Folders {
+ public:
+  struct Location {
+    LocalFolder* folder = nullptr;
+    std::string path;  // canonical, relative to the folder
+  };
+  Folders(const Home& home, Loop& loop, Executor& executor, ReplicaDriver& driver)
+      : home_(home), loop_(loop), executor_(executor), driver_(driver) {}
+
+  void load();  // creates the runners; call after ReplicaDriver::open()
+  void poll();  // continues throttled runners and removals; call every turn
+  void stop();  // commits the trees' markers and destroys the runners
+
+  // Lookups. Pointers are null for unknown folders, and valid until poll().
+  const std::vector<std::unique_ptr<LocalFolder>>& all() const { return folders_; }
+  LocalFolder* find(FolderId id) const;
+  FolderRunner* runner(FolderId id) const;
+  std::string name_of(FolderId id) const;  // empty if unknown
+  // An empty name means the first folder. A folder that is being removed is Error::not_found.
+  Result<LocalFolder*> named(const std::string& name) const;
+  // Resolves a path from the command line: absolute, or relative to the named folder.
+  Result<Location> locate(const std::string& name, const std::string& given) const;
+  // Returns the folders that any member has added, not counting the first.
+  std::vector<ClusterFolder> cluster_folders() const;
+  // These two are thread-safe. The slots may outlive this object.
+  std::optional<FolderId> id_of(const std::string& name) const;
+  const std::shared_ptr<FolderSlots>& slots() const { return slots_; }
+
+  Result<ControlReply> add(const FolderAddRequest& request);
+  Result<ControlReply> pause(const FolderPauseRequest& request);
+  Result<ControlReply> resume(const FolderResumeRequest& request);
+  Result<ControlReply> revert(const RevertRequest& request);
+  // Answers once all work in the folder has ended and the index has forgotten its files.
+  void remove(const FolderRemoveRequest& request, ControlAnswer answer);
+
+ private:
+  Result<LocalFolder*> named_or_only(const std::string& name) const;
+  LocalFolder& open_folder(HomeFolder home);
+  Result<HomeFolder> validate(const FolderAddRequest& request) const;
+  Result<LocalFolder*> set_paused(const std::string& name, bool paused);
+  Status save() const;
+  void continue_removal();
+
+  const Home& home_;
+  Loop& loop_;
+  Executor& executor_;
+  ReplicaDriver& driver_;
+  const HashKey hash_key_{home_.cluster.hash_key};
+  const std::shared_ptr<FolderSlots> slots_ = std::make_shared<FolderSlots>();
+  std::vector<std::unique_ptr<LocalFolder>> folders_;  // the first one is never removed
+  mutable std::mutex names_mutex_;
+  std::map<std::string, FolderId> names_;  // "" is the first folder
+  bool throttled_ = false;                 // Replica::is_ahead() at the last poll()
+};
+
+}  // namespace syncline

@@ -1,0 +1,173 @@
+#include "node/daemon/links.h"
+
+#include <spdlog/spdlog.h>
+#include "node/loop/local_time.h"
+
+namespace syncline {
+
+constexpr std::chrono::seconds kRateCheck{10}, kMaxInboxAge{1};
+constexpr std::size_t kMaxPushedBytes = 20 << 20;    // per lane; above the replica's push window
+constexpr std::size_t kMaxOverflowBytes = 40 << 20;  // with requested data; above a peer's credit
+constexpr std::size_t kMaxInboxBytes = 64 << 20, kMaxStalledBytes = 64 << 20;
+constexpr std::size_t kDeliveryBatch = 8;  // small, since Replica::is_full() lags by one batch
+
+Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, Members& members,
+             Admissions& admissions)
+    : home_(home),
+      driver_(driver),
+      members_(members),
+      admissions_(admissions),
+      rate_alarm_(loop.alarm([this] { apply_rate(); })) {}
+
+Status Links::listen() {
+  auto transport = Transport::create(
+      {home_.config.listen, home_.cluster.cluster, home_.cluster.psk, home_.identity.link}, *this);
+  if (!transport) return tl::unexpected(transport.error());
+  transport_ = std::move(*transport);
+  apply_rate();
+  return {};
+}
+
+// Polls the bandwidth schedule, because the wall clock may be set at any time.
+void Links::apply_rate() {
+  rate_alarm_.set(Clock::now() + kRateCheck);
+  const std::uint64_t rate = home_.config.bandwidth.rate_at(local_minute_of_day());
+  if (rate_ == rate) return;
+  if (rate > 0 || rate_)
+    spdlog::info("uploads: {}", rate == 0 ? "no limit" : fmt::format("at most {} bytes/s", rate));
+  rate_ = rate;
+  transport_->set_upload_rate(rate);
+}
+
+Clock::time_point Links::changed_at(const NodeId& peer) const {
+  return changed_at_.contains(peer) ? changed_at_.at(peer) : started_;
+}
+
+void Links::update_peers() {
+  std::vector<LinkPeer> peers;
+  for (const Member& m : members_.all()) {
+    if (m.node == home_.identity.node || !members_.keeps_links()) continue;
+    // A leaving member closes the link itself, once we have acknowledged its departure.
+    const bool leaving = m.state == MemberState::left && up_.contains(m.node);
+    peers.push_back({m.node, m.link_key, m.addresses, m.state != MemberState::joined && !leaving});
+  }
+  transport_->set_peers(peers);
+}
+
+void Links::receive() {
+  bytes_while_stalled_ = 0;
+  transport_->service(Clock::now());
+}
+
+void Links::keep_alive() {
+  if (!driver_.problem().empty() || bytes_while_stalled_ >= kMaxStalledBytes) return;
+  transport_->service(Clock::now());
+  flush(false);
+}
+
+void Links::flush(bool urgent) {
+  transport_->set_urgent(urgent);
+  transport_->flush();
+}
+
+void Links::received(const NodeId& peer, Lane lane, SharedBytes message) {
+  if (driver_.stalled()) bytes_while_stalled_ += message.size() + sizeof(Event);
+  if (lane != Lane::small) return driver_.post(Received{peer, std::move(message)});
+  inbox_bytes_ += message.size();
+  inbox_.push_back({peer, std::move(message), Clock::now()});
+}
+
+// A full replica drops the bytes of new files and fetches them again later. That is wasteful, but
+// better than delaying the other messages in the inbox for long.
+void Links::deliver() {
+  for (std::size_t n = 0; n < kDeliveryBatch && !inbox_.empty(); ++n) {
+    const bool overdue = Clock::now() - inbox_.front().since > kMaxInboxAge;
+    if (driver_.replica().is_full() && !overdue && inbox_bytes_ <= kMaxInboxBytes) return;
+    post(inbox_.front());
+    inbox_.pop_front();
+  }
+}
+
+void Links::post(Incoming& incoming) {
+  inbox_bytes_ -= incoming.message.size();
+  driver_.post(Received{incoming.peer, std::move(incoming.message)});
+}
+
+void Links::send(Send& message) {
+  const auto link = up_.find(message.peer);
+  if (link == up_.end()) return;
+  auto& [messages, bytes] = link->second.overflow[message.lane];
+  if (messages.empty() && transport_->send(message.peer, message.lane, message.message)) return;
+  const std::size_t total = bytes + size_of(message.message);
+  if (total > (message.asked_for ? kMaxOverflowBytes : kMaxPushedBytes))
+    return driver_.post(SendRefused{message.peer, message.lane});
+  bytes = total;
+  messages.push_back(std::move(message));
+}
+
+void Links::writable(const NodeId& peer, Lane lane) {
+  if (!up_.contains(peer)) return;
+  auto& [messages, bytes] = up_[peer].overflow[lane];
+  while (!messages.empty() && transport_->send(peer, lane, messages.front().message)) {
+    bytes -= size_of(messages.front().message);
+    messages.pop_front();
+  }
+  if (messages.empty()) driver_.post(LaneWritable{peer, lane});
+}
+
+void Links::report_round_trips() {
+  if (Clock::now() < round_trips_due_) return;
+  round_trips_due_ = Clock::now() + std::chrono::seconds(1);
+  for (auto& [peer, link] : up_) {
+    const std::uint32_t rtt_ms = transport_->stats(peer).rtt_us / 1000;
+    if (std::exchange(link.reported_rtt_ms, rtt_ms) != rtt_ms) driver_.post(LinkPath{peer, rtt_ms});
+  }
+}
+
+void Links::link_up(const NodeId& peer) {
+  changed_at_[peer] = Clock::now();
+  up_.try_emplace(peer);
+  spdlog::info("linked to {} ({})", members_.name_of(peer), transport_->stats(peer).address);
+  driver_.post(LinkUp{peer});
+}
+
+void Links::link_down(const NodeId& peer, const std::string& reason) {
+  changed_at_[peer] = Clock::now();
+  up_.erase(peer);
+  const Member* member = members_.find(peer);
+  if (member && member->state == MemberState::left) members_.mark_dirty();
+  spdlog::info("link to {} is down: {}", members_.name_of(peer), reason);
+  for (Incoming& incoming : inbox_)
+    if (incoming.peer == peer) post(incoming);
+  std::erase_if(inbox_, [&](const Incoming& incoming) { return incoming.peer == peer; });
+  driver_.post(LinkDown{peer});
+}
+
+void Links::dial_failed(const NodeId& peer, const std::string& reason) {
+  spdlog::warn("no link to {}: {}", members_.name_of(peer), reason);
+}
+
+void Links::caller_refused(const std::string& address, const std::string& reason) {
+  spdlog::info("a caller at {} was sent away: it {}", address, reason);
+}
+
+std::optional<Key32> Links::token_secret(const TokenId& id) { return admissions_.token_secret(id); }
+
+void Links::join_opened(JoinLinkId link, const Key32& key, const TokenId& token_id,
+                        const std::string& address) {
+  newcomers_[link] = {key, token_id, address};
+}
+
+// Joins are decided one per commit, so that each sees the member admitted before it.
+void Links::join_received(JoinLinkId link, BytesView message) {
+  const auto newcomer = newcomers_.extract(link);
+  if (!newcomer) return;
+  driver_.defer([this, link, who = newcomer.mapped(), request = Bytes(message)] {
+    driver_.defer([this, link, reply = admissions_.answer(who, request)] {
+      transport_->join_send(link, reply);
+      transport_->join_close(link);
+    });
+  });
+}
+
+}  // namespace syncline

@@ -1,0 +1,77 @@
+#pragma once
+#include "node/daemon/admissions.h"
+#include "node/link/transport.h"
+#include "node/loop/loop.h"
+
+namespace syncline {
+
+// Connects the transport to the replica, with bounded queues for back-pressure in both directions.
+class Links final : private TransportHandler {
+ public:
+  Links(const Home& home, Loop& loop, ReplicaDriver& driver, Members& members,
+        Admissions& admissions);
+
+  Status listen();  // binds the UDP port; call first
+  const Transport& transport() const { return *transport_; }
+  // Returns when the link last came up or went down, or else when the node started.
+  Clock::time_point changed_at(const NodeId& peer) const;
+  void update_peers();  // call after Members::update()
+
+  // Reads the socket and posts events. Messages of Lane::small wait in the inbox.
+  void receive();
+  // Replaces receive() and flush() while commits fail. Keeps links alive if the disk is only slow.
+  void keep_alive();
+  // Posts a few messages from the inbox, unless the replica is full.
+  void deliver();
+  bool has_undelivered() const { return !inbox_.empty(); }
+  void report_round_trips();  // posts LinkPath events, at most once a second
+  // Queues a message in order. Posts SendRefused if the queue is full.
+  void send(Send& message);
+  void flush(bool urgent);  // see Transport::set_urgent()
+
+ private:
+  using TokenId = Admissions::TokenId;
+  struct Incoming {
+    NodeId peer;
+    SharedBytes message;
+    Clock::time_point since;
+  };
+  struct Overflow {  // messages that a full lane has not taken yet
+    std::deque<Send> messages;
+    std::size_t bytes = 0;
+  };
+  struct Link {
+    std::optional<std::uint32_t> reported_rtt_ms;
+    std::map<Lane, Overflow> overflow;
+  };
+
+  void link_up(const NodeId& peer) override;
+  void link_down(const NodeId& peer, const std::string& reason) override;
+  void disowned(const NodeId& peer) override { members_.disowned(peer); }
+  void dial_failed(const NodeId& peer, const std::string& reason) override;
+  void caller_refused(const std::string& address, const std::string& reason) override;
+  void received(const NodeId& peer, Lane lane, SharedBytes message) override;
+  void writable(const NodeId& peer, Lane lane) override;
+  std::optional<Key32> token_secret(const TokenId& id) override;
+  void join_opened(JoinLinkId, const Key32&, const TokenId&, const std::string& address) override;
+  void join_received(JoinLinkId link, BytesView message) override;
+  void join_closed(JoinLinkId link, const std::string&) override { newcomers_.erase(link); }
+  void post(Incoming& incoming);
+  void apply_rate();
+
+  const Home& home_;
+  ReplicaDriver& driver_;
+  Members& members_;
+  Admissions& admissions_;
+  Loop::Alarm& rate_alarm_;
+  std::unique_ptr<Transport> transport_;
+  std::map<NodeId, Link> up_;
+  std::map<NodeId, Clock::time_point> changed_at_;
+  std::map<JoinLinkId, Admissions::Newcomer> newcomers_;
+  std::deque<Incoming> inbox_;
+  std::size_t inbox_bytes_ = 0, bytes_while_stalled_ = 0;
+  std::optional<std::uint64_t> rate_;  // the upload limit in force, in bytes a second
+  Clock::time_point started_ = Clock::now(), round_trips_due_{};
+};
+
+}  // namespace syncline

@@ -1,0 +1,162 @@
+#include "node/daemon/status_reporter.h"
+
+#include <fmt/format.h>
+#include "node/home/folder_owner.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+
+static std::uint64_t seconds_since(Clock::time_point time) {
+  return static_cast<std::uint64_t>((Clock::now() - time) / std::chrono::seconds(1));
+}
+
+StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
+                                   const std::string& sync_problem) {
+  StatusReply s;
+  s.node = home_.config.name;
+  s.id = home_.identity.node;
+  s.cluster = home_.cluster.cluster;
+  s.version = SYNCLINE_VERSION;
+  s.ready = ready.ready, s.state = ready.state, s.reason = ready.reason;
+  s.healthy = ready.healthy, s.unhealthy = ready.unhealthy;
+  s.listen = links_.transport().local_address();
+  s.http = std::move(http);
+  s.now = WallTime{current_time().wall_ms};
+  s.uptime_seconds = seconds_since(started_);
+  for (const auto& f : folders_.all()) {
+    if (!f->runner) continue;
+    s.folders.push_back(folder_status(*f));
+    for (const FolderBehind& behind : ready.folders) {
+      if (behind.name == f->home.name) s.folders.back().behind_seconds = behind.seconds;
+    }
+  }
+  for (const ClusterFolder& f : folders_.cluster_folders()) {
+    if (!folders_.id_of(f.name)) s.elsewhere.push_back(f.name);
+  }
+  for (const FolderStatus& f : s.folders) {
+    s.totals.files += f.files, s.totals.bytes += f.bytes, s.totals.conflicts += f.conflicts,
+        s.totals.pending += f.pending;
+    if (f.state == FolderState::stopped || f.state == FolderState::paused)
+      s.problems.push_back({f.name, "", f.reason, s.now});
+  }
+  add_peers(s);
+  add_transfers(s);
+  add_problems(s, sync_problem);
+  return s;
+}
+
+FolderStatus StatusReporter::folder_status(const LocalFolder& local) const {
+  FolderStatus f;
+  const FolderId id = local.id();
+  f.name = local.home.name;
+  f.path = local.path();
+  const IndexCounts c = driver_.index().counts(id);
+  f.files = c.files, f.bytes = c.bytes, f.directories = c.directories, f.pending = c.pending,
+  f.conflicts = c.open_conflicts;
+  f.mode = mode_name(local.home.config.mode);
+  f.rules = local.runner->rules();
+  f.unpublished = c.unpublished, f.unapplied = c.unapplied;
+  for (HeldView& held : driver_.replica().held(id, limits::status_held))
+    f.held.push_back({std::move(held.path), held.held == Held::unpublished});
+  const std::string stopped = driver_.replica().folder_stopped(id);
+  const auto is = [&f](FolderState state, std::string reason) {
+    f.state = state, f.reason = std::move(reason);
+  };
+  if (!driver_.problem().empty())
+    is(FolderState::stopped, driver_.problem());
+  else if (!stopped.empty())
+    is(local.runner->paused() ? FolderState::paused : FolderState::stopped, stopped);
+  else if (local.runner->scanning())
+    is(FolderState::scanning, "comparing the folder with the index");
+  else if (c.pending > 0)
+    is(FolderState::catching_up, fmt::format("{} files on their way", c.pending));
+  return f;
+}
+
+void StatusReporter::add_peers(StatusReply& s) const {
+  const auto views = driver_.replica().peers();
+  for (const Member& m : members_.all()) {
+    if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
+    PeerStatus p;
+    p.name = m.name;
+    p.id = m.node;
+    const LinkStats stats = links_.transport().stats(m.node);
+    p.address = !stats.address.empty() ? stats.address
+                : m.addresses.empty()  ? ""
+                                       : m.addresses.front();
+    p.rtt_us = stats.rtt_us, p.sent_bytes = stats.sent_bytes,
+    p.received_bytes = stats.received_bytes;
+    s.totals.sent_bytes += stats.sent_bytes, s.totals.received_bytes += stats.received_bytes;
+    p.since_seconds = seconds_since(links_.changed_at(m.node));
+    const auto view = std::ranges::find(views, m.node, &PeerView::node);
+    if (view != views.end())
+      p.linked = view->linked, p.ready = view->ready, p.behind = view->behind;
+    s.peers.push_back(std::move(p));
+  }
+}
+
+void StatusReporter::add_transfers(StatusReply& s) {
+  std::map<PathKey, Rate> rates;
+  for (const TransferView& t : driver_.replica().transfers()) {
+    const PathKey key{t.folder, t.path};
+    Rate rate = rates_.contains(key) ? rates_[key] : Rate{t.done, 0, Clock::now()};
+    const auto elapsed = std::chrono::duration<double>(Clock::now() - rate.at).count();
+    if (elapsed >= 0.5) {
+      rate = {t.done,
+              static_cast<std::uint64_t>(static_cast<double>(t.done - std::min(t.done, rate.done)) /
+                                         elapsed),
+              Clock::now()};
+    }
+    rates[key] = rate;
+    if (s.transfers.size() < limits::status_transfers) {
+      s.transfers.push_back({folders_.name_of(t.folder), t.path, t.size, t.done, rate.bytes_s,
+                             t.peer.is_zero() ? "" : members_.name_of(t.peer)});
+    }
+  }
+  rates_ = std::move(rates);
+}
+
+// Reports nodes that share a name or keys.
+std::vector<std::string> StatusReporter::member_problems() const {
+  std::vector<std::string> out;
+  std::map<std::string, int> names;
+  for (const Member& m : members_.all()) {
+    if (m.state != MemberState::joined) continue;
+    if (++names[m.name] == 2)
+      out.push_back(fmt::format(
+          "more than one member is named {}: give the others another `name` in config.toml",
+          m.name));
+    if (const std::string at = links_.transport().stats(m.node).second_address; !at.empty())
+      out.push_back(
+          fmt::format("two nodes run with {}'s keys, one of them at {}: stop the copy, remove its "
+                      "home and join it anew",
+                      m.name, at));
+  }
+  return out;
+}
+
+void StatusReporter::add_problems(StatusReply& s, const std::string& sync_problem) const {
+  for (const auto& f : folders_.all()) {
+    const std::string blind = f->runner ? f->runner->watch_problem() : "";
+    const std::string name = folders_.all().size() > 1 ? f->home.name : "";
+    if (!blind.empty()) s.problems.push_back({name, "", blind, s.now});
+    if (std::string warning = folder_owner_warning(home_.path, f->home); !warning.empty())
+      s.problems.push_back({name, "", std::move(warning), s.now});
+    for (const std::string& path : f->runner ? f->runner->elsewhere() : std::vector<std::string>{})
+      if (s.problems.size() < limits::status_problems)
+        s.problems.push_back(
+            {name, path, "it is on another file system: nothing in it is synced", s.now});
+  }
+  for (std::string& problem : member_problems())
+    s.problems.push_back({"", "", std::move(problem), s.now});
+  if (!sync_problem.empty()) s.problems.push_back({"", "", sync_problem, s.now});
+  const auto problems = driver_.replica().problems();
+  s.totals.problems = s.problems.size() + problems.size();
+  for (const ProblemView& p : problems) {
+    if (s.problems.size() < limits::status_problems)
+      s.problems.push_back({p.folder == kClusterFolder ? "" : folders_.name_of(p.folder), p.path,
+                            p.text, WallTime{p.since_wall_ms}});
+  }
+}
+
+}  // namespace syncline

@@ -1,0 +1,40 @@
+#include "node/daemon/sync_recovery.h"
+
+#include <spdlog/spdlog.h>
+
+namespace syncline {
+
+constexpr std::size_t kMaxParallelRereads = 4;
+
+void SyncRecovery::sync_failed(const Error& error, const std::vector<Bytes>& keys) {
+  std::string problem =
+      error.message +
+      "; what was written last does not count as durable until it has been read from the disk";
+  if (problem_ != problem) spdlog::error("{}", problem);
+  problem_ = std::move(problem);
+  for (auto& [folder, path] : driver_.index().files_of(keys)) {
+    driver_.replica().doubt(folder, path);
+    unsynced_.insert({folder, std::move(path)});
+  }
+}
+
+void SyncRecovery::reread() {
+  while (reading_ < kMaxParallelRereads && !unsynced_.empty()) {
+    const PathKey key = std::move(unsynced_.extract(unsynced_.begin()).value());
+    const auto folder = folders_.slots()->get(key.folder);
+    const PathEntry* entry = driver_.index().peek(key.folder, key.path);
+    if (!folder || !entry || !entry->disk) continue;
+    ++reading_;
+    executor_.run(key.path, true, [this, folder, key, known = entry->disk->state] {
+      loop_.post([this, key, known, found = folder->folder->hash_on_disk(key.path, known)] {
+        --reading_;
+        driver_.replica().was_read(key.folder, key.path, known, found, current_time());
+        driver_.post(Tick{});
+        reread();
+      });
+    });
+  }
+  if (reading_ == 0) problem_.clear();
+}
+
+}  // namespace syncline

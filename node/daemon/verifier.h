@@ -1,0 +1,59 @@
+#pragma once
+#include "node/daemon/folders.h"
+#include "node/daemon/members.h"
+#include "node/daemon/pending_replies.h"
+#include "node/folder/verify_file.h"
+#include "node/replica/path_key.h"
+
+namespace syncline {
+
+// Carries out `syncline verify`: rereads every file at low priority and compares it with the index.
+class Verifier {
+ public:
+  Verifier(const Home& home, Loop& loop, Executor& executor, ReplicaDriver& driver,
+           const Members& members, const Folders& folders)
+      : hash_key_(home.cluster.hash_key),
+        loop_(loop),
+        executor_(executor),
+        driver_(driver),
+        members_(members),
+        folders_(folders) {}
+
+  // Starts or joins the one run. Answers when it ends, or at the timeout with the progress so far.
+  void verify(const VerifyRequest& request, ControlAnswer answer);
+  void poll();  // call every turn
+
+ private:
+  struct Run {
+    VerifyReply reply;
+    std::deque<FolderId> folders;     // still to read, the current one first
+    std::string cursor;               // the last path taken from the current folder
+    std::vector<Conflict> conflicts;  // losing versions still to read
+    bool files_read = false;
+    std::size_t reading = 0;  // jobs on the workers
+    std::set<PathKey> repairing;
+    std::multiset<std::pair<FolderId, Hash128>> repairing_kept;
+    std::optional<Clock::time_point> repair_deadline;  // set once everything is read
+    std::string error;
+  };
+  void read_more();
+  void read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder);
+  template <class Read, class Take>
+  void on_worker(std::string strand, Read read, Take take);
+  void take_file(const PathKey& key, const DiskState& known, const Observation& seen);
+  void take_kept(const Record& loser, bool intact);
+  void list(std::vector<std::string>& paths, const PathKey& key) const;
+  void compare_with_peers(VerifyReply& reply) const;
+
+  const HashKey hash_key_;
+  Loop& loop_;
+  Executor& executor_;
+  ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  PendingReplies clients_{loop_, [this] { poll(); }};
+  Run run_;  // the latest
+  std::uint64_t runs_ = 0;
+};
+
+}  // namespace syncline
