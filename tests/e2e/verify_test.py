@@ -12,10 +12,11 @@ def read(path):
 
 
 def rot(path):
-    with open(path, "r+b") as file:
-        first = file.read(1)
-        file.seek(0)
-        file.write(bytes([first[0] ^ 1]))
+    """Flips a bit in a copy. A write in place to a just-replaced file would count as an edit."""
+    data = read(path)
+    with open(path + ".rot", "wb") as file:
+        file.write(bytes([data[0] ^ 1]) + data[1:])
+    os.replace(path + ".rot", path)
 
 
 class Verify(e2e_case.ClusterTest):
