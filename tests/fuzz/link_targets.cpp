@@ -131,7 +131,7 @@ Seeds enet_seeds() {
   exchange();
   LaneSender lane(1500);
   lane.push({Bytes("short")}), lane.push({Bytes(2000, 'x')});
-  while (lane.bytes() > 0) caller.link->hand(1, lane.pop());
+  while (lane.bytes() > 0) caller.link->enqueue(1, lane.pop());
   exchange();
   return {join_parts(recorded)};
 }
