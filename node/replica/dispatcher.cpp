@@ -161,8 +161,14 @@ void Replica::Dispatcher::on_content(const NodeId& peer, std::uint64_t id, const
   on_credit(peer);
 }
 
+// The folders take turns to be first, or a busy folder would use all the credit.
 void Replica::Dispatcher::on_credit(const NodeId& peer) {
-  for (auto& [id, each] : trees) each.contents().fetcher.on_credit(peer);
+  auto next = trees.upper_bound(first_for_credit_);
+  for (std::size_t n = 0; n < trees.size(); ++n, ++next) {
+    if (next == trees.end()) next = trees.begin();
+    if (n == 0) first_for_credit_ = next->first;
+    next->second.contents().fetcher.on_credit(peer);
+  }
 }
 
 void Replica::Dispatcher::spread_clock_state() {

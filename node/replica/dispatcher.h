@@ -52,6 +52,7 @@ class Replica::Dispatcher {
 
   bool started_ = false;
   bool judging_leftovers_ = false;
+  FolderId first_for_credit_ = 0;
   std::map<JobId, FolderId> orphaned_jobs_;  // still running in folders that were given up
 };
 

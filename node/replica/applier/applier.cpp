@@ -355,7 +355,7 @@ void Applier::end(Task& task) {
   const Hash128& hash = task.target.content.hash;
   end_intent(task);
   if (contents_.locks.holds(path, hash)) {
-    for (const std::string& waiter : contents_.locks.release(hash)) find_content(tasks_.at(waiter));
+    if (const auto next = contents_.locks.release(hash)) folder_.post(*next, LockGranted{});
     const PathEntry& entry = folder_.peek(path);
     if (!entry.live || entry.live->content.hash != hash) contents_.fetcher.drop_staged(hash);
   }

@@ -19,6 +19,7 @@ class Applier {
 
   // The path must have no task. See Task for the arguments.
   void begin(const Record& version, Payload payload, bool bulk, std::uint64_t since_ms);
+  void on_lock_granted(const std::string& path) { find_content(tasks_.at(path)); }
   // Ends the path's task if it is fetching another content than `wanted`.
   void cancel_fetch(const std::string& path, const Content& wanted);
   // Ends the intents of all running jobs. For a folder that is given up.

@@ -11,7 +11,7 @@ Backlog::Backlog(FolderScope& folder, const Budget& budget)
 }
 
 void Backlog::defer(bool is_large) {
-  request_full_pass();
+  active_ = pass_.incomplete = true;
   if (is_large) return;
   pass_.overloaded = true;
   if (!overloaded_ms_) overloaded_ms_ = folder_.now_ms();

@@ -13,9 +13,11 @@ class Backlog {
  public:
   Backlog(FolderScope& folder, const Budget& budget);
 
-  // Asks for a pass, or for one more after the running pass.
-  void request_pass() { active_ = true; }
-  void request_full_pass() { active_ = pass_.incomplete = true; }
+  // Asks for a whole pass. The running pass may be past the paths that matter.
+  void request_pass() {
+    active_ = true;
+    pass_.incomplete |= !pass_.cursor.empty();
+  }
   // Notes that a path has found no capacity. Large files take their time, and are no overload.
   void defer(bool is_large = false);
   // Returns true if deletions have to wait for their own pass.

@@ -65,7 +65,7 @@ void DiskSpace::on_probed(const Result<std::uint64_t>& free_bytes) {
   folder_.post({}, LagChanged{});
   if (shortage.smallest_waiting.value_or(UINT64_MAX) > shortage.free_bytes) return;
   shortage.smallest_waiting.reset();
-  backlog_.request_full_pass();
+  backlog_.request_pass();
 }
 
 }  // namespace syncline::core

@@ -159,7 +159,8 @@ void Scheduler::begin_awaited() {
 
 void Scheduler::defer_awaited() {
   if (!awaiting_look_.empty()) applier_.backlog.defer();
-  for (const std::string& path : std::exchange(awaiting_look_, {})) parked_.erase(path);
+  awaiting_look_.clear();
+  parked_.clear();
 }
 
 void Scheduler::tick() {

@@ -40,6 +40,8 @@ struct PathInspected {
 struct TaskEnded {
   Dot version;
 };
+// The path's task holds the staging lock that it has waited for.
+struct LockGranted {};
 // The rename of directory `from` to the path is done or given up.
 struct RenameEnded {
   std::string from;
@@ -66,9 +68,9 @@ struct LoserArrived {
 struct LagChanged {};
 
 struct Note {
-  using Body =
-      std::variant<PathChanged, VersionArrived, ChildRemoved, PathInspected, TaskEnded, RenameEnded,
-                   ContentSuperseded, ContentProgressed, ConflictChanged, LoserArrived, LagChanged>;
+  using Body = std::variant<PathChanged, VersionArrived, ChildRemoved, PathInspected, TaskEnded,
+                            LockGranted, RenameEnded, ContentSuperseded, ContentProgressed,
+                            ConflictChanged, LoserArrived, LagChanged>;
   FolderId folder = 0;
   std::string path;
   Body body;

@@ -1,7 +1,8 @@
 #pragma once
+#include <deque>
 #include <map>
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "protocol/ids.h"
 
@@ -22,15 +23,17 @@ class StagingLocks {
     if (queue.empty() || queue.front() != path) queue.push_back(path);
     return queue.front() == path;
   }
-  // Frees a held lock. Returns the paths that have waited; they must try again.
-  std::vector<std::string> release(const Hash128& content) {
-    auto queue = std::move(queues_.extract(content).mapped());
-    queue.erase(queue.begin());
-    return queue;
+  // Passes a held lock to the next path in the queue, and returns that path.
+  std::optional<std::string> release(const Hash128& content) {
+    auto& queue = queues_.at(content);
+    queue.pop_front();
+    if (!queue.empty()) return queue.front();
+    queues_.erase(content);
+    return std::nullopt;
   }
 
  private:
-  std::map<Hash128, std::vector<std::string>> queues_;  // the holder first
+  std::map<Hash128, std::deque<std::string>> queues_;  // the holder first
 };
 
 }  // namespace syncline::core

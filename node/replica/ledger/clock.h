@@ -22,7 +22,8 @@ class LogicalClock {
 
   void observe(Hlc time) {
     clock_.observe(time);
-    if (epoch() != epoch_start_.epoch()) epoch_start_ = Hlc::at_ms(env_.now.wall_ms, epoch());
+    if (epoch() != epoch_start_.epoch() || is_far_future(epoch_start_))
+      epoch_start_ = Hlc::at_ms(env_.now.wall_ms, epoch());
   }
   Hlc tick() { return clock_.tick(env_.now.wall_ms); }
   // Returns the time of a write in the past. A write from before the current epoch must not win by

@@ -6,6 +6,7 @@ namespace syncline::core {
 
 constexpr auto kToleranceMs = static_cast<std::int64_t>(limits::clock_ahead_ms);
 constexpr std::int64_t kClockStepMs = 10'000;  // more than this is no drift
+constexpr std::uint64_t kNtpGraceMs = 120'000;
 
 std::int64_t ClockGuard::offset_ms(std::uint64_t wall_ms) const {
   return static_cast<std::int64_t>(std::min(wall_ms, Hlc::kMaxMs) - env_.now.mono_ms);
@@ -40,10 +41,11 @@ void ClockGuard::on_hello(Peer& peer, const Hello& hello, bool first) {
   leave_future();
 }
 
+// Without a peer there is no evidence: the peer that has gone may have had the wrong clock.
 void ClockGuard::judge_own_clock() {
-  if (!peers_.any([](const Peer& peer) { return peer.greeted; })) return;
-  const bool ahead =
-      !peers_.any([](const Peer& peer) { return peer.greeted && !peer.clock.far_behind; });
+  const bool ahead = peers_.any([](const Peer& peer) {
+    return peer.greeted;
+  }) && !peers_.any([](const Peer& peer) { return peer.greeted && !peer.clock.far_behind; });
   if (!std::exchange(ahead_of_all_, ahead) && ahead) env_.warn(std::string(problem()));
 }
 
@@ -104,6 +106,8 @@ void ClockGuard::leave_future() {
     published.merge(peer.vector);
   }
   if (agreeing < 2 || agreeing * 2 <= ledger_.members.ids().size()) return;
+  // Machines that boot together may share a stale clock until NTP has set it.
+  if (!peers_.all_members_linked() && env_.now.mono_ms < env_.started_ms + kNtpGraceMs) return;
   env_.warn("a wrong clock had dated changes in the future; new changes get the right time again");
   clock.observe(Hlc::at_ms(env_.now.wall_ms, static_cast<std::uint8_t>(clock.epoch() + 1)));
   for (const auto& [actor, seq] : env_.index.vector().entries()) {

@@ -45,6 +45,7 @@ void Tree::deliver(Note& note) {
       },
       [&](PathInspected& body) { scheduler_.on(path, body); },
       [&](TaskEnded& body) { scheduler_.on(path, body); },
+      [&](LockGranted&) { applier_.on_lock_granted(path); },
       [&](RenameEnded& body) { scheduler_.on(path, body); },
       [&](ContentSuperseded& body) {
         if (!has_task(path)) contents_.fetcher.drop_staged(body.hash);

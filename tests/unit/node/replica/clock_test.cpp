@@ -49,6 +49,14 @@ TEST(ClockTest, APeersClockIsSetWhileLinked) {
       << "it is the peer's that has moved";
 }
 
+TEST(ClockTest, ANodeGoesOnWhenItsOnlyAccuserIsGone) {
+  Farm farm(2);
+  greet(farm, farm.now().wall_ms - kFarMs);
+  EXPECT_NE(farm.machines[0].replica->folder_stopped(1), "");
+  farm.feed(0, LinkDown{Farm::node(1)});
+  EXPECT_EQ(farm.machines[0].replica->folder_stopped(1), "");
+}
+
 TEST(ClockTest, TheOwnClockIsSetWhileLinked) {
   Farm farm(2);
   greet(farm, farm.now().wall_ms - kFarMs);
@@ -165,6 +173,15 @@ TEST_F(WrongClockTest, ARecordFromTheFutureIsRefusedFromASoundPeer) {
                          encode(Entries{record.dot.actor, after, after + 1, {{record, {}}}, {}})});
   EXPECT_FALSE(farm_.machines[0].index->get(1, "x"));
   EXPECT_FALSE(farm_.machines[0].replica->problems().empty());
+}
+
+TEST_F(WrongClockTest, TwoNodesThatBootWithAStaleClockWaitForNtp) {
+  farm_.upload(0, "x", "one");
+  set_all_clocks(-kYearMs);
+  farm_.restart(0), farm_.restart(1);
+  farm_.link(0, 1);
+  settle();
+  EXPECT_EQ(time_of(0, "x").epoch(), 0);
 }
 
 TEST_F(WrongClockTest, AClockThatIsBehindBeginsNoEpoch) {

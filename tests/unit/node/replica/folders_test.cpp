@@ -27,6 +27,27 @@ class FoldersTest : public ::testing::Test {
   }
 };
 
+TEST_F(FoldersTest, ABusyFolderLeavesCreditToTheOthers) {
+  Farm farm(2);
+  farm.machines[1].replica->add_folder(2, FolderMode::send_receive, farm.now());
+  begin(farm);
+  farm.feed(1, ScanFinished{2});
+  farm.link_all();
+  constexpr std::uint64_t kFiles = 1000;  // the last one is in folder 2
+  Entries entries{ActorId::from(Bytes(ActorId::size, 'a')), 0, kFiles, {}, {}};
+  for (std::uint64_t seq = 1; seq <= kFiles; ++seq) {
+    Record record{
+        .folder = seq < kFiles ? 1u : 2u, .path = std::to_string(seq), .dot = {entries.actor, seq}};
+    record.content = {.kind = Kind::file, .hash = HashKey(Key32{}).hash(record.path), .size = 1};
+    entries.items.push_back({record, std::nullopt});
+  }
+  farm.feed(1, Received{Farm::node(0), encode(entries)});
+  for (std::uint64_t id : {1u, 2u}) farm.feed(1, Received{Farm::node(0), encode(Unavailable{id})});
+  EXPECT_TRUE(std::ranges::any_of(farm.packets, [](const Farm::Packet& p) {
+    return p.is<Want>() && std::get<Want>(*decode(p.message)).items.back().folder == 2;
+  }));
+}
+
 TEST_F(FoldersTest, AMemberWithoutTheFolderPassesItsRecordsOn) {
   Farm farm(3, true, {}, {1});
   begin(farm);
