@@ -1,6 +1,7 @@
 #include "node/daemon/admissions.h"
 
 #include <spdlog/spdlog.h>
+
 #include "node/home/folder_owner.h"
 
 namespace syncline {

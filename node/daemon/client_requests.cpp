@@ -98,8 +98,8 @@ void ClientRequests::end_find(std::uint64_t id) {
     std::string names;
     for (const NodeId& node : view.silent)
       names += (names.empty() ? "" : ", ") + members_.name_of(node);
-    found.reason = names.empty() ? "its bytes have not come in time"
-                                 : names + " could not be asked, or cannot say now";
+    found.reason = names.empty() ? "the file did not arrive in time; try again"
+                                 : names + " could not be asked; try again";
   }
   auto waiting = finds_.extract(id);
   if (waiting.empty()) return;

@@ -44,9 +44,8 @@ Result<ControlReply> ConflictCommands::list(const ConflictsRequest& request) con
 Result<Conflict> ConflictCommands::find(const std::string& id) const {
   std::vector<Conflict> found;
   for (const auto& f : folders_.all()) {
-    for (Conflict& c : driver_.index().conflicts(f->id(), false, SIZE_MAX)) {
+    for (Conflict& c : driver_.index().conflicts(f->id(), false, SIZE_MAX))
       if (conflict_id(c.loser).rfind(id, 0) == 0) found.push_back(std::move(c));
-    }
   }
   if (found.size() > 1)
     return fail(Error::Code::invalid,
@@ -89,8 +88,7 @@ Result<ControlReply> ConflictCommands::restore(const ConflictRestoreRequest& req
   if (content.kind == Kind::file && content.size > 0 &&
       !(folder && folder->folder->has_version(content.hash))) {
     return fail(Error::Code::busy,
-                "the bytes of this version have not reached this node yet; try again, or on the "
-                "node that wrote it");
+                "this version has not arrived yet; try again, or use the node that wrote it");
   }
   const Record& loser = conflict->loser;
   driver_.post(Tick{});

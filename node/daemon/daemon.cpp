@@ -1,4 +1,5 @@
 #include <spdlog/spdlog.h>
+
 #include "node/daemon/availability.h"
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
@@ -56,11 +57,11 @@ class Daemon final : private ControlHandler {
   LoopScheduler scheduler_{loop_, executor_};
   JobRunner jobs_{scheduler_, [this](FolderId id) { return folders_.runner(id); },
                   [this](Event e) { driver_.post(std::move(e)); }};
-  SyncRecovery recovery_{loop_, executor_, driver_, folders_};
+  SyncRecovery recovery_{scheduler_, driver_, folders_};
   ClientRequests clients_{home_, loop_, driver_, members_, folders_};
   Availability availability_{loop_, driver_, members_, folders_};
   ConflictCommands conflicts_{driver_, members_, folders_};
-  Verifier verifier_{home_, loop_, executor_, driver_, members_, folders_};
+  Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_};
   std::unique_ptr<ControlServer> control_;
   std::unique_ptr<HttpServer> http_;
@@ -124,6 +125,7 @@ Status Daemon::run() {
     if (f->runner) f->runner->start();
   spdlog::info("node {} serves {}; links on {}, HTTP on {}", home_.config.name,
                folders_.all().front()->path(), address, http_->local_address());
+  process_events();  // loads the member list, or the first handshakes would be refused
   loop_.post(notify_ready);
   loop_.run();
   shut_down();
@@ -175,7 +177,8 @@ void Daemon::process_events() {
 bool Daemon::commit() {
   const bool was_stalled = driver_.stalled();
   auto effects = driver_.commit();
-  if (driver_.stalled() != was_stalled) loop_.heed(links_.transport().fd(), !driver_.stalled());
+  if (driver_.stalled() != was_stalled)
+    loop_.set_watching(links_.transport().fd(), !driver_.stalled());
   if (!effects) {
     const bool slow = effects.error().code == Error::Code::busy;
     retry_commit_.set(Clock::now() + (slow ? kRetrySlowCommit : kRetryFailedCommit));
@@ -185,7 +188,7 @@ bool Daemon::commit() {
     }
     return false;
   }
-  const Executor::Together together(executor_);
+  const Executor::Batch batch(executor_);
   for (Effect& effect : *effects) execute(effect);
   jobs_.begin_due();
   return true;

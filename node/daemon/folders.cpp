@@ -1,7 +1,9 @@
 #include "node/daemon/folders.h"
 
 #include <spdlog/spdlog.h>
+
 #include <filesystem>
+
 #include "node/folder/marker_repair.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
@@ -23,9 +25,8 @@ void Folders::poll() {
 }
 
 void Folders::stop() {
-  for (const auto& f : folders_) {
+  for (const auto& f : folders_)
     if (f->runner) f->runner->remember_tree();
-  }
   (void)driver_.index().commit();
   for (const auto& f : folders_) f->runner.reset();
 }
@@ -63,7 +64,7 @@ Result<LocalFolder*> Folders::named_or_only(const std::string& name) const {
     if (!f->home.removing) names.push_back(f->home.name);
   if (!name.empty() || names.size() == 1) return named(name);
   return fail(Error::Code::invalid,
-              fmt::format("this node has several folders; name the one that is meant: {}",
+              fmt::format("this node has several folders; name the one you mean: {}",
                           fmt::join(names, ", ")));
 }
 
@@ -101,7 +102,7 @@ Result<Folders::Location> Folders::locate(const std::string& name, const std::st
   }
   while (path.starts_with("./")) path.erase(0, 2);
   if (!is_canonical_path(path) || path == kRootPath || is_own_path(path))
-    return fail(Error::Code::invalid, given + " is not a path of a file in the folder");
+    return fail(Error::Code::invalid, given + " is not a valid path inside the folder");
   return place;
 }
 
@@ -164,21 +165,18 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   HomeFolder add;
   add.name = request.name.empty() ? path->substr(path->rfind('/') + 1) : request.name;
   if (!valid_folder_name(add.name))
-    return fail(Error::Code::invalid, "\"" + printable(add.name) + "\" is no name for a folder");
+    return fail(Error::Code::invalid, "\"" + printable(add.name) + "\" is not a valid folder name");
   const auto same = std::ranges::find(others, add.name, &HomeFolder::name);
+  if (same != others.end() && same->removing)
+    return fail(Error::Code::busy, add.name + " is still being removed; try again");
   if (same != others.end())
-    return same->removing
-               ? fail(Error::Code::busy, add.name + " is still being removed; try again")
-               : fail(Error::Code::exists,
-                      fmt::format(
-                          "this node has a folder named {} already, {}; choose another with --name",
-                          add.name, same->config.path));
+    return fail(Error::Code::exists, same->config.path + " is already named " + add.name +
+                                         "; choose another name with --name");
   add.id = folder_id_of(add.name);
   const auto taken = std::ranges::find(others, add.id, &HomeFolder::id);
   if (taken != others.end())
-    return fail(
-        Error::Code::refused,
-        fmt::format("{} and {} cannot be told apart; choose another name", add.name, taken->name));
+    return fail(Error::Code::refused,
+                add.name + " has the same id as " + taken->name + "; use --name");
   if (others.size() >= limits::folders) return fail(Error::Code::full, "too many folders");
   const auto mode = mode_named(request.mode.empty() ? mode_name({}) : request.mode);
   const auto durability =
@@ -219,7 +217,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request) {
     driver_.replica().put_value(folder_path(f.id()), encode_folder(known), current_time());
   driver_.replica().add_folder(f.id(), f.home.config.mode, current_time());
   f.runner->start();
-  spdlog::info("folder {} is {} from now on", f.home.name, f.path());
+  spdlog::info("added folder {} at {}", f.home.name, f.path());
   driver_.post(Tick{});
   return reply;
 }
@@ -259,12 +257,9 @@ void Folders::remove(const FolderRemoveRequest& request, ControlAnswer answer) {
   if (!found) return answer(tl::unexpected(found.error()));
   LocalFolder& f = **found;
   if (&f == folders_.front().get())
-    return answer(fail(
-        Error::Code::refused,
-        fmt::format(
-            "{} is the folder that this node was made with: pause it (syncline folder pause {}), "
-            "or take the node out of the cluster (syncline cluster leave)",
-            f.home.name, shell_word(f.home.name))));
+    return answer(fail(Error::Code::refused,
+                       "the first folder cannot be removed; use `syncline folder pause " +
+                           shell_word(f.home.name) + "` or `syncline cluster leave`"));
   f.home.removing = true;
   if (const Status saved = save(); !saved) {
     f.home.removing = false;

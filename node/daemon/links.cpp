@@ -1,6 +1,7 @@
 #include "node/daemon/links.h"
 
 #include <spdlog/spdlog.h>
+
 #include "node/loop/local_time.h"
 
 namespace syncline {
@@ -148,7 +149,7 @@ void Links::dial_failed(const NodeId& peer, const std::string& reason) {
 }
 
 void Links::caller_refused(const std::string& address, const std::string& reason) {
-  spdlog::info("a caller at {} was sent away: it {}", address, reason);
+  spdlog::info("refused a link from {}: that node {}", address, reason);
 }
 
 std::optional<Key32> Links::token_secret(const TokenId& id) { return admissions_.token_secret(id); }

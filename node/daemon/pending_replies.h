@@ -1,5 +1,6 @@
 #pragma once
 #include <map>
+
 #include "node/loop/loop.h"
 #include "node/server/control_server.h"
 

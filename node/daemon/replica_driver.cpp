@@ -2,6 +2,7 @@
 
 #include <sodium.h>
 #include <spdlog/spdlog.h>
+
 #include "node/loop/clock.h"
 #include "node/loop/local_time.h"
 #include "node/replica/event_batch.h"
@@ -36,9 +37,8 @@ static ReplicaOptions replica_options(const Home& home) {
   Actor actor{replica.actor, home.identity.node, {}};
   sign(actor, home.cluster.cluster, home.identity.signing);
   replica.actor_certificate = encode_actor(actor);
-  for (const Member& member : home.members) {
+  for (const Member& member : home.members)
     if (member.state == MemberState::joined) replica.members.push_back(member.node);
-  }
   replica.folders.clear();
   for (const HomeFolder& folder : home.folders) {
     if (folder.removing) continue;

@@ -1,6 +1,7 @@
 #pragma once
 #include <deque>
 #include <functional>
+
 #include "node/home/home.h"
 #include "node/replica/replica.h"
 #include "storage/index/index.h"

@@ -1,6 +1,7 @@
 #include "node/daemon/status_reporter.h"
 
 #include <fmt/format.h>
+
 #include "node/home/folder_owner.h"
 #include "protocol/limits.h"
 
@@ -26,13 +27,11 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   for (const auto& f : folders_.all()) {
     if (!f->runner) continue;
     s.folders.push_back(folder_status(*f));
-    for (const FolderBehind& behind : ready.folders) {
+    for (const FolderBehind& behind : ready.folders)
       if (behind.name == f->home.name) s.folders.back().behind_seconds = behind.seconds;
-    }
   }
-  for (const ClusterFolder& f : folders_.cluster_folders()) {
+  for (const ClusterFolder& f : folders_.cluster_folders())
     if (!folders_.id_of(f.name)) s.elsewhere.push_back(f.name);
-  }
   for (const FolderStatus& f : s.folders) {
     s.totals.files += f.files, s.totals.bytes += f.bytes, s.totals.conflicts += f.conflicts,
         s.totals.pending += f.pending;
@@ -81,9 +80,7 @@ void StatusReporter::add_peers(StatusReply& s) const {
     p.name = m.name;
     p.id = m.node;
     const LinkStats stats = links_.transport().stats(m.node);
-    p.address = !stats.address.empty() ? stats.address
-                : m.addresses.empty()  ? ""
-                                       : m.addresses.front();
+    p.address = stats.address.empty() && !m.addresses.empty() ? m.addresses[0] : stats.address;
     p.rtt_us = stats.rtt_us, p.sent_bytes = stats.sent_bytes,
     p.received_bytes = stats.received_bytes;
     s.totals.sent_bytes += stats.sent_bytes, s.totals.received_bytes += stats.received_bytes;
@@ -101,12 +98,8 @@ void StatusReporter::add_transfers(StatusReply& s) {
     const PathKey key{t.folder, t.path};
     Rate rate = rates_.contains(key) ? rates_[key] : Rate{t.done, 0, Clock::now()};
     const auto elapsed = std::chrono::duration<double>(Clock::now() - rate.at).count();
-    if (elapsed >= 0.5) {
-      rate = {t.done,
-              static_cast<std::uint64_t>(static_cast<double>(t.done - std::min(t.done, rate.done)) /
-                                         elapsed),
-              Clock::now()};
-    }
+    const auto bytes = static_cast<double>(t.done - std::min(t.done, rate.done));
+    if (elapsed >= 0.5) rate = {t.done, static_cast<std::uint64_t>(bytes / elapsed), Clock::now()};
     rates[key] = rate;
     if (s.transfers.size() < limits::status_transfers) {
       s.transfers.push_back({folders_.name_of(t.folder), t.path, t.size, t.done, rate.bytes_s,
@@ -116,6 +109,26 @@ void StatusReporter::add_transfers(StatusReply& s) {
   rates_ = std::move(rates);
 }
 
+void StatusReporter::add_problems(StatusReply& s, const std::string& sync_problem) const {
+  s.totals.problems = s.problems.size();
+  const auto add = [&s](std::string folder, std::string path, std::string text, WallTime since) {
+    if (!text.empty() && ++s.totals.problems <= limits::status_problems)
+      s.problems.push_back({std::move(folder), std::move(path), std::move(text), since});
+  };
+  for (const auto& f : folders_.all()) {
+    if (!f->runner) continue;
+    const std::string name = folders_.all().size() > 1 ? f->home.name : "";
+    add(name, "", f->runner->watch_problem(), s.now);
+    add(name, "", folder_owner_warning(home_.path, f->home), s.now);
+    for (const std::string& path : f->runner->elsewhere())
+      add(name, path, "it is on another file system: nothing in it is synced", s.now);
+  }
+  for (const std::string& problem : member_problems()) add("", "", problem, s.now);
+  add("", "", sync_problem, s.now);
+  for (const ProblemView& p : driver_.replica().problems())
+    add(folders_.name_of(p.folder), p.path, p.text, WallTime{p.since_wall_ms});
+}
+
 // Reports nodes that share a name or keys.
 std::vector<std::string> StatusReporter::member_problems() const {
   std::vector<std::string> out;
@@ -123,40 +136,12 @@ std::vector<std::string> StatusReporter::member_problems() const {
   for (const Member& m : members_.all()) {
     if (m.state != MemberState::joined) continue;
     if (++names[m.name] == 2)
-      out.push_back(fmt::format(
-          "more than one member is named {}: give the others another `name` in config.toml",
-          m.name));
+      out.push_back("more than one member is named " + m.name + ": change `name` in config.toml");
     if (const std::string at = links_.transport().stats(m.node).second_address; !at.empty())
-      out.push_back(
-          fmt::format("two nodes run with {}'s keys, one of them at {}: stop the copy, remove its "
-                      "home and join it anew",
-                      m.name, at));
+      out.push_back("two nodes run with " + m.name + "'s keys, one of them at " + at +
+                    ": stop the copy, remove its home and join it again");
   }
   return out;
-}
-
-void StatusReporter::add_problems(StatusReply& s, const std::string& sync_problem) const {
-  for (const auto& f : folders_.all()) {
-    const std::string blind = f->runner ? f->runner->watch_problem() : "";
-    const std::string name = folders_.all().size() > 1 ? f->home.name : "";
-    if (!blind.empty()) s.problems.push_back({name, "", blind, s.now});
-    if (std::string warning = folder_owner_warning(home_.path, f->home); !warning.empty())
-      s.problems.push_back({name, "", std::move(warning), s.now});
-    for (const std::string& path : f->runner ? f->runner->elsewhere() : std::vector<std::string>{})
-      if (s.problems.size() < limits::status_problems)
-        s.problems.push_back(
-            {name, path, "it is on another file system: nothing in it is synced", s.now});
-  }
-  for (std::string& problem : member_problems())
-    s.problems.push_back({"", "", std::move(problem), s.now});
-  if (!sync_problem.empty()) s.problems.push_back({"", "", sync_problem, s.now});
-  const auto problems = driver_.replica().problems();
-  s.totals.problems = s.problems.size() + problems.size();
-  for (const ProblemView& p : problems) {
-    if (s.problems.size() < limits::status_problems)
-      s.problems.push_back({p.folder == kClusterFolder ? "" : folders_.name_of(p.folder), p.path,
-                            p.text, WallTime{p.since_wall_ms}});
-  }
 }
 
 }  // namespace syncline

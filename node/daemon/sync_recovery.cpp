@@ -7,9 +7,7 @@ namespace syncline {
 constexpr std::size_t kMaxParallelRereads = 4;
 
 void SyncRecovery::sync_failed(const Error& error, const std::vector<Bytes>& keys) {
-  std::string problem =
-      error.message +
-      "; what was written last does not count as durable until it has been read from the disk";
+  std::string problem = error.message + "; recent files count as durable only after rereading";
   if (problem_ != problem) spdlog::error("{}", problem);
   problem_ = std::move(problem);
   for (auto& [folder, path] : driver_.index().files_of(keys)) {
@@ -25,13 +23,13 @@ void SyncRecovery::reread() {
     const PathEntry* entry = driver_.index().peek(key.folder, key.path);
     if (!folder || !entry || !entry->disk) continue;
     ++reading_;
-    executor_.run(key.path, true, [this, folder, key, known = entry->disk->state] {
-      loop_.post([this, key, known, found = folder->folder->hash_on_disk(key.path, known)] {
-        --reading_;
-        driver_.replica().was_read(key.folder, key.path, known, found, current_time());
-        driver_.post(Tick{});
-        reread();
-      });
+    const DiskState known = entry->disk->state;
+    const auto read = [=] { return folder->folder->hash_on_disk(key.path, known); };
+    scheduler_.run(key.path, Scheduler::Queue::bulk, read, [=, this](const auto& found) {
+      --reading_;
+      driver_.replica().was_read(key.folder, key.path, known, found, current_time());
+      driver_.post(Tick{});
+      reread();
     });
   }
   if (reading_ == 0) problem_.clear();

@@ -8,16 +8,15 @@ namespace syncline {
 // files therefore do not count as durable until they have been read back from the disk.
 class SyncRecovery {
  public:
-  SyncRecovery(Loop& loop, Executor& executor, ReplicaDriver& driver, const Folders& folders)
-      : loop_(loop), executor_(executor), driver_(driver), folders_(folders) {}
+  SyncRecovery(Scheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
+      : scheduler_(scheduler), driver_(driver), folders_(folders) {}
 
   void sync_failed(const Error& error, const std::vector<Bytes>& keys);  // keys of the index
   void reread();                                           // call after each successful sync
   const std::string& problem() const { return problem_; }  // empty if there is none
 
  private:
-  Loop& loop_;
-  Executor& executor_;
+  Scheduler& scheduler_;
   ReplicaDriver& driver_;
   const Folders& folders_;
   std::set<PathKey> unsynced_;

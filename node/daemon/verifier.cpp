@@ -1,6 +1,7 @@
 #include "node/daemon/verifier.h"
 
 #include <spdlog/spdlog.h>
+
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -42,12 +43,10 @@ void Verifier::read_more() {
 template <class Read, class Take>
 void Verifier::on_worker(std::string strand, Read read, Take take) {
   ++run_.reading;
-  executor_.run(std::move(strand), true, [this, read, take] {
-    loop_.post([this, take, result = read()] {
-      take(result);
-      driver_.post(Tick{});
-      if (--run_.reading == 0) read_more();
-    });
+  scheduler_.run(std::move(strand), Scheduler::Queue::bulk, read, [this, take](const auto& result) {
+    take(result);
+    driver_.post(Tick{});
+    if (--run_.reading == 0) read_more();
   });
 }
 

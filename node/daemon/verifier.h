@@ -10,14 +10,14 @@ namespace syncline {
 // Carries out `syncline verify`: rereads every file at low priority and compares it with the index.
 class Verifier {
  public:
-  Verifier(const Home& home, Loop& loop, Executor& executor, ReplicaDriver& driver,
+  Verifier(const Home& home, Loop& loop, Scheduler& scheduler, ReplicaDriver& driver,
            const Members& members, const Folders& folders)
       : hash_key_(home.cluster.hash_key),
-        loop_(loop),
-        executor_(executor),
+        scheduler_(scheduler),
         driver_(driver),
         members_(members),
-        folders_(folders) {}
+        folders_(folders),
+        clients_(loop, [this] { poll(); }) {}
 
   // Starts or joins the one run. Answers when it ends, or at the timeout with the progress so far.
   void verify(const VerifyRequest& request, ControlAnswer answer);
@@ -46,12 +46,11 @@ class Verifier {
   void compare_with_peers(VerifyReply& reply) const;
 
   const HashKey hash_key_;
-  Loop& loop_;
-  Executor& executor_;
+  Scheduler& scheduler_;
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
-  PendingReplies clients_{loop_, [this] { poll(); }};
+  PendingReplies clients_;
   Run run_;  // the latest
   std::uint64_t runs_ = 0;
 };

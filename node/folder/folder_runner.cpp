@@ -41,7 +41,7 @@ void SystemPlatform::on_readable() {
   recent_events_ = std::min(recent_events_ + drain_(), 2 * kBurstEvents);
   if (!watcher_) return;
   const bool in_burst = recent_events_ >= kBurstEvents;
-  if (std::exchange(polling_, in_burst) != in_burst) loop_.heed(watcher_->fd(), !in_burst);
+  if (std::exchange(polling_, in_burst) != in_burst) loop_.set_watching(watcher_->fd(), !in_burst);
   if (in_burst) scheduler_.set_timer(poll_timer_, Clock::now() + kPollInBurst);
 }
 

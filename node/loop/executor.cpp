@@ -30,7 +30,7 @@ void Executor::join() {
 
 void Executor::run(std::string strand, bool bulk, std::function<void()> task) {
   given_.push_back({std::move(strand), bulk, std::move(task)});
-  if (together_ == 0) hand_over();
+  if (batches_ == 0) hand_over();
 }
 
 void Executor::hand_over() {

@@ -25,14 +25,14 @@ class Executor {
   void run(std::string strand, bool bulk, std::function<void()> task);
 
   // Holds submitted tasks back until the outermost scope ends, so that workers are woken only once.
-  class Together {
+  class Batch {
    public:
-    explicit Together(Executor& executor) : executor_(executor) { ++executor_.together_; }
-    ~Together() {
-      if (--executor_.together_ == 0) executor_.hand_over();
+    explicit Batch(Executor& executor) : executor_(executor) { ++executor_.batches_; }
+    ~Batch() {
+      if (--executor_.batches_ == 0) executor_.hand_over();
     }
-    Together(const Together&) = delete;
-    Together& operator=(const Together&) = delete;
+    Batch(const Batch&) = delete;
+    Batch& operator=(const Batch&) = delete;
 
    private:
     Executor& executor_;
@@ -53,7 +53,7 @@ class Executor {
   bool must_wake();
 
   std::vector<Task> given_;  // submitted, but held back
-  std::size_t together_ = 0;
+  std::size_t batches_ = 0;
 
   std::mutex mutex_;
   std::condition_variable work_;

@@ -43,7 +43,7 @@ void Loop::watch(int fd, std::function<void()> fn) {
   p.fn = std::move(fn);
   p.handle.data = &p;
   uv_poll_init(&loop_, &p.handle, fd);
-  heed(fd, true);
+  set_watching(fd, true);
 }
 
 std::vector<std::unique_ptr<Loop::Holder<uv_poll_t>>>::iterator Loop::poll_of(int fd) {
@@ -53,7 +53,7 @@ std::vector<std::unique_ptr<Loop::Holder<uv_poll_t>>>::iterator Loop::poll_of(in
   });
 }
 
-void Loop::heed(int fd, bool on) {
+void Loop::set_watching(int fd, bool on) {
   const auto it = poll_of(fd);
   if (it == polls_.end()) return;
   if (!on)

@@ -23,8 +23,8 @@ class Loop {
 
   // Calls `fn` whenever `fd` is readable, until the loop ends.
   void watch(int fd, std::function<void()> fn);
-  void unwatch(int fd);        // call before closing `fd`
-  void heed(int fd, bool on);  // pauses or resumes a watch
+  void unwatch(int fd);                // call before closing `fd`
+  void set_watching(int fd, bool on);  // pauses or resumes a watch
   // Calls `fn` each time before the loop waits for something to happen.
   void before_wait(std::function<void()> fn);
   // A one-shot timer that lives as long as the loop. set() replaces the previous time;

@@ -35,7 +35,7 @@ void LoopScheduler::submit(std::string strand, Queue queue, std::shared_ptr<Task
 }
 
 void LoopScheduler::batch(const std::function<void()>& submitting) {
-  const Executor::Together together(executor_);
+  const Executor::Batch batch(executor_);
   submitting();
 }
 

@@ -34,7 +34,7 @@ Result<sockaddr_storage> socket_address(const Address& address) {
   if (uv_ip6_addr(host.c_str(), address.port, reinterpret_cast<sockaddr_in6*>(&out)) == 0)
     return out;
   return fail(Error::Code::invalid,
-              fmt::format("agent: {} is no address of this machine", address.host));
+              fmt::format("agent: {} is not an address of this machine", address.host));
 }
 
 }  // namespace

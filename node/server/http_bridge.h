@@ -61,13 +61,13 @@ class HttpBridge : public std::enable_shared_from_this<HttpBridge> {
 };
 
 // Holds one of `max` permits until destroyed. Never blocks: check got().
-class HttpPlace {
+class HttpPermit {
  public:
-  HttpPlace(std::atomic<std::size_t>& taken, std::size_t max)
+  HttpPermit(std::atomic<std::size_t>& taken, std::size_t max)
       : taken_(taken), got_(taken.fetch_add(1) < max) {}
-  ~HttpPlace() { taken_.fetch_sub(1); }
-  HttpPlace(const HttpPlace&) = delete;
-  HttpPlace& operator=(const HttpPlace&) = delete;
+  ~HttpPermit() { taken_.fetch_sub(1); }
+  HttpPermit(const HttpPermit&) = delete;
+  HttpPermit& operator=(const HttpPermit&) = delete;
   bool got() const { return got_; }
 
  private:

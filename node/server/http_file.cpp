@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "node/server/http_reply.h"
-#include "node/server/http_words.h"
+#include "node/server/http_syntax.h"
 #include "node/server/tcp_peer.h"
 #include "protocol/ignore.h"
 #include "protocol/limits.h"
@@ -19,12 +19,12 @@ constexpr std::chrono::milliseconds kPatience{limits::find_patience_ms};
 constexpr const char* kNginxResume = "@syncline_resume";
 constexpr unsigned kRounds = 3;  // a path may change between being found and being opened
 
-// One answer under way: one descriptor, one buffer, and the place that it takes. Its body is made
+// One answer under way: one descriptor, one buffer, and its permit. Its body is made
 // of pieces of text and slices of the file.
 class Sending {
  public:
-  Sending(OpenedFile opened, std::shared_ptr<HttpPlace> place)
-      : opened_(std::move(opened)), place_(std::move(place)) {}
+  Sending(OpenedFile opened, std::shared_ptr<HttpPermit> permit)
+      : opened_(std::move(opened)), permit_(std::move(permit)) {}
 
   void add(std::string text) {
     parts_.push_back({size_, std::move(text), 0, 0}), size_ += parts_.back().text.size();
@@ -62,7 +62,7 @@ class Sending {
     std::size_t bytes = 0;
   };
   OpenedFile opened_;
-  std::shared_ptr<HttpPlace> place_;
+  std::shared_ptr<HttpPermit> permit_;
   std::vector<Part> parts_;
   std::size_t size_ = 0;
   std::vector<char> piece_;
@@ -138,7 +138,7 @@ void send_file(const http::Ranges& ranges, httplib::Response& response, std::str
 }
 
 void answer_file(const httplib::Request& request, httplib::Response& response,
-                 const std::string& path, OpenedFile opened, std::shared_ptr<HttpPlace> place) {
+                 const std::string& path, OpenedFile opened, std::shared_ptr<HttpPermit> permit) {
   const std::uint64_t size = opened.stat.print.size;
   const std::int64_t modified = seconds_of(opened.stat.print.mtime_ns);
   response.set_header("ETag", opened.etag);
@@ -155,7 +155,7 @@ void answer_file(const httplib::Request& request, httplib::Response& response,
     return;
   }
   send_file(ranges, response, http::content_type(path),
-            std::make_shared<Sending>(std::move(opened), std::move(place)), size);
+            std::make_shared<Sending>(std::move(opened), std::move(permit)), size);
 }
 
 }  // namespace
@@ -163,11 +163,11 @@ void answer_file(const httplib::Request& request, httplib::Response& response,
 void HttpFiles::answer(httplib::Request& request, httplib::Response& response) {
   if (request.method != "GET" && request.method != "HEAD") {
     response.set_header("Allow", "GET, HEAD");
-    return http_reply_error(response, 405, Error::Code::refused, "a file can only be read here");
+    return http_reply_error(response, 405, Error::Code::refused, "only GET and HEAD are allowed");
   }
-  auto place = std::make_shared<HttpPlace>(answering_, limits::http_files);
-  if (place->got())
-    reply(request, response, std::move(place));
+  auto permit = std::make_shared<HttpPermit>(answering_, limits::http_files);
+  if (permit->got())
+    reply(request, response, std::move(permit));
   else
     refuse({Error::Code::busy, "too many files are being sent at once; try again"}, response);
   request.ranges
@@ -175,7 +175,7 @@ void HttpFiles::answer(httplib::Request& request, httplib::Response& response) {
 }
 
 void HttpFiles::reply(const httplib::Request& request, httplib::Response& response,
-                      std::shared_ptr<HttpPlace> place) {
+                      std::shared_ptr<HttpPermit> permit) {
   const bool first = request.target.starts_with(kPrefix);
   auto path = http::decode_path(
       std::string_view(request.target).substr(first ? kPrefix.size() : kFolderPrefix.size()));
@@ -185,7 +185,7 @@ void HttpFiles::reply(const httplib::Request& request, httplib::Response& respon
     folder = path->substr(0, path->find('/'));
     path->erase(0, folder.size() + 1);
     if (folder.empty() || path->empty())
-      return refuse({Error::Code::invalid, "it is /v1/folder/NAME/PATH"}, response);
+      return refuse({Error::Code::invalid, "expected /v1/folder/NAME/PATH"}, response);
   }
   for (unsigned round = 0; round < kRounds; ++round) {
     auto opened = source_.open(folder, *path);
@@ -195,7 +195,7 @@ void HttpFiles::reply(const httplib::Request& request, httplib::Response& respon
           response);
     if (opened) {
       count(round == 0 ? served : fetched);
-      return answer_file(request, response, *path, *std::move(opened), std::move(place));
+      return answer_file(request, response, *path, *std::move(opened), std::move(permit));
     }
     if (opened.error().code != Error::Code::not_found) return refuse(opened.error(), response);
     if (!fetch(folder, *path, response)) return;
@@ -232,9 +232,9 @@ void HttpFiles::answer_fetch(const httplib::Request& request, httplib::Response&
 
 // Blocks until the node has brought the path to this disk, or has given up.
 FoundFile HttpFiles::find(const std::string& folder, const std::string& path) {
-  const HttpPlace place(finding_, limits::http_finds);
-  if (!place.got())
-    return {FoundFile::Where::unavailable, "too many missing files are waited for; try again"};
+  const HttpPermit permit(finding_, limits::http_finds);
+  if (!permit.got())
+    return {FoundFile::Where::unavailable, "too many missing files are being fetched; try again"};
   const auto found = bridge_->call<FoundFile>(
       [this, folder, path](FindAnswer answer) { source_.find(folder, path, std::move(answer)); },
       kPatience);

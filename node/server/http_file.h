@@ -39,7 +39,7 @@ class HttpFiles {
  private:
   enum Count : std::size_t { served, fetched, missed, unavailable };
   void reply(const httplib::Request& request, httplib::Response& response,
-             std::shared_ptr<HttpPlace> place);
+             std::shared_ptr<HttpPermit> permit);
   bool fetch(const std::string& folder, const std::string& path, httplib::Response& response);
   FoundFile find(const std::string& folder, const std::string& path);
   void refuse(const Error& why, httplib::Response& response);

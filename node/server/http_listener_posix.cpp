@@ -131,7 +131,7 @@ void HttpListener::accept_all() {
       if (!pool_.enqueue([this, socket] { serve(socket); })) ::close(socket);
     } else if (errno != EINTR && errno != ECONNABORTED && !ending_) {
       if (!std::exchange(failing, true))
-        spdlog::warn("http: cannot take connections: {}; trying again", std::strerror(errno));
+        spdlog::warn("http: cannot accept connections: {}; trying again", std::strerror(errno));
       std::this_thread::sleep_for(kPause);
       listen_again();
     }

@@ -106,7 +106,7 @@ struct HttpServer::Impl {
         same_secret(std::string_view(given).substr(scheme.size()), options.token))
       return Unhandled;
     http_reply_error(response, 401, Error::Code::refused,
-                     "wants \"Authorization: Bearer\" with the token of the file http-token");
+                     "send \"Authorization: Bearer\" with the token from the file http-token");
     response.set_header("WWW-Authenticate", "Bearer");
     return Handled;
   }
@@ -169,8 +169,8 @@ struct HttpServer::Impl {
     const auto wanted = parse_wait(request.body);
     if (!wanted)
       return http_reply_error(response, 400, wanted.error().code, wanted.error().message);
-    const HttpPlace place(waits, limits::http_waits);
-    if (!place.got())
+    const HttpPermit permit(waits, limits::http_waits);
+    if (!permit.got())
       return http_reply_error(response, 503, Error::Code::busy,
                               "too many waits at once; try again");
     const auto reply = bridge->ask(*wanted, milliseconds(wanted->timeout_ms) + kWaitMargin);

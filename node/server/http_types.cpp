@@ -2,7 +2,7 @@
 #include <array>
 #include <iterator>
 
-#include "node/server/http_words.h"
+#include "node/server/http_syntax.h"
 
 namespace syncline::http {
 namespace {

@@ -1,7 +1,7 @@
 // Text from users, applications and HTTP clients.
 #include <sodium.h>
 
-#include "node/server/http_words.h"
+#include "node/server/http_syntax.h"
 #include "protocol/address.h"
 #include "protocol/codec.h"
 #include "protocol/control/control.h"

@@ -81,7 +81,7 @@ bool Node::touches_rot(const std::string& path) {
   });
 }
 
-// As the daemon goes about it (node/daemon/daemon_verify.cpp).
+// As the daemon goes about it (node/daemon/verifier.cpp).
 void Node::verify() {
   if (!process_ || !process_->scanned || process_->paused) return;
   world_.trace(name_ + " verifies its folder");

@@ -1,5 +1,5 @@
 // How a node does without the folder for a while: `syncline folder remove`, and add
-// (node/daemon/daemon_folders.cpp).
+// (node/daemon/folders.cpp).
 #include <fmt/format.h>
 
 #include "tests/sim/node.h"

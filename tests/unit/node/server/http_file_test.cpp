@@ -8,7 +8,7 @@
 
 #include "node/server/file_source.h"
 #include "node/server/http_server.h"
-#include "node/server/http_words.h"
+#include "node/server/http_syntax.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
 #include "storage/disk/file_system_memory.h"

@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
-#include "node/server/http_words.h"
+#include "node/server/http_syntax.h"
 #include "protocol/limits.h"
 
-namespace syncline::http::http_words_cases {
+namespace syncline::http::http_syntax_cases {
 namespace {
 
 TEST(HttpWords, paths_are_decoded_once) {
@@ -86,4 +86,4 @@ TEST(HttpWords, types) {
 }
 
 }  // namespace
-}  // namespace syncline::http::http_words_cases
+}  // namespace syncline::http::http_syntax_cases

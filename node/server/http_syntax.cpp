@@ -1,4 +1,4 @@
-#include "node/server/http_words.h"
+#include "node/server/http_syntax.h"
 
 #include <fmt/format.h>
 
