@@ -146,14 +146,10 @@ void Daemon::shut_down() {
 
 // Runs each time before the loop waits: receives, steps the replica, answers clients, sends.
 void Daemon::turn() {
-  if (driver_.stalled() && !commit()) {
-    links_.keep_alive();
-    if (!driver_.has_deferred()) return;
-  } else {
-    links_.receive();
-  }
+  if (driver_.stalled() && !commit() && !driver_.has_deferred()) return links_.keep_alive();
+  if (!driver_.stalled()) links_.receive();
   for (process_events(); driver_.has_deferred(); process_events()) driver_.run_next_deferred();
-  if (driver_.stalled()) return;
+  if (driver_.stalled()) return links_.keep_alive();
   jobs_.outcomes_taken();
   folders_.poll();
   availability_.poll();

@@ -61,7 +61,8 @@ void Links::receive() {
 }
 
 void Links::keep_alive() {
-  if (!driver_.problem().empty() || bytes_while_stalled_ >= kMaxStalledBytes) return;
+  if (!driver_.problem().empty()) return transport_->suspend_heartbeats();
+  if (bytes_while_stalled_ >= kMaxStalledBytes) return;
   transport_->service(Clock::now());
   flush(false);
 }

@@ -53,6 +53,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   int fd() const override { return socket_->fd(); }
   Clock::time_point service(Clock::time_point now) override;
   void flush() override;
+  void suspend_heartbeats() override;
   void set_urgent(bool urgent) override { urgent_ = urgent; }
 
  private:

@@ -18,12 +18,8 @@ StallGuard::~StallGuard() {
 
 void StallGuard::run() {
   std::unique_lock lock(mutex_);
-  unsigned sent = 0;
   while (!wake_.wait_for(lock, kInterval, [this] { return stopping_; })) {
-    if (std::exchange(progressed_, false))
-      sent = 0;
-    else if (sent < kMaxHeartbeats && heartbeat_())
-      ++sent;
+    if (!std::exchange(progressed_, false) && sent_ < kMaxHeartbeats && heartbeat_()) ++sent_;
   }
 }
 

@@ -22,7 +22,9 @@ class StallGuard {
   ~StallGuard();
 
   // Records that the owner's thread runs. The caller holds the mutex.
-  void progress() { progressed_ = true; }
+  void progress() { progressed_ = true, sent_ = 0; }
+  // Stops the heartbeats until the next progress(). The caller holds the mutex.
+  void suspend() { sent_ = kMaxHeartbeats; }
 
  private:
   void run();
@@ -31,6 +33,7 @@ class StallGuard {
   const std::function<bool()> heartbeat_;
   std::condition_variable_any wake_;
   bool progressed_ = false, stopping_ = false;
+  unsigned sent_ = 0;
   std::thread thread_;
 };
 

@@ -162,6 +162,11 @@ void LinkTransport::join_close(JoinLinkId link) {
   socket_->wake_at(moment());
 }
 
+void LinkTransport::suspend_heartbeats() {
+  const std::lock_guard lock(mutex_);
+  guard_->suspend();
+}
+
 void LinkTransport::flush() {
   const std::lock_guard lock(mutex_);
   set_time(moment());

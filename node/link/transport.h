@@ -101,6 +101,8 @@ class Transport {
   // Says whether a client is waiting for an answer from every member. While one is, a silent peer
   // loses its link within a second instead of 4 to 9 seconds. Takes effect at the next flush().
   virtual void set_urgent(bool urgent) = 0;
+  // Sends no heartbeats until the next service(), so that peers stop waiting for this node.
+  virtual void suspend_heartbeats() = 0;
   // Returns the bytes that send() has accepted and that have not been transmitted yet.
   virtual std::size_t queued_bytes(const NodeId& peer, Lane lane) const = 0;
   virtual LinkStats stats(const NodeId& peer) const = 0;

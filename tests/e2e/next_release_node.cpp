@@ -30,6 +30,7 @@ class NextReleaseTransport final : public Transport {
   void set_peers(const std::vector<LinkPeer>& peers) override { real_->set_peers(peers); }
   void set_upload_rate(std::uint64_t rate) override { real_->set_upload_rate(rate); }
   void set_urgent(bool urgent) override { real_->set_urgent(urgent); }
+  void suspend_heartbeats() override { real_->suspend_heartbeats(); }
   std::size_t queued_bytes(const NodeId& peer, Lane lane) const override {
     return real_->queued_bytes(peer, lane);
   }

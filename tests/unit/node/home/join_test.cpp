@@ -45,6 +45,7 @@ class FakeTransport final : public Transport {
   void join_close(JoinLinkId) override {}
   int fd() const override { return fd_; }
   void flush() override {}
+  void suspend_heartbeats() override {}
   void set_urgent(bool) override {}
 
   Clock::time_point service(Clock::time_point at) override {

@@ -96,6 +96,15 @@ TEST_F(FailureDetection, ACutCableIsNoticedEvenIfEverythingWasAcknowledged) {
   EXPECT_THAT(a_.down_reason, HasSubstr("no answer to pings"));
 }
 
+TEST_F(FailureDetection, APeerThatSuspendsItsHeartbeatsIsSilent) {
+  a_.transport->set_urgent(true);
+  b_.transport->suspend_heartbeats();
+  std::erase(nodes_, &b_);
+  const auto sent = b_.transport->stats(a_.id()).sent_bytes;
+  ASSERT_TRUE(until([&] { return lost(); }));
+  EXPECT_EQ(b_.transport->stats(a_.id()).sent_bytes, sent);
+}
+
 TEST_F(FailureDetection, AStalledPeerKeepsItsLinkForThreeSeconds) {
   a_.transport->set_urgent(true);
   const auto stalled = Clock::now();
