@@ -1,14 +1,13 @@
 #include "protocol/record.h"
 
+#include "protocol/attributes.h"
 #include "protocol/limits.h"
 
 namespace syncline {
 
 bool worth_a_conflict(const Content& winner, const Content& loser) {
   if (loser.kind != Kind::file && loser.kind != Kind::symlink) return false;
-  if (loser.kind != winner.kind) return true;
-  if (loser.kind == Kind::symlink) return loser.target != winner.target;
-  return loser.hash != winner.hash || loser.size != winner.size || loser.mode != winner.mode;
+  return !same_but_for_mtime(winner, loser);
 }
 
 bool is_canonical_path(std::string_view path) {

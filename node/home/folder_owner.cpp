@@ -9,6 +9,7 @@
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "storage/disk/accounts.h"
+#include "storage/disk/attributes.h"
 
 namespace syncline {
 namespace {
@@ -48,7 +49,7 @@ FolderOwner read_folder_owner(const std::string& path) {
   const auto root = stat_root(path);
   if (!root) return {};
   return {user_name(root->uid).substr(0, limits::name_bytes),
-          group_name(root->gid).substr(0, limits::name_bytes), root->synced_mode()};
+          group_name(root->gid).substr(0, limits::name_bytes), content_of(*root).mode};
 }
 
 void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
@@ -58,7 +59,8 @@ void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
   const auto opened = open_file_system(folder.config.path);
   if (!opened || wanted.user.empty()) return;
   FileSystem& files = **opened;
-  const std::uint32_t mode = wanted.mode & FileStat::kDirectoryModeBits;
+  const std::uint32_t mode =
+      with_safe_attributes({.kind = Kind::directory, .mode = wanted.mode}).mode;
   const auto uid = user_id(wanted.user), gid = group_id(wanted.group);
   const auto before = files.stat("");
   if (uid && gid && before && only_root_writes(*before) && has_no_files(files) &&

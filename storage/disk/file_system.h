@@ -22,12 +22,6 @@ struct FileStat {
   std::uint32_t mode = 0;  // permission bits (07777)
   std::uint32_t uid = 0, gid = 0;
   std::uint32_t links = 1;
-  // Returns the bits of `mode` that other nodes get.
-  std::uint32_t synced_mode() const {
-    return mode & (type == FileType::file ? kFileModeBits : kDirectoryModeBits);
-  }
-  // Owners are not synced, so a set-ID program would run as somebody else on another node.
-  static constexpr std::uint32_t kFileModeBits = 01777, kDirectoryModeBits = 03777;
 };
 
 struct DirectoryItem {

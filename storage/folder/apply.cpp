@@ -11,16 +11,17 @@ namespace syncline {
 
 namespace names = folder_names;
 
-static bool is_type(FileType type, Kind kind) {
-  return (type == FileType::file && kind == Kind::file) ||
-         (type == FileType::directory && kind == Kind::directory) ||
-         (type == FileType::symlink && kind == Kind::symlink);
+// Only a hostile or outdated member sends unsafe attributes, so the request is rarely copied.
+const ApplyRequest& Applier::made_safe(const ApplyRequest& request) {
+  Content safe = with_safe_attributes(request.content);
+  if (safe == request.content) return request;
+  safe_request_ = request;
+  safe_request_->content = std::move(safe);
+  return *safe_request_;
 }
 
 bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved) {
-  if (!is_type(stat.type, expect.content.kind)) return false;
-  if (expect.content.kind != Kind::symlink && stat.synced_mode() != expect.content.mode)
-    return false;
+  if (!has_attributes(stat, expect.content)) return false;
   // A directory's times change with every entry, and one made anew is as good as the old.
   if (expect.content.kind == Kind::directory) return true;
   Fingerprint print = stat.print;
@@ -108,14 +109,14 @@ bool Applier::make_parents() {
 // The directory gets its owner in staging. In the tree, the application could swap in a directory
 // of root's and would be given that one.
 Status Applier::make_parent(const std::string& directory) {
-  constexpr std::uint32_t mode = 0755;
+  const Content content = implicit_directory();
   const std::string at = names::building(f_.staging.next_number());
-  Status done = f_.fs.make_directory(at, mode);
+  Status done = f_.fs.make_directory(at, content.mode);
   if (!done) return done;
   if (const auto owner = f_.owner_in(parent_path(directory)))
     done = f_.fs.set_owner(at, owner->uid, owner->gid);
-  if (done) done = f_.fs.set_attributes(at, mode, std::nullopt);  // whatever the umask
-  mark_directory(at, directory, {}, {.kind = Kind::directory, .mode = mode});
+  if (done) done = write_attributes(f_.fs, at, content, Mtime::keep);  // whatever the umask
+  mark_directory(at, directory, {}, content);
   if (done) done = f_.fs.rename_new(at, directory);
   if (!done) f_.fs.remove_directory(at);
   return done;
@@ -129,8 +130,7 @@ void Applier::settle_new(Built& built) {
   out_.disk.content = r_.content;
   if (r_.content.kind == Kind::directory) {
     // 0700 was needed to move it (its ".." changes); a mode without it must wait until now.
-    if ((r_.content.mode & 0700) != 0700)
-      f_.fs.set_attributes(r_.path, r_.content.mode, std::nullopt);
+    if ((r_.content.mode & 0700) != 0700) write_attributes(f_.fs, r_.path, r_.content, Mtime::keep);
   }
   // Somebody may have been quicker than this look: then the next scan reads what is there. (A write
   // in the very tick of the rename changes mtime.)
@@ -144,14 +144,8 @@ void Applier::settle_new(Built& built) {
   if (touched || (!is_directory && hides_a_write(stat->print))) out_.disk.print.ctime_ns = 0;
 }
 
-bool Applier::only_attributes_differ() const {
-  const Content& a = r_.content;
-  const Content& b = r_.expect.content;
-  return a.kind == b.kind && a.hash == b.hash && a.size == b.size && a.target == b.target;
-}
-
 void Applier::apply_present() {
-  if (only_attributes_differ()) return change_attributes();
+  if (same_data(r_.content, r_.expect.content)) return change_attributes();
   if (r_.content.kind == Kind::deleted && r_.expect.content.kind == Kind::directory)
     return remove_directory();
   if (!f_.limbo.has_room())
@@ -221,8 +215,7 @@ void Applier::remove_directory() {
 static bool is_as_set(const FileStat& after, const Content& content) {
   constexpr std::int64_t coarse_ns = 2'000'000'000;
   const std::int64_t less_ns = content.mtime_ns - after.print.mtime_ns;
-  return less_ns >= 0 && less_ns < coarse_ns &&
-         (content.kind == Kind::symlink || after.synced_mode() == content.mode);
+  return less_ns >= 0 && less_ns < coarse_ns && has_attributes(after, content);
 }
 
 void Applier::change_attributes() {
@@ -231,10 +224,9 @@ void Applier::change_attributes() {
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
   if (!stat || !is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed);
   const bool is_directory = r_.content.kind == Kind::directory;
-  const std::optional<std::uint32_t> mode = is_directory && stat->synced_mode() != r_.content.mode
-                                                ? std::optional(r_.content.mode)
-                                                : std::nullopt;
-  auto changed = f_.fs.set_attributes(r_.path, mode, r_.content.mtime_ns);
+  auto changed = has_attributes(*stat, r_.content)
+                     ? f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns)
+                     : write_attributes(f_.fs, r_.path, r_.content, Mtime::set);
   if (!changed && changed.error().code == Error::Code::not_found) return set(Outcome::changed);
   if (!changed) return fail_with(changed.error());
   const auto after = f_.fs.stat(r_.path);
@@ -266,8 +258,7 @@ bool Applier::may_have_other_names(const FileStat& stat) const {
 void Applier::change_file_attributes() {
   Current current;
   if (!look(current)) return;
-  const Content& now = r_.expect.content;
-  if (r_.content.mode == now.mode && r_.content.mtime_ns == now.mtime_ns) {
+  if (r_.content == r_.expect.content) {
     out_.disk = r_.expect;
     return set(Outcome::applied);
   }
@@ -279,7 +270,7 @@ void Applier::change_file_attributes() {
     return replace(current);
   }
   if (!guard(current)) return;
-  auto changed = current.file->set_attributes(r_.content.mode, r_.content.mtime_ns);
+  auto changed = write_attributes(*current.file, r_.content, Mtime::set);
   if (!changed) return fail_with(changed.error());
   mark(*current.file, r_.path, r_.dot, r_.content);
   const auto after = current.file->stat();

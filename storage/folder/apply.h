@@ -2,6 +2,7 @@
 #include <optional>
 #include <string>
 
+#include "storage/disk/attributes.h"
 #include "storage/folder/impl.h"
 #include "storage/folder/names.h"
 
@@ -39,10 +40,7 @@ class Applier {
   // `hold`: of this apply, or of all that are made in one go.
   Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold,
           const Within* within = nullptr)
-      : f_(folder),
-        r_(has_set_id(request.content) ? without_set_id(request) : request),
-        hold_(hold),
-        within_(within) {}
+      : f_(folder), r_(made_safe(request)), hold_(hold), within_(within) {}
   ApplyResult run();
   // A new directory, visible together with what is new in it: all else that `requests` has or
   // `next` gives, which is added there. The results are for all of them. False: none is there, and
@@ -54,17 +52,7 @@ class Applier {
  private:
   using Outcome = ApplyResult::Outcome;
 
-  // Only a hostile or outdated member sends other bits. The owner is chosen here, and may be root.
-  static std::uint32_t safe_mode(const Content& content) {
-    return content.mode &
-           (content.kind == Kind::file ? FileStat::kFileModeBits : FileStat::kDirectoryModeBits);
-  }
-  static bool has_set_id(const Content& content) { return safe_mode(content) != content.mode; }
-  const ApplyRequest& without_set_id(const ApplyRequest& request) {
-    plain_ = request;
-    plain_->content.mode = safe_mode(request.content);
-    return *plain_;
-  }
+  const ApplyRequest& made_safe(const ApplyRequest& request);
 
   // The visible entry as it was found; `file` only of files, and not where it cannot be opened.
   struct Current {
@@ -89,7 +77,6 @@ class Applier {
   void change_file_attributes();
   bool may_have_other_names(const FileStat& stat) const;
   void replace(Current& current);
-  bool only_attributes_differ() const;
 
   bool look(Current& current);  // false: an outcome is set
   bool guard(Current& current);
@@ -141,7 +128,7 @@ class Applier {
   void fail_with(const Error& error);
 
   Folder::Impl& f_;
-  std::optional<ApplyRequest> plain_;  // before r_, which may be this one
+  std::optional<ApplyRequest> safe_request_;  // before r_, which may be this one
   const ApplyRequest& r_;
   ApplyResult out_;
   FileSystem::Hold& hold_;

@@ -71,7 +71,7 @@ bool Applier::build_file(Built& built) {
     if (!written) return fail_with(written.error()), false;
     return true;
   }
-  if (only_attributes_differ()) return copy_visible_file(built);
+  if (same_data(r_.content, r_.expect.content)) return copy_visible_file(built);
   built.at = names::staged(r_.content.hash);
   built.was_staged = true;
   auto file = f_.fs.open(built.at);
@@ -81,7 +81,8 @@ bool Applier::build_file(Built& built) {
   }
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
   if (!stat && stat.error().code != Error::Code::refused) return fail_with(stat.error()), false;
-  if (!stat || stat->type != FileType::file || stat->links > 1) {
+  if (!stat || stat->type != FileType::file || stat->links > 1 ||
+      content_of(*stat).mode != stat->mode) {
     built.was_staged = false;  // planted while staging was open to others: discard() removes it
     return set(Outcome::no_content), false;
   }
@@ -121,11 +122,11 @@ Result<FileStat> Applier::dress(File& file, const std::optional<Folder::Impl::Ow
   const bool is_owned = !owner || (now->uid == owner->uid && now->gid == owner->gid);
   if (Status owned = is_owned ? Status{} : file.set_owner(owner->uid, owner->gid); !owned)
     return tl::unexpected(owned.error());
-  const bool has_mode = now->mode == r_.content.mode;
-  if (Status moded = has_mode ? Status{} : file.set_attributes(r_.content.mode, std::nullopt);
-      !moded)
-    return tl::unexpected(moded.error());
-  const bool is_final = is_owned && has_mode;
+  const bool is_set = has_attributes(*now, r_.content);
+  if (Status written = is_set ? Status{} : write_attributes(file, r_.content, Mtime::keep);
+      !written)
+    return tl::unexpected(written.error());
+  const bool is_final = is_owned && is_set;
   return within_ && !is_final ? file.stat() : now;  // elsewhere settle_new() looks again
 }
 
@@ -152,10 +153,9 @@ bool Applier::finish_other(Built& built, const std::optional<Folder::Impl::Owner
   Status done;
   if (owner) done = f_.fs.set_owner(built.at, owner->uid, owner->gid);
   if (r_.content.kind == Kind::directory) mark_directory(built.at, r_.path, r_.dot, r_.content);
-  const bool is_directory = r_.content.kind == Kind::directory;
-  const std::optional<std::uint32_t> mode =
-      is_directory ? std::optional(r_.content.mode | 0700) : std::nullopt;
-  if (done) done = f_.fs.set_attributes(built.at, mode, r_.content.mtime_ns);
+  Content movable = r_.content;
+  movable.mode |= 0700;  // renaming a directory needs the right to write to it
+  if (done) done = write_attributes(f_.fs, built.at, movable, Mtime::set);
   if (!done) return fail_with(done.error()), false;
   const auto stat = f_.fs.stat(built.at);
   if (!stat) return fail_with(stat.error()), false;

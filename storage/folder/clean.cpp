@@ -2,6 +2,7 @@
 #include <map>
 #include <tuple>
 
+#include "storage/disk/attributes.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/impl.h"
 #include "storage/folder/names.h"
@@ -128,7 +129,7 @@ void Cleaner::clean_old_symlink(const Leftover& leftover) {
   const auto target = f_.fs.read_link(leftover.at);
   if (!target) return;
   if (f_.key.hash(*target) == swap.old_hash) return void(f_.fs.remove_file(leftover.at));
-  Content content{Kind::symlink, {}, 0, 0, leftover.stat.print.mtime_ns, *target};
+  Content content = content_of(leftover.stat, {}, *target);
   f_.limbo.report({swap.path, swap.old_hash, swap.new_hash, {std::move(content), {}}});
   f_.limbo.keep_note(leftover.at);  // a further kill may come before anybody has been told
 }
@@ -177,12 +178,7 @@ void Cleaner::keep_foreign(const std::string& at, const std::string& path) {
   const auto hashed =
       file ? hash_file(**file, stat->print.size, f_.key) : tl::unexpected(file.error());
   if (!hashed) return;
-  const LateWrite late{
-      path,
-      {},
-      {},
-      {{Kind::file, hashed->hash, stat->print.size, stat->synced_mode(), stat->print.mtime_ns, {}},
-       {}}};
+  const LateWrite late{path, {}, {}, {content_of(*stat, hashed->hash), {}}};
   if (f_.limbo.keep_late(at, late, stat->links)) f_.limbo.report(late);
 }
 

@@ -51,7 +51,7 @@ void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bo
     const bool failed_look =
         r_.expect.content.kind == Kind::symlink && *target == r_.expect.content.target;
     if (failed_look) return void(f_.fs.remove_file(at));
-    Content content{Kind::symlink, {}, 0, 0, came.print.mtime_ns, std::move(*target)};
+    Content content = content_of(came, {}, std::move(*target));
     out_.displaced = DiskState{std::move(content), {}};
     return f_.limbo.keep_note(at);
   }
@@ -108,8 +108,7 @@ void Applier::dispose_of_foreign_file(const std::string& at, const Current& curr
   // It was the look that failed before, not the expectation.
   if (stable && is_as_expected(*stat, r_.expect, true) && hash == r_.expect.content.hash)
     return dispose_of_file(at, *stat, current);
-  Content content{Kind::file,           hash, stat->print.size, stat->synced_mode(),
-                  stat->print.mtime_ns, {}};
+  Content content = content_of(*stat, hash);
   if (!stable ||
       !f_.limbo.keep_late(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}},
                           stat->links)) {

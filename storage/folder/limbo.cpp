@@ -5,6 +5,7 @@
 
 #include "protocol/codec.h"
 #include "protocol/limits.h"
+#include "storage/disk/attributes.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/names.h"
 
@@ -105,8 +106,7 @@ Limbo::Verdict Limbo::settle_changed(const Entry& entry, File& file, const FileS
     same.print = stat.print;
     return settle_one(same, late);
   }
-  Content content{Kind::file,         hashed->hash,        stat.print.size,
-                  stat.synced_mode(), stat.print.mtime_ns, {}};
+  Content content = content_of(stat, hashed->hash);
   LateWrite found{entry.path, entry.known, entry.by, {std::move(content), {}}};
   if (!keep_late(entry.at, found, stat.links)) return Verdict::waits;
   late.push_back(std::move(found));
@@ -170,10 +170,7 @@ void Limbo::recall(const std::string& note) {
   if (!whole)
     return void(fs_.remove_file(
         note));  // the bytes are where they were, and say so themselves, or the power took them
-  content.kind = Kind::file;
-  content.size = stat->print.size;
-  content.mode = stat->synced_mode();
-  content.mtime_ns = stat->print.mtime_ns;
+  content = content_of(*stat, content.hash);
   const std::lock_guard lock(mutex_);
   notes_.push_back({note, fs_.now_ns()});
   late_.push_back(std::move(late));

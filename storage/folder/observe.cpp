@@ -9,6 +9,7 @@
 
 #include "protocol/delta/delta.h"
 #include "protocol/limits.h"
+#include "storage/disk/attributes.h"
 #include "storage/folder/impl.h"
 
 namespace syncline {
@@ -32,7 +33,7 @@ class Observer {
  private:
   void look_at_file(File& file);
   void look_at_symlink(const FileStat& stat);
-  void take(Kind kind, const FileStat& stat);
+  void take(const FileStat& stat);
   void read_mark(File& file);
   Observation& refuse(const Error& error);
   Observation& busy(std::string why);
@@ -66,19 +67,14 @@ bool Observer::is_racy(const FileStat& stat, std::int64_t now_ns) const {
   return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns();
 }
 
-void Observer::take(Kind kind, const FileStat& stat) {
+void Observer::take(const FileStat& stat) {
   out_.state = State::present;
-  out_.disk.content.kind = kind;
-  out_.disk.content.mtime_ns = stat.print.mtime_ns;
-  out_.disk.print = stat.print;
-  if (kind != Kind::symlink) out_.disk.content.mode = stat.synced_mode();
-  if (kind == Kind::file) out_.disk.content.size = stat.print.size;
-  if (kind != Kind::directory && is_racy(stat, now_ns_)) out_.disk.print.ctime_ns = 0;
+  out_.disk = {content_of(stat), stat.print};
+  if (stat.type != FileType::directory && is_racy(stat, now_ns_)) out_.disk.print.ctime_ns = 0;
 }
 
 bool shows(const FileStat& stat, const DiskState& known) {
-  const bool same_mode = stat.type == FileType::symlink || stat.synced_mode() == known.content.mode;
-  return known.present() && stat.print == known.print && same_mode;
+  return stat.print == known.print && has_attributes(stat, known.content);
 }
 
 bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
@@ -105,7 +101,7 @@ Observation Observer::look(const DiskState& known, bool force, bool is_file) {
   }
   switch (stat->type) {
     case FileType::directory:
-      take(Kind::directory, *stat);
+      take(*stat);
       if (out_.marks) {
         if (const auto directory = fs_.open(out_.path)) read_mark(**directory);
       }
@@ -138,7 +134,7 @@ std::optional<Observation> Observer::look_at_new() {
 std::optional<Observation> Observer::look_at_directory() {
   const auto stat = fs_.stat(out_.path);
   if (!stat || stat->type != FileType::directory) return std::nullopt;
-  take(Kind::directory, *stat);
+  take(*stat);
   return std::move(out_);
 }
 
@@ -149,7 +145,7 @@ Observation Observer::look_at_attributes(const DiskState& known) {
       stat && stat->type == FileType::file && stat->print.inode == known.print.inode &&
       stat->print.size == known.print.size && stat->print.mtime_ns == known.print.mtime_ns;
   if (!same_bytes || shows(*stat, known)) return look(known, false, false);
-  take(Kind::file, *stat);
+  take(*stat);
   out_.disk.content.hash = known.content.hash;
   return std::move(out_);
 }
@@ -168,7 +164,7 @@ void Observer::look_at_symlink(const FileStat& stat) {
     out_.problem = fmt::format("'{}': the link's target is longer than {} bytes", out_.path,
                                limits::symlink_target_bytes);
   } else {
-    take(Kind::symlink, stat);
+    take(stat);
     out_.disk.content.target = *std::move(target);
   }
 }
@@ -198,7 +194,7 @@ void Observer::look_at_file(File& file) {
   // A chmod or a rename often follows the close. It changes ctime, but spoils no bytes.
   if (writer.has_value()) after->print.ctime_ns = stat->print.ctime_ns;
   if (after->print != stat->print) return void(busy("changed while it was read"));
-  take(Kind::file, *stat);
+  take(*stat);
   out_.unguarded = !writer;
   out_.disk.content.hash = hashed->hash;
   out_.content = std::move(hashed->content);

@@ -58,8 +58,7 @@ void Applier::move_directory() {
   out_.disk.content = r_.content;
   const auto stat = f_.fs.stat(r_.path);
   if (!stat || stat->type != FileType::directory) return;
-  out_.disk.content.mode = stat->synced_mode(), out_.disk.content.mtime_ns = stat->print.mtime_ns;
-  out_.disk.print = stat->print;
+  out_.disk = {content_of(*stat), stat->print};
 }
 
 constexpr std::uint64_t kHashedMax = 1 << 30;  // of such as follow, in one directory

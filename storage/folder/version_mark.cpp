@@ -1,6 +1,7 @@
 #include "storage/folder/version_mark.h"
 
 #include "protocol/codec.h"
+#include "storage/disk/attributes.h"
 
 namespace syncline {
 namespace {
@@ -24,7 +25,7 @@ Bytes owner_tag(const HashKey& key, std::string_view path, const Dot& dot, Hlc h
 
 Bytes attribute_tag(const HashKey& key, const Content& content) {
   Writer w;
-  w.u32(content.mode), w.u64(static_cast<std::uint64_t>(content.mtime_ns));
+  w.raw(attribute_bytes(content));
   return tag(key, w);
 }
 

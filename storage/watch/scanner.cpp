@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/limits.h"
+#include "storage/disk/attributes.h"
 #include "storage/index/codec.h"
 
 namespace syncline {
@@ -33,20 +34,10 @@ bool same_print(const Fingerprint& known, const Fingerprint& found) {
 bool differs(const PathEntry* known, const FileStat& found) {
   if (known == nullptr || !is_present(*known)) return true;
   const DiskState& state = known->disk->state;
-  switch (found.type) {
-    case FileType::file:
-      return state.content.kind != Kind::file || state.content.mode != found.synced_mode() ||
-             !same_print(state.print, found.print);
-    case FileType::directory:  // its size, ctime and so on change with its entries, which is
-                               // nobody's business
-      return state.content.kind != Kind::directory || state.content.mode != found.synced_mode() ||
-             state.content.mtime_ns != found.print.mtime_ns;
-    case FileType::symlink:
-      return state.content.kind != Kind::symlink || !same_print(state.print, found.print);
-    case FileType::other:
-      return true;
-  }
-  return true;
+  if (!has_attributes(found, state.content)) return true;
+  // A directory's size and ctime change with its entries, and are not synced.
+  if (found.type == FileType::directory) return state.content.mtime_ns != found.print.mtime_ns;
+  return !same_print(state.print, found.print);
 }
 
 }  // namespace

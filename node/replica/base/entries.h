@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/attributes.h"
 #include "storage/index/index.h"
 
 namespace syncline::core {
@@ -46,16 +47,9 @@ inline bool exists(const PathEntry& e) { return live_kind(e) != Kind::deleted; }
 inline bool has_tombstone(const PathEntry& e) { return e.live && !exists(e); }
 inline DiskState disk_state(const PathEntry& e) { return e.disk ? e.disk->state : DiskState{}; }
 
-inline bool same_but_for_mtime(Content a, const Content& b) {
-  a.mtime_ns = b.mtime_ns;
-  return a == b;
-}
 inline bool same_bytes(const Content& a, const Content& b) {
   return a.kind == Kind::file && b.kind == Kind::file && a.hash == b.hash && a.size == b.size;
 }
-
-// Returns the content of a directory that is made only to hold its children.
-inline Content implicit_directory() { return {.kind = Kind::directory, .mode = 0755}; }
 
 inline std::string parent_of(std::string_view path) { return std::string(parent_path(path)); }
 // True for `directory` itself and for every path below it.
