@@ -124,6 +124,6 @@ inline constexpr std::size_t watch_open_renames = 4096;     // waiting for their
 inline constexpr std::size_t scan_held_absences = 65'536;   // deferred to the end of a scan
 inline constexpr std::size_t staged_parts = 4096;           // incoming files per folder
 inline constexpr std::size_t staged_gaps = 4096;            // out-of-order pieces per file
-inline constexpr std::size_t limbo_files = 4096;            // replaced files that may still be open
+inline constexpr std::size_t retired_files = 4096;          // replaced files that may still be open
 
 }  // namespace syncline::limits

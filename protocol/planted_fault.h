@@ -47,7 +47,7 @@ enum class Fault : std::uint8_t {
   ignored_is_synced,   // rules are read and not followed
   // the folder
   not_looked_again,        // what came out of an exchange is taken for what was expected
-  limbo_skipped,           // a replaced file is removed though somebody may still write to it
+  grace_skipped,           // a replaced file is removed though somebody may still write to it
   directory_emptied,       // a directory deleted elsewhere takes along what was put into it here
   half_written_published,  // a file is read while an application writes it
   base_not_compared,       // a delta is put on whatever is there, and the result believed

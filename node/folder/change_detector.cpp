@@ -29,7 +29,7 @@ Look look_at(std::string_view path, bool force) {
 struct CheckUp {
   Status marker;  // fails if something was mounted over the folder
   std::vector<std::string> unmounted{};
-  std::vector<LateWrite> late_writes{};
+  std::vector<OrphanedWrite> orphaned_writes{};
 };
 
 CheckUp check_folder(const OpenFolder& open, const std::vector<std::string>& mounts) {
@@ -38,7 +38,7 @@ CheckUp check_folder(const OpenFolder& open, const std::vector<std::string>& mou
     const auto here = open.fs->open(path);
     if (here || here.error().code == Error::Code::not_found) found.unmounted.push_back(path);
   }
-  if (open.folder->limbo_size() > 0) found.late_writes = open.folder->settle_limbo();
+  if (open.folder->retired_count() > 0) found.orphaned_writes = open.folder->settle_retired();
   return found;
 }
 }  // namespace
@@ -236,7 +236,7 @@ void ChangeDetector::check_up() {
   if (folder && !watcher_ && stopped().empty()) start_watching(*folder);
   const bool watcher_has_work = watcher_ && !watcher_->settled();
   if (watcher_has_work) drain_watcher();
-  checks_soon_ = checking_ || watcher_has_work || (folder && folder->folder->limbo_size() > 0);
+  checks_soon_ = checking_ || watcher_has_work || (folder && folder->folder->retired_count() > 0);
   set_timer(check_timer_, checks_soon_ ? kCheckSoon : kCheckIdle);
   if (!folder || std::exchange(checking_, true)) return;
   context_.scheduler.run(
@@ -244,8 +244,8 @@ void ChangeDetector::check_up() {
       [folder, mounts = exclusions_.mounts()] { return check_folder(*folder, mounts); },
       [this, folder](const CheckUp& found) {
         checking_ = false;
-        for (const LateWrite& late : found.late_writes)
-          context_.tell(WroteLate{options().id, late});
+        for (const OrphanedWrite& write : found.orphaned_writes)
+          context_.tell(OrphanedWriteFound{options().id, write});
         if (open() != folder || !stopped().empty()) return;
         if (!found.marker) return stop(found.marker.error().message);
         if (!exclusions_.remove_mounts(found.unmounted)) return;
@@ -278,7 +278,7 @@ void ChangeDetector::look_now(const std::string& path, std::function<void()> don
 
 void ChangeDetector::applied(const std::vector<std::string>& paths) {
   looks_.applied(paths);
-  if (const auto folder = open(); folder && folder->folder->limbo_size() > 0) check_up_soon();
+  if (const auto folder = open(); folder && folder->folder->retired_count() > 0) check_up_soon();
 }
 
 void ChangeDetector::renamed(const std::string& from, const std::string& to, bool done) {

@@ -170,10 +170,10 @@ struct IgnoreChanged {
   std::shared_ptr<const IgnoreRules> rules;
 };  // the folder's rules as of now. Told before anything is observed, and whenever they change; the
     // ScanFinished of a scan by these rules follows
-struct WroteLate {
+struct OrphanedWriteFound {
   FolderId folder = 0;
-  LateWrite late;
-};  // Folder::settle_limbo() found it
+  OrphanedWrite write;
+};  // Folder::settle_retired() found it
 struct KeptFound {
   FolderId folder = 0;
   std::vector<Hash128> contents;
@@ -183,7 +183,7 @@ struct Tick {};
 
 using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable,
                            Observed, FileDone, Durable, FolderStopped, ScanFinished, IgnoreChanged,
-                           WroteLate, KeptFound, Tick>;
+                           OrphanedWriteFound, KeptFound, Tick>;
 
 // ---- effects
 // ----------------------------------------------------------------------------------------------------------------

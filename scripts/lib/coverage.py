@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 SUBJECT = re.compile(r"^(node/replica\w*\.(cpp|h)|protocol/(merge|version_vector)\.(cpp|h)|protocol/hlc\.h|storage/folder_"
-                     r"(apply|build|clean|dispose|limbo|staging|swap)\.cpp)$")
+                     r"(apply|build|clean|dispose|retired_files|staging|swap)\.cpp)$")
 
 
 def source_of(note, tree):

@@ -5,21 +5,21 @@
 
 namespace syncline {
 
-// Tells whether what is at a path is still what was looked at. Any write, rename over, chmod or
-// utimes changes one of these. A fingerprint taken so soon after a write that the kernel's clock
-// tick could hide a second one is "racy": its ctime_ns is 0, so that it never compares equal and
-// the content is read again. After a loss of power it is negative where the file need not have been
-// synced: it was changed last that long after 1970.
+// Identifies one state of a file without reading it. A write, chmod or replacement changes at least
+// one field. Times are nanoseconds since the Unix epoch.
 struct Fingerprint {
   std::uint64_t inode = 0;
   std::uint64_t size = 0;
   std::int64_t mtime_ns = 0;
+  // Zero if the fingerprint was taken so soon after a write that a second write could leave the
+  // same timestamps. Negated after a power loss if the file may not have been synced.
   std::int64_t ctime_ns = 0;
+  // A racy fingerprint equals no real one, so the file is read again.
   bool racy() const { return ctime_ns <= 0; }
   bool operator==(const Fingerprint&) const = default;
 };
 
-// What is (or was, when last looked at) at a path. Absence is content.kind == Kind::deleted.
+// What was at a path when it was last observed. Kind::deleted means that nothing was there.
 struct DiskState {
   Content content;
   Fingerprint print;

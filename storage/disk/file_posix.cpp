@@ -59,7 +59,7 @@ constexpr Meaning kMeanings[] = {
     {ETXTBSY, Error::Code::busy, ": it is a running program"},
     {ENOSPC, Error::Code::full, ": free some space or some inodes"},
     {EDQUOT, Error::Code::full, ": raise the quota of this user"},
-    {ENAMETOOLONG, Error::Code::unsupported, ": this file system wants shorter names"},
+    {ENAMETOOLONG, Error::Code::unsupported, ": use a shorter name"},
     {EINVAL, Error::Code::unsupported, ""},
     {EILSEQ, Error::Code::unsupported, ": this file system refuses such names"},
     {EOPNOTSUPP, Error::Code::unsupported, ""},
@@ -68,9 +68,9 @@ constexpr Meaning kMeanings[] = {
     {EFBIG, Error::Code::unsupported, ": too large for this file system"},
     {EMLINK, Error::Code::unsupported, ": too many links to one file"},
     {EACCES, Error::Code::io, ": let the node's user read and write it"},
-    {EPERM, Error::Code::io, ": not the node's own, or marked immutable (lsattr tells)"},
+    {EPERM, Error::Code::io, ": it belongs to another user, or is immutable (see lsattr)"},
     {EROFS, Error::Code::io, kReadOnlyAdvice},
-    {EIO, Error::Code::io, ": the disk has an error (dmesg tells)"},
+    {EIO, Error::Code::io, ": the disk has an error (see dmesg)"},
     {EMFILE, Error::Code::io, ": raise the limit of open files (LimitNOFILE)"},
     {ENFILE, Error::Code::io, ": raise fs.file-max"},
 };
@@ -156,7 +156,7 @@ constexpr std::size_t kDirectBytes = 256 << 10,
                       kDirectAlign = 4096;       // of a read that goes past the system's cache
 constexpr std::uint64_t kShortBytes = 64 << 20;  // read and copied in any case: that is soon done
 
-tl::unexpected<Error> interruption() { return fail(Error::Code::io, "the node stops"); }
+tl::unexpected<Error> interruption() { return fail(Error::Code::io, "the node is stopping"); }
 
 class PosixFile : public File {
  public:

@@ -14,7 +14,7 @@
 struct dirent;
 struct stat;
 
-// Parts of the POSIX file system that its .cpp files share.
+// Helpers shared by the POSIX implementation of FileSystem.
 namespace syncline::posix {
 
 // Owns a file descriptor.
@@ -32,8 +32,7 @@ class Fd {
   int fd_;
 };
 
-// errno as an Error: one line with what was tried, where, why not, and what the administrator can
-// do about it.
+// Turns an errno into "cannot VERB 'PATH': reason", with advice where there is any.
 tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path);
 
 // The end of a message about EROFS.
@@ -43,22 +42,22 @@ inline constexpr const char* kReadOnlyAdvice =
 
 FileStat to_file_stat(const struct stat& raw);
 FileType type_of(int directory, const dirent& item);
-dev_t device_of(int fd);  // the file system's; 0: not to be known
+dev_t device_of(int fd);  // 0 if fstat() fails
 timespec to_timespec(std::int64_t ns);
-// A time beyond what the number can tell reads so. Not to be written over the real one.
+// True for a time that was clamped to the years 1677 to 2262. Do not write it over the real time.
 bool is_out_of_range(std::int64_t ns);
 
-using Interrupted = std::shared_ptr<const std::atomic<bool>>;  // FileSystem::interrupt()
+using Interrupted = std::shared_ptr<const std::atomic<bool>>;  // set by FileSystem::interrupt()
 
-// `path` is for messages only. The file closes `fd`.
+// Wraps `fd` in a File, which closes it.
 std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted,
                                 Tracking tracking = {});
 
-// Fills the empty file `to` with the bytes of `from`: shares the blocks, else copies in the kernel,
-// else by hand.
+// Fills the empty file `to` from `from`. Tries a reflink, a copy in the kernel, then read and
+// write.
 Status copy_content(int from, int to, std::string_view path, const std::atomic<bool>& interrupted);
 
-// open_file_system() without openat2(), as on Linux before 5.6: one component at a time. For tests.
+// For tests: open_file_system() without openat2(), as on Linux before 5.6.
 Result<std::unique_ptr<FileSystem>> open_file_system_stepwise(const std::string& root);
 
 }  // namespace syncline::posix

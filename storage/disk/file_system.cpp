@@ -7,7 +7,7 @@
 namespace syncline {
 
 Status File::set_mark(BytesView) {
-  return fail(Error::Code::unsupported, "this file system keeps no marks");
+  return fail(Error::Code::unsupported, "this file system has no extended attributes");
 }
 
 std::vector<Result<FileStat>> FileSystem::stat_many(std::string_view directory,

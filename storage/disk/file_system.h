@@ -29,122 +29,120 @@ struct DirectoryItem {
   FileType type = FileType::other;
 };
 
-// An open file. One thread at a time. Closed when destroyed.
+// An open file, closed when destroyed. Use it from one thread at a time. Offsets are in bytes.
 class File {
  public:
   virtual ~File() = default;
-  virtual Result<std::size_t> read_at(std::uint64_t offset,
-                                      std::span<char> into) = 0;  // 0 = end of file
-  // From now on read_at() asks the disk itself, where that can be, and not what the system
-  // remembers of it.
+  // Returns the number of bytes read, which is short only at the end of the file.
+  virtual Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) = 0;
+  // Makes later reads bypass the page cache, where the file system allows that.
   virtual void read_past_cache() {}
   virtual Status write_at(std::uint64_t offset, BytesView data) = 0;
   virtual Status truncate(std::uint64_t size) = 0;
   virtual Result<FileStat> stat() = 0;
 
-  // The next four functions ask about writers, without holding any back (writer_check.h). Call them
+  // The next four functions ask about writers, without blocking any (writer_check.h). Call them
   // only on a file from open(), while its FileSystem lives. They may wait up to 100 ms.
-  // Returns whether an application is writing the file; nullopt where that cannot be known.
+  //
+  // Returns whether an application is writing the file, or nullopt if that cannot be known.
   virtual std::optional<bool> open_for_writing() = 0;
+  enum class Purpose : std::uint8_t { read, change };
   // Like open_for_writing(), and starts to watch for writers. With Purpose::change it may miss a
   // writer that has written nothing yet; guard_broken() finds that one.
-  enum class Purpose : std::uint8_t { read, change };
   virtual std::optional<bool> guard(Purpose) { return std::nullopt; }
   // Returns whether a write came after guard(). For a file that still has its name.
   virtual bool written_since_guard() { return false; }
   // Returns whether the file was written after guard(Purpose::change), or has a writer now. For a
-  // file that the caller has moved out of the applications' sight.
+  // file that the caller has moved out of the tree.
   virtual bool guard_broken() { return false; }
 
+  // Sets the values that are given. Prefer write_attributes() of attributes.h.
   virtual Status set_attributes(std::optional<std::uint32_t> mode,
                                 std::optional<std::int64_t> mtime_ns) = 0;
   virtual Status set_owner(std::uint32_t uid, std::uint32_t gid) = 0;
   virtual Status sync() = 0;
-  // A note of the node's own on a file or directory, beside its bytes (Linux: an extended
-  // attribute). It follows renames, and stays when applications write. Error::unsupported where the
-  // file system keeps none.
+  // Stores a few bytes in an extended attribute, which survives renames and writes. Fails with
+  // Error::unsupported where the file system has no such attributes.
   virtual Status set_mark(BytesView mark);
   virtual std::optional<Bytes> mark() { return std::nullopt; }
 };
 
-// Abstract so that the simulator can fail, crash and count it. Paths are relative to the folder's
-// root, '/'-separated, "" = the root; no operation follows a symlink in any component (openat2
-// RESOLVE_BENEATH|RESOLVE_NO_SYMLINKS or equal care), so that nothing outside the root can be
-// reached. Thread-safe. Error codes: not_found, exists, busy, full, unsupported, io, ...
+// All access to the disk of one synced folder. Abstract, so that tests can inject faults and
+// crashes. Thread-safe.
+//
+// Paths are relative to the folder's root and separated by '/'; "" is the root. No operation
+// follows a symlink. Usual errors are not_found, exists, busy, full, unsupported and io.
+// Error::refused means that the operation would be unsafe (SECURITY.md).
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
-  virtual Result<FileStat> stat(std::string_view path) = 0;  // lstat
-  virtual Result<std::vector<DirectoryItem>> list(
-      std::string_view directory) = 0;  // unsorted, without . and ..
-  // stat() of these names in `directory`, in their order. For scans: a real file system opens the
-  // directory once for all.
+  virtual Result<FileStat> stat(std::string_view path) = 0;
+  // Returns the entries unsorted, without "." and "..".
+  virtual Result<std::vector<DirectoryItem>> list(std::string_view directory) = 0;
+  // Returns stat() of each item, in order. Opens `directory` only once.
   virtual std::vector<Result<FileStat>> stat_many(std::string_view directory,
                                                   std::span<const DirectoryItem> items);
   virtual Result<std::string> read_link(std::string_view path) = 0;
-  virtual Result<std::unique_ptr<File>> open(
-      std::string_view path) = 0;  // read only, O_NOFOLLOW|O_NONBLOCK
-  // Existing or new, for reading and writing. A new one gets `mode`, less what the process's umask
-  // or the directory forbids.
+  // Opens a file or directory for reading. Refuses a hard link to another user's private file.
+  virtual Result<std::unique_ptr<File>> open(std::string_view path) = 0;
+  // Opens or creates a file for reading and writing. A new file gets `mode` minus the umask.
   virtual Result<std::unique_ptr<File>> open_write(std::string_view path,
                                                    std::uint32_t mode = 0600) = 0;
-  // The same where there must be none. Error::exists
+  // Like open_write(), but fails with Error::exists if the path is taken.
   virtual Result<std::unique_ptr<File>> open_new(std::string_view path, std::uint32_t mode);
   virtual Status make_directory(std::string_view path, std::uint32_t mode) = 0;
-  // A hint: directories made in this one from now on should lie apart on the disk (ext4: chattr
-  // +T). May do nothing.
+  // Hints that new subdirectories should lie apart on the disk (ext4: chattr +T).
   virtual void spread(std::string_view) {}
   virtual Status make_symlink(std::string_view path, std::string_view target) = 0;
-  virtual Status rename_new(std::string_view from,
-                            std::string_view to) = 0;  // Error::exists if `to` exists
-  virtual Status exchange(std::string_view a,
-                          std::string_view b) = 0;  // Error::unsupported where there is none
-  virtual Status replace(std::string_view from, std::string_view to) = 0;  // plain rename
-  virtual Status link(std::string_view from, std::string_view to);  // a second name; Error::exists
+  // Fails with Error::exists if `to` exists.
+  virtual Status rename_new(std::string_view from, std::string_view to) = 0;
+  // Swaps two names atomically. Fails with Error::unsupported on some file systems.
+  virtual Status exchange(std::string_view a, std::string_view b) = 0;
+  // Renames `from`, replacing `to` if it exists.
+  virtual Status replace(std::string_view from, std::string_view to) = 0;
+  // Makes a hard link. Fails with Error::exists if `to` exists.
+  virtual Status link(std::string_view from, std::string_view to);
   virtual Status remove_file(std::string_view path) = 0;
-  virtual Status remove_directory(std::string_view path) = 0;  // Error::exists when not empty
-  virtual Status set_attributes(
-      std::string_view path, std::optional<std::uint32_t> mode,
-      std::optional<std::int64_t> mtime_ns) = 0;  // of a directory or (mtime) a symlink
-  virtual Status set_owner(std::string_view path, std::uint32_t uid,
-                           std::uint32_t gid);  // of a directory or a symlink
-  virtual Status clone(std::string_view from,
-                       std::string_view to) = 0;  // reflink, else copy in the kernel; new file
-  virtual Status sync_all() = 0;                  // everything written so far is durable
+  // Fails with Error::exists if the directory is not empty.
+  virtual Status remove_directory(std::string_view path) = 0;
+  // Changes a directory, or the mtime of a symlink. Any other entry gives Error::not_found.
+  virtual Status set_attributes(std::string_view path, std::optional<std::uint32_t> mode,
+                                std::optional<std::int64_t> mtime_ns) = 0;
+  // Gives away a directory or symlink that belongs to this process's user.
+  virtual Status set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid);
+  // Copies a file to the new name `to`, sharing blocks where possible.
+  virtual Status clone(std::string_view from, std::string_view to) = 0;
+  // Makes everything written so far durable.
+  virtual Status sync_all() = 0;
   virtual Result<std::uint64_t> free_bytes() = 0;
-  // The root is still what its path leads to. Error::refused: moved, removed, or another file
-  // system is mounted over it.
+  // Fails with Error::refused if the root was moved, removed or covered by a mount.
   virtual Status check_root() { return {}; }
-  // The clock that stamps mtime and ctime, ns since the Unix epoch.
+  // Reads the clock behind mtime and ctime: nanoseconds since the Unix epoch.
   virtual std::int64_t now_ns();
-  // Two writes closer together than this may leave equal stamps.
+  // Two writes closer together than this may leave equal timestamps.
   virtual std::int64_t stamp_tick_ns() const { return kStampTickNs; }
-  // This process may give files to other users.
+  // True if this process may give files to other users.
   virtual bool can_set_owner() const { return false; }
   // True if users can make hard links only to files that they may change (fs.protected_hardlinks).
   virtual bool restricts_hard_links() const { return true; }
-  // While the result lives, operations of this thread look up a path's directory once: an
-  // application that renames one meanwhile has done so after them. For the few operations of one
-  // change, or of several that are made in one go.
+  // While a Hold lives, its thread looks up each parent directory only once. Operations then follow
+  // a directory that an application renames, so keep a Hold for one batch of changes at most.
   struct Hold {
     virtual ~Hold() = default;
-    virtual void renew() {}  // from now on they are looked up once more
+    virtual void renew() {}  // forgets the directories looked up so far
   };
   virtual std::unique_ptr<Hold> hold_directories() { return std::make_unique<Hold>(); }
-  // The process ends: from now on whoever reads or copies a large file gets an error with the next
-  // piece.
+  // Makes reads and copies of large files fail from now on, so that the process can stop soon.
   virtual void interrupt() {}
   // Files opened from now on ask `tracker` about their writers, for as long as it lives.
   virtual void track_writes(std::weak_ptr<WriteTracker> /*tracker*/) {}
 
-  // Linux stamps from the timer tick, 1 to 10 ms (CONFIG_HZ 1000 to 100); doubled for the clocks of
-  // other systems.
+  // Twice the longest timer tick of Linux (CONFIG_HZ=100).
   static constexpr std::int64_t kStampTickNs = 20'000'000;
 };
 
-// The real thing. `root` must be an existing directory, and is held open. Where SIGIO has its
-// default action (death), it is set to be ignored for the whole process: the kernel sends it to
-// whoever holds a lease that an application's open() wants broken.
+// Opens the existing directory `root` on the real disk. Makes the process ignore SIGIO unless it
+// has a handler: the kernel sends that signal when an application breaks a lease.
 Result<std::unique_ptr<FileSystem>> open_file_system(const std::string& root);
 
 }  // namespace syncline

@@ -13,74 +13,68 @@
 
 namespace syncline {
 
-// A disk in memory for tests and the simulator: as the real one down to inodes, stamps, leases and
-// unlinked open files; it can be made to fail, to stop between any two operations, and to crash.
-// Deterministic: the clock and the random numbers come from the caller. Thread-safe, but hooks and
-// faults are set before the threads start.
+// An in-memory disk for tests and the simulator. Models inodes, timestamps, writers and unlinked
+// open files, and can fail or crash at any operation. Deterministic: the caller supplies the clock
+// and the random numbers. Thread-safe, but set hooks and faults before other threads start.
 class MemoryFileSystem : public FileSystem {
  public:
   using ClockNs = std::function<std::int64_t()>;
   using Random = std::function<std::uint64_t()>;
   struct Access {
-    std::uint64_t index = 0;     // counts from 0, operations of open files included
+    std::uint64_t index = 0;     // from 0; operations of open files count too
     std::string_view operation;  // the method's name
     std::string path;            // "" for operations of open files
   };
   explicit MemoryFileSystem(ClockNs clock_ns);
   ~MemoryFileSystem() override;
 
-  // Faults. Each returns *this, so that they can be strung together.
-  MemoryFileSystem& space_left(std::uint64_t bytes);  // then Error::full
-  MemoryFileSystem& io_error_on(std::string path);    // every operation that names it
+  // Fault injection; calls can be chained. Writing more than `bytes` gives Error::full.
+  MemoryFileSystem& space_left(std::uint64_t bytes);
+  MemoryFileSystem& io_error_on(std::string path);  // fails every operation that names the path
   MemoryFileSystem& without_exchange();
-  MemoryFileSystem& without_leases();             // open_for_writing() cannot be known
-  MemoryFileSystem& without_marks();              // and so it stays
-  MemoryFileSystem& owned_by(std::uint32_t uid);  // the root, and what applications make; the node
-                                                  // is 0, and may give files away
-  MemoryFileSystem& heal();                       // no faults, endless space
-  MemoryFileSystem& fail_at(
-      std::uint64_t index);  // this one operation fails with Error::io and changes nothing
-  // From operation `index` on every operation fails and changes nothing: the process is dead, until
-  // restart().
+  MemoryFileSystem& without_leases();  // open_for_writing() returns nullopt
+  MemoryFileSystem& without_marks();   // not undone by heal()
+  // Gives the root, and what applications make, to `uid`. The node then acts as user 0.
+  MemoryFileSystem& owned_by(std::uint32_t uid);
+  MemoryFileSystem& heal();  // removes the faults and the space limit
+  // Fails operation `index` with Error::io, without effect.
+  MemoryFileSystem& fail_at(std::uint64_t index);
+  // Fails every operation from `index` until restart(), as if the process had died.
   MemoryFileSystem& halt_at(std::uint64_t index);
 
-  // Called before every operation, outside of all locks: may use the application's calls below.
+  // Calls `hook` before every operation, with no lock held. The hook may call the app_ functions.
   void before_each(std::function<void(const Access&)> hook);
   std::uint64_t operations() const;
   void log_accesses(bool on);
   std::vector<std::string> take_log();  // "operation path", oldest first
 
-  // The process died and starts anew (kill -9): open files are closed, nothing else is lost.
+  // Simulates kill -9: closes the node's open files and loses nothing else.
   void restart();
-  // Power loss: what was written since the last sync_all() is lost in part. Names and attributes
-  // keep a prefix (as a journal does), content is kept or lost operation by operation, so that a
-  // file may be there without its bytes. Returns the number of the first change (as of changes())
-  // whose names and attributes are lost.
+  // Simulates a power loss. Of the metadata changes since sync_all(), a prefix survives. Each data
+  // write survives or not by itself. Returns the number of the first lost metadata change.
   std::uint64_t crash(const Random& random);
-  std::uint64_t changes() const;  // made so far, by whomever
-  // An image of the disk as it is now, everything in it durable; with its own clock where one is
-  // given.
+  std::uint64_t changes() const;  // counts changes by the node and by applications
+  // Returns a fully durable copy of the disk. The copy shares this clock unless it is given one.
   std::unique_ptr<MemoryFileSystem> copy(ClockNs clock_ns = nullptr);
-  // A bit of the file flips, as on a medium that rots: no stamp tells.
+  // Flips a bit of the file without changing a timestamp.
   void rot(std::string_view path, std::uint64_t offset);
-  // What is on the disk now, and a disk that holds this and nothing else: for crashes that the
-  // caller thinks out.
+  // Save and load the whole tree, for tests that construct crash states themselves.
   MemoryTree image();
   void become(const MemoryTree& image);
 
-  // What an application on this machine does: never counted, hooked, halted or failed. Files are
-  // written in place, as fopen(…, "w") does.
+  // Writer and the app_ functions act as an application. They are never counted, hooked or failed.
+  // Files are written in place, as by fopen(path, "w").
   class Writer {
    public:
-    virtual ~Writer() = default;  // closes
+    virtual ~Writer() = default;  // closes the file
     virtual void append(std::string bytes) = 0;
     virtual std::uint32_t mode() const = 0;
     virtual void close() = 0;
   };
   std::unique_ptr<Writer> app_open(std::string_view path, bool truncate = true);
   void app_write(std::string_view path, std::string bytes);
-  void app_replace(std::string_view path,
-                   std::string bytes);     // a temporary file of its own, renamed over
+  // Writes a temporary file and renames it over `path`.
+  void app_replace(std::string_view path, std::string bytes);
   void app_remove(std::string_view path);  // a file, a symlink or an empty directory
   void app_rename(std::string_view from, std::string_view to);
   void app_make_directory(std::string_view path, std::uint32_t mode = 0755);
@@ -89,12 +83,12 @@ class MemoryFileSystem : public FileSystem {
   void app_chmod(std::string_view path, std::uint32_t mode);
   void app_set_mtime(std::string_view path, std::int64_t mtime_ns);
   std::optional<std::string> app_read(std::string_view path);  // nullopt: no such file
-  // The same without a copy: what is written later does not change it. Null: no such file.
+  // Returns a snapshot of the bytes without copying them, or null if there is no such file.
   std::shared_ptr<const std::string> app_bytes(std::string_view path);
   std::optional<FileStat> app_stat(std::string_view path);
   std::string app_read_link(std::string_view path);
   std::vector<DirectoryItem> app_list(std::string_view directory);
-  std::vector<std::string> app_paths();  // everything, .syncline included, sorted
+  std::vector<std::string> app_paths();  // sorted, including .syncline
 
   Result<FileStat> stat(std::string_view path) override;
   Result<std::vector<DirectoryItem>> list(std::string_view directory) override;
@@ -125,7 +119,7 @@ class MemoryFileSystem : public FileSystem {
   friend class MemoryWriter;
   struct State;
   explicit MemoryFileSystem(std::shared_ptr<State> state);
-  std::shared_ptr<State> state_;  // with the open files
+  std::shared_ptr<State> state_;  // shared with the open files
 };
 
 }  // namespace syncline

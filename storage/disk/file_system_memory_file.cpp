@@ -132,7 +132,8 @@ Status MemoryFile::set_mark(BytesView mark) {
   auto entered = enter("set_mark");
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
-  if (!state_->can_mark) return fail(Error::Code::unsupported, "this file system keeps no marks");
+  if (!state_->can_mark)
+    return fail(Error::Code::unsupported, "this file system has no extended attributes");
   state_->commit(0, [id = id_, bytes = Bytes(mark), now = state_->stamp()](MemoryTree& tree) {
     tree.set_mark(id, bytes, now);
   });

@@ -6,7 +6,7 @@ namespace syncline {
 // An open file of a MemoryFileSystem.
 class MemoryFile : public File {
  public:
-  // The mutex of `state` is held.
+  // The caller holds the mutex of `state`.
   MemoryFile(std::shared_ptr<MemoryFileSystem::State> state, MemoryTree::Id id, std::string path,
              bool writing);
   ~MemoryFile() override;

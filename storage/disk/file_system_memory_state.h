@@ -7,14 +7,14 @@
 
 namespace syncline {
 
-// The disk behind a MemoryFileSystem and its open files. Methods want `mutex` held unless they say
-// otherwise.
+// The state shared by a MemoryFileSystem and its open files. Hold `mutex` for all methods but
+// enter().
 struct MemoryFileSystem::State {
   using Id = MemoryTree::Id;
   struct Spot {
     Id directory = 0;
     std::string name;
-    std::optional<Id> id;  // what is there
+    std::optional<Id> id;  // nullopt if the name is free
   };
   // The files that watch one inode for writers (File::guard).
   struct Guard {
@@ -24,24 +24,24 @@ struct MemoryFileSystem::State {
 
   explicit State(ClockNs clock);
 
-  // The door of every operation: hook, count, log, faults. Without the mutex.
+  // Begins an operation: runs the hook, counts, logs and injects faults.
   Status enter(std::string_view operation, std::string_view path);
   Status enter(std::string_view operation, std::string_view from, std::string_view to);
 
   std::optional<Id> find(std::string_view path) const;
-  Result<Spot> spot(
-      std::string_view path) const;  // not_found: the parent is missing or no directory
-  Result<Spot> occupied(std::string_view path) const;  // not_found as well when nothing is there
-  Result<Spot> vacant(std::string_view path) const;    // exists when something is there
+  // Resolves `path`. Fails with Error::not_found if its parent is not a directory.
+  Result<Spot> spot(std::string_view path) const;
+  Result<Spot> occupied(std::string_view path) const;  // also not_found if the name is free
+  Result<Spot> vacant(std::string_view path) const;    // Error::exists if the name is taken
   Id make(const Spot& at, FileType type, std::uint32_t mode, std::string target,
           std::uint32_t uid = 0);
-  void move(const Spot& from, const Spot& to);  // over what is there
+  void move(const Spot& from, const Spot& to);  // replaces `to`
   void commit(Id data_of, std::function<void(MemoryTree&)> run);
   Status grow(Id id, std::uint64_t new_size, std::string_view path);
   std::int64_t stamp() const;
-  void settle(
-      Id data_of);  // makes durable: all names and attributes, the content of one file (0: of all)
-  MemoryTree& durable();  // what a loss of power leaves at the least
+  // Makes all metadata durable, and the data of one file (0: of all files).
+  void settle(Id data_of);
+  MemoryTree& durable();  // what survives any power loss
 
   void write_begin(Id id);
   void write_end(Id id);
@@ -49,36 +49,35 @@ struct MemoryFileSystem::State {
   void break_guard(Id id);
   void open_file(const void* file, Id id, bool writing);
   void close_file(const void* file);
-  void close_all();  // the end of the process
+  void close_all();  // as when the process dies
 
   mutable std::mutex mutex;
   ClockNs clock;
   MemoryTree live;
-  std::vector<MemoryChange> journal;  // from durable() to live
-  MemoryTree settled;  // durable() once more, but for the changes in `settling`: most disks never
-                       // lose their power,
-  std::vector<MemoryChange> settling;  // and then nobody needs to make them
-  std::uint64_t changes = 0;           // ever made
+  std::vector<MemoryChange> journal;  // leads from durable() to `live`
+  // durable() applies `settling` to `settled` lazily, because most disks never lose power.
+  MemoryTree settled;
+  std::vector<MemoryChange> settling;
+  std::uint64_t changes = 0;
   Id next_id = MemoryTree::kRoot + 1;
   std::uint64_t next_number = 100;
-  std::vector<std::uint64_t>
-      free_numbers;  // a freed inode number is used again at once, as ext4 does
+  std::vector<std::uint64_t> free_numbers;  // inode numbers, reused at once as by ext4
   std::map<Id, unsigned> writers;
   std::map<Id, Guard> guards;
-  std::map<const void*, std::pair<Id, bool>>
-      files;                // open files of the process: which, for writing
-  std::uint64_t boots = 0;  // an application of an earlier one is dead
+  // The node's open files: the inode, and whether it is open for writing.
+  std::map<const void*, std::pair<Id, bool>> files;
+  std::uint64_t boots = 0;  // writers from an earlier boot are dead
 
   std::function<void(const Access&)> hook;
   std::uint64_t operations = 0;
   std::optional<std::uint64_t> halt_at;
-  std::optional<std::uint64_t> fail_at;  // once
+  std::optional<std::uint64_t> fail_at;
   std::optional<std::uint64_t> capacity;
   std::set<std::string, std::less<>> io_errors;
   bool can_exchange = true;
   bool can_lease = true;
-  std::uint32_t owner = 0;  // of what applications make
-  bool can_mark = true;     // not a fault: heal() leaves it
+  std::uint32_t owner = 0;  // of the files that applications make
+  bool can_mark = true;
   bool logging = false;
   std::vector<std::string> log;
 };

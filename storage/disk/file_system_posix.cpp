@@ -232,10 +232,9 @@ Status PosixFileSystem::make_directory(std::string_view path, std::uint32_t mode
   return {};
 }
 
-// ext4 looks for a free inode from the beginning of its directory's group, past all that were
-// deleted within the last minutes, one by one: where thousands were, a new file costs half a
-// millisecond. Groups of their own keep that apart. Measured, 5,000 files made after as many were
-// deleted: 47 to 204 us a file instead of 470 to 565.
+// ext4 searches a block group linearly for a free inode, and skips recently deleted ones. Separate
+// groups keep that search short: after 5,000 deletions, a new file took 47 to 204 us instead of 470
+// to 565.
 void PosixFileSystem::spread(std::string_view directory) {
   const Fd fd = paths_.open(directory, O_RDONLY | O_DIRECTORY, "open").value_or(Fd());
   int flags = 0;
@@ -395,13 +394,12 @@ Status PosixFileSystem::sync_all() {
 Result<std::uint64_t> PosixFileSystem::free_bytes() {
   struct statvfs raw;
   if (::fstatvfs(paths_.root(), &raw) != 0)
-    return os_error(errno, "ask the free space of", root_path_);
+    return os_error(errno, "read the free space of", root_path_);
   return std::uint64_t{raw.f_bavail} * raw.f_frsize;
 }
 
 Status PosixFileSystem::check_root() {
-  // Whoever removed or moved .syncline: later operations must see it, not the descriptors of what
-  // it was.
+  // If .syncline was removed or replaced, later operations must notice.
   paths_.close_private_directories();
   struct stat held, named;
   if (::fstat(paths_.root(), &held) != 0) return os_error(errno, "look at", root_path_);
@@ -410,11 +408,12 @@ Status PosixFileSystem::check_root() {
                 fmt::format("the folder '{}' is gone: mount it or put it back", root_path_));
   }
   if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return {};
-  return fail(Error::Code::refused,
-              fmt::format("'{}' is another directory than at the start of the node: moved, or a "
-                          "file system was mounted "
-                          "or unmounted there; restart the node if that is meant",
-                          root_path_));
+  return fail(
+      Error::Code::refused,
+      fmt::format("'{}' is no longer the directory that the node opened: it was moved, or a "
+                  "file system was mounted "
+                  "or unmounted there; restart the node if that was intended",
+                  root_path_));
 }
 
 std::int64_t PosixFileSystem::now_ns() {

@@ -97,7 +97,7 @@ bool WriterCheck::written_since_guard() {
 
 bool WriterCheck::guard_broken() {
   // An open() of a hot file may have resolved the name and not reached its lease check yet. If such
-  // a writer has written nothing so far, Limbo keeps what it writes later.
+  // a writer has written nothing so far, RetiredFiles keeps what it writes later.
   const auto seen = activity();
   if (!(seen && is_hot(*seen)) && probe_with_lease(fd_).value_or(false)) return true;
   return print_without_ctime(fd_) != print_;

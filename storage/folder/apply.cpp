@@ -22,7 +22,8 @@ const ApplyRequest& Applier::made_safe(const ApplyRequest& request) {
 
 bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved) {
   if (!has_attributes(stat, expect.content)) return false;
-  // A directory's times change with every entry, and one made anew is as good as the old.
+  // A directory's times change with every entry, and a recreated directory is as good as the old
+  // one.
   if (expect.content.kind == Kind::directory) return true;
   Fingerprint print = stat.print;
   if (moved || expect.print.racy()) print.ctime_ns = expect.print.ctime_ns;
@@ -43,11 +44,12 @@ void Applier::fail_with(const Error& error) {
 }
 
 ApplyResult Applier::run() {
-  if (!Folder::Impl::is_ours_to_touch(r_.path) || r_.content.kind == Kind::value) {
-    set(Outcome::unsupported, fmt::format("a path or a name longer than {} or {} bytes",
-                                          limits::path_bytes, limits::name_bytes));
+  if (!Folder::Impl::is_tree_path(r_.path) || r_.content.kind == Kind::value) {
+    set(Outcome::unsupported,
+        fmt::format("the path is longer than {} bytes, or a name in it longer than {}: shorten it",
+                    limits::path_bytes, limits::name_bytes));
   } else if (within_) {
-    stay_within();
+    build_in_place();
   } else if (r_.expect.present()) {
     apply_present();
   } else {
@@ -74,7 +76,7 @@ void Applier::create(Built& built) {
     if (!make_parents()) return discard(built);
     renamed = f_.fs.rename_new(built.at, r_.path);
   }
-  if (renamed) return settle_new(built);
+  if (renamed) return record_applied(built);
   if (renamed.error().code == Error::Code::exists) {
     set(Outcome::changed);
   } else if (renamed.error().code == Error::Code::not_found) {
@@ -85,8 +87,7 @@ void Applier::create(Built& built) {
   discard(built);
 }
 
-// Makes the missing directories above the path. False, with the outcome, when something else is in
-// the way.
+// Creates the missing parents of the path. Sets the outcome and returns false if that fails.
 bool Applier::make_parents() {
   hold_.renew();  // one that was there may have been removed
   for (std::size_t slash = r_.path.find('/'); slash != std::string::npos;
@@ -101,7 +102,7 @@ bool Applier::make_parents() {
     }
     if (!stat) return fail_with(stat.error()), false;
     if (stat->type != FileType::directory)
-      return set(Outcome::blocked, fmt::format("'{}' is no directory", directory)), false;
+      return set(Outcome::blocked, fmt::format("'{}' is not a directory", directory)), false;
   }
   return true;
 }
@@ -124,20 +125,19 @@ Status Applier::make_parent(const std::string& directory) {
 
 bool hides_a_write(const Fingerprint& print) { return print.mtime_ns == print.ctime_ns; }
 
-void Applier::settle_new(Built& built) {
+void Applier::record_applied(Built& built) {
   out_.outcome = Outcome::applied;
   out_.problem.clear();
   out_.disk.content = r_.content;
   if (r_.content.kind == Kind::directory) {
-    // 0700 was needed to move it (its ".." changes); a mode without it must wait until now.
+    // Renaming the directory needed mode 0700, so a narrower mode is set only now.
     if ((r_.content.mode & 0700) != 0700) write_attributes(f_.fs, r_.path, r_.content, Mtime::keep);
   }
-  // Somebody may have been quicker than this look: then the next scan reads what is there. (A write
-  // in the very tick of the rename changes mtime.)
+  // An application may have changed the entry already. A racy fingerprint then forces another look.
   const auto stat = f_.fs.stat(r_.path);
   const bool is_directory = r_.content.kind == Kind::directory;
   const bool is_ours = stat && (is_directory || stat->print.inode == built.print.inode);
-  // An inode's number may be given anew at once, to what an application has put in its place.
+  // Inode numbers are reused at once, so size and mtime are compared too.
   const bool touched = !is_ours || stat->print.size != built.print.size ||
                        stat->print.mtime_ns != built.print.mtime_ns;
   out_.disk.print = touched ? built.print : stat->print;
@@ -148,11 +148,11 @@ void Applier::apply_present() {
   if (same_data(r_.content, r_.expect.content)) return change_attributes();
   if (r_.content.kind == Kind::deleted && r_.expect.content.kind == Kind::directory)
     return remove_directory();
-  if (!f_.limbo.has_room())
+  if (!f_.retired.has_capacity())
     return set(Outcome::busy, "too many replaced files are still open for writing");
   Current current;
   if (!look(current)) return;
-  if (r_.content.kind == Kind::deleted) return take_out(current);
+  if (r_.content.kind == Kind::deleted) return remove_visible(current);
   if (current.stat.type == FileType::directory) {
     const auto items = f_.fs.list(r_.path);
     if (!items) return fail_with(items.error());
@@ -191,11 +191,10 @@ bool Applier::guard(Current& current) {
   const auto stat = current.file->stat();
   if (!stat) return fail_with(stat.error()), false;
   if (!is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed), false;
-  // Its time, another node's or set ahead, comes just now: a late write would leave the same stamps
-  // as the file coming out, and rot pass for one.
+  // The mtime was in the future and is the current tick now. A write would not change it, so wait.
   const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->print.mtime_ns;
   if (mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick)
-    return set(Outcome::busy, "its time is now"), false;
+    return set(Outcome::busy, "its modification time is the current time; trying again"), false;
   return true;
 }
 
@@ -210,8 +209,8 @@ void Applier::remove_directory() {
   fail_with(removed.error());
 }
 
-// Or an application was quicker than the look: then the next one reads what is there. (Some file
-// systems round times down.)
+// Returns false if an application has changed the attributes again. Some file systems round times
+// down.
 static bool is_as_set(const FileStat& after, const Content& content) {
   constexpr std::int64_t coarse_ns = 2'000'000'000;
   const std::int64_t less_ns = content.mtime_ns - after.print.mtime_ns;
@@ -238,8 +237,7 @@ void Applier::change_attributes() {
   }
   if (out_.disk.print.mtime_ns != r_.content.mtime_ns)
     out_.disk.print.ctime_ns = 0;  // an entry came or went meanwhile
-  // An inode's number may be given anew at once, to a link that an application has put in the place
-  // of this one.
+  // An application's new symlink may have reused the inode number, so the target is compared too.
   if (!is_directory && f_.fs.read_link(r_.path).value_or("") != r_.content.target)
     out_.disk.print.ctime_ns = 0;
   set(Outcome::applied);
@@ -265,7 +263,7 @@ void Applier::change_file_attributes() {
   if (!current.file)
     return set(Outcome::failed, fmt::format("cannot open '{}' to change its attributes", r_.path));
   if (may_have_other_names(current.stat)) {
-    if (!f_.limbo.has_room())
+    if (!f_.retired.has_capacity())
       return set(Outcome::busy, "too many replaced files are still open for writing");
     return replace(current);
   }

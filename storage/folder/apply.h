@@ -8,44 +8,33 @@
 
 namespace syncline {
 
-// One Folder::apply(): builds what is wanted inside staging/, makes it change places with what is
-// visible in one system call, then looks at what came out. Every return leaves the path either as
-// it was or as it is wanted, and nothing an application wrote lost: it is live, under versions/ and
-// in the result, or in limbo.
+// Carries out one Folder::apply(). It builds the new entry in staging, exchanges it with the
+// visible one in one system call, and then inspects the old entry. No write of an application is
+// lost:
 //
-// What may happen between the steps for a file that is replaced (`O` old, `N` new, at `S` in
-// staging):
-//   open O, compare, build N, [guard O, compare again, exchange S and P, look at S, ask the
-//   guard], dispose of S
-//  - a write to O before the guard changes its fingerprint: `changed`. Held open for writing:
-//  `busy`.
-//  - a writer that comes during [...], or has written nothing yet: exchanged back, `busy`.
-//  - another file renamed over P before the exchange: it comes out at S with another inode: kept,
-//  `displaced`.
-//  - after the exchange P is N: a write there is a change of the new version, which the caller's
-//  watcher will see.
-//  - without leases: a write before the exchange shows in size or mtime of what came out (or in its
-//  hash, where mtime is too young
-//    to tell); a later one through an old descriptor is for limbo (limbo.h).
-// Where the file system cannot exchange, O gets a second name in staging, P is looked at once more
-// and N is renamed over it: a file that an application renames over P between that look and our
-// rename is lost; nothing short of an exchange can help that.
+// - A write before guard() changes the fingerprint: the outcome is `changed`, or `busy`.
+// - A writer that arrives between guard() and the exchange gets its file back: `busy`.
+// - A file renamed over the path before the exchange is kept, and reported as `displaced`.
+// - A write to the path after the exchange is an ordinary edit of the new version.
+// - A later write through an old descriptor is found by RetiredFiles.
+//
+// One gap remains on file systems without an atomic exchange. A file that an application renames
+// over the path between our last check and our rename is lost.
 class Applier {
  public:
-  // A directory that nobody sees yet: what is new in it is made there, and stays.
+  // A new directory that is still in staging. Its entries are built in place.
   struct Within {
     std::string at;
     std::optional<Folder::Impl::Owner> owner;
   };
-  // `hold`: of this apply, or of all that are made in one go.
+  // All arguments must outlive the Applier.
   Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold,
           const Within* within = nullptr)
       : f_(folder), r_(made_safe(request)), hold_(hold), within_(within) {}
   ApplyResult run();
-  // A new directory, visible together with what is new in it: all else that `requests` has or
-  // `next` gives, which is added there. The results are for all of them. False: none is there, and
-  // no result is to be believed, but that the first one names the parents that were made.
   using Requests = std::vector<const ApplyRequest*>;
+  // Creates a directory together with its entries: the rest of `requests`, and what `next` adds to
+  // them. Returns false if nothing became visible; then only results[0].made_parents is valid.
   bool run_with(Requests& requests, const Folder::NextRequests& next,
                 const Folder::BeforeShowing& before_showing, std::vector<ApplyResult>& results);
 
@@ -54,31 +43,32 @@ class Applier {
 
   const ApplyRequest& made_safe(const ApplyRequest& request);
 
-  // The visible entry as it was found; `file` only of files, and not where it cannot be opened.
+  // The visible entry as it was found. `file` is null unless it is a readable file.
   struct Current {
     FileStat stat;
     std::unique_ptr<File> file;
     bool guarded = false;
   };
-  // What was made to become visible.
+  // The new entry while it is in staging.
   struct Built {
     std::string at;
-    std::unique_ptr<File> file;  // of files, until they are complete
+    std::unique_ptr<File> file;  // open until the file is complete
     Fingerprint print;
-    bool was_staged = false;  // goes back to its staged name if it is not used
-    bool was_taken = false;   // goes back to where it was visible
+    bool was_staged = false;  // if unused, returns to its staged name
+    bool was_taken = false;   // if unused, returns to ApplyRequest::from
   };
 
   void apply_present();
   void apply_absent();
-  void stay_within();
+  void build_in_place();
   void remove_directory();
   void change_attributes();
   void change_file_attributes();
   bool may_have_other_names(const FileStat& stat) const;
   void replace(Current& current);
 
-  bool look(Current& current);  // false: an outcome is set
+  // Steps that return false have set the outcome.
+  bool look(Current& current);
   bool guard(Current& current);
   bool build(Built& built, const std::optional<Folder::Impl::Owner>& owner);
   std::string next_place() const;
@@ -90,7 +80,7 @@ class Applier {
   void move_directory();
   bool is_all_known();
   bool has_hash(const KnownFile& known);
-  Result<FileStat> dress(File& file, const std::optional<Folder::Impl::Owner>& owner);
+  Result<FileStat> set_metadata(File& file, const std::optional<Folder::Impl::Owner>& owner);
   bool finish_file(Built& built, const std::optional<Folder::Impl::Owner>& owner);
   bool finish_other(Built& built, const std::optional<Folder::Impl::Owner>& owner);
   void mark(File& file, std::string_view path, const Dot& dot, const Content& content);
@@ -100,45 +90,44 @@ class Applier {
   void create(Built& built);
   bool make_parents();
   Status make_parent(const std::string& directory);
-  void settle_new(Built& built);  // it is visible: fills in the result
+  void record_applied(Built& built);  // fills in the result once the entry is visible
 
   void swap_in(Built& built, Current& current);
   void swap_by_link(Built& built, Current& current);
   void swap_by_steps(Built& built, Current& current);
-  void take_out(Current& current);
+  void remove_visible(Current& current);
   bool came_as_expected(const std::string& at, FileStat& came);
   bool has_writer(const Current& current, const FileStat& came);
   void give_up(const std::string& aside, Built& built, Outcome outcome);
 
-  // What to do with what came out at `at`; `built` is what took its place, null for a deletion.
+  // Deals with the old entry, which is now at `at`. `built` is null for a deletion.
   void dispose(const std::string& at, const FileStat& came, bool expected, const Current& current,
                Built* built);
   void dispose_of_file(const std::string& at, const FileStat& came, const Current& current);
   Fingerprint print_after_move(const std::string& at, const FileStat& came);
-  void dispose_of_foreign_file(const std::string& at, const Current& current);
+  void dispose_of_displaced_file(const std::string& at, const Current& current);
   void dispose_of_symlink(const std::string& at, const FileStat& came, bool expected, Built* built);
   bool put_back(const std::string& at, Built* built);
   bool exchange_back(const std::string& at, Built& built);
   void mark_loser(File& file);
-  void to_limbo(std::string at, const Hash128& known, const Fingerprint& print, bool blind,
-                bool keep = false);
+  void retire(std::string at, const Hash128& known, const Fingerprint& print, bool unguarded,
+              bool keep = false);
   std::string swap_name(std::uint64_t new_inode);
 
   void set(Outcome outcome, std::string problem = {});
   void fail_with(const Error& error);
 
   Folder::Impl& f_;
-  std::optional<ApplyRequest> safe_request_;  // before r_, which may be this one
+  std::optional<ApplyRequest> safe_request_;  // declared before r_, which may refer to it
   const ApplyRequest& r_;
   ApplyResult out_;
   FileSystem::Hold& hold_;
   const Within* const within_;
 };
 
-// Whether what is there is what the index believes. After a rename (`moved`) ctime says nothing.
+// Returns whether `stat` matches the index. With `moved`, ignores ctime, which a rename changes.
 bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved);
-// A write in the tick of the clock of these stamps would leave the same: the version was made in
-// that tick, on a node that has the same clock.
+// True if another write in the same clock tick would leave these timestamps unchanged.
 bool hides_a_write(const Fingerprint& print);
 
 }  // namespace syncline

@@ -1,6 +1,5 @@
-// What is new in one directory, made in one go; with the directory, if that is new, too. A file
-// then costs neither a rename nor a look at what came of it: together a third of what it takes to
-// make a small one.
+// Creates the new entries of one directory in a batch. In a new directory a file then needs no
+// rename and no further stat, which saves a third of the time for a small file.
 #include <algorithm>
 #include <iterator>
 
@@ -11,7 +10,7 @@ namespace syncline {
 
 namespace names = folder_names;
 
-void Applier::stay_within() {
+void Applier::build_in_place() {
   Built built;
   if (!build(built, within_->owner)) return;
   out_.disk = {r_.content, built.print};
@@ -42,8 +41,8 @@ bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
   return false;
 }
 
-// Nobody but this node has ever seen it. (Under another name first: where the folder has been
-// opened anew, a job of before may still be filling it, and must not show what is left.)
+// The directory is renamed first. After the folder was reopened, an earlier job may still be
+// filling it, and must not make the remains visible.
 void Folder::Impl::remove_new(const std::string& made) {
   const std::string directory = names::building(staging.next_number());
   if (!fs.rename_new(made, directory)) return;

@@ -1,4 +1,4 @@
-// Making a new file, directory or symlink inside staging/, complete with its attributes.
+// Builds a new file, directory or symlink in staging/, with its attributes.
 #include <fmt/format.h>
 
 #include "protocol/record.h"
@@ -56,8 +56,8 @@ bool Applier::build_file(Built& built) {
     if (r_.bytes->size() != r_.content.size || f_.key.hash(*r_.bytes) != r_.content.hash)
       return set(Outcome::no_content), false;
     built.at = next_place();
-    // Its own user may need to write and to mark it; and nothing runs as that user before it is the
-    // site's.
+    // The node's user must be able to write and mark the file. The final mode comes after the
+    // owner.
     auto file = f_.fs.open_new(built.at, (r_.content.mode & 0777) | 0600);
     if (!file &&
         file.error().code ==
@@ -102,7 +102,7 @@ bool Applier::copy_visible_file(Built& built) {
   return true;
 }
 
-// Without it nothing is wrong but that a loss of power may leave a conflict too many.
+// Errors are ignored: a missing mark costs at most one needless conflict after a power loss.
 void Applier::mark(File& file, std::string_view path, const Dot& dot, const Content& content) {
   if (f_.marks) (void)file.set_mark(encode_mark(f_.key, path, dot, r_.hlc, content));
 }
@@ -113,8 +113,9 @@ void Applier::mark_directory(std::string_view at, std::string_view path, const D
   if (const auto directory = f_.fs.open(at)) mark(**directory, path, dot, content);
 }
 
-// Gives it what it is to have beside its bytes: most of that it has already.
-Result<FileStat> Applier::dress(File& file, const std::optional<Folder::Impl::Owner>& owner) {
+// Sets the owner and the attributes, and skips those that are right already.
+Result<FileStat> Applier::set_metadata(File& file,
+                                       const std::optional<Folder::Impl::Owner>& owner) {
   if (Status timed = file.set_attributes(std::nullopt, r_.content.mtime_ns); !timed)
     return tl::unexpected(timed.error());
   const auto now = file.stat();
@@ -127,13 +128,14 @@ Result<FileStat> Applier::dress(File& file, const std::optional<Folder::Impl::Ow
       !written)
     return tl::unexpected(written.error());
   const bool is_final = is_owned && is_set;
-  return within_ && !is_final ? file.stat() : now;  // elsewhere settle_new() looks again
+  return within_ && !is_final ? file.stat() : now;  // elsewhere record_applied() looks again
 }
 
 bool Applier::finish_file(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
   mark(*built.file, r_.path, r_.dot, r_.content);
-  Result<FileStat> stat =
-      built.was_taken ? FileStat{} : dress(*built.file, owner);  // one that moves has all of that
+  Result<FileStat> stat = built.was_taken
+                              ? FileStat{}
+                              : set_metadata(*built.file, owner);  // one that moves has all of that
   if (stat && f_.strict) {
     if (Status synced = built.file->sync(); !synced) stat = tl::unexpected(synced.error());
     hold_.renew();  // that may take its time, and directories have been renamed
@@ -143,8 +145,8 @@ bool Applier::finish_file(Built& built, const std::optional<Folder::Impl::Owner>
   if (stat->print.size != r_.content.size) return set(Outcome::no_content), false;
   built.print = stat->print;
   if (built.was_taken && built.file->guard_broken()) return set(Outcome::no_content), false;
-  // Closed while nobody can see it: closed at its path it would look like a file that an
-  // application has written, and be read again.
+  // Close the file in staging. In the tree, the watcher would take the close for an application's
+  // write.
   built.file.reset();
   return true;
 }
@@ -163,7 +165,7 @@ bool Applier::finish_other(Built& built, const std::optional<Folder::Impl::Owner
   return true;
 }
 
-// It did not become visible.
+// Undoes build() for an entry that did not become visible.
 void Applier::discard(Built& built) {
   if (built.was_taken) give_back(built);
   built.file.reset();

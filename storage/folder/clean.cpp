@@ -1,4 +1,4 @@
-// What a crash left in staging/.
+// Cleans up staging/ after a crash.
 #include <map>
 #include <tuple>
 
@@ -33,10 +33,10 @@ class Cleaner {
   void clean_new(const Leftover& leftover);
   void clean_old(const Leftover& leftover);
   void clean_old_symlink(const Leftover& leftover);
-  void clean_suspect(const Leftover& leftover);
+  void clean_after_power_loss(const Leftover& leftover);
   bool put_back(const Leftover& leftover);
   void merge_into(const std::string& from, const std::string& to);
-  void keep_foreign(const std::string& at, const std::string& path);
+  void keep_displaced(const std::string& at, const std::string& path);
   static bool is_new(const Leftover& l) {
     return l.found.what == What::swap && l.stat.print.inode == l.found.swap.new_inode;
   }
@@ -44,7 +44,7 @@ class Cleaner {
   Folder::Impl& f_;
   const std::function<bool(const Hash128&)>& keep_;
   const bool after_power_loss_;
-  // Which version of which path: an inode's number alone may have been given anew since.
+  // Inode, hash and path, because the inode number alone may have been reused.
   using NewVersion = std::tuple<std::uint64_t, Hash128, std::string>;
   static NewVersion new_version(const names::Swap& swap) {
     return {swap.new_inode, swap.new_hash, swap.path};
@@ -73,8 +73,8 @@ void Cleaner::clean_one(const Leftover& leftover) {
       return clean_new(leftover);
     case What::swap:
       return is_new(leftover) ? clean_new(leftover) : clean_old(leftover);
-    case What::late:
-      return f_.limbo.recall(leftover.at);
+    case What::orphan_note:
+      return f_.retired.recall(leftover.at);
     default:
       if (!keep_(leftover.found.hash)) f_.fs.remove_file(leftover.at);
   }
@@ -92,28 +92,28 @@ void Cleaner::clean_new(const Leftover& leftover) {
   }
 }
 
-// It was visible. Only an application can have changed it since it was looked at.
+// Handles an entry that came out of the tree. Any change to it is an application's.
 void Cleaner::clean_old(const Leftover& leftover) {
   const names::Swap& swap = leftover.found.swap;
   if (put_back(leftover)) return;
   if (leftover.stat.type == FileType::symlink) return clean_old_symlink(leftover);
   if (leftover.stat.type == FileType::directory) return void(f_.fs.remove_directory(leftover.at));
-  // It is live under its other name, or was until an application replaced or removed it: this node
-  // never did. (For a directory it is taken away first, where there is no exchange: if it is a
-  // conflict's loser, nobody else may have it.)
+  // If the new entry never became visible, this leftover is only a second name and can go. The
+  // exception is a file that was moved away for a directory: it may be the only copy of a
+  // conflict's loser.
   const auto never = never_visible_.find(new_version(swap));
   const bool was_taken_away =
       never != never_visible_.end() && never->second == FileType::directory && swap.keep_old;
   const bool never_replaced =
       swap.new_inode != 0 && never != never_visible_.end() && !was_taken_away;
   if (leftover.stat.links > 1 || never_replaced) return void(f_.fs.remove_file(leftover.at));
-  if (after_power_loss_) return clean_suspect(leftover);
-  f_.limbo.add({leftover.at, swap.path, swap.old_hash, swap.new_hash, {}, swap.keep_old, 0, false});
+  if (after_power_loss_) return clean_after_power_loss(leftover);
+  f_.retired.add(
+      {leftover.at, swap.path, swap.old_hash, swap.new_hash, {}, swap.keep_old, 0, false});
 }
 
-// Nobody has it open. If it is not what it was, then it was not durable, or an application had just
-// written to it.
-void Cleaner::clean_suspect(const Leftover& leftover) {
+// A changed file is either torn or an application's last write. Keep it, but do not publish it.
+void Cleaner::clean_after_power_loss(const Leftover& leftover) {
   const names::Swap& swap = leftover.found.swap;
   const auto file = f_.fs.open(leftover.at);
   if (!file) return;
@@ -121,7 +121,7 @@ void Cleaner::clean_suspect(const Leftover& leftover) {
   if (!hashed) return;
   const bool whole = hashed->hash == swap.old_hash;
   if (whole && !swap.keep_old) return void(f_.fs.remove_file(leftover.at));
-  (void)f_.limbo.keep_version(leftover.at, hashed->hash, leftover.stat.links);
+  (void)f_.retired.keep_version(leftover.at, hashed->hash, leftover.stat.links);
 }
 
 void Cleaner::clean_old_symlink(const Leftover& leftover) {
@@ -130,15 +130,15 @@ void Cleaner::clean_old_symlink(const Leftover& leftover) {
   if (!target) return;
   if (f_.key.hash(*target) == swap.old_hash) return void(f_.fs.remove_file(leftover.at));
   Content content = content_of(leftover.stat, {}, *target);
-  f_.limbo.report({swap.path, swap.old_hash, swap.new_hash, {std::move(content), {}}});
-  f_.limbo.keep_note(leftover.at);  // a further kill may come before anybody has been told
+  f_.retired.report({swap.path, swap.old_hash, swap.new_hash, {std::move(content), {}}});
+  f_.retired.keep_note(leftover.at);  // a further kill may come before anybody has been told
 }
 
-// The node died while nothing was at the path, or with an application's directory in its hands:
-// that belongs into the tree.
+// Restores the entry if the crash left its path empty, or left an application's directory in
+// staging.
 bool Cleaner::put_back(const Leftover& leftover) {
   const names::Swap& swap = leftover.found.swap;
-  if (!Folder::Impl::is_ours_to_touch(swap.path)) return false;
+  if (!Folder::Impl::is_tree_path(swap.path)) return false;
   const bool is_directory = leftover.stat.type == FileType::directory;
   if (is_directory && f_.fs.remove_directory(leftover.at)) return true;
   // (Only where one of the two is a directory is there nothing at the path for a moment.)
@@ -158,19 +158,18 @@ bool Cleaner::put_back(const Leftover& leftover) {
   return true;
 }
 
-// A directory that an application had filled could not be put back, and the one in its place has
-// been filled since.
+// Merges an application's directory from staging into the non-empty one that has replaced it.
 void Cleaner::merge_into(const std::string& from, const std::string& to) {
   for (const DirectoryItem& item : f_.fs.list(from).value_or(std::vector<DirectoryItem>{})) {
     const std::string at = from + '/' + item.name, path = to + '/' + item.name;
     if (f_.fs.rename_new(at, path)) continue;
-    item.type == FileType::directory ? merge_into(at, path) : keep_foreign(at, path);
+    item.type == FileType::directory ? merge_into(at, path) : keep_displaced(at, path);
   }
   (void)f_.fs.remove_directory(from);
 }
 
-// Written without having seen what is at the path now.
-void Cleaner::keep_foreign(const std::string& at, const std::string& path) {
+// Reports the file as a write that is concurrent with the entry now at `path`.
+void Cleaner::keep_displaced(const std::string& at, const std::string& path) {
   const auto stat = f_.fs.stat(at);
   const auto file = stat && stat->type == FileType::file
                         ? f_.fs.open(at)
@@ -178,8 +177,8 @@ void Cleaner::keep_foreign(const std::string& at, const std::string& path) {
   const auto hashed =
       file ? hash_file(**file, stat->print.size, f_.key) : tl::unexpected(file.error());
   if (!hashed) return;
-  const LateWrite late{path, {}, {}, {content_of(*stat, hashed->hash), {}}};
-  if (f_.limbo.keep_late(at, late, stat->links)) f_.limbo.report(late);
+  const OrphanedWrite orphan{path, {}, {}, {content_of(*stat, hashed->hash), {}}};
+  if (f_.retired.keep_orphan(at, orphan, stat->links)) f_.retired.report(orphan);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// What becomes of the version that was replaced or deleted, once it has been looked at.
+// Removes, retires or keeps the entry that an apply has taken out of the tree.
 #include <fmt/format.h>
 
 #include "storage/folder/apply.h"
@@ -7,11 +7,11 @@ namespace syncline {
 
 namespace names = folder_names;
 
-void Applier::to_limbo(std::string at, const Hash128& known, const Fingerprint& print, bool blind,
-                       bool keep) {
+void Applier::retire(std::string at, const Hash128& known, const Fingerprint& print, bool unguarded,
+                     bool keep) {
   const Hash128& by = known == r_.content.hash ? r_.expect.content.hash
                                                : r_.content.hash;  // either may be the visible one
-  f_.limbo.add({std::move(at), r_.path, known, by, print, keep, 0, blind});
+  f_.retired.add({std::move(at), r_.path, known, by, print, keep, 0, unguarded});
 }
 
 void Applier::dispose(const std::string& at, const FileStat& came, bool expected,
@@ -23,9 +23,8 @@ void Applier::dispose(const std::string& at, const FileStat& came, bool expected
   }
   if (came.type == FileType::symlink) return dispose_of_symlink(at, came, expected, built);
   if (came.type == FileType::file)
-    return expected ? dispose_of_file(at, came, current) : dispose_of_foreign_file(at, current);
-  // A directory that was filled meanwhile, or one or a device where there had been a file: nothing
-  // that could be kept for later.
+    return expected ? dispose_of_file(at, came, current) : dispose_of_displaced_file(at, current);
+  // A non-empty directory or a special file cannot be kept in versions/, so it is put back.
   const auto removed =
       came.type == FileType::directory ? f_.fs.remove_directory(at) : fail(Error::Code::exists, "");
   if (removed) return;
@@ -36,7 +35,8 @@ void Applier::dispose(const std::string& at, const FileStat& came, bool expected
         out_.disk =
             placed);  // a fault of the disk: nothing is in it, and the next start removes it
   set(Outcome::failed,
-      fmt::format("what was at '{}' is at '{}' now and could not be put back", r_.path, at));
+      fmt::format("'{}' was moved to '{}' and could not be put back: restart the node to retry",
+                  r_.path, at));
 }
 
 void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bool expected,
@@ -53,31 +53,31 @@ void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bo
     if (failed_look) return void(f_.fs.remove_file(at));
     Content content = content_of(came, {}, std::move(*target));
     out_.displaced = DiskState{std::move(content), {}};
-    return f_.limbo.keep_note(at);
+    return f_.retired.keep_note(at);
   }
   f_.fs.remove_file(at);
 }
 
 void Applier::dispose_of_file(const std::string& at, const FileStat& came, const Current& current) {
   const Hash128& hash = r_.expect.content.hash;
-  const bool blind = !current.guarded;
+  const bool unguarded = !current.guarded;
   const std::string version = names::version(hash);
   bool unfiled = false;  // a fault of the disk: it is filed when nobody can write into it any more
-  if (r_.keep_displaced && came.links == 1 && !blind && !current.file->guard_broken()) {
+  if (r_.keep_displaced && came.links == 1 && !unguarded && !current.file->guard_broken()) {
     mark_loser(*current.file);
     if (f_.fs.replace(at, version))
-      return to_limbo(version, hash, print_after_move(version, came), false);
+      return retire(version, hash, print_after_move(version, came), false);
     unfiled = true;
   } else if (r_.keep_displaced && !f_.fs.stat(version)) {
-    // Somebody may yet write into this very file: the version needs bytes of its own.
-    if (auto kept = f_.limbo.copy_version(at, hash); !kept)
+    // An application may still write to this inode, so versions/ gets a copy.
+    if (auto kept = f_.retired.copy_version(at, hash); !kept)
       out_.problem = kept.error().message, unfiled = true;
     if (const auto copy = f_.fs.open(version)) mark_loser(**copy);
   }
   if (came.links > 1) {  // under its other name it is live: nobody can lose what is written to it
     f_.fs.remove_file(at);
   } else {
-    to_limbo(at, hash, came.print, blind, unfiled);
+    retire(at, hash, came.print, unguarded, unfiled);
   }
 }
 
@@ -95,29 +95,29 @@ Fingerprint Applier::print_after_move(const std::string& at, const FileStat& cam
 }
 
 // An application wrote, or renamed a file over, between the last look and the exchange.
-void Applier::dispose_of_foreign_file(const std::string& at, const Current& current) {
+void Applier::dispose_of_displaced_file(const std::string& at, const Current& current) {
   auto file = f_.fs.open(at);
   const bool writer = file && (*file)->open_for_writing().value_or(false);
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
   if (!stat || writer)
-    return to_limbo(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
+    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
   const auto hashed = hash_file(**file, stat->print.size, f_.key);
   const auto after = (*file)->stat();
   const bool stable = hashed && after && after->print == stat->print;
   const Hash128 hash = stable ? hashed->hash : Hash128{};
-  // It was the look that failed before, not the expectation.
+  // The file is the expected one after all: the earlier check had an I/O error.
   if (stable && is_as_expected(*stat, r_.expect, true) && hash == r_.expect.content.hash)
     return dispose_of_file(at, *stat, current);
   Content content = content_of(*stat, hash);
   if (!stable ||
-      !f_.limbo.keep_late(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}},
-                          stat->links)) {
-    return to_limbo(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
+      !f_.retired.keep_orphan(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}},
+                              stat->links)) {
+    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
   }
   const std::string version = names::version(hash);
   const Fingerprint print = print_after_move(version, *stat);
   out_.displaced = DiskState{std::move(content), print};
-  to_limbo(version, hash, print, !current.guarded);
+  retire(version, hash, print, !current.guarded);
 }
 
 }  // namespace syncline

@@ -1,4 +1,4 @@
-// Folder's calls that only pass on.
+// The functions of Folder that mostly delegate.
 #include "storage/folder/folder.h"
 
 #include "protocol/limits.h"
@@ -11,11 +11,10 @@ namespace syncline {
 namespace names = folder_names;
 
 Result<Fingerprint> Folder::restore_directory_time(std::string_view path, std::int64_t mtime_ns) {
-  if (!Impl::is_ours_to_touch(path))
-    return fail(Error::Code::unsupported, "not a path of the folder");
+  if (!Impl::is_tree_path(path)) return fail(Error::Code::unsupported, "not a path of the folder");
   const auto stat = impl_->fs.stat(path);
   if (!stat) return tl::unexpected(stat.error());
-  if (stat->type != FileType::directory) return fail(Error::Code::busy, "no directory any more");
+  if (stat->type != FileType::directory) return fail(Error::Code::busy, "no longer a directory");
   auto set = impl_->fs.set_attributes(path, std::nullopt, mtime_ns);
   if (!set)
     return fail(Error::Code::refused,
@@ -31,12 +30,15 @@ Result<Fingerprint> Folder::restore_directory_time(std::string_view path, std::i
 void Folder::sync_before_showing(bool strict) { impl_->strict = strict; }
 bool Folder::syncs_before_showing() const { return impl_->strict; }
 
-std::vector<LateWrite> Folder::settle_limbo(bool at_once) { return impl_->limbo.settle(at_once); }
-std::size_t Folder::limbo_size() const { return impl_->limbo.size(); }
+std::vector<OrphanedWrite> Folder::settle_retired(bool at_once) {
+  return impl_->retired.settle(at_once);
+}
+std::size_t Folder::retired_count() const { return impl_->retired.size(); }
 
 static Result<SharedBytes> read_own(FileSystem& fs, const std::string& name, std::uint64_t offset,
                                     std::size_t size) {
-  if (size > limits::message_bytes) return fail(Error::Code::invalid, "more than a message holds");
+  if (size > limits::message_bytes)
+    return fail(Error::Code::invalid, "the requested range is larger than a message");
   auto file = fs.open(name);
   if (!file) return tl::unexpected(file.error());
   return read_part(**file, offset, size);
@@ -46,7 +48,7 @@ Result<SharedBytes> Folder::read_version(const Hash128& hash, std::uint64_t offs
                                          std::size_t size) {
   auto bytes = read_own(impl_->fs, names::version(hash), offset, size);
   if (bytes || bytes.error().code != Error::Code::not_found) return bytes;
-  const std::string unfiled = impl_->limbo.unfiled(hash);
+  const std::string unfiled = impl_->retired.unfiled(hash);
   return unfiled.empty() ? bytes : read_own(impl_->fs, unfiled, offset, size);
 }
 
@@ -104,8 +106,7 @@ Status Folder::stage_finish(const Hash128& hash, std::uint64_t size) {
 }
 
 Status Folder::stage_copy(const Hash128& hash, std::uint64_t size, std::string_view from) {
-  if (!Impl::is_ours_to_touch(from))
-    return fail(Error::Code::unsupported, "not a path of the folder");
+  if (!Impl::is_tree_path(from)) return fail(Error::Code::unsupported, "not a path of the folder");
   return impl_->staging.copy(hash, size, from);
 }
 
@@ -118,7 +119,7 @@ Status Folder::stage_copy_version(const Hash128& hash) {
 
 Status Folder::stage_delta(const Hash128& hash, std::uint64_t size, std::string_view base_path,
                            BytesView delta, std::string_view reference_path) {
-  if (!Impl::is_ours_to_touch(base_path))
+  if (!Impl::is_tree_path(base_path))
     return fail(Error::Code::unsupported, "not a path of the folder");
   return impl_->staging.patch(hash, size, base_path, delta, reference_path);
 }

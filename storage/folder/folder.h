@@ -12,101 +12,98 @@
 
 namespace syncline {
 
-// What looking at one path found.
+// The result of looking at one path.
 struct Observation {
   enum class State : std::uint8_t {
     unchanged,  // equal to what the caller knew
-    present,    // `disk` says what
+    present,    // see `disk`
     absent,
-    busy,         // open for writing, or changing while it was read: look again after its close
-    unsupported,  // device, socket, FIFO, name beyond the limits: `problem` says why
-    failed,       // the operating system refused: `problem`
+    busy,         // being written: look again later
+    unsupported,  // a device, socket, FIFO or overlong name; see `problem`
+    failed,       // see `problem`
   };
   State state = State::absent;
   std::string path;
   DiskState disk;
-  bool written =
-      false;  // set by who ordered the look: an application has closed the file after writing
-  bool unordered =
-      false;  // the same: it did not wait for what this node was doing at the path, nor that for it
-  bool unguarded =
-      false;  // a file of which the system does not tell whether somebody is writing it
-  std::optional<SharedBytes>
-      content;  // the bytes, of a file of at most limits::inline_content_bytes that was read
-  std::shared_ptr<const Signature>
-      signature;  // of a file of at least limits::signature_min_file_bytes that was read
+  // Set by the caller: an application closed the file after writing.
+  bool written = false;
+  // Set by the caller: the look ran outside the path's queue, and may have raced with an apply.
+  bool unordered = false;
+  // The system cannot tell whether somebody is writing this file.
+  bool unguarded = false;
+  // The bytes, if the file was read and has at most limits::inline_content_bytes.
+  std::optional<SharedBytes> content;
+  // Set if the file was read and has at least limits::signature_min_file_bytes.
+  std::shared_ptr<const Signature> signature;
   std::string problem;
-  std::string
-      vacated;  // of observe_moved(): where this file or directory was, and nothing is any more
-  bool marks = false;  // the mark was asked for, and this file system keeps such: without one it
-                       // was no apply that made this
-  std::optional<VersionMark> mark;  // of a file or directory that is not `unchanged`
-  std::uint64_t read_bytes = 0;     // The size of the file, if the look began to read it.
+  // Set by observe_moved(): the old path, if nothing is there any more.
+  std::string vacated;
+  // Marks were requested and are supported. Then no `mark` means that no apply made this entry.
+  bool marks = false;
+  std::optional<VersionMark> mark;  // not read if the state is `unchanged`
+  std::uint64_t read_bytes = 0;     // the size of the file, if the look began to read it
 };
 
-struct KnownFile {  // as it was when it was looked at
+// A path and its last observed state.
+struct KnownFile {
   std::string path;
   DiskState disk;
 };
 
-// One version to be made visible at a path.
+// Asks for one version to be made visible at a path.
 struct ApplyRequest {
   std::string path;
-  Content content;   // wanted; Kind::deleted removes
-  DiskState expect;  // what the index believes to be there; anything else is `changed`, untouched
-  std::optional<SharedBytes>
-      bytes;                    // a file's bytes, or null: take the staged content of content.hash
-  bool keep_displaced = false;  // file its old bytes under versions/<hash> (a conflict's loser)
-  std::optional<Record> loser{};  // which one: written on them (Folder::loser)
-  // What an application has written between the check and the exchange is put back, and the path
-  // `changed`: nobody would be told of a version that is `displaced`.
+  Content content;   // Kind::deleted removes the path
+  DiskState expect;  // what the index records; anything else gives Outcome::changed
+  // The bytes of a file. Without them, the staged file for content.hash is used up.
+  std::optional<SharedBytes> bytes;
+  // Keeps the old file under versions/, because it has lost a conflict.
+  bool keep_displaced = false;
+  std::optional<Record> loser{};  // stored in that file's mark; see Folder::loser()
+  // If an application's write races with the apply, restores that write and returns
+  // Outcome::changed. For receive-only folders, which cannot publish a displaced version.
   bool yields = false;
-  Dot dot{};  // whose version it is: written on what is made (VersionMark)
+  Dot dot{};  // `dot` and `hlc` go into the VersionMark
   Hlc hlc{};
-  // With `from`, another path of the folder, neither: the file that is there is to go, and is moved
-  // here (where nothing is) with its bytes, if it still is `from_known` and nobody else uses it.
-  // Else `no_content`, and it stays where it is.
+  // For a rename: the old path, which is moved to the vacant `path`. If it differs from
+  // `from_known` or is in use, it stays and the outcome is no_content.
   std::string from{};
   DiskState from_known{};
-  // Of a directory: it is moved with all that is in it, by old names, where that is all and as it
-  // was. Else `no_content`, and it stays.
+  // For the rename of a directory: everything below it, by old path. The disk must match exactly.
   std::shared_ptr<const std::vector<KnownFile>> inside{};
 };
 
 struct ApplyResult {
   enum class Outcome : std::uint8_t {
-    applied,      // `disk` is what is there now
-    changed,      // the path is not what was expected: nothing was touched; observe it
-    busy,         // open for writing; nothing was touched
+    applied,      // `disk` is the new state
+    changed,      // the path differs from `expect` and was not touched: observe it
+    busy,         // the file is being written and was not touched
     not_empty,    // a directory with entries cannot be removed or replaced
-    blocked,      // the parent directory is missing or is no directory
-    no_content,   // not staged, or staged bytes do not have the hash
-    full,         // no space
-    unsupported,  // this platform or file system cannot hold such a path
-    failed,       // `problem`
+    blocked,      // the parent is missing or is not a directory
+    no_content,   // the bytes are not staged, or have another hash
+    full,         // the disk has no space
+    unsupported,  // the file system cannot hold this path
+    failed,       // see `problem`
   };
   Outcome outcome = Outcome::failed;
   DiskState disk;
-  // Set when, after the exchange, what came out was not what had been expected: an application
-  // wrote between the check and the exchange. Its bytes are kept under
-  // versions/<displaced.content.hash>; it is a local version that was never published.
+  // An unpublished version that an application wrote between our check and our exchange. A file's
+  // bytes are kept under versions/.
   std::optional<DiskState> displaced;
-  std::optional<Fingerprint>
-      given_back;  // a file that was to be moved is where it was, with these stamps
-  std::vector<std::string>
-      made_parents;  // missing parent directories that were made (0755), outermost first
-  bool unordered =
-      false;  // set by who ran it: it did not wait for looks at the path, nor those for it
+  // The new fingerprint of `from`, if a rename was begun and undone.
+  std::optional<Fingerprint> given_back;
+  std::vector<std::string> made_parents;  // missing directories that were made, outermost first
+  // Set by the caller: the apply ran outside the path's queue, and may have raced with a look.
+  bool unordered = false;
   std::string problem;
 };
 
-// A local version that an application finished after its file had been replaced or deleted: it had
-// opened it before. Its bytes are kept under versions/<disk.content.hash>; it was never published.
-struct LateWrite {
-  std::string path;  // "" when it was found after a crash: then `replaced` and `by` tell the caller
-                     // which path it was
-  Hash128 replaced;  // content that had been there
-  Hash128 by;        // content that took its place, zero for a deletion
+// An unpublished version that an application wrote through an old descriptor, after we had replaced
+// or deleted the file. The bytes are kept under versions/.
+struct OrphanedWrite {
+  std::string path;  // may be "" after a crash: then find the path by the two hashes
+  Hash128 replaced;  // the content before the write
+  Hash128 by;        // the content that we put at the path; zero for a deletion
   DiskState disk;
 };
 
@@ -114,13 +111,11 @@ struct StageProgress {
   std::uint64_t have_bytes = 0;  // contiguous from the start
 };
 
-// A synced folder on a file system: the only code that changes the tree. Keeps everything of its
-// own in `.syncline/` (0700):
-//   folder          the marker (text: cluster id, folder id); without it nothing is scanned,
-//   applied or deleted staging/        files not yet visible, by content hash or number, and for a
-//   while those that were replaced (limbo) versions/       bytes of conflict losers, named by
-//   content hash
-// Thread-safe, as long as two calls do not name the same path (or hash) at once; looks may.
+// A synced folder, and the only code that changes its tree. Keeps its own files in .syncline/
+// (FORMAT.md). Paths are canonical and relative to the root; offsets and sizes are in bytes. Calls
+// block on the disk and pass on the errors of FileSystem.
+//
+// Thread-safe, provided that no two calls change the same path or hash at once.
 class Folder {
  public:
   struct Identity {
@@ -129,135 +124,126 @@ class Folder {
     bool operator==(const Identity&) const = default;
   };
 
-  // Makes the marker; nothing to do when it is there already. Error::exists with the other's id in
-  // its text if there is another.
+  // Creates the marker unless it exists. Fails with Error::exists if it names another identity.
   static Status create_marker(FileSystem& fs, const Identity& identity);
-  // Takes it away if it is of this identity: the folder belongs to nobody then.
+  // Removes the marker if it names `identity`.
   static Status remove_marker(FileSystem& fs, const Identity& identity);
-  // Error::refused: no marker (the root vanished, a mount is gone), or that of another cluster.
+  // Fails with Error::refused if the marker is missing or names another identity. `fs` must outlive
+  // the Folder.
   static Result<std::unique_ptr<Folder>> open(FileSystem& fs, const HashKey& key,
                                               const Identity& identity);
 
-  // From now on a file's bytes are on the disk before it is shown (config: durability = "strict");
-  // else they follow with sync(). Before anything is applied.
+  // With `strict`, syncs each file before it becomes visible. Call before the first apply.
   void sync_before_showing(bool strict);
   bool syncs_before_showing() const;
 
-  // The marker is still there and ours, and the root where it was. Cheap; the caller asks before it
-  // believes an absence.
+  // Checks that root and marker are in place. Call it before taking a missing file for deleted.
   Status check_marker();
-  // The marker's inode and mtime tell this tree from a copy of it, and from what it was when a
-  // backup or a snapshot was made. Fingerprint: of the marker now. renew_marker() makes it younger
-  // than `last`.
+  // Returns the marker's fingerprint, which tells this tree from a copy or a restored backup.
   Result<Fingerprint> marker_print();
+  // Gives the marker a later mtime than `last`, and returns the new fingerprint.
   Result<Fingerprint> renew_marker(const Fingerprint& last);
 
-  // What observe() without `force` begins with: the path has known's fingerprint and mode, or is as
-  // absent. Costs no more than a stat.
+  // Returns whether the path is still as `known`. Costs one stat.
   bool is_unchanged(std::string_view path, const DiskState& known);
-  // The same of several paths, in their order: cheaper, the more of them are in one directory.
+  // Returns is_unchanged() for each path, in order. Opens each directory once.
   std::vector<bool> are_unchanged(std::span<const KnownFile> known);
-  // What the bytes of the file hash to that the disk has, whatever the system remembers of them.
-  // Error::busy: it is not as `known` any more.
+  // Hashes the file, bypassing the page cache. Fails with Error::busy if it differs from `known`.
   Result<Hash128> hash_on_disk(std::string_view path, const DiskState& known);
-  // Looks at `path`; reads and hashes a file unless its fingerprint equals known.print (and `force`
-  // is false). `marks`: reads its mark, too. `is_file`: it was a regular file a moment ago.
+  // Looks at `path`. Hashes a file if it differs from `known`, or with `force`. With `marks`, reads
+  // the mark too. `is_file` hints that a regular file is there, which saves a stat.
   Observation observe(std::string_view path, const DiskState& known, bool force = false,
                       bool marks = false, bool is_file = false);
 
-  // The same of a path where nothing is known to be, if there is a small file now
-  // (limits::inline_content_bytes) and nobody is writing it; nullopt: observe() tells what there
-  // is.
+  // Reads a new file of at most limits::inline_content_bytes that nobody is writing. Returns
+  // nullopt for anything else: then call observe().
   std::optional<Observation> observe_new(std::string_view path);
-  // The directory at `path`, for no more than a stat; nullopt: there is none.
+  // Returns nullopt unless `path` is a directory. Costs one stat.
   std::optional<Observation> observe_directory(std::string_view path);
 
   // Like observe(), for a caller who knows that nobody wrote to the file since `known`. Keeps the
   // known hash, without reading, if inode, size and mtime are the same.
   Observation observe_attributes(std::string_view path, const DiskState& known);
 
-  // Looks at what a rename has brought to `path` from `from`, where `known` was: it is not read if
-  // it still is that file.
+  // Looks at `path` after a rename from `from`. Does not read a file that is still as `known`.
   Observation observe_moved(std::string_view path, const std::string& from, const DiskState& known);
 
-  // Makes a version visible: whole or not at all, at any moment, for any reader (DESIGN.md,
-  // invariants 3 and 5).
+  // Makes a version visible. Readers see the old version or the new one, never a part.
   ApplyResult apply(const ApplyRequest& request);
-  // The same for all that `next` gives, until it gives nothing, of what is new in one directory;
-  // the first may be that directory, which then appears with all that is in it. Results in the
-  // order of the requests, which stay where they are until then.
+  // Returns the next batch of requests, or none at the end. The first batch must not be empty.
   using NextRequests = std::function<std::vector<const ApplyRequest*>()>;
-  using BeforeShowing = std::function<void(
-      const std::string& directory, const std::string& path)>;  // where it is complete, and will be
+  // Called when a new directory is complete at `directory` in staging, before it moves to `path`.
+  using BeforeShowing = std::function<void(const std::string& directory, const std::string& path)>;
+  // Creates new entries of one directory. If the first request is the directory itself, it appears
+  // with all its entries at once. Returns one result per request, in order. The requests must live
+  // until then.
   std::vector<ApplyResult> apply_new(const NextRequests& next,
                                      const BeforeShowing& before_showing = {});
-  // What was replaced or deleted stays in limbo for a second (a minute where leases tell nothing),
-  // in case an application that had opened it still writes. Looks again at what is due, or at all
-  // with `at_once`; removes what did not change and is closed, and returns what did change. Call it
-  // once a second while limbo_size() > 0. Not while clean_staging() runs.
-  std::vector<LateWrite> settle_limbo(bool at_once = false);
-  std::size_t limbo_size() const;
-  // Sets a directory's mtime again after its entries were changed by apply(); busy: it is none any
-  // more; refused: it may not be set.
+  // Checks the retired files that are due, or all of them with `at_once` (retired_files.h). Returns
+  // the writes found in them. Call it every second while retired_count() > 0, but not during
+  // clean_staging().
+  std::vector<OrphanedWrite> settle_retired(bool at_once = false);
+  std::size_t retired_count() const;
+  // Resets a directory's mtime after apply() has changed its entries. Fails with Error::busy if the
+  // path is no longer a directory, and with Error::refused if the time cannot be set.
   Result<Fingerprint> restore_directory_time(std::string_view path, std::int64_t mtime_ns);
 
-  // Bytes of a visible file, for a peer: Error::busy if it is not `expect` any more. At most
-  // limits::message_bytes at once.
+  // Reads up to limits::message_bytes of a visible file. Fails with Error::busy if the file differs
+  // from `expect`.
   Result<SharedBytes> read(std::string_view path, const Fingerprint& expect, std::uint64_t offset,
                            std::size_t size);
-  // Bytes of a kept version.
+  // Reads from a file in versions/.
   Result<SharedBytes> read_version(const Hash128& hash, std::uint64_t offset, std::size_t size);
-  // Of what is in staging of a content: the caller knows how much has come.
+  // Reads from a staging file. The caller must know that the range has arrived.
   Result<SharedBytes> read_staged(const Hash128& hash, std::uint64_t offset, std::size_t size);
-  // With `verify` its bytes are read; what does not have the hash is removed, and was not there.
+  // Returns whether versions/ has this content. With `verify`, hashes it and removes a corrupt
+  // file.
   bool has_version(const Hash128& hash, bool verify = false);
-  std::optional<Record> loser(
-      const Hash128& hash);  // what a kept version was at its path, where an apply has said so
+  // Returns the record in the mark of a file in versions/, if there is one.
+  std::optional<Record> loser(const Hash128& hash);
   Status drop_version(const Hash128& hash);
-  // All kept versions: what no conflict needs was displaced as the node died, or is garbage.
+  // Lists versions/. After a crash it may hold files that no conflict refers to.
   Result<std::vector<Hash128>> versions();
 
-  // Content on its way, by hash of the finished whole. Pieces may come in any order, but progress
-  // counts only from the start; it survives the process, in whole limits::range_bytes. Error::full
-  // beyond limits::staged_parts or staged_gaps.
+  // Returns how much of a content has arrived. A restart rounds it down to limits::range_bytes.
   StageProgress stage_progress(const Hash128& hash);
+  // Stores a piece; pieces may come in any order. `size` is that of the whole file, or 0 if
+  // unknown. Fails with Error::full beyond limits::staged_parts or limits::staged_gaps.
   Status stage_write(const Hash128& hash, std::uint64_t offset, BytesView piece,
-                     std::uint64_t size = 0);  // `size`: of the whole, if known
-  // Verifies size and hash. On a mismatch the staged file is dropped and Error::invalid returned.
+                     std::uint64_t size = 0);
+  // Verifies size and hash. On a mismatch, removes the staging file and fails with Error::invalid.
   Status stage_finish(const Hash128& hash, std::uint64_t size);
-  // Makes the staged content out of a file that is on this node already (reflink where possible),
-  // verified.
+  // Stages a verified copy of the visible file `from`.
   Status stage_copy(const Hash128& hash, std::uint64_t size, std::string_view from);
-  Status stage_copy_version(const Hash128& hash);  // out of versions/
-  // Makes it by a delta (protocol/delta/delta.h) from the visible file `base_path`, verified.
-  // `reference_path`: where the content is to which the delta refers, if to any.
+  // Stages a verified copy of a file in versions/.
+  Status stage_copy_version(const Hash128& hash);
+  // Stages the verified result of applying `delta` to the visible file `base_path`.
   Status stage_delta(const Hash128& hash, std::uint64_t size, std::string_view base_path,
                      BytesView delta, std::string_view reference_path = {});
-  Status stage_to_version(const Hash128& hash);  // a conflict's bytes that were fetched from a peer
+  // Moves a finished staging file to versions/.
+  Status stage_to_version(const Hash128& hash);
   void stage_drop(const Hash128& hash);
-  // The signature of what was staged last under this hash by stage_finish/stage_delta/stage_copy,
-  // null if none was made (or it is long ago: some limits::cached_signature_bytes are remembered).
+  // Returns the signature that was computed while staging, or null. The cache holds
+  // limits::cached_signature_bytes.
   std::shared_ptr<const Signature> staged_signature(const Hash128& hash);
 
-  // A file's new content as a delta from a base of which only the signature is left. `own`: the new
-  // content's signature, or null. Error::full above max_bytes. `reference`: a file to which the
-  // delta may refer.
+  // Encodes the file as a delta against the signature `base`. `own` is the file's own signature, or
+  // null. Fails with Error::full above `max_bytes`, and with Error::busy if the file has changed.
   Result<Bytes> make_delta(std::string_view path, const Fingerprint& expect, const Signature& base,
                            const Signature* own, const Hash128& base_hash, const Hash128& hash,
                            std::size_t max_bytes, const std::optional<KnownFile>& reference = {});
 
-  // Removes what a crash left in staging/, except what `keep` says is still wanted. What
-  // applications wrote into files that were being replaced as the node died goes to limbo:
-  // settle_limbo() reports it. After a loss of power nobody can tell such bytes from what the disk
-  // lost of a file: then they are kept under versions/ and not reported.
+  // Removes what a crash left in staging/, except the contents that `keep` accepts. Writes to
+  // replaced files are reported by the next settle_retired(). After a power loss they look like
+  // torn files, so they go to versions/ unreported.
   void clean_staging(const std::function<bool(const Hash128&)>& keep,
                      bool after_power_loss = false);
-  // Everything that was made visible so far survives a power loss.
+  // Makes everything applied so far survive a power loss.
   Status sync();
   FileSystem& file_system();
   ~Folder();
 
-  struct Impl;  // for folder_*.cpp
+  struct Impl;  // see impl.h
 
  private:
   explicit Folder(std::unique_ptr<Impl> impl);

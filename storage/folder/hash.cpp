@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "protocol/limits.h"
+#include "storage/folder/buffer_pool.h"
 #include "storage/folder/piece_pipeline.h"
-#include "storage/folder/piece_room.h"
 
 namespace syncline {
 
@@ -22,9 +22,9 @@ Status read_pieces(File& file, std::uint64_t from, std::uint64_t to,
 }
 
 Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size) {
-  const auto room = piece_room(size);
-  return file.read_at(offset, {room.get(), size}).map([&](std::size_t got) {
-    return SharedBytes(room, got);
+  const auto buffer = pooled_buffer(size);
+  return file.read_at(offset, {buffer.get(), size}).map([&](std::size_t got) {
+    return SharedBytes(buffer, got);
   });
 }
 

@@ -8,23 +8,23 @@
 
 namespace syncline {
 
-// What reading a whole file found.
+// The result of reading a whole file.
 struct HashedFile {
   Hash128 hash;
-  std::optional<SharedBytes> content;          // of at most limits::inline_content_bytes
-  std::shared_ptr<const Signature> signature;  // of at least limits::signature_min_file_bytes
+  std::optional<SharedBytes> content;          // up to limits::inline_content_bytes
+  std::shared_ptr<const Signature> signature;  // from limits::signature_min_file_bytes on
 };
 
-// Hands the bytes [from, to) to `take` in order, at most limits::range_bytes at a time. Error::busy
-// if the file is shorter; an error of `take` ends it.
+// Passes the bytes [from, to) to `take`, at most limits::range_bytes at a time. Stops at the first
+// error of `take`. Fails with Error::busy if the file is shorter.
 Status read_pieces(File& file, std::uint64_t from, std::uint64_t to,
                    const std::function<Status(BytesView)>& take);
 
-// At most `size` bytes from `offset` on; fewer at the end of the file.
+// Reads `size` bytes at `offset`, or fewer at the end of the file.
 Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size);
 
-// Reads exactly `size` bytes from the start. Error::busy if the file is shorter. `between` is
-// called after every MiB or so of a large file; its error ends the reading.
+// Hashes the first `size` bytes. Fails with Error::busy if the file is shorter. Calls `between`
+// about once per MiB, and stops at its first error.
 Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
                              const std::function<Status()>& between = {});
 

@@ -6,9 +6,9 @@
 
 namespace syncline {
 
-// The text of a folder's kIgnoreFile, for IgnoreRules::parse; "" where there is none or it is no
-// file. Of one above limits::ignore_file_bytes a byte more than that. The error of the disk
-// otherwise: then the rules are not known.
+// Reads the folder's ignore file for IgnoreRules::parse(). Returns "" if it is missing or not a
+// regular file. Reads one byte beyond limits::ignore_file_bytes, so that the parser sees the
+// excess. After an error the rules are unknown.
 Result<std::string> read_ignore_file(FileSystem& fs);
 
 }  // namespace syncline

@@ -3,33 +3,34 @@
 #include <mutex>
 
 #include "storage/folder/folder.h"
-#include "storage/folder/limbo.h"
+#include "storage/folder/retired_files.h"
 #include "storage/folder/staging.h"
 
 namespace syncline {
 
+// The state that the source files of Folder share.
 struct Folder::Impl {
   Impl(FileSystem& file_system, const HashKey& hash_key, Identity id)
-      : fs(file_system), key(hash_key), identity(id), limbo(fs, key), staging(fs, key) {}
+      : fs(file_system), key(hash_key), identity(id), retired(fs, key), staging(fs, key) {}
 
-  // Allowed by the rules of names and not our own directory.
-  static bool is_ours_to_touch(std::string_view path);
+  // True for a canonical path outside .syncline.
+  static bool is_tree_path(std::string_view path);
 
   FileSystem& fs;
   const HashKey key;
   const Identity identity;
-  bool marks = false;   // this file system keeps them
-  bool strict = false;  // sync_before_showing()
-  Limbo limbo;
+  bool marks = false;   // the file system supports marks
+  bool strict = false;  // see sync_before_showing()
+  RetiredFiles retired;
   Staging staging;
 
   struct Owner {
     std::uint32_t uid = 0, gid = 0;
   };
-  // Whose a new entry of this directory is to be (only as root). Remembered for a second:
-  // directories rarely change hands.
+  // Returns the owner to give new entries of `directory`; nullopt unless we run as root. The answer
+  // is cached for a second.
   std::optional<Owner> owner_in(std::string_view directory);
-  // A directory in staging/ with what has been made in it.
+  // Removes a directory that we built in staging, with its entries.
   void remove_new(const std::string& made);
 
  private:

@@ -1,4 +1,4 @@
-// The marker, and what a start finds in .syncline/.
+// Creates and checks the marker, and opens a Folder.
 #include <fmt/format.h>
 
 #include <charconv>
@@ -23,7 +23,8 @@ Result<Folder::Identity> parse_marker(std::string_view text) {
   const auto broken = [] {
     return fail(
         Error::Code::refused,
-        fmt::format("the marker '{}' cannot be understood: restore or remove it", names::kMarker));
+        fmt::format("the marker '{}' is damaged: remove it and run `syncline folder resume`",
+                    names::kMarker));
   };
   constexpr std::string_view cluster = "cluster ", folder = "\nfolder ";
   constexpr std::size_t hex_bytes = 2 * ClusterId::size;
@@ -138,7 +139,7 @@ Result<Fingerprint> Folder::renew_marker(const Fingerprint& last) {
 Status Folder::sync() { return impl_->fs.sync_all(); }
 FileSystem& Folder::file_system() { return impl_->fs; }
 
-bool Folder::Impl::is_ours_to_touch(std::string_view path) {
+bool Folder::Impl::is_tree_path(std::string_view path) {
   return is_canonical_path(path) && !is_own_path(path);
 }
 

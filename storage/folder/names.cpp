@@ -14,7 +14,9 @@ std::string progress(const Hash128& hash) {
   return fmt::format("{}/{}.have", kStaging, to_hex(hash));
 }
 std::string version(const Hash128& hash) { return fmt::format("{}/{}", kVersions, to_hex(hash)); }
-std::string late(const Hash128& tag) { return fmt::format("{}/{}.late", kStaging, to_hex(tag)); }
+std::string orphan_note(const Hash128& tag) {
+  return fmt::format("{}/{}.late", kStaging, to_hex(tag));
+}
 std::string building_directory(unsigned i) {
   static_assert(kBuildingDirectories <= 256);
   constexpr std::string_view digits = "0123456789abcdef";
@@ -124,7 +126,7 @@ std::optional<Found> parse(std::string_view name) {
   if (suffix.empty()) return Found{What::staged, *hash, {}};
   if (suffix == ".part") return Found{What::part, *hash, {}};
   if (suffix == ".have") return Found{What::progress, *hash, {}};
-  if (suffix == ".late") return Found{What::late, *hash, {}};
+  if (suffix == ".late") return Found{What::orphan_note, *hash, {}};
   return std::nullopt;
 }
 

@@ -1,4 +1,4 @@
-// Looking at the tree without changing it.
+// Reads the tree without changing it.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -176,7 +176,7 @@ void Observer::look_at_file(File& file) {
   const auto stat = file.stat();
   if (!stat) return void(refuse(stat.error()));
   if (stat->type != FileType::file) return void(busy("changed while it was looked at"));
-  if (stat->print.size > size_max_) return void(busy("too large to be read in passing"));
+  if (stat->print.size > size_max_) return void(busy("too large to be read in a batch"));
   const auto check_unwritten = [&]() -> Status {
     if (!writer.has_value()) return {};
     const std::int64_t asked_ns = fs_.now_ns();
@@ -227,24 +227,24 @@ std::vector<bool> Folder::are_unchanged(std::span<const KnownFile> known) {
 }
 
 std::optional<Observation> Folder::observe_new(std::string_view path) {
-  return Impl::is_ours_to_touch(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_new()
-                                      : std::nullopt;
+  return Impl::is_tree_path(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_new()
+                                  : std::nullopt;
 }
 
 std::optional<Observation> Folder::observe_directory(std::string_view path) {
-  return Impl::is_ours_to_touch(path)
-             ? Observer(impl_->fs, impl_->key, path, false).look_at_directory()
-             : std::nullopt;
+  return Impl::is_tree_path(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_directory()
+                                  : std::nullopt;
 }
 
 Observation Folder::observe(std::string_view path, const DiskState& known, bool force, bool marks,
                             bool is_file) {
-  if (!Impl::is_ours_to_touch(path)) {
+  if (!Impl::is_tree_path(path)) {
     Observation out;
     out.path = path;
     out.state = State::unsupported;
-    out.problem = fmt::format("a path or a name longer than {} or {} bytes", limits::path_bytes,
-                              limits::name_bytes);
+    out.problem =
+        fmt::format("the path is longer than {} bytes, or a name in it longer than {}: shorten it",
+                    limits::path_bytes, limits::name_bytes);
     return out;
   }
   return Observer(impl_->fs, impl_->key, path, marks && impl_->marks).look(known, force, is_file);
@@ -252,7 +252,7 @@ Observation Folder::observe(std::string_view path, const DiskState& known, bool 
 
 Observation Folder::observe_attributes(std::string_view path, const DiskState& known) {
   const bool may_be_torn = known.print.ctime_ns < 0;  // By a loss of power; see Fingerprint.
-  if (known.content.kind != Kind::file || may_be_torn || !Impl::is_ours_to_touch(path))
+  if (known.content.kind != Kind::file || may_be_torn || !Impl::is_tree_path(path))
     return observe(path, known);
   return Observer(impl_->fs, impl_->key, path, false).look_at_attributes(known);
 }
@@ -262,7 +262,7 @@ Observation Folder::observe_moved(std::string_view path, const std::string& from
   Observation out = observe(path, known);
   if (out.state == State::unchanged) out.state = State::present;
   if (out.state != State::present || out.disk.content.kind == Kind::symlink ||
-      !Impl::is_ours_to_touch(from))
+      !Impl::is_tree_path(from))
     return out;
   const auto left = impl_->fs.stat(from);
   if (!left && left.error().code == Error::Code::not_found) out.vacated = from;
@@ -291,9 +291,9 @@ Result<Hash128> Folder::hash_on_disk(std::string_view path, const DiskState& kno
 
 Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expect,
                                  std::uint64_t offset, std::size_t size) {
-  if (!Impl::is_ours_to_touch(path))
-    return fail(Error::Code::unsupported, "not a path of the folder");
-  if (size > limits::message_bytes) return fail(Error::Code::invalid, "more than a message holds");
+  if (!Impl::is_tree_path(path)) return fail(Error::Code::unsupported, "not a path of the folder");
+  if (size > limits::message_bytes)
+    return fail(Error::Code::invalid, "the requested range is larger than a message");
   auto file = impl_->fs.open(path);
   if (!file) return tl::unexpected(file.error());
   auto bytes = read_part(**file, offset, size);
@@ -330,10 +330,9 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
                                  const Signature& base, const Signature* own,
                                  const Hash128& base_hash, const Hash128& hash,
                                  std::size_t max_bytes, const std::optional<KnownFile>& reference) {
-  if (!Impl::is_ours_to_touch(path))
-    return fail(Error::Code::unsupported, "not a path of the folder");
+  if (!Impl::is_tree_path(path)) return fail(Error::Code::unsupported, "not a path of the folder");
   if (base.file_hash != base_hash)
-    return fail(Error::Code::invalid, "the signature is that of another content");
+    return fail(Error::Code::invalid, "the signature belongs to a different base file");
   auto file = impl_->fs.open(path);
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();

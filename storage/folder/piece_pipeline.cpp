@@ -38,11 +38,12 @@ void PiecePipeline::work() {
       Slot& slot = slots_[done_ % kSlots];
       if (status_) {
         lock.unlock();
-        Status status = take_({slot.room.data(), slot.bytes});
+        Status status = take_({slot.buffer.data(), slot.bytes});
         lock.lock();
         status_ = std::move(status);
       }
-      if (added_ - ++done_ == kSlots / 2) changed_.notify_all();  // the owner, if there was no room
+      if (added_ - ++done_ == kSlots / 2)
+        changed_.notify_all();  // the owner, if there was no buffer
     }
   }
 }
@@ -53,8 +54,8 @@ std::span<char> PiecePipeline::space() {
     changed_.wait(lock, [&] { return added_ - done_ < kSlots; });
   }
   Slot& slot = current();
-  slot.room.resize(piece_bytes_);
-  return std::span(slot.room).subspan(filled_);
+  slot.buffer.resize(piece_bytes_);
+  return std::span(slot.buffer).subspan(filled_);
 }
 
 Status PiecePipeline::hand_over() {
@@ -65,7 +66,7 @@ Status PiecePipeline::hand_over() {
     if (++added_ - done_ == kSlots / 2) changed_.notify_all();
     return status_;
   }
-  if (status_) status_ = take_({slot.room.data(), slot.bytes});
+  if (status_) status_ = take_({slot.buffer.data(), slot.bytes});
   return status_;
 }
 

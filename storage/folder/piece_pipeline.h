@@ -11,30 +11,30 @@
 
 namespace syncline {
 
-// Hands a content in order, and in equal pieces, to `take`: for a large one on a thread of its own,
-// while its owner makes the next piece. To read, to hash and to write take about as long each. The
-// owner's calls come from one thread.
+// Cuts a stream into equal pieces and passes them to `take` in order. For a large content `take`
+// runs on its own thread, because reading, hashing and writing each take about as long. Call all
+// methods from one thread.
 class PiecePipeline {
  public:
-  // Every piece but the last has limits::range_bytes.
+  // Every piece but the last has limits::range_bytes. A piece is valid only during the call.
   using Take = std::function<Status(BytesView piece)>;
   PiecePipeline(std::uint64_t content_bytes, Take take);
   ~PiecePipeline();
   PiecePipeline(const PiecePipeline&) = delete;
   PiecePipeline& operator=(const PiecePipeline&) = delete;
 
-  // Where the next bytes go, one at least; waits until there is room.
+  // Returns a buffer of at least one byte for the next bytes. Blocks until one is free.
   std::span<char> space();
-  // The next bytes, in that room or elsewhere. An error of `take`, which gets nothing more after
-  // it, comes from here or from end().
+  // Appends `bytes`, without a copy if they are in space(). The first error of `take` stops the
+  // pipeline, and is returned here or by end().
   Status add(BytesView bytes);
-  // When all was taken. Only the destructor may follow.
+  // Waits until all pieces are taken. Only the destructor may follow.
   Status end();
 
  private:
   static constexpr std::size_t kSlots = 8;
   struct Slot {
-    Bytes room;
+    Bytes buffer;
     std::size_t bytes = 0;
   };
   Slot& current() { return slots_[thread_.joinable() ? added_ % kSlots : 0]; }
@@ -46,7 +46,7 @@ class PiecePipeline {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::array<Slot, kSlots> slots_;
-  std::size_t filled_ = 0;              // of the current slot; the owner's alone
+  std::size_t filled_ = 0;              // bytes in the current slot; caller's thread only
   std::uint64_t added_ = 0, done_ = 0;  // pieces
   bool ended_ = false;
   Status status_;

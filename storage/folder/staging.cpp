@@ -44,8 +44,8 @@ Status Staging::open() {
     if (found->what == names::Found::What::staged)
       fs_.replace(names::staged(found->hash), names::part(found->hash));
   }
-  // Jobs of a Folder that was open before on the same directory may still be at work with the
-  // numbers that it had: those were counted from an earlier time, one by one.
+  // Jobs of an earlier Folder may still be running. Starting at the current time avoids their
+  // numbers.
   first_ = std::max(first_, static_cast<std::uint64_t>(std::max<std::int64_t>(fs_.now_ns(), 0)));
   next_ = first_;
   return {};
@@ -92,7 +92,7 @@ Result<Staging::Part*> Staging::part(const Hash128& hash) {
     const auto found = parts_.find(hash);
     if (found != parts_.end()) return &found->second;
     if (parts_.size() >= limits::staged_parts) {
-      return fail(Error::Code::full, "too many contents are on their way at once");
+      return fail(Error::Code::full, "too many files are being received at once");
     }
   }
   Part loaded = load(hash);
@@ -117,8 +117,8 @@ StageProgress Staging::progress(const Hash128& hash) {
   return {loaded ? (*loaded)->have : 0};
 }
 
-// Written before the first piece out of turn, since the size of the file tells nothing from then
-// on, and again from time to time.
+// Writes the progress file. Once a piece arrives out of order, the part's size no longer shows the
+// progress.
 Status Staging::note(const Hash128& hash, Part& part) {
   std::array<char, 8> raw{};
   for (std::size_t i = 0; i < raw.size(); ++i)
@@ -134,7 +134,7 @@ Status Staging::note(const Hash128& hash, Part& part) {
   return written;
 }
 
-// Not more at once than transfers of large files are: whose fetch was given up keep theirs.
+// The number of hashers is bounded, because abandoned fetches keep theirs.
 void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
   const auto stat = file.stat();
   const std::lock_guard lock(mutex_);
@@ -147,8 +147,7 @@ void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
   if (size > 0) part.hasher->expect(size);
 }
 
-// Hashes what is contiguous by now: the piece itself, and what came before its turn, which is read
-// from the page cache.
+// Hashes the piece, and reads back the out-of-order pieces that it has made contiguous.
 void Staging::Part::hash(File& file, std::uint64_t offset, BytesView piece) {
   if (offset < hashed) hasher.reset();  // written over
   if (!hasher) return;
@@ -163,14 +162,14 @@ void Staging::Part::hash(File& file, std::uint64_t offset, BytesView piece) {
 Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece,
                       std::uint64_t size) {
   if (offset > limits::file_bytes || piece.size() > limits::file_bytes - offset) {
-    return fail(Error::Code::invalid, "a piece beyond the largest file");
+    return fail(Error::Code::invalid, "a piece lies beyond the file size limit");
   }
   auto found = part(hash);
   if (!found) return tl::unexpected(found.error());
   Part& part = **found;
   if (offset > part.have) {
     if (part.later.size() >= limits::staged_gaps)
-      return fail(Error::Code::full, "too many pieces came before their turn");
+      return fail(Error::Code::full, "too many pieces arrived out of order");
     if (auto noted = part.noted ? Status{} : note(hash, part); !noted) return noted;
   }
   std::unique_ptr<File> opened;
@@ -220,13 +219,13 @@ Status Staging::finish(const Hash128& hash, std::uint64_t size) {
   fs_.remove_file(names::progress(hash));
   if (gaps) {
     fs_.remove_file(names::part(hash));
-    return fail(Error::Code::invalid, "the content came with gaps");
+    return fail(Error::Code::invalid, "pieces of the file are missing");
   }
   if (size == 0) {
     auto empty = fs_.open_write(names::part(hash));
     if (!empty) return tl::unexpected(empty.error());
   }
-  // Hashed on its way, unless another file has come to bear its name.
+  // The running hash counts only if the part is still the same inode.
   const auto written = fs_.stat(names::part(hash));
   const bool is_it = written && written->print.inode == inode && written->print.size == size;
   if (hasher && is_it && hasher->file_hash() == hash) {
@@ -271,7 +270,8 @@ Status Staging::copy(const Hash128& hash, std::optional<std::uint64_t> size,
   const auto source = fs_.stat(from);
   if (!source) return tl::unexpected(source.error());
   if (source->type != FileType::file || (size && source->print.size != *size)) {
-    return fail(Error::Code::invalid, fmt::format("'{}' is not that content any more", from));
+    return fail(Error::Code::invalid,
+                fmt::format("'{}' has changed and cannot be used as a source", from));
   }
   const std::string at = names::building(next_number());
   auto copied = fs_.clone(from, at);
@@ -286,7 +286,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
   const auto header = peek_delta_header(delta.substr(0, kDeltaHeaderBytesMax));
   if (!header) return tl::unexpected(header.error());
   if (header->target_hash != hash || header->target_bytes != size) {
-    return fail(Error::Code::invalid, "the delta makes another content");
+    return fail(Error::Code::invalid, "the delta is for a different file");
   }
   auto base = fs_.open(base_path);
   if (!base) return tl::unexpected(base.error());
@@ -327,7 +327,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
   });
   if (patched && builder.file_hash() != hash)
     patched = fail(Error::Code::invalid,
-                   fmt::format("what the delta makes does not have the hash {}", to_hex(hash)));
+                   fmt::format("the result of the delta does not have the hash {}", to_hex(hash)));
   if (patched) patched = accept(at, hash, wanted_signature(builder, size));
   if (!patched) fs_.remove_file(at);
   return patched;

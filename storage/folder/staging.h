@@ -11,20 +11,19 @@
 
 namespace syncline {
 
-// The content on its way into a folder: staging/ and versions/ (Folder's stage_* calls).
-// Thread-safe for different hashes.
+// Collects and verifies incoming contents. Implements the stage_ functions, which folder.h
+// describes. Thread-safe for different hashes. `fs` and `key` must outlive it.
 class Staging {
  public:
   Staging(FileSystem& fs, const HashKey& key) : fs_(fs), key_(key) {}
 
-  // Makes the directories, if need be, and takes over what an earlier process left: names made from
-  // now on are new, and complete contents must be verified again (a power loss may have taken their
-  // bytes).
+  // Creates missing directories. Marks the contents left by an earlier process as unverified,
+  // because a power loss may have torn them.
   Status open();
-  // All that an earlier process may have left, by full name, directories not included.
+  // Returns the paths of all entries that an earlier process may have left.
   Result<std::vector<std::string>> list();
   std::uint64_t next_number() { return next_.fetch_add(1); }
-  // Made by an earlier process, as opposed to being in use now.
+  // True if an earlier process chose this number.
   bool is_leftover(std::uint64_t number) const { return number < first_; }
 
   StageProgress progress(const Hash128& hash);
@@ -39,29 +38,26 @@ class Staging {
 
  private:
   struct Part {
-    std::uint64_t have = 0;                        // contiguous from the start
-    std::map<std::uint64_t, std::uint64_t> later;  // begin -> end of what came before its turn
-    std::optional<std::uint64_t> noted;  // written beside it: so much was contiguous some time ago
-    // Of the first `hashed` bytes, so that the whole need not be read back in the end. Null where
-    // another process wrote some of them.
+    std::uint64_t have = 0;                        // contiguous bytes from the start
+    std::map<std::uint64_t, std::uint64_t> later;  // begin -> end of out-of-order pieces
+    std::optional<std::uint64_t> noted;            // the value in the progress file
+    // Has seen the first `hashed` bytes, which saves reading them back. Null for a resumed part.
     std::unique_ptr<SignatureBuilder> hasher;
     std::uint64_t hashed = 0;
-    std::uint64_t inode = 0;  // that of the file which was hashed
-    bool hashing = false;     // has, or had, a hasher
-    std::unique_ptr<File>
-        file;  // of those that are hashed as they come: open from the first piece on
+    std::uint64_t inode = 0;     // of the file being hashed
+    bool hashing = false;        // has or had a hasher
+    std::unique_ptr<File> file;  // kept open for parts with a hasher
     void hash(File& file, std::uint64_t offset, BytesView piece);
   };
 
-  // The part of this hash, with what an earlier process had of it. The pointer is good until drop()
-  // or finish().
+  // Finds, loads or creates the part. The pointer is valid until drop() or finish().
   Result<Part*> part(const Hash128& hash);
   Part load(const Hash128& hash);
   void start_hasher(Part& part, File& file, std::uint64_t size);
   Status note(const Hash128& hash, Part& part);
-  bool forget(const Hash128& hash);  // false: there was none
-  // Hashes the file `at`; moves it to its staged name if it is what it should be, removes it
-  // (Error::invalid) if not.
+  bool forget(const Hash128& hash);  // false if there was no such part
+  // Moves the file `at` to its staged name if its hash is right. Otherwise removes it and fails
+  // with Error::invalid.
   Status verify(const std::string& at, const Hash128& hash, std::optional<std::uint64_t> size);
   Status accept(const std::string& at, const Hash128& hash,
                 std::shared_ptr<const Signature> signature);
@@ -69,13 +65,12 @@ class Staging {
 
   FileSystem& fs_;
   const HashKey& key_;
-  std::set<unsigned> older_;  // which directories for building were there already: nothing can be
-                              // left over in the others
+  std::set<unsigned> older_;  // building directories that existed before open()
   std::uint64_t first_ = 0;
   std::atomic<std::uint64_t> next_{0};
   std::mutex mutex_;
   std::map<Hash128, Part> parts_;
-  std::deque<std::pair<Hash128, std::shared_ptr<const Signature>>> signatures_;  // latest last
+  std::deque<std::pair<Hash128, std::shared_ptr<const Signature>>> signatures_;  // oldest first
   std::size_t signature_bytes_ = 0;
 };
 

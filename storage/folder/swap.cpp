@@ -1,4 +1,4 @@
-// Putting the new version in the place of the old, or taking the old away.
+// Replaces or removes the visible entry.
 #include <fmt/format.h>
 
 #include <cstdlib>
@@ -19,8 +19,8 @@ std::string Applier::swap_name(std::uint64_t new_inode) {
                       r_.path});
 }
 
-// Looks at what came out. False when it is not the expected old version, or when that cannot be
-// told (FileType::other: not even what it is).
+// Returns whether the entry that left the tree is the expected old version. Sets `came` to its
+// stat, with FileType::other if it cannot be read.
 bool Applier::came_as_expected(const std::string& at, FileStat& came) {
   const auto stat = f_.fs.stat(at);
   came = stat ? *stat : FileStat{};
@@ -31,8 +31,7 @@ bool Applier::came_as_expected(const std::string& at, FileStat& came) {
     return target && *target == r_.expect.content.target;
   }
   if (came.type != FileType::file) return true;
-  // Size and mtime tell nothing where a second write within one tick of the clock could have left
-  // them as they were.
+  // A second write in the same clock tick leaves size and mtime unchanged, so hash a recent file.
   const bool young = std::abs(f_.fs.now_ns() - came.print.mtime_ns) < f_.fs.stamp_tick_ns();
   if (!r_.expect.print.racy() && !young) return true;
   const auto file = f_.fs.open(at);
@@ -73,7 +72,7 @@ void Applier::swap_in(Built& built, Current& current) {
   const bool expected = came_as_expected(at, came);
   if (has_writer(current, came) && exchange_back(at, built))
     return set(Outcome::busy, "an application opened it for writing");
-  settle_new(built);
+  record_applied(built);
   dispose(at, came, expected, current, &built);
 }
 
@@ -101,7 +100,7 @@ void Applier::swap_by_link(Built& built, Current& current) {
   const bool expected = came_as_expected(aside, came);
   if (came.type == FileType::other)
     came = *second;  // it cannot be put back; what it is was seen before
-  settle_new(built);
+  record_applied(built);
   dispose(aside, came, expected, current, &built);
 }
 
@@ -139,7 +138,7 @@ void Applier::swap_by_steps(Built& built, Current& current) {
   }
   const auto placed = f_.fs.rename_new(built.at, r_.path);
   if (placed) {
-    settle_new(built);
+    record_applied(built);
     return dispose(aside, came, expected, current, nullptr);
   }
   if (put_back(aside, nullptr)) {
@@ -151,7 +150,7 @@ void Applier::swap_by_steps(Built& built, Current& current) {
   discard(built);
 }
 
-void Applier::take_out(Current& current) {
+void Applier::remove_visible(Current& current) {
   if (!guard(current)) return;
   const std::string at = swap_name(0);
   if (auto moved = f_.fs.rename_new(r_.path, at); !moved) {
@@ -166,8 +165,7 @@ void Applier::take_out(Current& current) {
   dispose(at, came, expected, current, nullptr);
 }
 
-// Undoes the exchange. What comes out now is ours again, if nobody found it in the short time that
-// it was visible.
+// Undoes the exchange. An application may have changed our new entry while it was visible.
 bool Applier::exchange_back(const std::string& at, Built& built) {
   if (!f_.fs.exchange(at, r_.path)) return false;
   const auto stat = f_.fs.stat(at);
@@ -188,12 +186,11 @@ bool Applier::exchange_back(const std::string& at, Built& built) {
     if (file && !file->open_for_writing().value_or(false)) {
       f_.fs.replace(at, names::part(r_.content.hash));  // to be verified again before it is used
     } else {
-      // It was visible: by its old name a start after a kill would take it for a file that nobody
-      // has written to.
+      // The file was visible. Rename it, or the cleanup after a crash would take it for untouched.
       const std::string seen =
           names::swap({f_.staging.next_number(), false, 0, hash_for_name(r_.expect.content, f_.key),
                        r_.content.hash, r_.path});
-      to_limbo(f_.fs.replace(at, seen) ? seen : at, r_.content.hash, {}, false);
+      retire(f_.fs.replace(at, seen) ? seen : at, r_.content.hash, {}, false);
     }
   }
   built.at.clear();

@@ -8,25 +8,26 @@
 
 namespace syncline {
 
-// What is written on a file or directory as an apply makes it (File::set_mark; FORMAT.md, "Marks"):
-// after a power loss the index may have forgotten that it did. Read only then.
+// Says which version an apply wrote to a file or directory (FORMAT.md, "Marks"). Read only after a
+// power loss, when the index may have forgotten the apply.
 struct VersionMark {
-  Dot dot;  // whose version it is; zero: a directory made only to hold children
+  Dot dot;  // zero for an implicit directory
   Hlc hlc;
-  bool whole = false;      // its bytes are those of that version
-  bool as_long = false;    // as many, at least
-  bool untouched = false;  // mode and mtime are: nobody has written to it since
+  bool whole = false;      // the bytes are those of that version
+  bool as_long = false;    // the file is at least as long as that version
+  bool untouched = false;  // the attributes are those of that version
 };
 
-// Fits beside the inode of ext4 (57 bytes).
+// Returns 57 bytes, which fit into an ext4 inode.
 Bytes encode_mark(const HashKey& key, std::string_view path, const Dot& dot, Hlc hlc,
                   const Content& content);
-// nullopt: it is no mark, or that of another path (a copy that an application made).
+// Compares the mark with the content `found` on disk. Returns nullopt if the mark is malformed, or
+// was made for another path and copied here.
 std::optional<VersionMark> decode_mark(const HashKey& key, std::string_view path, BytesView mark,
                                        const Content& found);
 
-// Written on a conflict's loser as an apply puts it aside: after a power loss no index may list it
-// any more.
+// The mark of a conflict's loser in versions/. It lets a node list the conflict again after a power
+// loss.
 Bytes encode_loser(const HashKey& key, const Record& loser);
 std::optional<Record> decode_loser(const HashKey& key, BytesView mark);
 

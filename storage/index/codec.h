@@ -7,20 +7,19 @@
 
 namespace syncline {
 
-// Keys and values of the index (FORMAT.md, "Tables"). Every key begins with the letter of its
-// table.
+// The first byte of every key (FORMAT.md, "Tables"). The decoders below return nullopt for
+// malformed bytes.
 enum class Table : char {
-  live = 'r',  // folder, path -> PathEntry whose live version is no tombstone
-  dead = 't',  // folder, path -> every other PathEntry. Apart, so that "is anything alive below?"
-               // is one look
+  live = 'r',           // folder, path -> PathEntry with a live version other than a tombstone
+  dead = 't',           // folder, path -> any other PathEntry
   pending = 'p',        // folder, path
   held = 'q',           // folder, path
   distrusted = 's',     // folder, path
-  log = 'g',            // actor, seq -> what has that dot
-  content = 'h',        // hash, folder, path: by what is on disk
+  log = 'g',            // actor, seq -> LogTarget
+  content = 'h',        // hash on disk, folder, path
   open_conflict = 'k',  // folder, path, loser's dot -> Conflict
   resolved_conflict = 'K',
-  loser = 'x',      // hash, loser's dot: open conflicts by the bytes they keep
+  loser = 'x',      // hash, loser's dot of an open conflict
   counts = 'c',     // folder -> IndexCounts
   vector = 'v',     // actor -> seq
   signature = 'b',  // hash -> Signature
@@ -28,18 +27,17 @@ enum class Table : char {
   schema = 'i',     // -> u32
 };
 
-// A path as part of a key: '/' becomes 0, so that keys sort as a walk meets the names. A path of
-// kPathKeyBytes or more is cut, and a hash of the whole path (BLAKE2b: nobody can make two collide)
-// fills the key up to exactly that length; the value then holds the path.
 inline constexpr std::size_t kPathKeyBytes = 460;
 inline constexpr std::size_t kPathHashBytes = 16;
 inline constexpr std::size_t kPathHeadBytes = kPathKeyBytes - kPathHashBytes;
+// Encodes a path for a key. '/' becomes 0, so that keys sort in preorder. A path of kPathKeyBytes
+// or more is cut to kPathHeadBytes, followed by its BLAKE2b hash.
 Bytes path_key(std::string_view path);
-// What a value must carry of its path: all of it if the key has only its hash, else nothing.
+// Returns the path if its key is cut, so that the value must store it. Otherwise returns "".
 inline std::string_view path_in_value(std::string_view path) {
   return path.size() < kPathKeyBytes ? std::string_view{} : path;
 }
-// The path behind a path key, or nullopt if it makes no sense.
+// Recovers a path from its key and from what path_in_value() stored.
 std::optional<std::string> path_of(BytesView path_key, BytesView stored);
 
 Bytes folder_key(Table table, FolderId folder);
@@ -47,12 +45,12 @@ Bytes entry_key(Table table, FolderId folder, std::string_view path);
 Bytes log_key(const ActorId& actor, std::uint64_t seq);
 Bytes content_key(const Hash128& hash, FolderId folder);
 Bytes content_key(const Hash128& hash, FolderId folder, std::string_view path);
-Bytes conflict_key(Table table, FolderId folder,
-                   std::string_view path);  // of all conflicts of a path
+// Returns the prefix of the keys of all conflicts of a path.
+Bytes conflict_key(Table table, FolderId folder, std::string_view path);
 Bytes conflict_key(Table table, FolderId folder, std::string_view path, const Dot& loser);
 Bytes loser_key(const Hash128& hash);
 Bytes loser_key(const Hash128& hash, const Dot& loser);
-inline constexpr std::size_t kKeyTailBytes = 16;  // room for what many keys have behind an id
+inline constexpr std::size_t kKeyTailBytes = 16;  // reserved behind an id, to save a reallocation
 template <class Id>
 Bytes id_key(Table table, const Id& id) {
   Bytes key;
@@ -61,12 +59,11 @@ Bytes id_key(Table table, const Id& id) {
   return std::move(key.append(id.view()));
 }
 Bytes name_key(Table table, std::string_view name);
-// The smallest byte string above all that begin with `prefix`.
+// Returns the smallest key above all keys that begin with `prefix`.
 Bytes prefix_end(Bytes prefix);
-// The seq at the end of a log key.
 std::uint64_t seq_of(BytesView log_key);
 
-// Folder and path of a key of the tables live and dead.
+// A parsed key of Table::live or Table::dead. It points into the key.
 struct EntryKey {
   FolderId folder = 0;
   BytesView path_key;
@@ -80,11 +77,11 @@ struct NamedEntry {
 };
 std::optional<NamedEntry> decode_entry(FolderId folder, BytesView path_key, BytesView value);
 
-// What a log entry points to: a record by its path, or a conflict by its loser.
+// What a log entry points to: a record or a conflict.
 struct LogTarget {
   FolderId folder = 0;
   std::string path;
-  Dot loser;  // zero: the record
+  Dot loser;  // zero for a record
 };
 Bytes encode_target(const LogTarget& target);
 std::optional<LogTarget> decode_target(BytesView value);

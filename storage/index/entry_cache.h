@@ -8,14 +8,13 @@
 
 namespace syncline {
 
-// The entries that an Index has read or written last, decoded: a path is asked for some dozen times
-// while it is brought up to date. One thread. What it returns is valid until the next call of put()
-// or clear().
+// Caches decoded entries, because a path is read some dozen times while it is applied. Use it from
+// one thread. Results are valid until the next put(), put_new() or clear().
 class EntryCache {
  public:
-  using Known = std::optional<PathEntry>;  // nullopt: there is none
+  using Known = std::optional<PathEntry>;  // nullopt: the index has no entry
 
-  // Null: not known here.
+  // Returns null on a cache miss.
   const Known* find(FolderId folder, std::string_view path) {
     static const Known none;
     if (find_own(folder, path)) return &last_->second;
@@ -30,14 +29,14 @@ class EntryCache {
   }
   void clear() { forget(), new_.clear(); }
 
-  // There is no entry below `directory` yet: all that will be there is put here, so that nobody has
-  // to look for the rest.
+  // Declares that nothing is below `directory` yet. Every later entry passes through put(), so a
+  // miss there means that the index has no entry.
   void put_new(FolderId folder, std::string_view directory) {
     if (new_.size() >= kEntriesMax) clear();
     new_.try_emplace(OwnedPlace{folder, std::string(directory)});
     filled_ = {};
   }
-  // Certainly no entry is below `path`.
+  // True only if it is certain that no entry is below `path`.
   bool is_leaf(FolderId folder, std::string_view path) {
     return is_new(folder, parent_path(path)) && !last_new_->second.deep;
   }
@@ -67,7 +66,7 @@ class EntryCache {
     }
   };
 
-  // Of the new directories those stay that are empty.
+  // Drops all entries. A new directory stays known only if it is still empty.
   void forget() {
     entries_.clear(), last_ = nullptr, last_new_ = nullptr, filled_ = {};
     std::erase_if(new_, [](const auto& directory) { return directory.second.filled; });
@@ -98,15 +97,14 @@ class EntryCache {
   using Entries = std::unordered_map<OwnedPlace, Known, Hash, Equal>;
   Entries entries_;
   struct Below {
-    bool filled = false,
-         deep = false;  // there is something below it; and not only in the directory itself
+    // `filled`: the directory has entries. `deep`: so has one of its subdirectories.
+    bool filled = false, deep = false;
   };
   using New = std::unordered_map<OwnedPlace, Below, Hash, Equal>;
   New new_;
   New::value_type* last_new_ = nullptr;
-  OwnedPlace filled_;  // the last one
-  Entries::value_type* last_ =
-      nullptr;  // that was found or put: most questions are about the same path as the one before
+  OwnedPlace filled_;                    // the last argument of fill()
+  Entries::value_type* last_ = nullptr;  // the last hit; most lookups repeat the previous path
 };
 
 }  // namespace syncline

@@ -234,7 +234,7 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
                               schema, schema_version));
     }
   } else if (!kv.range("", "", 1).empty()) {
-    return fail(Error::Code::invalid, "the database holds something else than an index");
+    return fail(Error::Code::invalid, "the database is not a Syncline index");
   }
   index->impl_->load();
   if (schema < schema_version) index->write_schema();  // each schema can be read as the next one

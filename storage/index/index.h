@@ -13,38 +13,39 @@
 
 namespace syncline {
 
-// The version that is materialised at a path, and what is there.
+// The version that this node's tree has at a path.
 struct OnDisk {
   DiskState state;
-  Dot dot;  // zero: a directory made only to hold children whose own record has not come yet
+  Dot dot;  // zero for an implicit directory, whose own record has not arrived
   VersionVector context;
   Hlc hlc;
   bool operator==(const OnDisk&) const = default;
 };
 
-// Why the tree of this node is not brought to the live version of a path.
+// Why this node deliberately leaves a path different from its live version.
 enum class Held : std::uint8_t {
   no = 0,
-  ignored = 1,      // by a rule
-  unapplied = 2,    // a send-only folder: what others wrote is not taken over
-  unpublished = 3,  // a receive-only folder: what was changed here is not a version. `disk` is what
-                    // is there, also where that is nothing; its dot is zero, its context that of
-                    // the version that was there, this one's dot included
-  kept = 4,         // a directory that is none any more elsewhere and has something held in it
+  // An ignore rule matches.
+  ignored = 1,
+  // Another node changed the path, and this folder is send-only.
+  unapplied = 2,
+  // The path was changed or removed here, and this folder is receive-only. `disk` has a zero dot,
+  // and its context includes the version that was there before.
+  unpublished = 3,
+  // The directory was removed elsewhere, but contains a held path.
+  kept = 4,
 };
 
-// All that a node knows of one path.
+// All that a node knows about one path.
 struct PathEntry {
-  std::optional<Record> live{};  // the greatest version ever heard of
-  std::optional<OnDisk>
-      disk{};  // nullopt: nothing was ever there on this node, or only a tombstone's absence
+  std::optional<Record> live{};  // the greatest version known
+  std::optional<OnDisk> disk{};  // nullopt if this node has nothing at the path
   Held held = Held::no;
   bool operator==(const PathEntry&) const = default;
-  // The tree does not show the live version yet: it is a tombstone and something is there, or it is
-  // none and nothing, or another version, is there. Never so in the cluster's own folder, which has
-  // no tree, nor where it is not meant to (`held`).
+  // True if the live version is still to be applied.
   bool pending() const { return held == Held::no && behind(); }
-  bool behind() const;  // the same, meant to or not
+  // True if the tree does not show the live version. Always false in the cluster's own folder.
+  bool behind() const;
 };
 
 using LogItem = std::variant<Record, Conflict>;
@@ -54,99 +55,102 @@ struct LogEntry {
 };
 
 struct IndexCounts {
-  std::uint64_t files = 0, bytes = 0;  // live files of the folder and their sizes
+  std::uint64_t files = 0, bytes = 0;  // live files and their total size
   std::uint64_t directories = 0, symlinks = 0, tombstones = 0;
   std::uint64_t pending = 0;  // paths whose live version is not on disk yet
   std::uint64_t open_conflicts = 0;
-  std::uint64_t unapplied = 0, unpublished = 0;  // paths held so
+  std::uint64_t unapplied = 0, unpublished = 0;  // paths held for these reasons
   bool operator==(const IndexCounts&) const = default;
 };
 
-// The node's memory: records, the per-actor log, the node's version vector, what is on disk,
-// conflicts, signatures. Changes gather until commit(), which makes them one atomic batch of the
-// Kv; reads on the writing thread see them at once. All methods belong to one thread, except those
-// of IndexReader.
+// The node's persistent state: records, logs, version vector, disk states, conflicts and
+// signatures. Changes gather until commit() writes them as one atomic batch, but reads see them at
+// once. Use it from one thread; other threads use IndexReader.
+//
+// Lists of paths are in preorder, start behind `after` ("": at the beginning) and have at most
+// `limit` items.
 class Index {
  public:
   static constexpr std::uint32_t schema_version = 3;
-  // A small named value. open() sets it to `power_lost` in the batch that distrusts what a loss of
-  // power may have damaged; who gets over that keeps there how far he is, and empties it at the
-  // end.
+  // After a power loss, open() sets this meta value to `power_lost`. The replica keeps the progress
+  // of its recovery there, and empties it at the end.
   static constexpr std::string_view recovery_meta = "recovery", power_lost = "1";
-  // Error::invalid: corrupt. Error::unsupported: written by a newer program.
+  // Fails with Error::invalid for a corrupt index, and with Error::unsupported for one of a newer
+  // program. `kv` must outlive the Index.
   static Result<std::unique_ptr<Index>> open(Kv& kv);
   ~Index();
 
   std::optional<PathEntry> get(FolderId folder, std::string_view path) const;
-  const PathEntry* peek(FolderId folder, std::string_view path)
-      const;  // not copied: until the next call of any method; null: there is none
-  // Stores, keeps the log (exactly one live entry a path: that of live->dot), the content index,
-  // the pending list and the counts. `path` is canonical and, like the folder, that of entry.live.
-  // An entry with neither live nor disk is erased.
+  // Like get() without the copy. The pointer is null, or valid until the next call of any method.
+  const PathEntry* peek(FolderId folder, std::string_view path) const;
+  // Stores the entry and updates the log, the content table, the pending list and the counts.
+  // `folder` and `path` must be those of entry.live. An entry without `live` and `disk` is erased.
   void put(FolderId folder, std::string_view path, const PathEntry& entry);
-  void erase(FolderId folder, std::string_view path);  // a collected tombstone
+  void erase(FolderId folder, std::string_view path);
 
   std::optional<Conflict> conflict(FolderId folder, std::string_view path, const Dot& loser) const;
-  // Keeps its log entry (one live entry a conflict: that of entry.dot).
+  // Stores the conflict and moves its log entry to entry.dot.
   void put_conflict(const Conflict& entry);
-  // The open ones first.
+  // Returns the open conflicts first.
   std::vector<Conflict> conflicts(FolderId folder, bool include_resolved, std::size_t limit) const;
-  std::vector<Conflict> conflicts_of(FolderId folder,
-                                     std::string_view path) const;  // open and resolved
-  bool conflict_needs(const Hash128& content) const;  // some open conflict's loser has these bytes
+  // Returns both open and resolved conflicts.
+  std::vector<Conflict> conflicts_of(FolderId folder, std::string_view path) const;
+  // True if the loser of an open conflict has this content.
+  bool conflict_needs(const Hash128& content) const;
 
-  const VersionVector& vector() const;  // what is held without gaps
+  // Says up to which seq each actor's log is held without gaps.
+  const VersionVector& vector() const;
   void advance(const ActorId& actor, std::uint64_t seq);
-  // Live log entries of `actor` with seq > after, ascending, at most `max_entries` and about
-  // `max_bytes`.
+  // Returns the current log entries of `actor` with seq > after, ascending. `max_bytes` is
+  // approximate.
   std::vector<LogEntry> log(const ActorId& actor, std::uint64_t after, std::size_t max_entries,
                             std::size_t max_bytes) const;
 
-  // Any live, not deleted path below it.
+  // True if a path below `directory` has a live version other than a tombstone.
   bool has_live_child(FolderId folder, std::string_view directory) const;
-  // Paths below `directory` ("" = all) in preorder, from after `after` on: at most `limit`.
+  // Lists the entries below `directory`; "" is the root.
   std::vector<std::pair<std::string, PathEntry>> below(FolderId folder, std::string_view directory,
                                                        std::string_view after,
                                                        std::size_t limit) const;
-  // In preorder.
   std::vector<std::string> pending(FolderId folder, std::string_view after,
                                    std::size_t limit) const;
-  // Those held as Held::unapplied or Held::unpublished. In preorder.
+  // Lists the paths that are Held::unapplied or Held::unpublished.
   std::vector<std::string> held(FolderId folder, std::string_view after, std::size_t limit) const;
-  // The files on disk that these keys of the Kv speak of.
+  // Returns the files on disk whose entries have these Kv keys.
   std::vector<std::pair<FolderId, std::string>> files_of(const std::vector<Bytes>& keys) const;
-  // Files above 0 bytes, by what is on disk.
+  // Lists the non-empty files on disk that have this content.
   std::vector<std::string> paths_with(FolderId folder, const Hash128& content,
                                       std::size_t limit) const;
 
-  // Paths that changed shortly before a power loss, so that their files may be older, cut short,
-  // missing or back from the dead: found there, a difference is damage rather than somebody's work.
-  // open() collects them and makes their fingerprints never match; a put() that changes `disk`
-  // clears the mark. In preorder.
+  // True if the path changed shortly before a power loss. Its file may be stale, torn or missing,
+  // so a difference is not necessarily an edit. open() flags such paths and makes their
+  // fingerprints racy. A put() that changes `disk` clears the flag.
   bool is_distrusted(FolderId folder, std::string_view path) const;
-  bool after_power_loss() const;  // whether open() found one, or one that no node has run since
+  // True if no node had run since a power loss when the index was opened.
+  bool after_power_loss() const;
   std::vector<std::string> distrusted(FolderId folder, std::string_view after,
                                       std::size_t limit) const;
   void distrust(FolderId folder, std::string_view path);
   void trust(FolderId folder, std::string_view path);
-  bool distrusts_any() const;  // there may be none left
+  bool distrusts_any() const;  // may stay true after the last flag is cleared
 
-  std::shared_ptr<const Signature> signature(const Hash128& content) const;  // null: none is kept
-  // One above limits::kept_signature_bytes is not kept.
+  // Null if none is stored.
+  std::shared_ptr<const Signature> signature(const Hash128& content) const;
+  // Skips a signature above limits::kept_signature_bytes.
   void put_signature(const Hash128& content, const Signature& signature);
   void drop_signature(const Hash128& content);
 
-  std::optional<Bytes> meta(std::string_view name) const;  // small named values of the node
+  // Small named values; FORMAT.md lists them.
+  std::optional<Bytes> meta(std::string_view name) const;
   void put_meta(std::string_view name, BytesView value);
-  std::vector<std::pair<std::string, Bytes>> metas(
-      std::string_view prefix) const;  // whose names begin so, ascending
+  // Returns the values whose names begin with `prefix`, ascending.
+  std::vector<std::pair<std::string, Bytes>> metas(std::string_view prefix) const;
 
   IndexCounts counts(FolderId folder) const;
-  // Ends the batch. Returns its number (Kv::applied), or the error of the disk; then nothing is
-  // stored and the batch stays open, to be committed again. Error::invalid: some
-  // read met damage, and the batch may rest on it.
+  // Writes the batch and returns its number (Kv::applied). After an error nothing is stored, and
+  // the call can be repeated. Error::invalid is final: a read has found corruption.
   Result<std::uint64_t> commit();
-  std::size_t uncommitted_bytes() const;  // of the batch's values, or a little more
+  std::size_t uncommitted_bytes() const;  // an upper estimate of the batch's values
 
  private:
   struct Impl;
@@ -155,9 +159,8 @@ class Index {
   std::unique_ptr<Impl> impl_;
 };
 
-// What other threads may read of a committed index: used by the scanner. Thread-safe. below() is
-// not one moment: of a path that is deleted or comes back while it reads, it may give the older
-// state or nothing.
+// Reads the committed index from any thread. below() is not a snapshot: for a path that is deleted
+// or recreated meanwhile, it may return the older state or nothing.
 class IndexReader {
  public:
   explicit IndexReader(Kv& kv) : kv_(kv) {}
@@ -170,9 +173,8 @@ class IndexReader {
   Kv& kv_;
 };
 
-// Index order of paths: preorder of the tree (component by component, bytewise), as a walk that
-// sorts names bytewise meets them. Only among paths of 460 bytes or more, and others that begin
-// with the same 444, is the order arbitrary (by prefix, then by hash).
+// Compares paths component by component, bytewise: the order of the index. The index deviates only
+// for paths of 460 bytes or more, which it orders by their first 444 bytes and then by hash.
 bool preorder_less(std::string_view a, std::string_view b);
 
 }  // namespace syncline

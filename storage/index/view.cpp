@@ -77,7 +77,7 @@ KvItems IndexView::range(BytesView first, BytesView last, std::size_t max_items)
 }
 
 void IndexView::damaged(const char* what) const {
-  kv_.report_damage(std::string("the index holds ") + what + " that makes no sense");
+  kv_.report_damage(std::string("the index holds ") + what + " that is malformed");
 }
 
 std::optional<PathEntry> IndexView::entry(FolderId folder, std::string_view path) const {

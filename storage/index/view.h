@@ -9,9 +9,9 @@
 
 namespace syncline {
 
-// The Kv as one reader of the index sees it: with the writer's open batch over it, or plain. What
-// cannot be decoded is reported to the Kv as damage and skipped. As thread-safe as what it refers
-// to.
+// Implements the queries that index.h describes, over a Kv and an optional uncommitted batch. A
+// malformed value is skipped and reported to the Kv as damage. Thread-safe without a batch. Both
+// arguments must outlive the view.
 class IndexView {
  public:
   explicit IndexView(Kv& kv, const KvOverlay* batch = nullptr) : kv_(kv), batch_(batch) {}
@@ -25,16 +25,15 @@ class IndexView {
                                                        std::string_view after,
                                                        std::size_t limit) const;
   bool has_live_child(FolderId folder, std::string_view directory) const;
-  bool may_have_below(FolderId folder, std::string_view directory) const;  // an entry of any kind
-  // Paths of a table keyed by (folder, path) whose value is no more than path_in_value(): in
-  // preorder, after `after`.
+  bool may_have_below(FolderId folder, std::string_view directory) const;  // tombstones count too
+  // Lists the paths of a table whose values are just path_in_value().
   std::vector<std::string> paths(Table table, FolderId folder, std::string_view after,
                                  std::size_t limit) const;
   std::vector<std::string> paths_with(FolderId folder, const Hash128& content,
                                       std::size_t limit) const;
 
   std::optional<Conflict> conflict(FolderId folder, std::string_view path, const Dot& loser) const;
-  std::vector<Conflict> conflicts(Bytes prefix, std::size_t limit) const;  // whose keys begin so
+  std::vector<Conflict> conflicts(Bytes prefix, std::size_t limit) const;  // by key prefix
   std::vector<LogEntry> log(const ActorId& actor, std::uint64_t after, std::size_t max_entries,
                             std::size_t max_bytes) const;
   IndexCounts counts(FolderId folder) const;

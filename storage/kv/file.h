@@ -5,14 +5,13 @@
 #include "protocol/bytes.h"
 #include "protocol/error.h"
 
+// What the key-value store needs from the operating system, apart from LMDB.
 namespace syncline {
 
-// What the index needs of the operating system beside LMDB (file_posix.cpp).
-
-// Keeps a directory to one process until destroyed, or until the process dies.
+// Locks a directory until the object is destroyed or the process dies.
 class DirectoryLock {
  public:
-  // Error::refused while anybody else (also in this process) holds it.
+  // Fails with Error::refused if the lock is held, even by this process.
   static Result<DirectoryLock> take(const std::string& directory);
   DirectoryLock(DirectoryLock&& other) noexcept;
   DirectoryLock& operator=(DirectoryLock&&) = delete;
@@ -23,15 +22,15 @@ class DirectoryLock {
   int fd_;
 };
 
-// A file (0600) being written, one thread at a time.
+// A file of mode 0600, open for writing. Use it from one thread at a time.
 class LogFile {
  public:
-  static Result<LogFile> create(const std::string& path);  // emptied if it exists
+  static Result<LogFile> create(const std::string& path);  // truncates an existing file
   LogFile(LogFile&& other) noexcept;
   LogFile& operator=(LogFile&& other) noexcept;
   ~LogFile();
-  // All of it or an error (Error::full: no space, quota or size limit). After an error the bytes
-  // from `offset` on are undefined.
+  // Writes all of `data`. Error::full means no space, or a quota or size limit. After an error the
+  // bytes from `offset` on are undefined.
   Status write_at(std::uint64_t offset, BytesView data);
 
  private:
@@ -39,14 +38,14 @@ class LogFile {
   int fd_;
 };
 
-// A file being read. Thread-safe.
+// A file open for reading. Thread-safe.
 class ReadFile {
  public:
-  static Result<ReadFile> open(const std::string& path);  // Error::not_found
+  static Result<ReadFile> open(const std::string& path);  // Error::not_found if it is missing
   ReadFile(ReadFile&& other) noexcept;
   ReadFile& operator=(ReadFile&&) = delete;
   ~ReadFile();
-  // Fewer than `size` bytes only at the end of the file.
+  // Returns the number of bytes read, which is short only at the end of the file.
   Result<std::size_t> read_at(std::uint64_t offset, char* into, std::size_t size) const;
   Result<std::uint64_t> size() const;
 
@@ -55,14 +54,16 @@ class ReadFile {
   int fd_;
 };
 
-Status make_private_directory(
-    const std::string& path);                    // 0700; nothing if there is a directory already
-Status sync_directory(const std::string& path);  // the names in it survive power loss
-Bytes system_boot_id();              // differs after every boot of the machine; empty where unknown
-bool is_no_space(int error_number);  // no space, quota or size limit
-// What has been read of a file by way of a map stays in the process, and passes for its memory.
-// This gives back all of the one around `inside`; whoever reads on gets it again from the system's
-// cache. Only where nobody writes by way of the map.
+// Creates a directory of mode 0700, unless it exists.
+Status make_private_directory(const std::string& path);
+// Makes the names in a directory survive a power loss.
+Status sync_directory(const std::string& path);
+// Returns an id that changes with every boot, or "" if the system has none.
+Bytes system_boot_id();
+// True for an errno that means no space, or a quota or size limit.
+bool is_no_space(int error_number);
+// Drops the pages of the read-only mapping around `inside`, which count as memory of this process.
+// Later reads get them from the page cache again.
 void release_mapped_file(const void* inside);
 
 }  // namespace syncline

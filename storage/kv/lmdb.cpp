@@ -87,7 +87,7 @@ class LmdbKv final : public Kv {
   }
   template <class Batch>
   Status take(Batch& batch);
-  Status make_room();
+  Status check_capacity();
   void plan_group(bool first);
   void read_failed(const Error& error);
   void give_up(const Error& error);
@@ -190,7 +190,7 @@ void LmdbKv::report_damage(const std::string& what) {
     (void)file->write_at(0, what + '\n');
 }
 
-Status LmdbKv::make_room() {
+Status LmdbKv::check_capacity() {
   if (active_bytes_ < options_.pending_bytes_max) return {};
   if (commit_error_) return tl::unexpected(*commit_error_);
   flush_ = true;
@@ -204,7 +204,7 @@ Status LmdbKv::take(Batch& batch) {
   std::unique_lock lock(mutex_);
   if (damage_) return tl::unexpected(*damage_);
   if (batch.empty()) return {};
-  if (Status s = make_room(); !s) return s;
+  if (Status s = check_capacity(); !s) return s;
   if (Status s = wal_.append(applied_ + 1, batch); !s) return s;
   {
     const std::unique_lock layers(layers_);

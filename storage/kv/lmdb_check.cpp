@@ -114,7 +114,7 @@ Result<Meta> Checker::read_meta(std::uint64_t offset) {
   if (!got) return tl::unexpected(got.error());
   const char* body = raw + kPageHead;
   if (*got < sizeof raw || !(load16(raw + 10) & kMeta) || load<std::uint32_t>(body) != kLmdbMagic)
-    return bad("this is no LMDB database");
+    return bad("this is not an LMDB database");
   if (load<std::uint32_t>(body + 4) != kVersion)
     return bad("this is a database of another version of LMDB");
   const char* trees = body + 24;
@@ -142,7 +142,7 @@ Status Checker::read_metas() {
   if (!size) return tl::unexpected(size.error());
   const std::uint64_t pages = *size / meta_.page_bytes;
   if (meta_.last_page < kMetaPages - 1 || meta_.last_page > pages + kUnwrittenMax)
-    return bad("it is cut short");
+    return bad("the file is truncated");
   return {};
 }
 
@@ -150,7 +150,7 @@ Status Checker::read(std::uint64_t page, std::uint64_t count, Bytes& into) {
   into.resize(count * meta_.page_bytes);
   const auto got = file_.read_at(page * meta_.page_bytes, into.data(), into.size());
   if (!got) return tl::unexpected(got.error());
-  return *got == into.size() ? Status{} : Status(bad_page("it is cut short", page));
+  return *got == into.size() ? Status{} : Status(bad_page("the file is truncated", page));
 }
 
 Status Checker::take(std::uint64_t page, std::uint64_t count) {
@@ -178,12 +178,12 @@ Status Checker::page(std::uint64_t number, unsigned level, Role role, KeyBounds 
   Bytes page;
   if (Status s = read(number, 1, page); !s) return s;
   const char* raw = page.data();
-  if (load<std::uint64_t>(raw) != number) return bad_page("a page has another's number", number);
+  if (load<std::uint64_t>(raw) != number) return bad_page("a page has the wrong number", number);
   if ((load16(raw + 10) & kTypes) != (level > 1 ? kBranch : kLeaf))
     return bad_page("a page is of the wrong kind", number);
   const unsigned lower = load16(raw + 12), upper = load16(raw + 14);
   if (lower <= kPageHead || lower % 2 != 0 || lower > upper || upper > page.size())
-    return bad_page("a page makes no sense", number);
+    return bad_page("a page is malformed", number);
   for (unsigned at = kPageHead; at < lower; at += 2) {
     const unsigned node = load16(raw + at);
     const bool fits = node >= upper && node + kNodeHead <= page.size();
@@ -251,7 +251,7 @@ Status Checker::value(const char* node, BytesView key, Role role) {
       return bad("a tree is in the wrong place");
     return tree(Tree::from(data), Role::named);
   }
-  if ((flags & ~unsigned{kBigData}) != 0) return bad("a node makes no sense");
+  if ((flags & ~unsigned{kBigData}) != 0) return bad("a node is malformed");
   BytesView value(data, size);
   if (flags == kBigData) {
     const auto first = load<std::uint64_t>(data);
@@ -261,7 +261,7 @@ Status Checker::value(const char* node, BytesView key, Role role) {
     const char* raw = big_.data();
     if (load<std::uint64_t>(raw) != first || (load16(raw + 10) & kTypes) != kOverflow ||
         load<std::uint32_t>(raw + 12) != pages) {
-      return bad_page("a large value makes no sense", first);
+      return bad_page("a large value is malformed", first);
     }
     value = BytesView(big_).substr(kPageHead, size);
   }
@@ -272,7 +272,7 @@ Status Checker::value(const char* node, BytesView key, Role role) {
 
 Status Checker::free_list(BytesView list) {
   if (list.size() < 8 || load<std::uint64_t>(list.data()) > list.size() / 8 - 1)
-    return bad("a list of free pages makes no sense");
+    return bad("a list of free pages is malformed");
   for (std::uint64_t i = 1, count = load<std::uint64_t>(list.data()); i <= count; ++i) {
     if (Status s = take(load<std::uint64_t>(list.data() + 8 * i), 1); !s) return s;
   }

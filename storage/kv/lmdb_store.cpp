@@ -63,7 +63,7 @@ tl::unexpected<Error> LmdbStore::error(int rc, const char* doing) const {
       break;
     case MDB_PANIC:
       return fail(Error::Code::refused, fmt::format("the disk failed as the index in {} was "
-                                                    "written; a new start goes on from what it has",
+                                                    "written; check the disk and restart the node",
                                                     directory_));
     case EIO: {
       // LMDB calls a short write, which is how a disk fills up, EIO (mdb_page_flush, 0.9.24).
@@ -174,7 +174,7 @@ Status LmdbStore::load_or_create(MDB_txn* txn) {
   state_.batch = r.u64();
   state_.clean = r.u8() != 0;
   state_.boot = r.bytes(limits::boot_id_bytes);
-  return r.done() ? Status{} : Status(damaged("its state makes no sense"));
+  return r.done() ? Status{} : Status(damaged("its state is malformed"));
 }
 
 int LmdbStore::put_state(MDB_txn* txn, const State& state) {

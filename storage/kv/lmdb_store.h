@@ -12,36 +12,33 @@
 
 namespace syncline {
 
-// The database proper (FORMAT.md, "Database"): an ordered map of bytes in LMDB, every value with a
-// checksum, changed by one durable transaction at a time. get(), Snapshot: any thread. commit():
-// one thread.
+// The LMDB database, with a checksum on every value (FORMAT.md, "Database"). Any thread may read;
+// one thread commits.
 class LmdbStore {
  public:
   struct State {
-    std::uint64_t batch = 0;  // the last batch that is in the database
-    bool clean = true;        // closed by the program
-    Bytes boot;               // of the machine, when this was written
+    std::uint64_t batch = 0;  // the last batch in the database
+    bool clean = true;        // the program closed the database
+    Bytes boot;               // the boot id when this state was written
     bool operator==(const State&) const = default;
   };
 
-  // Makes an empty database where there is none. Reads all of an existing one (FORMAT.md,
-  // "Checks"): some 0.5 s a gigabyte. Error::invalid: corrupt or foreign. Error::unsupported: of a
-  // newer program.
+  // Opens or creates the database. Validating it takes about 0.5 s per gigabyte. Fails with
+  // Error::invalid if it is corrupt or foreign, and with Error::unsupported if it is newer.
   static Result<std::unique_ptr<LmdbStore>> open(const std::string& directory,
                                                  std::uint64_t map_bytes);
   static bool exists(const std::string& directory);
   ~LmdbStore();
 
   const State& state() const { return state_; }  // as last committed
-  // Error::invalid: the value or the tree is damaged.
+  // Fails with Error::invalid if the value or the tree is corrupt.
   Result<std::optional<Bytes>> get(BytesView key);
-  // Error::refused, and so for everything from then on: an earlier one failed so that only a new
-  // open can tell what the disk has.
+  // Writes one durable transaction. Error::refused is final: after an earlier failure, only
+  // reopening can tell what is on the disk.
   Status commit(const KvOverlay& changes, const State& state);
-  void release_memory();  // of what was read. Any thread
+  void release_memory();  // drops the mapped pages; any thread
 
-  // A consistent state of the database, held until destroyed: keep it short, pages freed meanwhile
-  // cannot be used again.
+  // A read transaction. Keep it short: pages freed while it lives cannot be reused.
   class Snapshot {
    public:
     explicit Snapshot(LmdbStore& store);
@@ -52,13 +49,13 @@ class LmdbStore {
 
    private:
     friend class LmdbStore;
+    // Iterates over first <= key < last. An empty `last` is no bound. The snapshot must outlive it.
     friend class Cursor;
     LmdbStore& store_;
     MDB_txn* txn_ = nullptr;
     int error_ = 0;
   };
 
-  // Walks first <= key < last (`last` empty: to the end) of a snapshot, which must outlive it.
   class Cursor {
    public:
     Cursor(Snapshot& snapshot, BytesView first, BytesView last);
@@ -67,7 +64,7 @@ class LmdbStore {
     Cursor& operator=(const Cursor&) = delete;
     const std::pair<BytesView, BytesView>* peek() const { return here_ ? &*here_ : nullptr; }
     void next() { move(MDB_NEXT); }
-    const Status& status() const { return status_; }  // why it ended, if not at the end
+    const Status& status() const { return status_; }  // the error that ended the iteration early
 
    private:
     void move(MDB_cursor_op op);
@@ -94,7 +91,7 @@ class LmdbStore {
   MDB_dbi items_ = 0, meta_ = 0;
   State state_;
 
-  // Idle read transactions: renewing one costs neither an allocation nor a lock between processes.
+  // A pool of read transactions. Renewing one needs no allocation and no inter-process lock.
   std::mutex readers_mutex_;
   std::condition_variable reader_back_;
   std::vector<MDB_txn*> idle_;

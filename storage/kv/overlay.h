@@ -3,7 +3,7 @@
 
 namespace syncline {
 
-// A change of a key that `overlay` has at `place`. Returns the place behind it.
+// Changes the existing item at `place`. Returns the iterator behind it.
 inline KvOverlay::iterator change_at(KvOverlay& overlay, KvOverlay::iterator place,
                                      KvChange change) {
   const bool alone = place->second.alone;
@@ -13,14 +13,14 @@ inline KvOverlay::iterator change_at(KvOverlay& overlay, KvOverlay::iterator pla
   return ++place;
 }
 
+// Adds or changes an item. try_emplace() leaves `change` intact if the key exists.
 inline void lay_over(KvOverlay& overlay, KvKey key, KvChange change) {
   const auto [place, is_new] = overlay.try_emplace(std::move(key), std::move(change));
-  if (!is_new) change_at(overlay, place, std::move(change));  // try_emplace() has not touched it
+  if (!is_new) change_at(overlay, place, std::move(change));
 }
 
-// Reads [it, end), ascending changes, over the ascending items of `base`: up to `max_items` of what
-// is then visible. Base: peek() gives a pointer to a pair of (key, value), null at its end; next()
-// goes on.
+// Merges the ascending changes [it, end) over the ascending items of `base`. Base::peek() returns a
+// pointer to a (key, value) pair, or null at the end. Base::next() advances.
 template <class It, class Base>
 KvItems merge_over(It it, It end, Base& base, std::size_t max_items) {
   KvItems out;
@@ -40,7 +40,7 @@ KvItems merge_over(It it, It end, Base& base, std::size_t max_items) {
   return out;
 }
 
-// Where a range ends in an overlay; `last` empty = at its end.
+// Returns the end of the range below `last`. An empty `last` is no bound.
 inline KvOverlay::const_iterator range_end(const KvOverlay& overlay, BytesView last) {
   return last.empty() ? overlay.end() : overlay.lower_bound(last);
 }

@@ -205,7 +205,7 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t last,
       auto frame = decode_payload(*payload);
       if (!frame)
         return fail(Error::Code::invalid,
-                    "the index's log holds a batch that makes no sense: " + path);
+                    "the index's log holds a batch that is malformed: " + path);
       if (frame->number <= replay.last) continue;
       gap = frame->number != replay.last + 1;
       if (gap) break;

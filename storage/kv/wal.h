@@ -9,31 +9,29 @@
 
 namespace syncline {
 
-// The write-ahead log of the index (FORMAT.md, "Log"): a row of files, each named after its first
-// batch. One is appended to; those whose batches have all reached the database are deleted whole.
-// Never synced: it outlives the process, not the machine, and of what power loss leaves of it only
-// the unbroken beginning counts. Not thread-safe.
+// The write-ahead log (FORMAT.md, "Log"): a sequence of files, each named after its first batch. It
+// is never synced, so after a power loss only an unbroken prefix counts. Not thread-safe.
 class Wal {
  public:
   struct Replay {
-    std::uint64_t last = 0;   // number of the last batch found, or of the last in the database
-    bool other_boot = false;  // some batch found was written before the machine's last boot
-    bool this_boot = false;   // the last one found was written since
+    std::uint64_t last = 0;   // the last batch in the log, or else in the database
+    bool other_boot = false;  // some batch was written before the last boot
+    bool this_boot = false;   // the last batch was written after it
   };
-  // Hands out, in order, every batch above number `last` of an unbroken row, and deletes files that
-  // hold none of these. Error::invalid: a batch with a right checksum makes no sense.
-  // Error::unsupported: written by a newer program.
+  // Passes the consecutive batches above number `last` to `sink`, and deletes files that hold none
+  // of them. Fails with Error::invalid for a malformed batch with a valid checksum, and with
+  // Error::unsupported for the log of a newer program.
   static Result<Wal> open(std::string directory, Bytes boot, std::uint64_t last,
                           const std::function<void(KvBatch)>& sink, Replay& replay);
-  static bool any(const std::string& directory);  // whether there are files of a log
+  static bool any(const std::string& directory);  // true if there are log files
 
-  // On error nothing counts as appended, and the same number may be tried again. Error::refused
-  // beyond the limits.
+  // After an error nothing is appended, and `number` can be retried. Fails with Error::refused
+  // beyond the limits of KvBatch.
   Status append(std::uint64_t number, const KvBatch& batch);
   Status append(std::uint64_t number, const KvOverlay& batch);
   void rotate() { file_.reset(); }  // the next batch begins a new file
-  // The files, no longer counted, whose batches all have numbers up to `durable`: the caller
-  // deletes them.
+  // Forgets the files that hold no batch above `durable`. Returns their paths for the caller to
+  // delete.
   std::vector<std::string> covered(std::uint64_t durable);
 
  private:
@@ -48,9 +46,9 @@ class Wal {
 
   std::string directory_;
   Bytes boot_;
-  std::vector<Segment> segments_;  // oldest first; while file_ is open the last one is its own
+  std::vector<Segment> segments_;  // oldest first; an open file_ is the last one
   std::optional<LogFile> file_;
-  std::uint64_t size_ = 0;  // of the open file
+  std::uint64_t size_ = 0;  // bytes in file_
 };
 
 }  // namespace syncline

@@ -50,7 +50,7 @@ class Machine {
   void group();
   void group_in_the_wrong_order();  // a test of the tester
   void long_after() { now_ns_ += std::int64_t{3600} * 1'000'000'000; }
-  void settle() { (void)folder_->settle_limbo(true); }
+  void settle() { (void)folder_->settle_retired(true); }
 
   Content file(const std::string& bytes) const;
   Hash128 hash(const std::string& bytes) const { return key_.hash(bytes); }

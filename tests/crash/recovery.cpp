@@ -40,7 +40,7 @@ class Recovery {
     scan();
     for (const auto& [path, versions] : m_.shown_) judge_path(path, versions);
     judge_claims();
-    judge_late_writes();
+    judge_orphaned_writes();
     judge_versions();
     judge_strays();
     for (const auto& [path, versions] : m_.shown_) go_on(path, versions);
@@ -63,7 +63,7 @@ class Recovery {
       wanted_.insert(index_->get(kFolder, path)->live->content.hash);
     folder_->clean_staging([this](const Hash128& hash) { return wanted_.contains(hash); },
                            index_->after_power_loss());
-    late_ = folder_->settle_limbo(true);
+    late_ = folder_->settle_retired(true);
     return {};
   }
 
@@ -169,8 +169,8 @@ class Recovery {
     return bytes && m_.key_.hash(*bytes) == content.hash && stat->mode == content.mode;
   }
 
-  void judge_late_writes() {
-    for (const LateWrite& late : late_) {
+  void judge_orphaned_writes() {
+    for (const OrphanedWrite& late : late_) {
       if (!m_.by_application_.contains(late.disk.content.hash))
         fault("bytes that no application wrote count as written late to " + late.path);
     }
@@ -250,7 +250,7 @@ class Recovery {
   std::unique_ptr<Index> index_;
   std::unique_ptr<Folder> folder_;
   std::set<Hash128> wanted_;
-  std::vector<LateWrite> late_;
+  std::vector<OrphanedWrite> late_;
   std::map<std::string, Look> looks_;
   Verdict verdict_;
 };

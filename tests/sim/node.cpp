@@ -339,7 +339,7 @@ void Node::end_mode() {
 
 bool Node::idle() const {
   return process_ && process_->scanned && process_->under_way == 0 &&
-         process_->folder->limbo_size() == 0 && process_->replica->idle();
+         process_->folder->retired_count() == 0 && process_->replica->idle();
 }
 std::uint64_t Node::pending() const { return process_->index->counts(1).pending; }
 const VersionVector& Node::vector() const { return process_->index->vector(); }

@@ -193,7 +193,7 @@ class Node {
   void first_scan_over();
   void scan_slice(std::shared_ptr<std::vector<std::string>> paths, std::size_t from, bool at_start);
   void clean();
-  void settle_limbo();
+  void settle_retired();
   void notice(const std::vector<Notice>& notices);
   bool is_rotten(const std::string& path);
   void verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict,

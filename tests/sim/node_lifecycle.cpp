@@ -86,7 +86,7 @@ void Node::start() {
   if (process_) clean();
   if (process_) read_rules(true);
   if (process_) first_scan();
-  if (process_) later(kStartSettleUs, [this] { settle_limbo(); });
+  if (process_) later(kStartSettleUs, [this] { settle_retired(); });
 }
 
 // An apply whose end the index has not heard of, and an application that removed what it made
@@ -160,17 +160,17 @@ void Node::clean() {
 }
 
 // Once a second, as long as something that was replaced may still be written to.
-void Node::settle_limbo() {
-  if (!given_up_ && process_->folder->limbo_size() > 0) {
+void Node::settle_retired() {
+  if (!given_up_ && process_->folder->retired_count() > 0) {
     in_call_ = true;
-    const auto late = process_->folder->settle_limbo();
+    const auto late = process_->folder->settle_retired();
     in_call_ = false;
     if (died_in_call()) return;
-    for (const LateWrite& l : late) {
-      if (process_) feed(WroteLate{1, l});
+    for (const OrphanedWrite& l : late) {
+      if (process_) feed(OrphanedWriteFound{1, l});
     }
   }
-  if (process_) later(kStartSettleUs, [this] { settle_limbo(); });
+  if (process_) later(kStartSettleUs, [this] { settle_retired(); });
 }
 
 void Node::crash(bool power, std::uint64_t operations) {
@@ -181,7 +181,7 @@ void Node::crash(bool power, std::uint64_t operations) {
   if (crash_armed_) return;
   // Rot in what was replaced a moment ago would pass for a late write after it (ARCHITECTURE.md,
   // Known to fail).
-  if (!world_.rotten.empty() && process_->folder->limbo_size() > 0) return;
+  if (!world_.rotten.empty() && process_->folder->retired_count() > 0) return;
   crash_armed_ = true;
   crash_by_power_ = power;
   crash_operations_ = operations;

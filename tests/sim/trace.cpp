@@ -219,8 +219,8 @@ std::string to_text(const Event& event, const World&) {
     std::string operator()(const IgnoreChanged& e) const {
       return fmt::format("{} ignore rules", e.rules->size());
     }
-    std::string operator()(const WroteLate& e) const {
-      return fmt::format("wrote late \"{}\" {}", e.late.path, to_text(e.late.disk.content));
+    std::string operator()(const OrphanedWriteFound& e) const {
+      return fmt::format("orphaned write \"{}\" {}", e.write.path, to_text(e.write.disk.content));
     }
     std::string operator()(const KeptFound& e) const {
       return fmt::format("kept versions found: {}", e.contents.size());

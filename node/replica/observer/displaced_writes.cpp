@@ -19,7 +19,7 @@ bool is_first_report(FolderScope& folder, const std::string& path, const Content
 }
 
 // A crash can lose a long path. The best guess is the longest path with the old or new content.
-std::string path_of(const FolderScope& folder, const LateWrite& write) {
+std::string path_of(const FolderScope& folder, const OrphanedWrite& write) {
   constexpr std::size_t kMaxCandidates = 64;
   if (!write.path.empty()) return write.path;
   for (const Hash128& content : {write.by, write.replaced}) {
@@ -50,7 +50,7 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const std::strin
   write_from_kept(folder, kept, std::move(draft));
 }
 
-void publish_displaced(FolderScope& folder, KeptVersions& kept, const LateWrite& write) {
+void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWrite& write) {
   kept.recheck(write.replaced);  // that very file may have been kept for a conflict
   const Content& written = write.disk.content;
   const std::string path = path_of(folder, write);

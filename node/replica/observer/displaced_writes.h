@@ -11,6 +11,6 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const std::strin
                        const Content& written, const PathEntry& before);
 
 // Publishes a write that went on after the exchange, through a descriptor opened earlier.
-void publish_displaced(FolderScope& folder, KeptVersions& kept, const LateWrite& write);
+void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWrite& write);
 
 }  // namespace syncline::core

@@ -94,7 +94,9 @@ void Tree::on(const ScanFinished&) {
   observer_.crash.on_scan_finished();
 }
 
-void Tree::on(const WroteLate& event) { publish_displaced(folder_, contents_.kept, event.late); }
+void Tree::on(const OrphanedWriteFound& event) {
+  publish_displaced(folder_, contents_.kept, event.write);
+}
 
 void Tree::on(const KeptFound& event) {
   for (const Hash128& content : event.contents) contents_.kept.pin(content);

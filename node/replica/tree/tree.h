@@ -36,7 +36,7 @@ class Tree {
   void on(const FolderStopped& event);
   void on(const ScanFinished& event);
   void on(const IgnoreChanged& event) { observer_.holds.on_rules(event.rules); }
-  void on(const WroteLate& event);
+  void on(const OrphanedWriteFound& event);
   void on(const KeptFound& event);
   // Returns false for another tree's job.
   bool on(const FileDone& event) { return folder_.jobs.complete(event); }

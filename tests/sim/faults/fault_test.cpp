@@ -143,7 +143,7 @@ constexpr Planted kPlanted[] = {
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
     {"owner_forgotten", Fault::owner_forgotten, "files belong to the site", 50, members},
     {"not_looked_again", Fault::not_looked_again, "no lost write", 100, ambushes},
-    {"limbo_skipped", Fault::limbo_skipped, "no lost write", 50, without_leases},
+    {"grace_skipped", Fault::grace_skipped, "no lost write", 50, without_leases},
     {"directory_emptied", Fault::directory_emptied, "no lost write", 200},
     {"half_written_published", Fault::half_written_published, "no mixed content", 100},
     {"base_not_compared", Fault::base_not_compared, "no mixed content", 1000, large_files},

@@ -37,9 +37,9 @@ TEST(StageDropTest, WhatWasFetchedOfAnAbandonedContentGoes) {
   EXPECT_TRUE(staged(farm, 1).empty()) << staged(farm, 1).front();
 }
 
-class LateWriteTest : public ::testing::Test {
+class OrphanedWriteTest : public ::testing::Test {
  protected:
-  LateWriteTest() {
+  OrphanedWriteTest() {
     farm_.feed(0, ScanFinished{1});
     farm_.link_all();
     farm_.upload(0, "p", "what took its place");
@@ -54,28 +54,28 @@ class LateWriteTest : public ::testing::Test {
   Hash128 live() const { return farm_.machines[0].index->get(1, "p")->live->content.hash; }
 
   Farm farm_{1};
-  LateWrite late_;
+  OrphanedWrite late_;
 };
 
-TEST_F(LateWriteTest, ToldTwiceItIsOneVersion) {
+TEST_F(OrphanedWriteTest, ToldTwiceItIsOneVersion) {
   late_.path = "p";
-  farm_.feed(0, WroteLate{1, late_});
+  farm_.feed(0, OrphanedWriteFound{1, late_});
   EXPECT_EQ(live(), late_.disk.content.hash);
   farm_.upload(0, "p", "somebody has seen it and gone on");
   farm_.run();
   const std::uint64_t before = versions();
-  farm_.feed(0, WroteLate{1, late_});
+  farm_.feed(0, OrphanedWriteFound{1, late_});
   EXPECT_EQ(versions(), before);
 }
 
-TEST_F(LateWriteTest, WithoutAPathItBelongsToWhatTookItsPlace) {
-  farm_.feed(0, WroteLate{1, late_});
+TEST_F(OrphanedWriteTest, WithoutAPathItBelongsToWhatTookItsPlace) {
+  farm_.feed(0, OrphanedWriteFound{1, late_});
   EXPECT_EQ(live(), late_.disk.content.hash);
 }
 
-TEST_F(LateWriteTest, ThatOfADeletionIsKeptAndListed) {
+TEST_F(OrphanedWriteTest, ThatOfADeletionIsKeptAndListed) {
   late_.by = {};
-  farm_.feed(0, WroteLate{1, late_});
+  farm_.feed(0, OrphanedWriteFound{1, late_});
   ASSERT_EQ(farm_.machines[0].replica->problems().size(), 1u);
   EXPECT_EQ(farm_.machines[0].replica->problems().front().path,
             ".syncline/versions/" + to_hex(late_.disk.content.hash));

@@ -17,7 +17,7 @@ class FolderTest : public ::testing::TestWithParam<Disk>, public Bench {
  protected:
   FolderTest() : Bench(GetParam()) {}
   void TearDown() override {
-    EXPECT_TRUE(folder->settle_limbo(true).empty());
+    EXPECT_TRUE(folder->settle_retired(true).empty());
     EXPECT_TRUE(staging().empty()) << staging().front();
   }
   MemoryFileSystem& memory() { return dynamic_cast<MemoryFileSystem&>(world->fs()); }
@@ -249,7 +249,7 @@ TEST_P(FolderTest, KindsReplaceEachOther) {
       EXPECT_EQ(seen.state, to.kind == Kind::deleted ? State::absent : State::present);
       EXPECT_EQ(seen.disk.content, to);
       world->remove("p");
-      EXPECT_TRUE(folder->settle_limbo(true).empty());
+      EXPECT_TRUE(folder->settle_retired(true).empty());
     }
   }
 }
@@ -263,7 +263,7 @@ TEST_P(FolderTest, ALosersBytesAreKept) {
   ASSERT_EQ(deleted.outcome, Outcome::applied) << deleted.problem;
   EXPECT_EQ(version(key.hash("loser too")), "loser too");
   EXPECT_EQ(folder->versions()->size(), 2u);
-  folder->settle_limbo(true);
+  folder->settle_retired(true);
   EXPECT_TRUE(folder->has_version(key.hash("loser"))) << "settling does not take versions away";
   EXPECT_TRUE(folder->drop_version(key.hash("loser")));
   EXPECT_TRUE(folder->drop_version(key.hash("loser"))) << "once more is no error";
@@ -280,7 +280,7 @@ TEST_P(FolderBlindTest, ALoserThatFindsNoRoomCanBeHad) {
   EXPECT_FALSE(deleted.problem.empty());
   EXPECT_FALSE(folder->has_version(key.hash("loser")));
   EXPECT_EQ(version(key.hash("loser")), "loser");
-  folder->settle_limbo(true);
+  folder->settle_retired(true);
   EXPECT_TRUE(folder->has_version(key.hash("loser")));
 }
 
@@ -479,11 +479,11 @@ TEST_P(FolderBlindTest, AWriterThatWasLateIsReported) {
   world->let_stamps_age();
   ASSERT_EQ(put("a", "new", {file("old", stat->mode, stat->print.mtime_ns), stat->print}).outcome,
             Outcome::applied);
-  EXPECT_EQ(folder->limbo_size(), 1u);
-  EXPECT_TRUE(folder->settle_limbo().empty()) << "not due yet";
+  EXPECT_EQ(folder->retired_count(), 1u);
+  EXPECT_TRUE(folder->settle_retired().empty()) << "not due yet";
   writer->append(" and more");
   writer->close();
-  const auto late = folder->settle_limbo(true);
+  const auto late = folder->settle_retired(true);
   ASSERT_EQ(late.size(), 1u);
   EXPECT_EQ(late[0].path, "a");
   EXPECT_EQ(late[0].replaced, key.hash("old"));

@@ -110,7 +110,7 @@ TEST(FolderKilledTest, ADisplacedVersionIsKnownByItsPathAfterwards) {
   ASSERT_TRUE(result.displaced);
   b.reopen();
   b.folder->clean_staging(kNothing);
-  const auto late = b.folder->settle_limbo(true);
+  const auto late = b.folder->settle_retired(true);
   ASSERT_EQ(late.size(), 1u);
   EXPECT_EQ(late[0].path, "a");
   EXPECT_EQ(late[0].replaced, b.key.hash("old"));
@@ -118,11 +118,11 @@ TEST(FolderKilledTest, ADisplacedVersionIsKnownByItsPathAfterwards) {
   EXPECT_EQ(late[0].disk.content.hash, result.displaced->content.hash);
   EXPECT_EQ(b.version(late[0].disk.content.hash), "the application's");
   for (int s = 0; s < 10; ++s) b.world->let_stamps_age();
-  b.folder->settle_limbo();
-  EXPECT_EQ(b.folder->limbo_size(), 0u) << "the note goes once it must have been heard";
+  b.folder->settle_retired();
+  EXPECT_EQ(b.folder->retired_count(), 0u) << "the note goes once it must have been heard";
   b.reopen();
   b.folder->clean_staging(kNothing);
-  EXPECT_TRUE(b.folder->settle_limbo(true).empty());
+  EXPECT_TRUE(b.folder->settle_retired(true).empty());
 }
 
 // After how many losses of power a file is there without its bytes.

@@ -72,7 +72,7 @@ class Attempt : public Bench {
   }
 
   void settle() {
-    for (const LateWrite& late : folder->settle_limbo(true)) reported_.push_back(late.disk);
+    for (const OrphanedWrite& late : folder->settle_retired(true)) reported_.push_back(late.disk);
     if (result_.displaced) reported_.push_back(*result_.displaced);
     EXPECT_TRUE(staging().empty()) << staging().front();
   }

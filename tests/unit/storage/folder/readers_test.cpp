@@ -80,7 +80,7 @@ TEST(FolderReaders, SeeOldOrNewNeverHalf) {
     EXPECT_FALSE(next.displaced);
     last = next;
     if (i % 16 == 0) {
-      EXPECT_TRUE(bench.folder->settle_limbo(true).empty());
+      EXPECT_TRUE(bench.folder->settle_retired(true).empty());
     }
   }
 }
@@ -117,7 +117,7 @@ TEST(FolderReaders, AnApplicationsVersionsAreAllFound) {
     }
     if (mine && wanted.contains(mine->content.hash) && found.insert(mine->content.hash).second)
       ++seen_by_folder;
-    for (const LateWrite& late : bench.folder->settle_limbo(true))
+    for (const OrphanedWrite& late : bench.folder->settle_retired(true))
       ADD_FAILURE() << "nobody writes in place: " << late.path;
   }
   application.join();

@@ -1,4 +1,4 @@
-#include "storage/folder/piece_room.h"
+#include "storage/folder/buffer_pool.h"
 
 #include <mutex>
 #include <vector>
@@ -10,28 +10,28 @@ namespace {
 
 constexpr std::size_t kKeptBytes = 16 << 20;
 
-// Rooms of one size.
-class Rooms {
+// Holds free buffers of one size.
+class BufferPool {
  public:
-  explicit Rooms(std::size_t bytes) : bytes_(bytes) {}
+  explicit BufferPool(std::size_t bytes) : bytes_(bytes) {}
 
   std::unique_ptr<char[]> take() {
     {
       const std::lock_guard lock(mutex_);
       ++used_;
       if (!free_.empty()) {
-        std::unique_ptr<char[]> room = std::move(free_.back());
+        std::unique_ptr<char[]> buffer = std::move(free_.back());
         free_.pop_back();
-        return room;
+        return buffer;
       }
     }
     return std::make_unique_for_overwrite<char[]>(bytes_);
   }
 
-  void give_back(std::unique_ptr<char[]> room) {
+  void give_back(std::unique_ptr<char[]> buffer) {
     std::vector<std::unique_ptr<char[]>> unused;  // freed without the lock
     const std::lock_guard lock(mutex_);
-    if (free_.size() < kKeptBytes / bytes_) free_.push_back(std::move(room));
+    if (free_.size() < kKeptBytes / bytes_) free_.push_back(std::move(buffer));
     if (--used_ == 0) unused.swap(free_);
   }
 
@@ -44,15 +44,15 @@ class Rooms {
 
 }  // namespace
 
-std::shared_ptr<char[]> piece_room(std::size_t bytes) {
+std::shared_ptr<char[]> pooled_buffer(std::size_t bytes) {
   if (bytes > limits::message_bytes || bytes < limits::range_bytes / 2)
     return std::make_shared_for_overwrite<char[]>(bytes);
-  static const auto small = std::make_shared<Rooms>(limits::range_bytes),
-                    large = std::make_shared<Rooms>(limits::message_bytes);
-  const auto& rooms =
+  static const auto small = std::make_shared<BufferPool>(limits::range_bytes),
+                    large = std::make_shared<BufferPool>(limits::message_bytes);
+  const auto& pool =
       bytes <= limits::range_bytes ? small : large;  // lives as long as its last piece
-  return {rooms->take().release(),
-          [rooms = rooms](char* room) { rooms->give_back(std::unique_ptr<char[]>(room)); }};
+  return {pool->take().release(),
+          [pool = pool](char* buffer) { pool->give_back(std::unique_ptr<char[]>(buffer)); }};
 }
 
 }  // namespace syncline

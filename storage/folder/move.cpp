@@ -1,5 +1,4 @@
-// A renamed file or directory: it is to go from one path and to come at another, and moves,
-// whatever its size.
+// Applies a rename by moving the existing file or directory, whatever its size.
 #include <map>
 #include <utility>
 
@@ -8,9 +7,8 @@
 
 namespace syncline {
 
-// Made ready like a new file: out of sight, under a name by which it is found after a crash. What
-// an application does with it meanwhile it does as to a file that is renamed under its hands; one
-// that opens it for writing before it is visible again gets it where it was.
+// Moves the file into staging, under a name that the cleanup after a crash understands. If a writer
+// turns up before the file is visible again, the file returns to its old path.
 bool Applier::take_file(Built& built) {
   if (f_.fs.stat(r_.path)) return set(Outcome::changed), false;  // it would only go to and fro
   set(Outcome::no_content);
@@ -29,16 +27,16 @@ bool Applier::take_file(Built& built) {
   return came && came->print.inode == stat->print.inode;  // no other was renamed over it in between
 }
 
-// It was not used, or an application wants it.
+// Returns the file to its old path, or retires it if that path is taken by now.
 void Applier::give_back(Built& built) {
   const std::string at = std::exchange(built.at, {});
   if (f_.fs.rename_new(at, r_.from)) return note_given_back(built);
-  f_.limbo.add(
+  f_.retired.add(
       {at, r_.from, r_.from_known.content.hash, {}, {}, false, 0, false});  // something else is
                                                                             // there by now
 }
 
-// Renamed to and fro it has another ctime, and would have to be read to be known again.
+// The two renames have changed ctime. Reporting the new fingerprint saves reading the file again.
 void Applier::note_given_back(const Built& built) {
   if (built.file) return;  // an application may have written to it
   const auto now = f_.fs.stat(r_.from);
@@ -48,8 +46,7 @@ void Applier::note_given_back(const Built& built) {
   if (now->print == as_built) out_.given_back = now->print;
 }
 
-// Whatever an application changes in it between the look and the rename goes along, as it would by
-// the application's own rename.
+// A change between our check and the rename moves along, as with an application's own rename.
 void Applier::move_directory() {
   if (f_.fs.stat(r_.path)) return set(Outcome::changed);
   if (!is_all_known() || !f_.fs.rename_new(r_.from, r_.path)) return set(Outcome::no_content);
@@ -63,8 +60,7 @@ void Applier::move_directory() {
 
 constexpr std::uint64_t kHashedMax = 1 << 30;  // of such as follow, in one directory
 
-// The stamps of a file that was written a moment before it was looked at do not tell whether it was
-// written once more.
+// A racy fingerprint cannot show a second write, so the content is compared.
 bool Applier::has_hash(const KnownFile& known) {
   const auto file = f_.fs.open(known.path);
   const auto hashed = file ? hash_file(**file, known.disk.content.size, f_.key)
@@ -72,7 +68,7 @@ bool Applier::has_hash(const KnownFile& known) {
   return hashed && hashed->hash == known.disk.content.hash;
 }
 
-// The directory, and what is in it, is as the caller knows it, and there is nothing else.
+// Returns whether the directory holds exactly the entries of the request, all unchanged.
 bool Applier::is_all_known() {
   const auto stat = f_.fs.stat(r_.from);
   if (!stat || !is_as_expected(*stat, r_.from_known, false)) return false;

@@ -13,7 +13,7 @@ class FolderTakeTest : public ::testing::TestWithParam<Disk>, public Bench {
     was_ = known("old");
   }
   void TearDown() override {
-    EXPECT_TRUE(folder->settle_limbo(true).empty());
+    EXPECT_TRUE(folder->settle_retired(true).empty());
     EXPECT_TRUE(staging().empty()) << staging().front();
   }
   ApplyResult take(const std::string& path, const std::string& from = "old") {

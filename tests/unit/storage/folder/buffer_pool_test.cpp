@@ -6,20 +6,20 @@
 #include <vector>
 
 #include "protocol/limits.h"
-#include "storage/folder/piece_room.h"
+#include "storage/folder/buffer_pool.h"
 
-namespace syncline::piece_room_cases {
+namespace syncline::buffer_pool_cases {
 namespace {
 
 // Each keeps some pieces at a time, and lets the oldest go.
-TEST(PieceRoom, BelongsToOnePieceAtATime) {
+TEST(BufferPool, BelongsToOnePieceAtATime) {
   constexpr std::size_t in_use = 5, sizes[] = {limits::range_bytes, limits::range_bytes / 2, 100,
                                                limits::range_bytes + 1, limits::message_bytes + 1};
   std::vector<std::thread> threads;
   for (int thread = 0; thread < 4; ++thread) {
     threads.emplace_back([&, thread] {
       struct Piece {
-        std::shared_ptr<char[]> room;
+        std::shared_ptr<char[]> buffer;
         std::size_t bytes;
         char mark;
       };
@@ -27,11 +27,11 @@ TEST(PieceRoom, BelongsToOnePieceAtATime) {
       for (int i = 0; i < 400; ++i) {
         const std::size_t bytes = sizes[i % std::size(sizes)];
         const char mark = static_cast<char>(4 * i + thread);
-        pieces.push_back({piece_room(bytes), bytes, mark});
-        std::memset(pieces.back().room.get(), mark, bytes);
+        pieces.push_back({pooled_buffer(bytes), bytes, mark});
+        std::memset(pieces.back().buffer.get(), mark, bytes);
         if (pieces.size() <= in_use) continue;
         const Piece& oldest = pieces.front();
-        ASSERT_EQ(std::count(oldest.room.get(), oldest.room.get() + oldest.bytes, oldest.mark),
+        ASSERT_EQ(std::count(oldest.buffer.get(), oldest.buffer.get() + oldest.bytes, oldest.mark),
                   static_cast<long>(oldest.bytes));
         pieces.erase(pieces.begin());
       }
@@ -41,4 +41,4 @@ TEST(PieceRoom, BelongsToOnePieceAtATime) {
 }
 
 }  // namespace
-}  // namespace syncline::piece_room_cases
+}  // namespace syncline::buffer_pool_cases
