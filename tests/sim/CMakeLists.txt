@@ -14,5 +14,4 @@ target_compile_definitions(sim_tests PRIVATE SIM_SCENARIOS="${CMAKE_CURRENT_SOUR
                                              SIM_REGRESS="${CMAKE_SOURCE_DIR}/tests/regress")
 gtest_discover_tests(sim_tests TEST_PREFIX sim. DISCOVERY_TIMEOUT 60)
 
-target_compile_definitions(syncline_sim PUBLIC SYNCLINE_PLANTED_FAULTS)
 add_subdirectory(faults)

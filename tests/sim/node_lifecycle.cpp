@@ -7,7 +7,7 @@
 #include "protocol/limits.h"
 #include "protocol/log_head.h"
 #include "protocol/member.h"
-#include "protocol/planted_fault.h"
+#include "tests/sim/faults/planted_fault.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {

@@ -4,7 +4,6 @@
 
 #include "node/replica/applier/lost_content.h"
 #include "node/replica/observer/displaced_writes.h"
-#include "protocol/planted_fault.h"
 
 namespace syncline::core {
 
@@ -59,8 +58,8 @@ void Applier::find_content(Task& task) {
   }
   if (contents_.kept.may_have(content.hash) && !std::exchange(task.tried_kept, true))
     return stage(task, StageCopyJob{content.hash, content.size, ""});
-  const bool has_base = !task.target.base.is_zero() && old.kind == Kind::file &&
-                        (old.hash == task.target.base || planted(Fault::base_not_compared));
+  const bool has_base =
+      !task.target.base.is_zero() && old.kind == Kind::file && old.hash == task.target.base;
   if (!task.payload.delta || !has_base) return fetch(task, has_base);
   task.tried_delta = true;
   task.payload_bytes.set(0);
@@ -302,7 +301,6 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
     retries.add(path);  // nobody knows which job came last
   } else {
     entry.disk = deleted ? std::nullopt : std::optional(as_version(result.disk, target));
-    if (planted(Fault::tombstone_dropped) && !entry.disk && !entry.pending()) entry.live.reset();
     folder_.set(path, entry);
     retries.erase(path);
   }

@@ -1,14 +1,11 @@
 #include "node/replica/applier/retries.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 constexpr std::size_t kMaxRetries = 16'384;
 constexpr std::uint64_t kExpediteMs = 10, kRearmMs = 100;
 
 void Retries::add(const std::string& path, std::uint64_t min_delay_ms) {
-  if (planted(Fault::retry_forgotten)) return;
   if (entries_.size() >= kMaxRetries && !contains(path)) return backlog_.defer();
   Entry& entry = entries_[path];
   entry.backoff_ms = std::clamp(entry.backoff_ms * 2, min_delay_ms, kMaxRetryMs);

@@ -1,7 +1,5 @@
 #include "node/replica/contents/kept_versions.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 constexpr std::size_t kMaxKeepJobs = 4;
@@ -28,7 +26,7 @@ void KeptVersions::on(const ConflictChanged& note) {
   if (loser.content.kind != Kind::file || loser.content.size == 0) return;
   if (note.conflict.resolved) return release(loser);
   if (note.opened_by_peer) fetcher_.forget_denials(loser.content.hash);  // it may have the bytes
-  if (!planted(Fault::loser_bytes_lost)) queue_.push_back(loser);
+  queue_.push_back(loser);
 }
 
 void KeptVersions::on(const LoserArrived& note) {

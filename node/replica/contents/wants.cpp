@@ -1,7 +1,6 @@
 #include "node/replica/contents/wants.h"
 
 #include "protocol/limits.h"
-#include "protocol/planted_fault.h"
 
 namespace syncline::core {
 
@@ -11,7 +10,7 @@ constexpr std::size_t kUrgentCreditBytes = 2 << 20;
 
 bool Wants::has_credit(const NodeId& peer, std::uint64_t bytes, bool urgent) const {
   const auto account = accounts_.find(peer);
-  if (account == accounts_.end() || planted(Fault::credit_ignored)) return true;
+  if (account == accounts_.end()) return true;
   return account->second.wants.size() < kMaxWantsPerPeer &&
          account->second.owed_bytes + bytes <= kCreditBytes + (urgent ? kUrgentCreditBytes : 0);
 }

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 constexpr std::string_view kWasReadyKey = "been ready";
@@ -57,8 +55,7 @@ bool Health::judge_fitness(DrainView::Phase drain) {
 }
 
 std::optional<Health::Verdict> Health::find_stop() const {
-  if (!members_.departure().empty() && !planted(Fault::departed_is_ready))
-    return Verdict{State::stopped, members_.departure()};
+  if (!members_.departure().empty()) return Verdict{State::stopped, members_.departure()};
   for (const auto& [id, tree] : trees_) {
     if (tree.folder().stopped() && !tree.folder().paused)
       return Verdict{State::stopped, "stopped: " + tree.folder().stop_reason};

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 constexpr std::size_t kMaxOverwritten = 4096;
@@ -50,7 +48,6 @@ void Conflicts::publish(Conflict conflict) {
 }
 
 void Conflicts::resolve_overwritten_by(const Record& version) {
-  if (planted(Fault::dominated_listed)) return;
   if (index_.counts(version.folder).open_conflicts == 0) return;
   for (const Conflict& conflict : index_.conflicts_of(version.folder, version.path)) {
     if (!conflict.resolved && overwrites(version, conflict.loser)) resolve(conflict);
@@ -60,7 +57,7 @@ void Conflicts::resolve_overwritten_by(const Record& version) {
 void Conflicts::accept(const Conflict& conflict) {
   const Record& loser = conflict.loser;
   const auto known = index_.conflict(loser.folder, loser.path, loser.dot);
-  if (known && !newer(conflict, *known) && !planted(Fault::resolution_undone)) return;
+  if (known && !newer(conflict, *known)) return;
   index_.put_conflict(conflict);
   if (known && (known->resolved || !conflict.resolved)) return;
   env_.post(loser.folder, loser.path, ConflictChanged{conflict, !conflict.resolved});

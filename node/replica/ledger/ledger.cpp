@@ -4,7 +4,6 @@
 
 #include "protocol/member.h"
 #include "protocol/merge.h"
-#include "protocol/planted_fault.h"
 
 namespace syncline::core {
 
@@ -34,7 +33,6 @@ void Ledger::set(FolderId folder, const std::string& path, const PathEntry& entr
 
 Hlc Ledger::time_of(const Draft& draft) {
   if (draft.written_ms) return std::max(draft.record.hlc.next(), clock.at(*draft.written_ms));
-  if (planted(Fault::clock_behind_seen)) return Hlc::at_ms(env_.now.wall_ms);
   clock.observe(draft.record.hlc);
   return clock.tick();
 }

@@ -5,7 +5,6 @@
 #include "node/replica/base/entries.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
-#include "protocol/planted_fault.h"
 
 namespace syncline::core {
 
@@ -56,7 +55,7 @@ void Members::set_verified(std::vector<NodeId> members) {
 
 void Members::invalidate() {
   cache_.reset();
-  if (!planted(Fault::members_miscounted)) ++generation_;
+  ++generation_;
 }
 
 }  // namespace syncline::core

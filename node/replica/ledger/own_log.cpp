@@ -3,14 +3,11 @@
 #include <algorithm>
 
 #include "protocol/member.h"
-#include "protocol/planted_fault.h"
 
 namespace syncline::core {
 
 Dot OwnLog::next_dot() {
   const ActorId& actor = env_.options.actor;
-  if (last_seq_ == 0 && planted(Fault::counter_restored))
-    last_seq_ = pushed_seq_ = index_.vector().get(actor);
   if (last_seq_ == 0) {
     // An actor's first entry names its node, so that conflicts can say who wrote what.
     const Record certificate{
@@ -22,7 +19,6 @@ Dot OwnLog::next_dot() {
     index_.put(kClusterFolder, certificate.path, {.live = certificate});
     append({certificate, std::nullopt});
   }
-  if (planted(Fault::dot_used_again) && last_seq_ % 4 == 3) --last_seq_;
   index_.advance(actor, ++last_seq_);
   guard_.wrote(last_seq_);
   return {actor, last_seq_};

@@ -1,19 +1,12 @@
 #include "node/replica/ledger/policy.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
-bool Policy::receive_only() const {
-  return mode_ == FolderMode::receive_only && !planted(Fault::receiver_publishes);
-}
-bool Policy::send_only() const {
-  return mode_ == FolderMode::send_only && !planted(Fault::sender_takes_over);
-}
+bool Policy::receive_only() const { return mode_ == FolderMode::receive_only; }
+bool Policy::send_only() const { return mode_ == FolderMode::send_only; }
 
 bool Policy::ignores(const std::string& path, Kind kind) const {
-  return rules && rules->ignores(path, kind == Kind::directory) &&
-         !planted(Fault::ignored_is_synced);
+  return rules && rules->ignores(path, kind == Kind::directory);
 }
 
 bool Policy::ignores(const std::string& path, const PathEntry& entry) const {

@@ -1,7 +1,5 @@
 #include "node/replica/observer/observer.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, DeltaCache& deltas,
@@ -112,9 +110,6 @@ void Observer::compare(Finding& finding) {
     case Seen::unchanged:
       // An earlier look found the path absent after this one was ordered: it has come back.
       if (!entry.disk) folder_.look_at(path);
-      if (planted(Fault::rescan_publishes) && entry.disk &&
-          entry.disk->state == finding.seen.disk && !entry.pending())
-        publisher.publish(finding);
       return;
     case Seen::busy:  // another look follows its close
       return;
@@ -191,7 +186,7 @@ bool Observer::is_no_news(Finding& finding) {
   DiskState& known = entry.disk->state;
   const bool untouched = !seen.written && known.content.kind == Kind::file &&
                          known.print.ctime_ns != 0 && known.print == seen.disk.print;
-  if (untouched && known.content.hash != finding.content().hash && !planted(Fault::rot_published)) {
+  if (untouched && known.content.hash != finding.content().hash) {
     folder_.problems.report(seen.path,
                             "its bytes are not what they were, though nobody has written to it: "
                             "see `syncline verify --repair`");

@@ -1,7 +1,5 @@
 #include "node/replica/observer/publisher.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
@@ -23,7 +21,6 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
     case Shown::placeholder:
       break;
   }
-  if (planted(Fault::context_forgotten)) draft.record.context = {};
   draft.date_after(finding.interrupted.value_or(Hlc{}));
   draft.written_ms = written_ms(finding, brought_along);
   draft.on_disk = finding.seen.disk;

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 constexpr std::uint64_t kGapMs = 250;
@@ -76,7 +74,7 @@ void LogReceiver::on_entries(Peer& peer, Entries& entries) {
   const std::uint64_t taken = claims_.taken_upto(actor);
   const std::uint64_t above = guard.merge_above(peer.node, entries, taken);
   if (entries.upto <= above) return;
-  if (entries.after > taken && !planted(Fault::gap_skipped)) return fill_gaps(peer, true);
+  if (entries.after > taken) return fill_gaps(peer, true);
   if (!clock_.admit(peer, entries)) {
     gap_since_ms_.erase(actor);
     requests_.erase(actor);

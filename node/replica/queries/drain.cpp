@@ -1,7 +1,5 @@
 #include "node/replica/queries/drain.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 constexpr std::string_view kDrainKey = "drain";
@@ -64,7 +62,6 @@ void Drain::on(const Peer& peer, Settle request) {
 // Everything: the records, and the bytes of live versions and of open conflicts.
 bool Drain::has_everything(const Request& request) const {
   if (!env_.index.vector().covers(request.vector)) return false;
-  if (planted(Fault::records_are_enough)) return true;
   for (const FolderId folder : request.message.folders) {
     if (!trees_.contains(folder)) return false;
     const IndexCounts counts = env_.index.counts(folder);

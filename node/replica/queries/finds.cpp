@@ -1,7 +1,5 @@
 #include "node/replica/queries/finds.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 constexpr std::size_t kMaxMisses = 4096;
@@ -63,7 +61,7 @@ void Finds::advance(Find& find, bool index_is_current) {
 
 void Finds::ask(Find& find, const NodeId& member) {
   if (!gossip_.peers.greeted(member)) {
-    if (!planted(Fault::silence_is_no)) find.silent.insert(member);
+    find.silent.insert(member);
     return;
   }
   find.waiting.insert(member);

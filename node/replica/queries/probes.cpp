@@ -1,7 +1,5 @@
 #include "node/replica/queries/probes.h"
 
-#include "protocol/planted_fault.h"
-
 namespace syncline::core {
 
 // True if the disk shows the probed version, or a greater one.
@@ -37,9 +35,7 @@ void Probes::inspect(Open& open) {
   if (!tree) return;
   const FolderScope& folder = tree->folder();
   const PathEntry entry = folder.get(probe.path);
-  if (planted(Fault::durable_at_once)) open.probe.durable = false;
-  if (shows(entry, probe) ||
-      (planted(Fault::known_is_had) && env_.index.vector().covers(probe.dot)))
+  if (shows(entry, probe))
     open.shown = probe.durable ? durability_.request() : 0;
   else
     open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||

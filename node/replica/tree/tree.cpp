@@ -1,7 +1,6 @@
 #include "node/replica/tree/tree.h"
 
 #include "node/replica/observer/displaced_writes.h"
-#include "protocol/planted_fault.h"
 
 namespace syncline::core {
 
@@ -139,7 +138,6 @@ std::uint64_t Tree::next_tick_ms() const {
 
 // The damaged file becomes a placeholder. An edit of it before the repair causes a conflict.
 Status Tree::repair(const std::string& path, const DiskState& known, const Hash128& found) {
-  if (planted(Fault::repair_forgotten)) return {};
   PathEntry entry = folder_.get(path);
   if (!exists(entry) || entry.behind() || entry.disk->state != known || entry.held != Held::no ||
       is_changing(path))

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "protocol/planted_fault.h"
+#include "tests/sim/faults/planted_fault.h"
 #include "tests/sim/simulator.h"
 
 namespace syncline::sim {

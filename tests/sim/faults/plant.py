@@ -55,7 +55,7 @@ def translation_unit(folder, edits):
         if edit.folder == folder:
             apply(edit, sources)
     parts = [f'#line 1 "{path.relative_to(ROOT)}"\n{text}' for path, text in sources.items()]
-    return '#include "protocol/planted_fault.h"\n' + "".join(parts)
+    return '#include "tests/sim/faults/planted_fault.h"\n' + "".join(parts)
 
 
 def main(arguments):

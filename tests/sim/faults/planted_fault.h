@@ -3,10 +3,8 @@
 
 namespace syncline {
 
-// Faults that the simulator's checkers must find (tests/sim/fault_test.cpp): proof that they bite.
-// Each is one thing that this program does right, done wrong. They exist only where
-// SYNCLINE_PLANTED_FAULTS is defined, in one test's own copy of the sources concerned; everywhere
-// else planted() is false when it is compiled.
+// Deliberate bugs that the simulator's checkers must find, to prove that the checkers can fail.
+// edits.txt puts them into a copy of the sources, and fault_test.cpp switches them on in turn.
 enum class Fault : std::uint8_t {
   none,
   // which version wins, and what becomes of the other
@@ -53,11 +51,7 @@ enum class Fault : std::uint8_t {
   base_not_compared,       // a delta is put on whatever is there, and the result believed
 };
 
-#ifdef SYNCLINE_PLANTED_FAULTS
 inline Fault planted_fault = Fault::none;
 inline bool planted(Fault fault) { return planted_fault == fault; }
-#else
-constexpr bool planted(Fault) { return false; }
-#endif
 
 }  // namespace syncline
