@@ -194,6 +194,8 @@ void Observer::look_at_file(File& file) {
   // A chmod or a rename often follows the close. It changes ctime, but spoils no bytes.
   if (writer.has_value()) after->print.ctime_ns = stat->print.ctime_ns;
   if (after->print != stat->print) return void(busy("changed while it was read"));
+  // guard() may have failed only for a moment.
+  if (!writer.has_value() && file.open_for_writing() == true) return void(busy("open for writing"));
   take(*stat);
   out_.unguarded = !writer;
   out_.disk.content.hash = hashed->hash;
