@@ -110,6 +110,20 @@ nodes 2
 )");
 }
 
+// A file rots, and a failed look makes the node read it again. Random schedules seldom do that.
+Schedule rot_then_read(std::uint64_t seed) {
+  return *parse_schedule("seed " + std::to_string(seed) + R"(
+nodes 2
+   0 n0 write a 500
+ 100 n0 settle
+1000 n1 rescan
+2000 n1 rot a
+3000 n1 broken a 25
+3000 n1 rescan
+4000 n0 settle
+)");
+}
+
 constexpr Planted kPlanted[] = {
     {"tie_not_broken", Fault::tie_not_broken, "convergence of logs", 50},
     {"arrival_decides", Fault::arrival_decides, "convergence of trees", 50},
@@ -138,7 +152,7 @@ constexpr Planted kPlanted[] = {
     {"ignored_is_synced", Fault::ignored_is_synced, "ignored paths are left alone", 100, held},
     {"members_miscounted", Fault::members_miscounted, "honest status", 50},
     {"departed_is_ready", Fault::departed_is_ready, "who has gone is out of service", 50, members},
-    {"rot_published", Fault::rot_published, "rot is not published", 1000, bad_disk},
+    {"rot_published", Fault::rot_published, "rot is not published", 20, rot_then_read},
     {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
     {"owner_forgotten", Fault::owner_forgotten, "files belong to the site", 50, members},
