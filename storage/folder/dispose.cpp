@@ -35,8 +35,9 @@ void Applier::dispose(const std::string& at, const FileStat& came, bool expected
         out_.disk =
             placed);  // a fault of the disk: nothing is in it, and the next start removes it
   set(Outcome::failed,
-      fmt::format("'{}' was moved to '{}' and could not be put back: restart the node to retry",
-                  r_.path, at));
+      fmt::format(
+          "what was at '{}' is now at '{}' and could not be put back: restart the node to retry",
+          r_.path, at));
 }
 
 void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bool expected,
