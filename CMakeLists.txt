@@ -7,7 +7,7 @@ include(GNUInstallDirs)
 include(SynclineOptions)
 include(SynclineLibraries)
 
-# One target per layer; a layer sees only the layers named in its CMakeLists.txt (tests/unit/layers_test.cpp checks it).
+# One target per layer. tests/lint/layers.py says which folder may include which.
 add_subdirectory(protocol)
 add_subdirectory(storage)
 add_subdirectory(node)

@@ -5,12 +5,11 @@ import re
 import subprocess
 import sys
 
-SUBJECT = re.compile(r"^(node/replica\w*\.(cpp|h)|protocol/(merge|version_vector)\.(cpp|h)|protocol/hlc\.h|storage/folder_"
-                     r"(apply|build|clean|dispose|retired_files|staging|swap)\.cpp)$")
+SUBJECT = re.compile(r"(node/replica/.+|storage/folder/.+|protocol/(merge|version_vector|hlc))\.(cpp|h)$")
 
 
 def source_of(note, tree):
-    """node/CMakeFiles/syncline_node.dir/replica.cpp.gcno as node/replica.cpp."""
+    """node/CMakeFiles/syncline_node.dir/replica/replica.cpp.gcno as node/replica/replica.cpp."""
     return re.sub(r"CMakeFiles/\w+\.dir/|(\.o)?\.gcno$", "", str(note.relative_to(tree)))
 
 
@@ -55,15 +54,15 @@ def main():
     if not lines:
         sys.exit("no counters were written")
     reached = total = 0
-    print(f"{'file':32} {'lines':>6} {'reached':>8}")
+    print(f"{'file':48} {'lines':>6} {'reached':>8}")
     for name in sorted(name for name in lines if lines[name]):
         all_lines = lines[name]
         hit = sum(count > 0 for count in all_lines.values())
         reached, total = reached + hit, total + len(all_lines)
-        print(f"{name:32} {len(all_lines):6} {100 * hit / len(all_lines):7.1f}%")
+        print(f"{name:48} {len(all_lines):6} {100 * hit / len(all_lines):7.1f}%")
         if "--missed" in sys.argv:
             print("    " + " ".join(spans(n for n, count in all_lines.items() if count == 0)))
-    print(f"{'all':32} {total:6} {100 * reached / total:7.1f}%")
+    print(f"{'all':48} {total:6} {100 * reached / total:7.1f}%")
 
 
 if __name__ == "__main__":

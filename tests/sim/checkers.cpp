@@ -437,7 +437,7 @@ void DotRegister::check_claims(World& world, const std::string& node, const Inde
 }
 
 // What a node may ask of another: small_wants_max, bulk_credit_bytes and one piece more
-// (node/replica/impl.h).
+// (node/replica/contents/wants.h).
 constexpr std::size_t kWantsMax = 256;
 constexpr std::uint64_t kWantedBytesMax = (12 << 20) + 256 * 1024;
 

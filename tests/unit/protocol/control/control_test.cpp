@@ -107,7 +107,7 @@ TEST(ControlRequest, lengths_are_bounded) {
   EXPECT_THAT(error_of(decode_request(wait(limits::control_request_bytes))), HasSubstr("too long"));
 }
 
-// The strings and numbers are a contract with scripts: DESIGN.md, section 6.
+// The strings and numbers are a contract with scripts: see protocol/CONTROL.md.
 TEST(ControlReply, status_has_the_promised_shape) {
   StatusReply s;
   s.node = "web1", s.ready = true, s.now = {1'777'898'096'789};

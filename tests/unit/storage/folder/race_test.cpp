@@ -1,5 +1,5 @@
 // An application does something between any two operations of Folder::apply(): no byte it wrote may
-// be lost, and no reader may see anything but a whole version (DESIGN.md, invariants 2, 3 and 5).
+// be lost, and no reader may see anything but a whole version.
 #include <algorithm>
 #include <random>
 #include <set>
