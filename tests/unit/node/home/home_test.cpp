@@ -122,7 +122,7 @@ TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
   refused(o, "--http: ");
   o = options();
   o.name = "web 1";
-  refused(o, "\"web 1\" is no node name");
+  refused(o, "\"web 1\" is not a valid node name");
   fs::create_directory(root_ / "bad\xff");
   refused(options("home", "bad\xff"), "its name cannot be used");
   refused(options("a/b/home", "missing"), "missing");
@@ -221,7 +221,7 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   broken("config.toml", config + "\n[extra]\n", "unknown key");
   broken("members", "member 00\n", ":1: malformed member");
   broken("members", "", "come from different nodes");
-  broken("members", std::string(limits::home_file_bytes + 1, '#'), "longer than");
+  broken("members", std::string(limits::members_file_bytes + 1, '#'), "longer than");
 
   ClusterSecrets other = *parse_cluster(cluster, "x");
   other.cluster.bytes[0] ^= 1;
