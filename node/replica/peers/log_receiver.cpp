@@ -74,7 +74,12 @@ void LogReceiver::on_entries(Peer& peer, Entries& entries) {
   const std::uint64_t taken = claims_.taken_upto(actor);
   const std::uint64_t above = guard.merge_above(peer.node, entries, taken);
   if (entries.upto <= above) return;
-  if (entries.after > taken) return fill_gaps(peer, true);
+  const bool gap = entries.after > taken;
+  // The writer must learn of the gap before another peer fills it. Otherwise it assumes that the
+  // push dropped here is still in flight, and defers our next request for two seconds.
+  const bool asked_elsewhere = requests_.contains(actor) && requests_[actor].peer != peer.node;
+  if (gap && actor == peer.actor && asked_elsewhere) requests_.erase(actor);
+  if (gap) return fill_gaps(peer, true);
   if (!clock_.admit(peer, entries)) {
     gap_since_ms_.erase(actor);
     requests_.erase(actor);

@@ -25,6 +25,22 @@ class WaitTest : public ::testing::Test {
   Farm farm_{2, true};
 };
 
+TEST(WaitForAReturningMember, APushThatOvertakesItsCatchUpCausesNoDelay) {
+  Farm farm(3, true);
+  for (std::size_t n : {0u, 1u, 2u}) farm.feed(n, ScanFinished{1});
+  farm.link(0, 1);
+  farm.upload(1, "missed", "x");
+  for (int i = 0; i < 5; ++i) farm.advance(1000);
+  // Node 2 asks node 0 for the log of node 1. The reply is slow.
+  farm.held = [](const Farm::Packet& p) { return p.from == 0 && p.is<Entries>(); };
+  farm.link(0, 2), farm.run();
+  farm.link(1, 2), farm.run();
+  farm.upload(1, "new", "y"), farm.run();
+  farm.held = nullptr;
+  for (int i = 0; i < 5; ++i) farm.advance(100);
+  EXPECT_EQ(farm.shown(2, "new"), "y");
+}
+
 TEST_F(WaitTest, AnEditWhoseDeltaIsBeingMadeIsWaitedFor) {
   std::string text(1 << 20, 'x');
   farm_.upload(0, "p", text);
