@@ -75,7 +75,8 @@ bool Application::make_parents(const std::string& path) {
   if (there) return there->type == FileType::directory;
   disk_.app_make_directory(parent, kDirectoryMode);
   wrote(parent, std::nullopt, at(parent));
-  note(parent);
+  note(Change::created, parent, true);
+  note(Change::arrived, parent, true);
   return true;
 }
 
@@ -94,7 +95,8 @@ void Application::write(const std::string& path, const std::string& bytes, bool 
   if (keep_mtime && old) disk_.app_set_mtime(path, old->mtime_ns);
   wrote(path, old ? std::optional(old->state) : std::nullopt,
         file_state(history_.content(bytes), old ? old->state.mode : kFileMode));
-  note(path, true);
+  if (!old) note(Change::created, path);
+  note(Change::closed_write, path);
 }
 
 void Application::save(const std::string& path, const std::string& bytes) {
@@ -108,10 +110,10 @@ void Application::save(const std::string& path, const std::string& bytes) {
   disk_.app_replace(path, bytes);
   if (aside) {  // overwritten, and then gone
     wrote(path + ".app-tmp", aside, std::nullopt);
-    note(path + ".app-tmp");
   }
   wrote(path, old, file_state(history_.content(bytes), kFileMode));
-  note(path);
+  note(Change::closed_write, path + ".app-tmp");
+  note(Change::moved, path, false, path + ".app-tmp");
 }
 
 // The same size, so that only the content tells; from 64 KiB on most of the old content stays, so
@@ -138,7 +140,7 @@ void Application::append(const std::string& path, std::size_t size) {
   writer->append(more);
   writer->close();
   wrote(path, old, file_state(history_.content(history_.bytes(old->content) + more), old->mode));
-  note(path, true);
+  note(Change::closed_write, path);
 }
 
 void Application::hold(const std::string& path) {
@@ -155,7 +157,8 @@ void Application::hold(const std::string& path) {
   h->writer->append(h->bytes.substr(0, h->written));
   h->inode = disk_.app_stat(path)->print.inode;
   holds_.push_back(std::move(h));
-  note(path);
+  if (!old) note(Change::created, path);
+  note(Change::modified, path);
 }
 
 void Application::linger(const std::string& path) {
@@ -191,7 +194,7 @@ void Application::copy(Application& other, std::uint64_t at_us) {
   notices_.clear();
 }
 
-std::vector<Notice> Application::finish_hold(const std::string& path, std::uint64_t at_us) {
+std::vector<WatchEvent> Application::finish_hold(const std::string& path, std::uint64_t at_us) {
   at_us_ = at_us;
   notices_.clear();
   const auto it =
@@ -205,7 +208,7 @@ std::vector<Notice> Application::finish_hold(const std::string& path, std::uint6
   h->writer->close();
   if (h->unlinked) return {};
   wrote(h->path, h->before, file_state(history_.content(h->bytes), mode));
-  note(h->path, true);
+  note(Change::closed_write, h->path);
   return std::move(notices_);
 }
 
@@ -222,14 +225,14 @@ void Application::carried(const std::string& from, const std::string& to, std::s
   for (const auto& h : holds_) {
     if (!h->unlinked && is_below(h->path, from)) h->path = to + h->path.substr(from.size());
   }
-  struct Change {
+  struct Carried {
     std::optional<State> before, after;
   };
-  std::map<std::string, Change> changes;
+  std::map<std::string, Carried> changes;
   for (std::size_t i = since; i < until; ++i) {
     const Write& w = history_.writes()[i];
     if (w.node == node_ && is_below(w.path, from))
-      changes.try_emplace(w.path, Change{w.before, {}}).first->second.after = w.after;
+      changes.try_emplace(w.path, Carried{w.before, {}}).first->second.after = w.after;
   }
   history_.set_racing(true);
   for (const auto& [path, change] : changes)
@@ -240,10 +243,10 @@ void Application::carried(const std::string& from, const std::string& to, std::s
   history_.set_racing(false);
 }
 
-std::vector<Notice> Application::finish_all(std::uint64_t at_us) {
-  std::vector<Notice> out;
+std::vector<WatchEvent> Application::finish_all(std::uint64_t at_us) {
+  std::vector<WatchEvent> out;
   while (!holds_.empty()) {
-    for (Notice& n : finish_hold(std::string(holds_.front()->path), at_us))
+    for (WatchEvent& n : finish_hold(std::string(holds_.front()->path), at_us))
       out.push_back(std::move(n));
   }
   return out;
@@ -256,7 +259,7 @@ void Application::change_mode(const std::string& path, std::uint32_t mode) {
   State now = *old;
   now.mode = mode;
   wrote(path, old, now);
-  note(path);
+  note(Change::attributes, path, old->type == FileType::directory);
 }
 
 void Application::touch(const std::string& path) {
@@ -265,7 +268,7 @@ void Application::touch(const std::string& path) {
   disk_.app_set_mtime(path, old->mtime_ns + 1'000'000'000 +
                                 static_cast<std::int64_t>(random_.below(1'000'000'000)));
   wrote(path, old->state, old->state);
-  note(path);
+  note(Change::attributes, path, old->state.type == FileType::directory);
 }
 
 void Application::remove(const std::string& path) {
@@ -275,7 +278,7 @@ void Application::remove(const std::string& path) {
     unlink_holds(it->first);
     disk_.app_remove(it->first);
     wrote(it->first, it->second.state, std::nullopt);
-    note(it->first);
+    note(Change::vanished, it->first, it->second.state.type == FileType::directory);
   }
 }
 
@@ -285,7 +288,8 @@ void Application::make_link(const std::string& path, const std::string& target) 
   if (old) disk_.app_remove(path);
   disk_.app_symlink(path, target);
   wrote(path, old, State{FileType::symlink, 0, kSymlinkMode, target});
-  note(path);
+  if (old) note(Change::vanished, path);
+  note(Change::created, path);
 }
 
 void Application::rename(const std::string& from, const std::string& to) {
@@ -314,6 +318,7 @@ void Application::move(const std::string& from, const std::string& to) {
     if (is_below(h->path, from) && is_in_place(*h)) moved.push_back(h.get());
   }
   disk_.app_rename(from, to);
+  if (const auto now = at(to)) note(Change::moved, to, now->type == FileType::directory, from);
   for (Hold* h : moved) {
     h->path = to + h->path.substr(from.size());
     if (h->before) continue;
@@ -328,14 +333,13 @@ void Application::move(const std::string& from, const std::string& to) {
       wrote(now, now == to ? old : std::nullopt, shown.state);
     else if (now == to && old)
       history_.begun(at_us_, node_, now, old);
-    note(now, false, path);
   }
   for (const auto& [path, shown] : tree) {
-    if (is_below(path, from)) wrote(path, shown.state, std::nullopt), note(path);
+    if (is_below(path, from)) wrote(path, shown.state, std::nullopt);
   }
 }
 
-std::vector<Notice> Application::run(const Step& step, std::uint64_t at_us) {
+std::vector<WatchEvent> Application::run(const Step& step, std::uint64_t at_us) {
   at_us_ = at_us;
   notices_.clear();
   made_ = 0;  // so that what this step writes does not depend on what others wrote
@@ -411,7 +415,7 @@ std::vector<Notice> Application::run(const Step& step, std::uint64_t at_us) {
 
 // No `sneak` here: an edit in the very clock tick of the apply, with size and mtime as before,
 // shows only in the event of its close, which may be lost.
-std::vector<Notice> Application::interfere(const std::string& path, std::uint64_t at_us) {
+std::vector<WatchEvent> Application::interfere(const std::string& path, std::uint64_t at_us) {
   history_.set_racing(true);
   Step step{at_us / 1000, node_, Verb::write,
             path,         "",    static_cast<std::int64_t>(random_.below(300))};

@@ -4,18 +4,21 @@
 #include <string>
 #include <vector>
 
+#include "storage/watch/watcher.h"
 #include "tests/sim/history.h"
 #include "tests/sim/random.h"
 #include "tests/sim/schedule.h"
 
 namespace syncline::sim {
 
-// Describes an application's change as a watcher would report it.
-struct Notice {
-  std::string path;
-  bool closed_write = false;
-  std::string from{};  // The old path of a rename; otherwise empty.
-};
+// Returns the event that the real watcher makes of a change. `from` is the old path of a rename.
+inline WatchEvent watch_event(WatchEvent::Kind kind, std::string path, bool directory = false,
+                              std::string from = {}) {
+  const bool subtree = directory && kind == WatchEvent::Kind::moved;
+  WatchEvent event{kind, std::move(path), std::move(from), directory, subtree, {}};
+  event.writes_reported = kind == WatchEvent::Kind::attributes;
+  return event;
+}
 
 // Simulates the programs that use one node's folder, and records all their writes in the History. A
 // step that does not fit the tree, such as an edit of a missing file, does nothing.
@@ -24,14 +27,14 @@ class Application {
   Application(std::size_t node, MemoryFileSystem& disk, History& history, Random random)
       : node_(node), disk_(disk), history_(history), random_(random) {}
 
-  // Performs one step. The notices list the new name of a rename before the old one.
-  std::vector<Notice> run(const Step& step, std::uint64_t at_us);
+  // Performs one step. Returns what the watcher would report.
+  std::vector<WatchEvent> run(const Step& step, std::uint64_t at_us);
   static bool does(Verb verb) { return verb < Verb::ambush; }
   // Copies the paths that only the other folder has, with modes and times.
   void copy(Application& other, std::uint64_t at_us);
   // Ends the oldest `hold` of the path.
-  std::vector<Notice> finish_hold(const std::string& path, std::uint64_t at_us);
-  std::vector<Notice> finish_all(std::uint64_t at_us);
+  std::vector<WatchEvent> finish_hold(const std::string& path, std::uint64_t at_us);
+  std::vector<WatchEvent> finish_all(std::uint64_t at_us);
   // Drops all open files.
   void lose_power() { holds_.clear(); }
   bool holds(const std::string& path) const;
@@ -42,7 +45,7 @@ class Application {
   void carried(const std::string& from, const std::string& to, std::size_t since,
                std::size_t until);
   // Writes to `path` at the worst moment: between two file operations of the node.
-  std::vector<Notice> interfere(const std::string& path, std::uint64_t at_us);
+  std::vector<WatchEvent> interfere(const std::string& path, std::uint64_t at_us);
 
  private:
   struct Hold {
@@ -60,8 +63,10 @@ class Application {
   std::string fresh_bytes(std::size_t size);
   bool make_parents(const std::string& path);
   bool ready_for_file(const std::string& path);
-  void note(const std::string& path, bool closed_write = false, const std::string& from = {}) {
-    notices_.push_back({path, closed_write, from});
+  using Change = WatchEvent::Kind;
+  void note(Change kind, const std::string& path, bool directory = false,
+            const std::string& from = {}) {
+    notices_.push_back(watch_event(kind, path, directory, from));
   }
   void wrote(const std::string& path, std::optional<State> before, std::optional<State> after) {
     history_.wrote(at_us_, node_, path, std::move(before), std::move(after), disk_.changes());
@@ -90,7 +95,7 @@ class Application {
   std::uint64_t at_us_ = 0;
   std::uint64_t made_ = 0;
   std::vector<std::unique_ptr<Hold>> holds_;
-  std::vector<Notice> notices_;
+  std::vector<WatchEvent> notices_;
 };
 
 }  // namespace syncline::sim

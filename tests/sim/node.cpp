@@ -1,6 +1,7 @@
 #include "tests/sim/node.h"
 
 #include <fmt/format.h>
+#include <spdlog/spdlog.h>
 
 #include <algorithm>
 
@@ -35,6 +36,7 @@ Node::Node(World& world, std::size_t number, Network& network)
       network_(network),
       random_(world.schedule.seed, 100 + number),
       kv_(make_memory_kv()) {
+  spdlog::set_level(spdlog::level::off);  // the trace takes the place of the log
   skew_ms_ = either_way(random_, world.conditions.skew_ms_max);
   drift_ppm_ = either_way(random_, world.conditions.drift_ppm_max);
   if (world.conditions.send_only == number + 1) mode_ = FolderMode::send_only;
@@ -114,19 +116,16 @@ void Node::feed(const Event& event) {
 
 void Node::carry_out(std::vector<Effect> effects) {
   const Process* const p = process_.get();
-  std::map<PathKey, std::vector<FileJob>> together;
+
   for (Effect& effect : effects) {
     if (process_.get() != p) return;  // it has died of the one before
     if (world_.trace_on) world_.trace(fmt::format("{} -> {}", name_, to_text(effect, world_)));
     if (auto* s = std::get_if<Send>(&effect))
       send(*s);
-    else if (auto* job = std::get_if<StartJob>(&effect);
-             job && world_.conditions.together != 0 && new_in(job->job))
-      together[*new_in(job->job)].push_back(std::move(job->job));
-    else if (job)
+    else if (auto* job = std::get_if<StartJob>(&effect))
       start_job(std::move(job->job));
-    else if (auto* at = std::get_if<LookAt>(&effect))
-      at->subtree ? look_below(at->path) : look(at->path, !at->asked, 0, false, 0, at->asked);
+    else if (auto* at = std::get_if<LookAt>(&effect); at && p->detector)
+      at->asked ? p->detector->look_asked(at->path) : p->detector->look(at->path, at->subtree);
     else if (std::holds_alternative<FlushIndex>(effect))
       plan_group(1000);
     else if (const auto* line = std::get_if<LogLine>(&effect)) {
@@ -140,7 +139,7 @@ void Node::carry_out(std::vector<Effect> effects) {
       later(0, [this, effect] { answered(effect); });
   }
   if (process_.get() != p) return;
-  for (auto& [directory, jobs] : together) start_group(directory, std::move(jobs));
+  process_->jobs->begin_due();
 }
 
 // Only its writer adds the new field to an entry. Every other node must have stored it.
@@ -204,26 +203,6 @@ void Node::group_commit() {
   kv_->make_durable();
   world_.history.synced(number_, [this](const Write& w) { return is_recorded(w); });
   feed(Durable{applied});
-}
-
-void Node::on_strand(const std::string& strand, std::uint64_t delay_us,
-                     std::function<std::function<void()>()> work) {
-  Process& p = *process_;
-  Strand& s = p.strands[strand.empty() ? fmt::format("//{}", p.under_way) : strand];
-  const std::uint64_t now_us = world_.queue.now_us();
-  s.free_us = std::max(s.free_us, now_us + delay_us + draw(world_.conditions.job_us_max));
-  s.told_us = std::max(s.told_us, s.free_us + draw(world_.conditions.job_us_max));
-  ++p.under_way;
-  later(s.free_us - now_us, [this, told_us = s.told_us, work = std::move(work)] {
-    in_call_ = true;
-    auto tell = work();
-    in_call_ = false;
-    if (died_in_call()) return;
-    later(told_us - world_.queue.now_us(), [this, tell = std::move(tell)] {
-      --process_->under_way;
-      tell();
-    });
-  });
 }
 
 // ---- the world
@@ -338,8 +317,10 @@ void Node::end_mode() {
 }
 
 bool Node::idle() const {
-  return process_ && process_->scanned && process_->under_way == 0 &&
-         process_->folder->retired_count() == 0 && process_->replica->idle();
+  return process_ && process_->scanned && process_->scheduler->running() == 0 &&
+         process_->events.empty() &&
+         (given_up_ || paused() || process_->detector->stopped().empty()) &&
+         !has_replaced_files() && process_->replica->idle();
 }
 std::uint64_t Node::pending() const { return process_->index->counts(1).pending; }
 const VersionVector& Node::vector() const { return process_->index->vector(); }
@@ -357,7 +338,7 @@ std::string Node::why_busy() const {
                               to_hex(c.loser.content.hash).substr(0, 8));
   }
   return fmt::format("{}: scanned {}, {} under way, replica {}, pending{}{}", name_,
-                     process_->scanned, process_->under_way,
+                     process_->scanned, process_->scheduler->running(),
                      process_->replica->idle() ? "idle" : "busy", paths, problems);
 }
 

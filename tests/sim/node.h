@@ -3,8 +3,7 @@
 #include <optional>
 #include <set>
 
-#include "node/folder/latest_looks.h"
-#include "node/folder/new_directories.h"
+#include "node/folder/job_runner.h"
 #include "node/folder/verify_file.h"
 #include "node/replica/replica.h"
 #include "protocol/member.h"
@@ -13,6 +12,7 @@
 #include "tests/sim/application.h"
 #include "tests/sim/checkers.h"
 #include "tests/sim/network.h"
+#include "tests/sim/platform.h"
 
 namespace syncline::sim {
 
@@ -20,7 +20,8 @@ NodeId node_id(std::size_t number);
 Folder::Identity folder_identity();  // of every node: one cluster
 
 // One simulated machine: a disk, a clock, applications and, while it runs, the node's process. The
-// process has the real index, folder and replica. Simulated delays take the place of threads.
+// process has the real index, folder, change detection and replica. Simulated delays take the place
+// of threads.
 class Node {
  public:
   Node(World& world, std::size_t number, Network& network);
@@ -90,9 +91,8 @@ class Node {
   bool powered() const { return powered_; }
   bool running() const { return process_ != nullptr; }
   bool linkable() const { return process_ != nullptr && process_->scanned; }
-  bool begins_anew() const {
-    return process_ != nullptr && process_->first_scans > 0;
-  }  // after a pause, too
+  // Returns whether the scan after a start, a pause or a change of the ignore rules is running.
+  bool begins_anew() const { return process_ && process_->awaits_scan; }
   // Returns whether the node has no work other than gossip.
   bool idle() const;
   std::uint64_t pending() const;
@@ -131,25 +131,23 @@ class Node {
   std::function<bool(const Hash128& content)> anyone_keeps;  // keeps() of all members that run
 
  private:
-  struct Strand {
-    std::uint64_t free_us = 0, told_us = 0;
-  };
+  class Worker;
   struct Process {
     std::uint64_t id = 0;
     std::unique_ptr<Index> index;
-    std::unique_ptr<Folder> folder;
+    std::unique_ptr<Folder> folder;  // the checkers' own, open even during a pause
     std::unique_ptr<Replica> replica;
     bool scanned = false;
     bool paused = false;
-    std::size_t under_way = 0;          // looks and jobs
-    std::multiset<std::string> closed;  // after writing, and not looked at since
-    std::size_t first_looks = 0;        // of the first scan, not told yet
-    std::size_t first_scans =
-        0;  // and those that were ordered like it, for changed rules or after a pause, not over yet
-    std::shared_ptr<const IgnoreRules> rules = std::make_shared<IgnoreRules>();
-    std::map<std::string, Strand> strands;
-    NewDirectories new_directories;
-    LatestLooks latest_looks;
+    bool awaits_scan = false;
+    std::set<std::string> closed;  // after writing, and not looked at since
+    std::deque<Event> events;      // queued for the replica
+    std::optional<SimScheduler> scheduler;
+    std::optional<SimPlatform> platform;
+    std::optional<JobRunner> jobs;
+    ChangeDetector* detector = nullptr;                      // null while the folder is given up
+    std::vector<std::unique_ptr<ChangeDetector>> detectors;  // closed ones still have timers
+    std::map<std::string, std::uint64_t> apply_ordered_us;   // by path
     std::uint64_t tick_at_us = UINT64_MAX;
     bool group_planned = false;
   };
@@ -169,32 +167,19 @@ class Node {
   void plan_tick();
   void plan_group(std::uint64_t within_us);
   void group_commit();
-  // Calls the folder in its turn on the strand, and gives what comes out to the replica later, in
-  // the strand's order.
-  void on_strand(const std::string& strand, std::uint64_t delay_us,
-                 std::function<std::function<void()>()> work);
   // node_jobs.cpp
+  void start_workers();
   void start_job(FileJob job);
-  void start_group(const PathKey& directory, std::vector<FileJob> jobs);
-  void begin_apply(const ApplyRequest& request, std::uint64_t begun_us);
-  void end_apply(const FileJob& job, const FileOutcome& outcome);
+  void begin_apply(const ApplyRequest& request);
+  void end_apply(const ApplyRequest& request, const ApplyResult& result);
   void end_applies();
-  void look(const std::string& path, bool force, std::uint64_t delay_us, bool at_start = false,
-            unsigned attempts = 0, bool asked = false, bool written = false,
-            const std::string& from = {});
-  bool look_at_new_directory(const std::string& path, std::uint64_t as_of, std::uint64_t number);
-  void look_at_new(const std::string& path, std::uint64_t delay_us, std::uint64_t as_of,
-                   std::uint64_t number, bool written);
-  void look_below(const std::string& path);
-  std::vector<std::string> all_paths();
-  bool is_noticed(const std::string& path);
-  void read_rules(bool at_start);
-  void first_scan();
-  void first_scan_over();
-  void scan_slice(std::shared_ptr<std::vector<std::string>> paths, std::size_t from, bool at_start);
-  void clean();
-  void settle_retired();
-  void notice(const std::vector<Notice>& notices);
+  // node_watch.cpp
+  void open_folder();
+  void tell(Event event);
+  void feed_queued();
+  void note_event(const Event& event);
+  bool has_replaced_files() const;  // that an application may still write to
+  void notice(const std::vector<WatchEvent>& notices);
   bool is_rotten(const std::string& path);
   void verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict,
                 const Hash128& found);

@@ -19,9 +19,7 @@ void Node::rot(const std::string& path, const Whole& is_elsewhere) {
   if (!linkable() || process_->paused || application_->holds(path) || is_rotten(path) ||
       process_->closed.contains(path))
     return;
-  const auto strand = process_->strands.find(path);
-  if (strand != process_->strands.end() && strand->second.told_us >= world_.queue.now_us())
-    return;  // it was just being looked at
+  if (process_->scheduler->is_busy(path)) return;  // it was just being looked at
   const auto entry = process_->index->get(1, path);
   const auto shown = read_path(*disk_, world_.history, path);
   if (!shown || shown->state.type != FileType::file || !entry || !entry->disk || !entry->live ||
@@ -85,9 +83,13 @@ bool Node::touches_rot(const std::string& path) {
 void Node::verify() {
   if (!process_ || !process_->scanned || process_->paused) return;
   world_.trace(name_ + " verifies its folder");
+  // `work` returns what to do with its result.
+  const auto on_strand = [this](const std::string& strand, auto work) {
+    process_->scheduler->run(strand, Scheduler::Queue::normal, work, [](auto then) { then(); });
+  };
   for (const auto& [path, entry] : process_->index->below(1, "", "", SIZE_MAX)) {
     if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;
-    on_strand(path, 0, [this, path = path, known = entry.disk->state] {
+    on_strand(path, [this, path = path, known = entry.disk->state] {
       const bool rotten = is_rotten(path);
       const Observation seen = process_->folder->observe(path, known, true);
       return [this, path, known, rotten, verdict = verdict_of(known, seen),
@@ -97,7 +99,7 @@ void Node::verify() {
   for (const Conflict& c : process_->index->conflicts(1, false, SIZE_MAX)) {
     const Content& loser = c.loser.content;
     if (loser.kind != Kind::file || loser.size == 0) continue;
-    on_strand("#" + to_hex(loser.hash), 0, [this, hash = loser.hash, size = loser.size] {
+    on_strand("#" + to_hex(loser.hash), [this, hash = loser.hash, size = loser.size] {
       const bool whole = is_kept_whole(*process_->folder, world_.hash_key, hash, size);
       if (!whole) process_->folder->has_version(hash, true);  // takes it away
       return [this, hash, whole] {
@@ -112,7 +114,8 @@ void Node::verify() {
 
 void Node::verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict,
                     const Hash128& found) {
-  if (verdict == Verdict::changed) return look(path, true, 0);
+  if (verdict == Verdict::changed)
+    return process_->detector ? process_->detector->look(path, false) : void();
   if (verdict == Verdict::unreadable) return;
   if (rotten && world_.rotten.contains(known.content.hash))
     return;  // it was found before, and is being brought again

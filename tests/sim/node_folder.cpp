@@ -43,14 +43,17 @@ void Node::give_up() {
   given_up_ = true, forgotten_ = false;
   world_.history.set_away(number_, true);
   process_->replica->remove_folder(1, now());
+  process_->detector->pause();
   feed(Tick{});
   if (process_) forget_folder();
 }
 
 // Once what was under way has ended.
 void Node::forget_folder() {
-  if (process_->replica->is_busy(1) || process_->under_way > 0)
+  if ((process_->detector && !process_->detector->closed()) || process_->replica->is_busy(1) ||
+      process_->scheduler->running() > 0)
     return later(kBusyUs, [this] { forget_folder(); });
+  process_->detector = nullptr;
   std::string after;
   do after = process_->replica->forget_disk(1, after);
   while (!after.empty());
@@ -91,10 +94,8 @@ void Node::take_up() {
   world_.history.set_away(number_, false);
   process_->folder = std::move(*folder);
   process_->replica->add_folder(1, mode_, now());
-  feed(Tick{});
-  if (process_) clean();
-  if (process_) read_rules(true);
-  if (process_) first_scan();
+  open_folder();
+  feed_queued();
 }
 
 std::vector<std::string> Node::given_away() {

@@ -13,8 +13,8 @@ static bool has_met_path(const ApplyResult& result) {
          result.outcome == ApplyResult::Outcome::changed;
 }
 
-void Node::begin_apply(const ApplyRequest& request, std::uint64_t begun_us) {
-  if (begun_us < rules_since_us_)
+void Node::begin_apply(const ApplyRequest& request) {
+  if (process_->apply_ordered_us.at(request.path) < rules_since_us_)
     rules_since_us_ = world_.queue.now_us();  // it goes by the rules of before
   ++world_.stats.applies;
   applying_ = request.path;
@@ -31,10 +31,34 @@ void Node::begin_apply(const ApplyRequest& request, std::uint64_t begun_us) {
   follow_rot(request.from, applying_);
 }
 
-void Node::end_apply(const FileJob& job, const FileOutcome& outcome) {
-  const std::string& path = std::get<ApplyJob>(job.work).request.path;
-  if (!halted_) check_shown(path);
-  if (has_met_path(std::get<ApplyResult>(outcome))) world_.history.revert_ended(number_, path);
+// Returns what the watcher reports of an apply.
+static std::vector<WatchEvent> events_of(const ApplyRequest& request, const ApplyResult& result) {
+  using Change = WatchEvent::Kind;
+  std::vector<WatchEvent> events;
+  for (const std::string& parent : result.made_parents)
+    events.push_back(watch_event(Change::arrived, parent, true));
+  if (result.outcome != ApplyResult::Outcome::applied) return events;
+  const bool directory = request.content.kind == Kind::directory;
+  const bool was_directory = request.expect.content.kind == Kind::directory;
+  if (!request.from.empty())
+    events.push_back(watch_event(Change::moved, request.path, directory, request.from));
+  else if (request.content.kind == Kind::deleted)
+    events.push_back(watch_event(Change::vanished, request.path, was_directory));
+  else if (directory && was_directory)
+    events.push_back(
+        watch_event(Change::attributes, request.path == kRootPath ? "" : request.path, true));
+  else
+    events.push_back(watch_event(Change::arrived, request.path, directory));
+  return events;
+}
+
+void Node::end_apply(const ApplyRequest& request, const ApplyResult& result) {
+  if (world_.trace_on)
+    world_.trace(
+        fmt::format("{}   applies {}: {}", name_, request.path, to_text(FileOutcome(result))));
+  if (!halted_) check_shown(request.path);
+  if (has_met_path(result)) world_.history.revert_ended(number_, request.path);
+  notice(events_of(request, result));
 }
 
 void Node::end_applies() {
@@ -43,76 +67,67 @@ void Node::end_applies() {
   ambush_in_ = 0;
 }
 
+// Does the real jobs, with the checkers and ambushes around each apply.
+class Node::Worker final : public JobWorker {
+ public:
+  explicit Worker(Node& node) : node_(node) {}
+
+  FileOutcome run(Folder& folder, const FileJob& job) override {
+    const auto* apply = std::get_if<ApplyJob>(&job.work);
+    if (!apply) return JobWorker::run(folder, job);
+    const ApplyRequest& request = apply->request;
+    node_.begin_apply(request);
+    const std::size_t written = node_.world_.history.writes().size();
+    FileOutcome outcome = JobWorker::run(folder, job);
+    const auto& result = std::get<ApplyResult>(outcome);
+    node_.follow_rot(request.from, request.path);
+    if (request.inside && result.outcome == ApplyResult::Outcome::applied) {
+      node_.application_->carried(request.from, request.path, written, node_.writes_before_);
+      ++node_.world_.stats.renames;
+    }
+    node_.end_apply(request, result);
+    node_.end_applies();
+    return outcome;
+  }
+
+  std::vector<ApplyResult> run_group(Folder& folder, const Folder::NextRequests& next,
+                                     const Folder::BeforeShowing& before_showing) override {
+    std::vector<const ApplyRequest*> all;
+    const auto begin_next = [&] {
+      auto requests = next();
+      for (const ApplyRequest* request : requests) node_.begin_apply(*all.emplace_back(request));
+      return requests;
+    };
+    auto results = JobWorker::run_group(folder, begin_next, before_showing);
+    for (std::size_t i = 0; i < all.size(); ++i) node_.end_apply(*all[i], results[i]);
+    node_.end_applies();
+    return results;
+  }
+
+ private:
+  Node& node_;
+};
+
+void Node::start_workers() {
+  Process& p = *process_;
+  p.scheduler.emplace(world_, random_, [this](Scheduler::Task& task) {
+    in_call_ = true;
+    task.work();
+    in_call_ = false;
+    died_in_call();
+  });
+  p.platform.emplace(*disk_, *p.scheduler);
+  p.jobs.emplace(
+      *p.scheduler, [&p](FolderId) { return p.detector; }, std::bind_front(&Node::tell, this),
+      std::make_shared<Worker>(*this));
+}
+
 void Node::start_job(FileJob job) {
   ++world_.stats.jobs;
   world_.last_activity_us = world_.queue.now_us();
-  const auto* apply = std::get_if<ApplyJob>(&job.work);
-  const auto after =
-      apply ? process_->new_directories.strand_of({job.folder, apply->request.path}) : std::nullopt;
-  const std::string strand = after.value_or(job.strand);
-  on_strand(
-      strand, job.bulk ? draw(5 * world_.conditions.job_us_max) : 0,
-      [this, unordered = after.has_value(), begun_us = world_.queue.now_us(),
-       job = std::move(job)] {
-        const auto* apply = std::get_if<ApplyJob>(&job.work);
-        if (apply) begin_apply(apply->request, begun_us);
-        const std::size_t written = world_.history.writes().size();
-        FileOutcome outcome = run_job(*process_->folder, job);
-        if (auto* result = std::get_if<ApplyResult>(&outcome)) result->unordered = unordered;
-        if (apply) follow_rot(apply->request.from, applying_);
-        if (apply && apply->request.inside &&
-            std::get<ApplyResult>(outcome).outcome == ApplyResult::Outcome::applied) {
-          application_->carried(apply->request.from, applying_, written, writes_before_);
-          ++world_.stats.renames;
-        }
-        if (apply) end_apply(job, outcome);
-        if (world_.trace_on)
-          world_.trace(fmt::format("{} job {} done: {}", name_, job.id, to_text(outcome)));
-        end_applies();
-        const bool rules =
-            apply && (apply->request.path == kIgnoreFile || apply->request.from == kIgnoreFile);
-        return [this, rules, id = job.id, outcome = std::move(outcome)]() mutable {  // called once
-          feed(FileDone{id, std::move(outcome)});
-          if (rules && process_) read_rules(false);
-        };
-      });
-}
-
-// What is new in one directory is made in one go, as the real node's workers do with what has
-// gathered for them.
-void Node::start_group(const PathKey& directory, std::vector<FileJob> jobs) {
-  world_.stats.jobs += jobs.size();
-  world_.last_activity_us = world_.queue.now_us();
-  const bool is_new = makes_directory(std::get<ApplyJob>(jobs.front().work));
-  if (is_new) process_->new_directories.begin(directory);
-  const std::string strand = process_->new_directories.strand_of(directory).value_or("");
-  on_strand(
-      strand, 0,
-      [this, directory, is_new, begun_us = world_.queue.now_us(), jobs = std::move(jobs)] {
-        std::vector<const ApplyRequest*> requests;
-        for (const FileJob& job : jobs) requests.push_back(&std::get<ApplyJob>(job.work).request);
-        for (const ApplyRequest* request : requests) begin_apply(*request, begun_us);
-        std::vector<ApplyResult> results = process_->folder->apply_new(
-            [&, all = requests]() mutable { return std::exchange(all, {}); });
-        std::vector<Event> done;
-        bool rules = false;
-        for (std::size_t i = 0; i < jobs.size(); ++i) {
-          FileOutcome outcome = std::move(results[i]);
-          end_apply(jobs[i], outcome);
-          if (world_.trace_on)
-            world_.trace(fmt::format("{} job {} done: {}", name_, jobs[i].id, to_text(outcome)));
-          rules = rules || requests[i]->path == kIgnoreFile;
-          done.push_back(FileDone{jobs[i].id, std::move(outcome)});
-        }
-        end_applies();
-        return [this, directory, is_new, rules, done = std::move(done)] {
-          if (is_new) process_->new_directories.end(directory);
-          for (const Event& event : done) {
-            if (process_) feed(event);
-          }
-          if (rules && process_) read_rules(false);
-        };
-      });
+  if (const auto* apply = std::get_if<ApplyJob>(&job.work))
+    process_->apply_ordered_us[apply->request.path] = world_.queue.now_us();
+  process_->jobs->start(std::move(job));
 }
 
 }  // namespace syncline::sim

@@ -74,6 +74,7 @@ void Node::start() {
   p->replica = std::make_unique<Replica>(*p->index, options);
   process_ = std::move(p);
   sleeping_.reset();
+  start_workers();
   world_.trace(fmt::format("{} starts as {}", name_, to_hex(options.actor).substr(0, 8)));
   if (number_ == 0 &&
       process_->replica->values("members").size() <
@@ -82,11 +83,14 @@ void Node::start() {
       process_->replica->put_value("members/" + to_hex(node_id(n)), Bytes("member"), now());
     }
   }
-  feed(Tick{});
-  if (process_) clean();
-  if (process_) read_rules(true);
-  if (process_) first_scan();
-  if (process_) later(kStartSettleUs, [this] { settle_retired(); });
+  if (!given_up_) open_folder();
+  tell(Tick{});
+  feed_queued();
+  if (!process_ || !given_up_) return;
+  process_->scanned = true;
+  forgotten_ = false;
+  network_.node_up(number_);
+  if (process_) forget_folder();
 }
 
 // An apply whose end the index has not heard of, and an application that removed what it made
@@ -125,54 +129,6 @@ void Node::inherit(Node& other) {
   world_.history.set_unwatched(false);
 }
 
-// What a crash left in .syncline: partial contents stay where a pending path may go on with them,
-// kept versions are reported.
-void Node::clean() {
-  if (given_up_) return;
-  Process& p = *process_;
-  std::set<Hash128> wanted;
-  for (const std::string& path : p.index->pending(1, "", SIZE_MAX))
-    wanted.insert(p.index->get(1, path)->live->content.hash);
-  const bool recovering = p.replica->recovering();
-  p.folder->clean_staging([&](const Hash128& hash) { return wanted.contains(hash); },
-                          p.index->after_power_loss());
-  KeptFound found{1, {}};
-  const auto is_in_tree = [&](const Hash128& hash) {
-    const auto paths = p.index->paths_with(1, hash, 4);
-    return std::any_of(paths.begin(), paths.end(), [&](const std::string& path) {
-      const auto entry = p.index->get(1, path);
-      return entry && entry->disk && p.folder->is_unchanged(path, entry->disk->state);
-    });
-  };
-  for (const Hash128& hash : p.folder->versions().value_or(std::vector<Hash128>{})) {
-    if (p.index->conflict_needs(hash)) continue;
-    if (!recovering && !p.index->after_power_loss() &&
-        is_in_tree(hash))  // the index may be older than the tree
-      (void)p.folder->drop_version(hash);
-    else if (p.folder->has_version(hash, recovering))
-      found.contents.push_back(hash);
-    else
-      continue;
-    if (auto loser = recovering ? p.folder->loser(hash) : std::nullopt)
-      found.losers.push_back(*std::move(loser));
-  }
-  if (!found.contents.empty()) feed(found);
-}
-
-// Once a second, as long as something that was replaced may still be written to.
-void Node::settle_retired() {
-  if (!given_up_ && process_->folder->retired_count() > 0) {
-    in_call_ = true;
-    const auto late = process_->folder->settle_retired();
-    in_call_ = false;
-    if (died_in_call()) return;
-    for (const OrphanedWrite& l : late) {
-      if (process_) feed(OrphanedWriteFound{1, l});
-    }
-  }
-  if (process_) later(kStartSettleUs, [this] { settle_retired(); });
-}
-
 void Node::crash(bool power, std::uint64_t operations) {
   if (!process_) {
     if (power && powered_) lose_power();
@@ -181,7 +137,7 @@ void Node::crash(bool power, std::uint64_t operations) {
   if (crash_armed_) return;
   // Rot in what was replaced a moment ago would pass for a late write after it (ARCHITECTURE.md,
   // Known to fail).
-  if (!world_.rotten.empty() && process_->folder->retired_count() > 0) return;
+  if (!world_.rotten.empty() && has_replaced_files()) return;
   crash_armed_ = true;
   crash_by_power_ = power;
   crash_operations_ = operations;

@@ -111,8 +111,6 @@ struct Conditions {
   std::uint64_t modes_end = 0;  // 1: they do both in the end
   std::uint64_t owners =
       0;  // 1: the nodes may give files to others, and the folders belong to the site
-  std::uint64_t together = 0;  // 1: what is new in one directory is made in one go, and not in its
-                               // paths' turns; 2: and it is told of at once
   std::uint64_t one_near =
       0;  // 1: what others wrote is told at once to the next node only, as among many more
   std::uint64_t signed_logs = 0;  // 1: actors sign their log heads, as the daemon's do

@@ -116,7 +116,6 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "signed_logs") return &w.signed_logs;
   if (name == "next_release") return &w.next_release;
   if (name == "one_near") return &w.one_near;
-  if (name == "together") return &w.together;
   if (name == "owners") return &w.owners;
   if (name == "receive_only") return &w.receive_only;
   if (name == "send_only") return &w.send_only;
@@ -186,8 +185,7 @@ std::string to_text(const Schedule& schedule) {
        {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max",   "job_us_max",
         "watch_us_max",   "skew_ms_max",    "drift_ppm_max", "ambush_per_mille", "sync_ms",
         "no_leases",      "no_exchange",    "late_nodes",    "signed_logs",      "next_release",
-        "one_near",       "together",       "owners",        "receive_only",     "send_only",
-        "modes_end"}) {
+        "one_near",       "owners",         "receive_only",  "send_only",        "modes_end"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }
