@@ -374,6 +374,7 @@ void ChangeDetector::request_scan(const std::string& subtree, const std::string&
   if (!folder) return;
   condition_.scanning = true;
   if (watcher_starting_ && subtree.empty()) return;  // on_event() asks again
+  if (subtree.empty()) looks_.retry_problems();
   scans_.add({folder, subtree, moved_from, accept_deletions_});
   looks_.start(look_at(kRootPath, false), LookQueue::Cause::scan);  // no scan reports the root
 }
@@ -386,13 +387,8 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   }
   condition_.scan_awaited |= exclusions_.add_mounts(slice.elsewhere);
   looks_.add_scan_looks(std::move(slice.looks));
-  for (ScanProblem& problem : slice.problems) {
-    Observation seen;
-    seen.state = Observation::State::unsupported;
-    seen.path = std::move(problem.path);
-    seen.problem = std::move(problem.reason);
-    context_.tell(Observed{options().id, std::move(seen)});
-  }
+  for (ScanProblem& problem : slice.problems)
+    looks_.report_problem(std::move(problem.path), std::move(problem.reason));
   if (slice.state == State::refused) stop(slice.reason);
   if (slice.state == State::emptied || slice.state == State::missing)
     stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",

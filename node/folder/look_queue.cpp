@@ -13,6 +13,7 @@ constexpr std::size_t kDueLooksAtOnce = 128, kScanLooksAtOnce = 256;
 constexpr std::size_t kOwnLooksInline = 8;  // from this number on a worker does the stats
 constexpr std::size_t kNewFilesPerTask = 16;
 constexpr std::size_t kRecheckedPathsMax = 512;  // a scan takes care of more
+constexpr std::size_t kProblemPathsMax = 1000;   // as many as the replica keeps
 constexpr std::chrono::milliseconds kBackPressureRetry{100};
 constexpr std::chrono::seconds kOverdue{1};
 constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
@@ -237,9 +238,32 @@ void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uin
     if (cause == Cause::question) answer_unknown(look.path);
     return;
   }
+  if (seen.problem.empty())
+    problem_paths_.erase(look.path);
+  else if (problem_paths_.size() < kProblemPathsMax)
+    problem_paths_.insert(look.path);
   seen.written = look.written;
   context_.tell(Observed{context_.options.id, std::move(seen), as_of, cause == Cause::question});
   if (look.path == kIgnoreFile) listener_.ignore_file_touched();
+}
+
+void LookQueue::report_problem(std::string path, std::string reason) {
+  Observation seen;
+  seen.state = Observation::State::unsupported;
+  seen.path = path;
+  seen.problem = std::move(reason);
+  Look look;
+  look.path = std::move(path);
+  report(look, Cause::scan, std::move(seen), UINT64_MAX);
+}
+
+void LookQueue::retry_problems() {
+  for (const std::string& path : problem_paths_) {
+    Look look;
+    look.path = path;
+    look.force = true;
+    start(std::move(look), Cause::change);
+  }
 }
 
 void LookQueue::answer_unknown(const std::string& path) {

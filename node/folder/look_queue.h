@@ -1,5 +1,6 @@
 #pragma once
 #include <deque>
+#include <set>
 #include <vector>
 
 #include "node/folder/folder_context.h"
@@ -43,6 +44,11 @@ class LookQueue {
   // Starts a look ahead of the queue. Calls `done`, if any, once the result is queued or dropped.
   void start(Look look, Cause cause, std::function<void()> done = nullptr);
 
+  // Tells the replica of a path that a scan could not read or cannot sync.
+  void report_problem(std::string path, std::string reason);
+  // Looks again at the paths that had a problem. A scan skips them if their stamps are unchanged.
+  void retry_problems();
+
   OwnChanges& own_changes() { return own_changes_; }
   // Ends OwnChanges::begin() for each path, and starts the looks that have waited for that.
   void applied(const std::vector<std::string>& paths);
@@ -85,6 +91,7 @@ class LookQueue {
   Intake intake_;
   OwnChanges own_changes_;
   RunningLooks running_;
+  std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
   std::size_t scan_looks_running_ = 0;
   bool leader_running_ = false;  // a renamed directory is reported before its entries
