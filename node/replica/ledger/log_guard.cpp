@@ -147,7 +147,9 @@ std::vector<LogGuard::Request> LogGuard::take_due(std::uint64_t mono_ms,
 
 bool LogGuard::idle(const PeerVectors& vectors) const {
   return std::ranges::none_of(unconfirmed_, [&](const auto& of_node) {
-    return next_need(of_node.second, vectors(of_node.first)).has_value();
+    // The peer's vector may be stale. Once it has caught up with ours, a request follows.
+    const VersionVector* peer = vectors(of_node.first);
+    return peer && (next_need(of_node.second, peer) || next_need(of_node.second, &index_.vector()));
   });
 }
 
