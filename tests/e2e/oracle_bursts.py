@@ -7,6 +7,7 @@ import time
 from e2e_case import tree
 
 NAMES = ("a", "b", "c", "old", "new", ".a.tmp")
+MODES = (0o745, 0o755, 0o775)  # readable by all: a hard link to a private file is not synced
 PATHS_MAX = 300  # above this the application removes everything
 LARGE_BYTES = 300_000  # a file of this size changes by a delta
 
@@ -58,7 +59,7 @@ def choose(random, existing):
         [on(unpack, new, given=[data]), *move_aside, on(os.rename, new, path), on(remove, old)],
         [on(remove, path), on(lambda link: os.symlink("nowhere", link), path)],
         [on(os.link, path, fresh)],
-        [on(os.chmod, path, given=[random.choice((0o700, 0o755, 0o775))])],
+        [on(os.chmod, path, given=[random.choice(MODES)])],
         [on(time.sleep, given=[random.random() / 200])],
     ))
 
