@@ -57,6 +57,8 @@ class Node {
   void verify();  // with --repair
   void ambush(std::uint64_t ms) { ambush_until_us_ = world_.queue.now_us() + ms * 1000; }
   void rescan();
+  // Has every path looked at, even those that a scan skips because their stamps are unchanged.
+  void look_at_everything();
   void heal();
 
   // Membership. set_told() records that another member has learned of this node's departure.

@@ -37,6 +37,8 @@ void Node::rot(const std::string& path, const Whole& is_elsewhere) {
   world_.rotten.insert(world_.hash_key.hash(bytes));
   rotten_[path] = world_.history.content(bytes);
   world_.trace(fmt::format("{}   {} rots", name_, path));
+  // Now and then `syncline wait` is called for the file, which reads it again.
+  if (process_->detector && random_.chance(250)) process_->detector->look_now(path, nullptr);
 }
 
 bool Node::is_rotten(const std::string& path) {

@@ -86,6 +86,16 @@ void Node::rescan() {
   process_->platform->report(watch_event(WatchEvent::Kind::rescan, "", true), 0);
 }
 
+void Node::look_at_everything() {
+  if (!process_) return;
+  for (const auto& [path, shown] : tree()) {
+    WatchEvent event =
+        watch_event(WatchEvent::Kind::attributes, path, shown.state.type == FileType::directory);
+    event.writes_reported = false;
+    process_->platform->report(std::move(event), 0);
+  }
+}
+
 void Node::pause() {
   if (!linkable() || given_up_ || std::exchange(process_->paused, true)) return;
   process_->detector->pause();

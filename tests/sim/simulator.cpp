@@ -412,7 +412,10 @@ void Simulator::check_quiescence() {
   quiescent_ = true;
   for (const Node* node : all) bytes_gone_ = bytes_gone_ || node->searches_in_vain();
   world_.trace("==== quiescence");
-  for (const auto& node : nodes_) node->rescan();
+  for (const auto& node : nodes_) {
+    node->rescan();
+    node->look_at_everything();
+  }
   world_.queue.run_until(world_.queue.now_us() + kQuietUs);
   for (std::size_t n = 0; n < all.size(); ++n) {
     if (all[n]->running() && all[n]->vector() == before[n]) continue;
