@@ -109,12 +109,13 @@ TEST_F(RemovedTreeTest, WhatVanishedBeneathAMountIsNotDeletedThoughItsLookIsRepe
   ignore(0, "/d\n");
   farm_.feed(0, ScanFinished{1});
   disk(0).app_remove("d/f");
-  disk(1).app_chmod("d", 0700);
-  farm_.observe(1, "d");
   settle();
   ignore(0, "");
   const Observed crossed_by_an_apply = look("d/f");
   farm_.observe(0, "d");
+  farm_.run();
+  disk(1).app_chmod("d", 0700);
+  farm_.observe(1, "d");
   farm_.run();
   farm_.feed(0, crossed_by_an_apply);
   farm_.feed(0, ScanFinished{1});
