@@ -249,6 +249,7 @@ class Node {
   bool glitched_ = false;
   std::map<std::string, std::size_t> rotten_;  // path: content
   std::string applying_;
+  bool exchanged_ = false;         // by the apply that is running
   std::string ambushed_;           // the same, or something in a directory that is being renamed
   std::size_t writes_before_ = 0;  // that rename, by all applications
   std::shared_ptr<const std::string>

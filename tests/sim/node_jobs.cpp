@@ -59,10 +59,13 @@ void Node::end_apply(const ApplyRequest& request, const ApplyResult& result) {
   if (!halted_) check_shown(request.path);
   if (has_met_path(result)) world_.history.revert_ended(number_, request.path);
   notice(events_of(request, result));
+  const bool was_taken_back = exchanged_ && result.outcome != ApplyResult::Outcome::applied;
+  if (was_taken_back) notice({watch_event(WatchEvent::Kind::arrived, request.path)});
 }
 
 void Node::end_applies() {
   applying_.clear();
+  exchanged_ = false;
   seen_applying_.reset();
   ambush_in_ = 0;
 }
