@@ -23,7 +23,7 @@ struct Runner {
 
   FileOutcome operator()(const MakeDeltaJob& job) {
     return folder.make_delta(job.path, job.expect, *job.base, job.own.get(), job.base_hash,
-                             job.hash, job.max_bytes, job.reference);
+                             job.hash, job.max_bytes);
   }
 
   FileOutcome operator()(const StageProgressJob& job) { return folder.stage_progress(job.hash); }
@@ -49,8 +49,9 @@ struct Runner {
   }
 
   FileOutcome operator()(const StageDeltaJob& job) {
-    return folder.stage_delta(job.hash, job.size, job.base_path, job.delta, job.reference_path)
-        .and_then([&] { return staged(folder, job.hash, false); });
+    return folder.stage_delta(job.hash, job.size, job.base_path, job.delta).and_then([&] {
+      return staged(folder, job.hash, false);
+    });
   }
 
   FileOutcome operator()(const StageVersionJob& job) {

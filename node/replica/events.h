@@ -65,7 +65,6 @@ struct StageDeltaJob {
   std::uint64_t size = 0;
   std::string base_path;
   SharedBytes delta;
-  std::string reference_path{};
 };
 struct StageVersionJob {
   Hash128 hash;
@@ -93,7 +92,6 @@ struct MakeDeltaJob {
   Hash128 base_hash;
   Hash128 hash;
   std::size_t max_bytes = 0;
-  std::optional<KnownFile> reference{};
 };
 struct RestoreTimeJob {
   std::string path;

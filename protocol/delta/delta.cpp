@@ -110,16 +110,13 @@ Result<DeltaStats> make_delta(const Signature& base, const HashKey& key, const D
 Result<DeltaHeader> peek_delta_header(BytesView front) {
   Reader r(front);
   DeltaHeader header;
-  const BytesView magic = r.raw(kDeltaMagic.size());
-  const bool refers = magic == kReferringDeltaMagic, ours = refers || magic == kDeltaMagic;
+  const bool ours = r.raw(kDeltaMagic.size()) == kDeltaMagic;
   header.base_hash = r.id<Hash128>();
   header.base_bytes = r.varint();
   header.target_hash = r.id<Hash128>();
   header.target_bytes = r.varint();
-  if (refers) header.reference_hash = r.id<Hash128>(), header.reference_bytes = r.varint();
   if (!ours || !r.ok() || header.base_bytes > limits::file_bytes ||
-      header.target_bytes > limits::file_bytes || refers != (header.reference_bytes > 0) ||
-      header.reference_bytes > limits::delta_reference_bytes) {
+      header.target_bytes > limits::file_bytes) {
     return fail(Error::Code::invalid, "malformed delta header");
   }
   return header;

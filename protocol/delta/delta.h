@@ -14,12 +14,10 @@ struct DeltaHeader {
   std::uint64_t base_bytes = 0;
   Hash128 target_hash;
   std::uint64_t target_bytes = 0;
-  Hash128 reference_hash{};           // of another content, to which the packed literals refer
-  std::uint64_t reference_bytes = 0;  // 0: to none
   bool operator==(const DeltaHeader&) const = default;
 };
 
-inline constexpr std::size_t kDeltaHeaderBytesMax = 4 + 3 * (Hash128::size + 10);
+inline constexpr std::size_t kDeltaHeaderBytesMax = 4 + 2 * (Hash128::size + 10);
 // Parses the header from the first kDeltaHeaderBytesMax bytes of a delta, or from all of a shorter
 // one. Fails with Error::invalid.
 Result<DeltaHeader> peek_delta_header(BytesView front);
@@ -27,14 +25,6 @@ Result<DeltaHeader> peek_delta_header(BytesView front);
 // Runs all tasks, in any order and on any threads, and waits for them. The caller supplies it,
 // because protocol/ starts no threads.
 using RunTasks = std::function<void(std::span<const std::function<void()>> tasks)>;
-
-// Another content that the receiver has, or is about to have, and that may have much text in common
-// with the target.
-struct DeltaReference {
-  Hash128 hash{};
-  std::uint64_t bytes = 0;  // at most limits::delta_reference_bytes; 0: there is none
-  ReadAt read{};
-};
 
 struct DeltaOptions {
   std::size_t lanes = 1;  // segments of the target scanned at once, up to limits::delta_lanes
@@ -46,8 +36,6 @@ struct DeltaOptions {
   // The target's signature, or null. With it, blocks that have not moved are found without reading
   // them. It is ignored if its block size differs from that of the base.
   const Signature* target_signature = nullptr;
-  // Read where there are many literals, and used where a sample of them says that it pays.
-  DeltaReference reference{};
 };
 
 struct DeltaStats {

@@ -22,10 +22,6 @@ constexpr int kSmallLevel = 10, kLargeLevel = 1;
 constexpr std::size_t kSampleBytes = 16 * 1024;
 constexpr int kWindowLogMin = 10;  // zstd's own
 constexpr std::size_t kCompressFromBytes = 64;
-constexpr std::size_t kReferenceFromBytes =
-    256 *
-    1024;  // of literals: to read a reference, and have zstd learn it, takes a tenth of a second
-constexpr std::size_t kReferenceSampleBytes = 128 * 1024;
 constexpr std::size_t kBatchPieces = 4096;
 constexpr std::size_t kChunksPerLane = 8;  // enough work for a lane to be worth its start
 constexpr std::size_t kFlushBytes = 64 * 1024;
@@ -69,7 +65,6 @@ struct DeltaEncoder::Lane {
     ZSTD_CCtx_setParameter(zstd.get(), ZSTD_c_compressionLevel, small ? kSmallLevel : kLargeLevel);
     set_window(zstd.get(), small ? literal_bytes : (std::uint64_t{1} << kDeltaWindowLogMin) - 1);
     ZSTD_CCtx_setParameter(zstd.get(), ZSTD_c_enableLongDistanceMatching, small);
-    refer(zstd.get(), literal_bytes);
     return true;
   }
 
@@ -82,45 +77,6 @@ struct DeltaEncoder::Lane {
     const bool few = log < kDeltaWindowLogMin;  // 0: as the level has it
     ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, few ? log + 1 : 0);
     ZSTD_CCtx_setParameter(context, ZSTD_c_chainLog, few ? log : 0);
-  }
-
-  // The context's next frame, of so many bytes, may copy from the reference, which the window is to
-  // reach from the last literal, too.
-  void refer(ZSTD_CCtx* context, std::uint64_t bytes) const {
-    if (reference.empty()) return;
-    set_window(context, reference.size() + bytes);
-    ZSTD_CCtx_setParameter(context, ZSTD_c_enableLongDistanceMatching, 1);
-    ZSTD_CCtx_refPrefix(context, reference.data(), reference.size());
-  }
-
-  // Takes the reference if the first bytes of all these literals are a quarter shorter with it than
-  // without.
-  bool take_reference(const DeltaReference& other, std::span<const Piece> pieces,
-                      std::size_t literal_bytes) {
-    Bytes sample;
-    for (const Piece& piece : pieces) {
-      if (piece.op.kind != DeltaOp::Kind::literal) continue;
-      sample += fetch(piece.op.offset, static_cast<std::size_t>(piece.op.bytes) *
-                                           kReferenceSampleBytes / literal_bytes);
-    }
-    const std::size_t alone = packed_bytes(sample);
-    reference.resize(static_cast<std::size_t>(other.bytes));
-    if (status && read_exactly(other.read, 0, reference) && packed_bytes(sample) <= alone / 4 * 3)
-      return true;
-    reference = {};
-    return false;
-  }
-
-  std::size_t packed_bytes(BytesView sample) {
-    if (!sampler) sampler.reset(ZSTD_createCCtx());
-    if (!sampler) return sample.size();
-    ZSTD_CCtx_reset(sampler.get(), ZSTD_reset_session_and_parameters);
-    ZSTD_CCtx_setParameter(sampler.get(), ZSTD_c_compressionLevel, 5);
-    refer(sampler.get(), sample.size());
-    packed.resize(ZSTD_compressBound(sample.size()));
-    const std::size_t bytes =
-        ZSTD_compress2(sampler.get(), packed.data(), packed.size(), sample.data(), sample.size());
-    return ZSTD_isError(bytes) != 0 ? sample.size() : bytes;
   }
 
   // Whether some bytes out of its middle can be made shorter, by a sixteenth at least.
@@ -170,7 +126,6 @@ struct DeltaEncoder::Lane {
   Status status;
   Bytes raw;
   bool goes_on = false;  // the frame of the batch before
-  Bytes reference;       // to which the literals may refer; of a small target only
   std::unique_ptr<ZSTD_CCtx, FreeZstd> zstd, sampler;
   Bytes packed;
 };
@@ -183,17 +138,9 @@ DeltaEncoder::DeltaEncoder(const DeltaSource& target, const DeltaOptions& option
 DeltaEncoder::~DeltaEncoder() = default;
 
 Status DeltaEncoder::write_header() {
-  const DeltaReference& reference = options_.reference;
-  const bool may_refer = reference.bytes > 0 && options_.compress && small_ &&
-                         batch_literal_bytes_ >= kReferenceFromBytes;
-  const bool refers =
-      may_refer &&
-      lanes_[0]->take_reference(reference, std::span(batch_).first(batched_), batch_literal_bytes_);
   Writer w;
-  w.raw(refers ? kReferringDeltaMagic : kDeltaMagic), w.id(header_.base_hash),
-      w.varint(header_.base_bytes);
+  w.raw(kDeltaMagic), w.id(header_.base_hash), w.varint(header_.base_bytes);
   w.id(header_.target_hash), w.varint(header_.target_bytes);
-  if (refers) w.id(reference.hash), w.varint(reference.bytes);
   return write(w.data());
 }
 

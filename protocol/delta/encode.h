@@ -8,7 +8,7 @@
 
 namespace syncline {
 
-inline constexpr BytesView kDeltaMagic{"SLD\x02", 4}, kReferringDeltaMagic{"SLD\x03", 4};
+inline constexpr BytesView kDeltaMagic{"SLD\x02", 4};
 // The bounds of the zstd window for literals, as powers of two.
 inline constexpr int kDeltaWindowLogMax = 24, kDeltaWindowLogMin = 21;
 // By how many bytes a compressed literal may exceed its raw size. This happens because compression
@@ -53,9 +53,7 @@ class DeltaEncoder {
   std::size_t batched_ = 0;
   std::size_t batch_literal_bytes_ = 0;
   DeltaHeader header_;
-  // The header is written: with the first batch, whose literals say whether the reference is of
-  // use.
-  bool begun_ = false;
+  bool begun_ = false;          // the header is written
   std::uint64_t expected_ = 0;  // base offset at which the next copy is expected
   Bytes out_;
   DeltaStats stats_;

@@ -25,12 +25,7 @@ std::size_t whole_varints(BytesView raw) {
 
 struct DeltaPatcher::Unpacker {
   ZSTD_DCtx* context = ZSTD_createDCtx();
-  explicit Unpacker(BytesView reference) {
-    ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, kDeltaWindowLogMax);
-    if (!reference.empty())
-      ZSTD_DCtx_refPrefix(context, reference.data(),
-                          reference.size());  // for the first frame, and the only one
-  }
+  Unpacker() { ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, kDeltaWindowLogMax); }
   Unpacker(const Unpacker&) = delete;
   Unpacker& operator=(const Unpacker&) = delete;
   ~Unpacker() { ZSTD_freeDCtx(context); }
@@ -51,14 +46,11 @@ struct DeltaPatcher::Unpacker {
 };
 
 DeltaPatcher::DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output,
-                           const HashKey* key, BytesView reference, PatchRoom room)
+                           const HashKey* key, PatchRoom room)
     : expected_(expected),
       base_(std::move(base)),
       output_(std::move(output)),
-      room_(std::move(room)),
-      reference_(reference) {
-  if (reference.size() != expected.reference_bytes)
-    failed_ = fail(Error::Code::not_found, "what the delta refers to is not here");
+      room_(std::move(room)) {
   if (key != nullptr) hasher_.emplace(*key);
 }
 DeltaPatcher::~DeltaPatcher() = default;
@@ -161,7 +153,7 @@ Status DeltaPatcher::read_packed(BytesView& piece) {
   piece.remove_prefix(part.size());
   held_.append(part);
   if (held_.size() < packed_bytes_) return {};
-  if (!unpacker_) unpacker_ = std::make_unique<Unpacker>(reference_);
+  if (!unpacker_) unpacker_ = std::make_unique<Unpacker>();
   buffer_.resize(limits::range_bytes);
   const std::size_t got =
       unpacker_->unpack(held_, {buffer_.data(), static_cast<std::size_t>(bytes_)});

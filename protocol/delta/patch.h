@@ -23,10 +23,9 @@ class DeltaPatcher {
  public:
   // `expected` is what the caller knows from the record; a delta with another header is Error
   // invalid. `key` makes finish() check the target's hash; without it the caller must (it may be
-  // hashing anyway, in a SignatureBuilder). `reference` is the content that the header names, if it
-  // names one. Key and reference must outlive the patcher.
+  // hashing anyway, in a SignatureBuilder). The key must outlive the patcher.
   DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output, const HashKey* key,
-               BytesView reference = {}, PatchRoom room = nullptr);
+               PatchRoom room = nullptr);
   ~DeltaPatcher();
 
   // Consumes the next piece. Fails with Error::invalid for a malformed delta, Error::busy for a
@@ -52,7 +51,6 @@ class DeltaPatcher {
   const ReadAt base_;
   const PatchOutput output_;
   const PatchRoom room_;
-  const BytesView reference_;
   std::optional<ContentHasher> hasher_;
   State state_ = State::header;
   Bytes held_;               // an incomplete header, operation or compressed chunk

@@ -118,10 +118,10 @@ Status Folder::stage_copy_version(const Hash128& hash) {
 }
 
 Status Folder::stage_delta(const Hash128& hash, std::uint64_t size, std::string_view base_path,
-                           BytesView delta, std::string_view reference_path) {
+                           BytesView delta) {
   if (!Impl::is_tree_path(base_path))
     return fail(Error::Code::unsupported, "not a path of the folder");
-  return impl_->staging.patch(hash, size, base_path, delta, reference_path);
+  return impl_->staging.patch(hash, size, base_path, delta);
 }
 
 Status Folder::stage_to_version(const Hash128& hash) { return impl_->staging.to_version(hash); }

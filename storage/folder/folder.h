@@ -219,7 +219,7 @@ class Folder {
   Status stage_copy_version(const Hash128& hash);
   // Stages the verified result of applying `delta` to the visible file `base_path`.
   Status stage_delta(const Hash128& hash, std::uint64_t size, std::string_view base_path,
-                     BytesView delta, std::string_view reference_path = {});
+                     BytesView delta);
   // Moves a finished staging file to versions/.
   Status stage_to_version(const Hash128& hash);
   void stage_drop(const Hash128& hash);
@@ -231,7 +231,7 @@ class Folder {
   // null. Fails with Error::full above `max_bytes`, and with Error::busy if the file has changed.
   Result<Bytes> make_delta(std::string_view path, const Fingerprint& expect, const Signature& base,
                            const Signature* own, const Hash128& base_hash, const Hash128& hash,
-                           std::size_t max_bytes, const std::optional<KnownFile>& reference = {});
+                           std::size_t max_bytes);
 
   // Removes what a crash left in staging/, except the contents that `keep` accepts. Writes to
   // replaced files are reported by the next settle_retired(). After a power loss they look like

@@ -331,7 +331,7 @@ void run_in_threads(std::span<const std::function<void()>> tasks) {
 Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expect,
                                  const Signature& base, const Signature* own,
                                  const Hash128& base_hash, const Hash128& hash,
-                                 std::size_t max_bytes, const std::optional<KnownFile>& reference) {
+                                 std::size_t max_bytes) {
   if (!Impl::is_tree_path(path)) return fail(Error::Code::unsupported, "not a path of the folder");
   if (base.file_hash != base_hash)
     return fail(Error::Code::invalid, "the signature belongs to a different base file");
@@ -352,15 +352,6 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   DeltaOptions options;
   options.max_delta_bytes = max_bytes;
   options.target_signature = own;
-  if (reference) {
-    const auto read_reference = [this, &reference](std::uint64_t offset, std::span<char> into) {
-      const auto bytes = read(reference->path, reference->disk.print, offset,
-                              std::min(into.size(), limits::message_bytes));
-      return bytes.map([&](BytesView got) { return got.copy(into.data(), got.size()); });
-    };
-    options.reference = {reference->disk.content.hash, reference->disk.content.size,
-                         read_reference};
-  }
   if (stat->print.size >= kThreadedDeltaBytes) {
     options.lanes =
         std::clamp<std::size_t>(std::thread::hardware_concurrency(), 1, kDeltaThreadsMax);

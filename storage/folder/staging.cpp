@@ -282,7 +282,7 @@ Status Staging::copy(const Hash128& hash, std::optional<std::uint64_t> size,
 }
 
 Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view base_path,
-                      BytesView delta, std::string_view reference_path) {
+                      BytesView delta) {
   const auto header = peek_delta_header(delta.substr(0, kDeltaHeaderBytesMax));
   if (!header) return tl::unexpected(header.error());
   if (header->target_hash != hash || header->target_bytes != size) {
@@ -290,18 +290,6 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
   }
   auto base = fs_.open(base_path);
   if (!base) return tl::unexpected(base.error());
-  Bytes reference(static_cast<std::size_t>(header->reference_bytes),
-                  '\0');  // where it is another by now, the target's hash will tell
-  if (!reference.empty()) {
-    if (reference_path.empty())
-      return fail(Error::Code::not_found, "what the delta refers to is not here");
-    const auto file = fs_.open(reference_path);
-    if (!file) return tl::unexpected(file.error());
-    const auto read = [&](std::uint64_t offset, std::span<char> into) {
-      return (*file)->read_at(offset, into);
-    };
-    if (const Status got = read_exactly(read, 0, reference); !got) return got;
-  }
   const std::string at = names::building(next_number());
   auto file = fs_.open_write(at);
   if (!file) return tl::unexpected(file.error());
@@ -320,7 +308,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
     builder.update(piece);
     return writing.add(piece);
   };
-  DeltaPatcher patcher(*header, read_base, put, nullptr, reference,
+  DeltaPatcher patcher(*header, read_base, put, nullptr,
                        [&] { return writing.space(); });  // hashed here, with the signature
   auto patched = patcher.update(delta).and_then([&] { return patcher.finish(); }).and_then([&] {
     return writing.end();

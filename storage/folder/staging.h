@@ -30,8 +30,8 @@ class Staging {
   Status write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size);
   Status finish(const Hash128& hash, std::uint64_t size);
   Status copy(const Hash128& hash, std::optional<std::uint64_t> size, std::string_view from);
-  Status patch(const Hash128& hash, std::uint64_t size, std::string_view base_path, BytesView delta,
-               std::string_view reference_path);
+  Status patch(const Hash128& hash, std::uint64_t size, std::string_view base_path,
+               BytesView delta);
   Status to_version(const Hash128& hash);
   void drop(const Hash128& hash);
   std::shared_ptr<const Signature> signature(const Hash128& hash);

@@ -77,11 +77,11 @@ inline Made make(BytesView base, BytesView target, const DeltaOptions& options =
 
 // The patched content, from a delta that arrives in pieces of `piece_bytes`.
 inline Result<Bytes> patch(const Made& made, BytesView base, std::size_t piece_bytes = SIZE_MAX,
-                           const HashKey* check = &key(), BytesView reference = {}) {
+                           const HashKey* check = &key()) {
   Bytes out;
   DeltaPatcher patcher(
       made.header, reader_of(base, 1000),
-      [&out](BytesView piece) { return out.append(piece), Status{}; }, check, reference);
+      [&out](BytesView piece) { return out.append(piece), Status{}; }, check);
   Status status;
   for (BytesView left = made.delta; !left.empty() && status;
        left.remove_prefix(std::min(piece_bytes, left.size()))) {
