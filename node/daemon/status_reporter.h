@@ -1,7 +1,7 @@
 #pragma once
 #include "node/daemon/folders.h"
 #include "node/daemon/links.h"
-#include "node/replica/path_key.h"
+#include "node/replica/api/path_key.h"
 
 namespace syncline {
 

@@ -11,7 +11,7 @@ void SyncRecovery::sync_failed(const Error& error, const std::vector<Bytes>& key
   if (problem_ != problem) spdlog::error("{}", problem);
   problem_ = std::move(problem);
   for (auto& [folder, path] : driver_.index().files_of(keys)) {
-    driver_.replica().doubt(folder, path);
+    driver_.replica().mark_unsynced(folder, path);
     unsynced_.insert({folder, std::move(path)});
   }
 }

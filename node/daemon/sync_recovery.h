@@ -1,6 +1,6 @@
 #pragma once
 #include "node/daemon/folders.h"
-#include "node/replica/path_key.h"
+#include "node/replica/api/path_key.h"
 
 namespace syncline {
 

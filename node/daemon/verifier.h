@@ -3,7 +3,7 @@
 #include "node/daemon/members.h"
 #include "node/daemon/pending_replies.h"
 #include "node/folder/verify_file.h"
-#include "node/replica/path_key.h"
+#include "node/replica/api/path_key.h"
 
 namespace syncline {
 

@@ -66,7 +66,7 @@ struct Runner {
   }
 
   // Free bytes alone tell neither of a quota nor of inodes, nor that the disk takes no writes.
-  FileOutcome operator()(const RoomJob& job) {
+  FileOutcome operator()(const SpaceProbeJob& job) {
     const Hash128 nobodys{};
     const Status written = folder.stage_write(nobodys, 0, Bytes(job.bytes, '\0'));
     folder.stage_drop(nobodys);

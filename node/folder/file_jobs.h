@@ -1,5 +1,5 @@
 #pragma once
-#include "node/replica/events.h"
+#include "node/replica/api/events.h"
 #include "storage/folder/folder.h"
 
 namespace syncline {

@@ -6,7 +6,7 @@
 
 #include "node/folder/folder_slots.h"
 #include "node/loop/scheduler.h"
-#include "node/replica/events.h"
+#include "node/replica/api/events.h"
 #include "storage/index/index.h"
 
 namespace syncline {

@@ -23,7 +23,7 @@ struct Unavailable {
   FileOutcome operator()(const RestoreTimeJob&) const {
     return Result<Fingerprint>(fail(Error::Code::io, kWhy));
   }
-  FileOutcome operator()(const RoomJob&) const {
+  FileOutcome operator()(const SpaceProbeJob&) const {
     return Result<std::uint64_t>(fail(Error::Code::io, kWhy));
   }
   template <class Stage>

@@ -3,8 +3,8 @@
 #include <optional>
 #include <string>
 
-#include "node/replica/events.h"
-#include "node/replica/path_key.h"
+#include "node/replica/api/events.h"
+#include "node/replica/api/path_key.h"
 
 namespace syncline {
 

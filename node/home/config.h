@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/home/bandwidth.h"
-#include "node/replica/folder_mode.h"
+#include "node/replica/api/folder_mode.h"
 #include "protocol/error.h"
 
 namespace syncline {

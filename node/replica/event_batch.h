@@ -8,8 +8,8 @@
 
 namespace syncline {
 
-// Has the replica take events off the front, as many as one commit of the index should hold.
-// Returns what it wants done once that is made.
+// Steps the replica through as many events from the front as fit one commit of the index. Returns
+// the effects, which the caller carries out after that commit.
 std::vector<Effect> step_batch(Replica& replica, const Index& index, std::deque<Event>& events,
                                const std::function<Now()>& now);
 

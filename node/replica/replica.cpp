@@ -110,7 +110,7 @@ Status Replica::repair(FolderId folder, const std::string& path, const DiskState
   return tree ? tree->repair(path, known, found) : no_such_folder();
 }
 
-void Replica::doubt(FolderId folder, const std::string& path) {
+void Replica::mark_unsynced(FolderId folder, const std::string& path) {
   core_->unsynced.add({folder, path});
 }
 

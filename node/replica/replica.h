@@ -6,7 +6,7 @@
 
 #include "node/replica/api/options.h"
 #include "node/replica/api/views.h"
-#include "node/replica/events.h"
+#include "node/replica/api/events.h"
 #include "protocol/error.h"
 
 namespace syncline {
@@ -77,7 +77,7 @@ class Replica {
   Status repair(FolderId folder, const std::string& path, const DiskState& known,
                 const Hash128& found, Now now);
   // Reports that a sync has failed, so the disk may lack bytes of this file.
-  void doubt(FolderId folder, const std::string& path);
+  void mark_unsynced(FolderId folder, const std::string& path);
   // Reports what such a file hashes to when read past the page cache. Repairs it if needed.
   void was_read(FolderId folder, const std::string& path, const DiskState& known,
                 const Result<Hash128>& found, Now now);

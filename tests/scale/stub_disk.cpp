@@ -25,7 +25,7 @@ struct Answer {
     return Result<SharedBytes>(content_of(seed, job.offset, job.size));
   }
   FileOutcome operator()(const StageProgressJob&) const { return StageProgress{}; }
-  FileOutcome operator()(const RoomJob&) const { return Result<std::uint64_t>(UINT64_MAX); }
+  FileOutcome operator()(const SpaceProbeJob&) const { return Result<std::uint64_t>(UINT64_MAX); }
   FileOutcome operator()(const HasVersionJob&) const { return true; }
   FileOutcome operator()(const MakeDeltaJob&) const {
     return Result<SharedBytes>(tl::unexpected(Error{Error::Code::full, "no deltas here"}));

@@ -1,7 +1,7 @@
 #pragma once
 #include <functional>
 
-#include "node/replica/folder_mode.h"
+#include "node/replica/api/folder_mode.h"
 #include "protocol/messages.h"
 #include "storage/index/index.h"
 #include "tests/sim/world.h"

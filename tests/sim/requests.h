@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/replica/events.h"
+#include "node/replica/api/events.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {

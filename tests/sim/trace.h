@@ -1,7 +1,7 @@
 #pragma once
 #include <string>
 
-#include "node/replica/events.h"
+#include "node/replica/api/events.h"
 #include "tests/sim/world.h"
 
 // Formats a replica's events and effects as one trace line each.

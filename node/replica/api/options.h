@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "node/replica/folder_mode.h"
+#include "node/replica/api/folder_mode.h"
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
 

@@ -6,7 +6,7 @@
 
 #include "node/replica/api/options.h"
 #include "node/replica/base/notes.h"
-#include "node/replica/events.h"
+#include "node/replica/api/events.h"
 #include "protocol/messages.h"
 #include "protocol/packing.h"
 #include "storage/index/index.h"

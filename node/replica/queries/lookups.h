@@ -2,7 +2,7 @@
 #include <map>
 #include <vector>
 
-#include "node/replica/path_key.h"
+#include "node/replica/api/path_key.h"
 #include "node/replica/tree/tree.h"
 
 namespace syncline::core {

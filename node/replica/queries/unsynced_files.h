@@ -1,7 +1,7 @@
 #pragma once
 #include <map>
 
-#include "node/replica/path_key.h"
+#include "node/replica/api/path_key.h"
 #include "node/replica/tree/tree.h"
 
 namespace syncline::core {
@@ -13,7 +13,7 @@ class UnsyncedFiles {
   UnsyncedFiles(const Ledger& ledger, Trees& trees, Durability& durability)
       : ledger_(ledger), trees_(trees), durability_(durability) {}
 
-  // See Replica::doubt() and Replica::was_read().
+  // See Replica::mark_unsynced() and Replica::was_read().
   void add(const PathKey& key);
   void on_read(const PathKey& key, const DiskState& known, const Result<Hash128>& found);
 

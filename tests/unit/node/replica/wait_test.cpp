@@ -138,7 +138,7 @@ class UnsyncedTest : public WaitTest {
   std::uint64_t doubt(std::size_t n) {
     farm_.upload(0, "p", text_);
     farm_.run();
-    farm_.machines[n].replica->doubt(1, "p");
+    farm_.machines[n].replica->mark_unsynced(1, "p");
     const auto id = machine().replica->start_wait(
         1, "p", {.who = WaitGoal::Who::count, .count = 2, .durable = true}, farm_.now());
     EXPECT_TRUE(id);

@@ -2,7 +2,7 @@
 #include "storage/folder/names.h"
 #include "tests/unit/node/replica/ready_support.h"
 
-namespace syncline::testing::room_cases {
+namespace syncline::testing::disk_space_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -185,4 +185,4 @@ TEST_F(Room, a_restart_makes_nobody_late) {
 }
 
 }  // namespace
-}  // namespace syncline::testing::room_cases
+}  // namespace syncline::testing::disk_space_cases

@@ -1,6 +1,6 @@
 #include "tests/unit/node/replica/ready_support.h"
 
-namespace syncline::testing::ready_cases {
+namespace syncline::testing::health_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -407,4 +407,4 @@ TEST_F(CutOff, wait_gives_an_unlinked_member_only_the_time_to_reconnect) {
 }
 
 }  // namespace
-}  // namespace syncline::testing::ready_cases
+}  // namespace syncline::testing::health_cases

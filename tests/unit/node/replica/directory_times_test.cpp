@@ -5,7 +5,7 @@
 #include "node/replica/base/path_timers.h"
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::times_cases {
+namespace syncline::directory_times_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -97,4 +97,4 @@ TEST_F(DirectoryTimesTest, ADirectoryMadeBeforeAKillGetsItsTimeAfterIt) {
 }
 
 }  // namespace
-}  // namespace syncline::times_cases
+}  // namespace syncline::directory_times_cases

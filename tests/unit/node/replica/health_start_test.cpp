@@ -1,6 +1,6 @@
 #include "tests/unit/node/replica/ready_support.h"
 
-namespace syncline::testing::ready_start_cases {
+namespace syncline::testing::health_start_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -135,4 +135,4 @@ TEST_F(Newcomer, asks_again_where_a_full_lane_took_no_question) {
 }
 
 }  // namespace
-}  // namespace syncline::testing::ready_start_cases
+}  // namespace syncline::testing::health_start_cases

@@ -4,7 +4,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::killed_cases {
+namespace syncline::crash_recovery_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -94,4 +94,4 @@ TEST(KilledTest, AnEditOfUncertainOriginClaimsNoBaseThoughItIsLarge) {
 }
 
 }  // namespace
-}  // namespace syncline::killed_cases
+}  // namespace syncline::crash_recovery_cases

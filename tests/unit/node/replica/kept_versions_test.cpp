@@ -5,7 +5,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::kept_cases {
+namespace syncline::kept_versions_cases {
 namespace {
 
 using ::testing::HasSubstr;
@@ -139,4 +139,4 @@ TEST(KeptTest, WhatIsBeingDroppedIsNotFiledAtTheSameTime) {
 }
 
 }  // namespace
-}  // namespace syncline::kept_cases
+}  // namespace syncline::kept_versions_cases

@@ -4,7 +4,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::held_cases {
+namespace syncline::holds_cases {
 namespace {
 
 using ::testing::ElementsAre;
@@ -355,4 +355,4 @@ TEST_F(SendOnly, nobody_waits_for_it) {
 }
 
 }  // namespace
-}  // namespace syncline::held_cases
+}  // namespace syncline::holds_cases

@@ -3,7 +3,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::rot_cases {
+namespace syncline::bit_rot_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -51,4 +51,4 @@ TEST_F(RotTest, AnApplicationHasClosedItSoItIsOne) {
 }
 
 }  // namespace
-}  // namespace syncline::rot_cases
+}  // namespace syncline::bit_rot_cases

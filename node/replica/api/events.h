@@ -1,0 +1,233 @@
+#pragma once
+// What goes into the replica and what comes out. Plain values, so that the daemon and the simulator
+// drive the same core.
+#include <memory>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "protocol/ids.h"
+#include "protocol/ignore.h"
+#include "protocol/lane.h"
+#include "protocol/record.h"
+#include "storage/folder/folder.h"
+
+namespace syncline {
+
+struct Now {
+  std::uint64_t mono_ms = 0;  // never goes back
+  std::uint64_t wall_ms = 0;  // since 1970, by the machine's clock
+};
+
+// File jobs. Each is a call of Folder, and its comment ends with the type of its outcome. Sizes and
+// offsets are in bytes.
+
+// Makes a version visible. ApplyResult.
+struct ApplyJob {
+  ApplyRequest request;
+  bool waits = false;  // a retry: runs alone, after the looks at its path
+};
+// Reads from `path`; without a path, from the kept or staged content `version`. Result<SharedBytes>.
+struct ReadJob {
+  std::string path{};
+  Fingerprint expect{};
+  Hash128 version{};
+  std::uint64_t offset = 0;
+  std::uint32_t size = 0;
+  bool staged = false;
+};
+// Asks how much of a content is in staging. StageProgress.
+struct StageProgressJob {
+  Hash128 hash;
+};
+// Writes pieces to a staging file. Result<Staged>.
+struct StageWriteJob {
+  Hash128 hash;
+  std::vector<std::pair<std::uint64_t, SharedBytes>> pieces;  // by ascending offset
+  std::uint64_t size = 0;                                     // of the whole content
+};
+// Verifies a staging file. Result<Staged>.
+struct StageFinishJob {
+  Hash128 hash;
+  std::uint64_t size = 0;
+  bool to_version = false;  // moves it to the kept versions
+};
+// Stages a copy of the file `from`, or of the kept version if `from` is empty. Result<Staged>.
+struct StageCopyJob {
+  Hash128 hash;
+  std::uint64_t size = 0;
+  std::string from;
+  bool to_version = false;
+};
+// Stages the result of a delta. Result<Staged>.
+struct StageDeltaJob {
+  Hash128 hash;
+  std::uint64_t size = 0;
+  std::string base_path;
+  SharedBytes delta;
+};
+// Writes a small content to the kept versions. Result<Staged>.
+struct StageVersionJob {
+  Hash128 hash;
+  std::uint64_t size = 0;
+  SharedBytes bytes;
+};
+// Removes a staging file. Result<Staged>.
+struct StageDropJob {
+  Hash128 hash;
+};
+// Tries to write `bytes`, and returns the free space. Result<std::uint64_t>.
+struct SpaceProbeJob {
+  std::size_t bytes = 0;
+};
+// Asks whether a content is among the kept versions. bool.
+struct HasVersionJob {
+  Hash128 hash;
+  bool verify = false;
+};
+// Removes a kept version. Result<Staged>.
+struct DropVersionJob {
+  Hash128 hash;
+};
+// Encodes a file as a delta from its former content. Result<SharedBytes>.
+struct MakeDeltaJob {
+  std::string path;
+  Fingerprint expect;
+  std::shared_ptr<const Signature> base;
+  std::shared_ptr<const Signature> own;  // of the new content; may be null
+  Hash128 base_hash;
+  Hash128 hash;
+  std::size_t max_bytes = 0;
+};
+// Sets a directory's mtime back. Result<Fingerprint>.
+struct RestoreTimeJob {
+  std::string path;
+  std::int64_t mtime_ns = 0;
+};
+
+using JobId = std::uint64_t;
+
+struct FileJob {
+  JobId id = 0;
+  FolderId folder = 0;
+  // Jobs of one strand run in order, others in parallel. The exception: new files of one directory
+  // are created in batches, which may cross a look at one of them.
+  std::string strand;
+  bool bulk = false;  // may have to wait for jobs that are not bulk
+  std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob, StageDeltaJob, StageVersionJob, StageDropJob, SpaceProbeJob, HasVersionJob, DropVersionJob, MakeDeltaJob, RestoreTimeJob> work;
+};
+
+struct Staged {
+  std::shared_ptr<const Signature> signature;  // may be null
+};
+using FileOutcome = std::variant<ApplyResult, Result<SharedBytes>, StageProgress, Result<Staged>, bool, Result<Fingerprint>, Result<std::uint64_t>>;
+
+// Events.
+
+struct LinkUp {
+  NodeId peer;
+};
+// The round-trip time of a link has changed.
+struct LinkPath {
+  NodeId peer;
+  std::uint32_t rtt_ms = 0;
+};
+struct LinkDown {
+  NodeId peer;
+};
+struct Received {
+  NodeId peer;
+  SharedBytes message;
+};
+// The lane was full, and a message is lost. LaneWritable follows.
+struct SendRefused {
+  NodeId peer;
+  Lane lane;
+};
+struct LaneWritable {
+  NodeId peer;
+  Lane lane;
+};
+// The result of a look.
+struct Observed {
+  FolderId folder = 0;
+  Observation observation;
+  std::uint64_t as_of = UINT64_MAX;  // Replica::looks_as_of() when the look was ordered
+  bool asked = false;                // see LookAt::asked
+};
+// Must follow every StartJob, with the outcome type of that job.
+struct FileDone {
+  JobId id = 0;
+  FileOutcome outcome;
+};
+// The index's commits up to `batch` survive a power loss, and so do the files that they describe.
+struct Durable {
+  std::uint64_t batch = 0;
+};
+struct FolderStopped {
+  FolderId folder = 0;
+  std::string reason;   // empty: the folder goes on, and ScanFinished follows
+  bool paused = false;  // by an administrator
+};
+// The first scan, or a scan by new ignore rules, has reported all differences.
+struct ScanFinished {
+  FolderId folder = 0;
+};
+// Comes before the first look, and whenever the rules change. ScanFinished follows.
+struct IgnoreChanged {
+  FolderId folder = 0;
+  std::shared_ptr<const IgnoreRules> rules;
+};
+// A result of Folder::settle_retired().
+struct OrphanedWriteFound {
+  FolderId folder = 0;
+  OrphanedWrite write;
+};
+// After a start: the kept versions that no open conflict needs.
+struct KeptFound {
+  FolderId folder = 0;
+  std::vector<Hash128> contents;
+  std::vector<Record> losers{};  // as far as Folder::loser() knows them
+};
+struct Tick {};
+
+using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable, Observed, FileDone, Durable, FolderStopped, ScanFinished, IgnoreChanged, OrphanedWriteFound, KeptFound, Tick>;
+
+// Effects. The caller commits the index first, and then carries them out in order.
+
+struct Send {
+  NodeId peer;
+  Lane lane = Lane::control;
+  SharedParts message;
+  bool asked_for = true;  // false for a push, which a busy lane may refuse sooner
+};
+struct StartJob {
+  FileJob job;
+};
+// Orders a look that reads the file even if its fingerprint is unchanged.
+struct LookAt {
+  FolderId folder = 0;
+  std::string path;
+  bool subtree = false;
+  bool asked = false;  // for a reader: reads only a changed file, and always reports its result
+};
+// Somebody waits for durability.
+struct FlushIndex {};
+// A record of the cluster's own folder has changed.
+struct MembersChanged {};
+// Replica::wait_state() has its final answer.
+struct WaitOver {
+  std::uint64_t wait = 0;
+};
+// Replica::find_state() has its final answer.
+struct FindOver {
+  std::uint64_t find = 0;
+};
+struct LogLine {
+  bool warning = false;
+  std::string text;
+};
+
+using Effect = std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver, LogLine>;
+
+}  // namespace syncline
