@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "node/replica/api/events.h"
 #include "node/replica/api/options.h"
 #include "node/replica/api/views.h"
-#include "node/replica/api/events.h"
 #include "protocol/error.h"
 
 namespace syncline {

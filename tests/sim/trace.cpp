@@ -106,7 +106,9 @@ struct JobText {
   std::string operator()(const StageDropJob& j) const {
     return "drop staged " + short_hash(j.hash);
   }
-  std::string operator()(const SpaceProbeJob& j) const { return fmt::format("room for {}", j.bytes); }
+  std::string operator()(const SpaceProbeJob& j) const {
+    return fmt::format("room for {}", j.bytes);
+  }
   std::string operator()(const HasVersionJob& j) const {
     return "has version " + short_hash(j.hash);
   }

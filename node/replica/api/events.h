@@ -27,7 +27,8 @@ struct ApplyJob {
   ApplyRequest request;
   bool waits = false;  // a retry: runs alone, after the looks at its path
 };
-// Reads from `path`; without a path, from the kept or staged content `version`. Result<SharedBytes>.
+// Reads from `path`; without a path, from the kept or staged content `version`.
+// Result<SharedBytes>.
 struct ReadJob {
   std::string path{};
   Fingerprint expect{};
@@ -114,13 +115,17 @@ struct FileJob {
   // are created in batches, which may cross a look at one of them.
   std::string strand;
   bool bulk = false;  // may have to wait for jobs that are not bulk
-  std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob, StageDeltaJob, StageVersionJob, StageDropJob, SpaceProbeJob, HasVersionJob, DropVersionJob, MakeDeltaJob, RestoreTimeJob> work;
+  std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob,
+               StageDeltaJob, StageVersionJob, StageDropJob, SpaceProbeJob, HasVersionJob,
+               DropVersionJob, MakeDeltaJob, RestoreTimeJob>
+      work;
 };
 
 struct Staged {
   std::shared_ptr<const Signature> signature;  // may be null
 };
-using FileOutcome = std::variant<ApplyResult, Result<SharedBytes>, StageProgress, Result<Staged>, bool, Result<Fingerprint>, Result<std::uint64_t>>;
+using FileOutcome = std::variant<ApplyResult, Result<SharedBytes>, StageProgress, Result<Staged>,
+                                 bool, Result<Fingerprint>, Result<std::uint64_t>>;
 
 // Events.
 
@@ -191,7 +196,9 @@ struct KeptFound {
 };
 struct Tick {};
 
-using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable, Observed, FileDone, Durable, FolderStopped, ScanFinished, IgnoreChanged, OrphanedWriteFound, KeptFound, Tick>;
+using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable,
+                           Observed, FileDone, Durable, FolderStopped, ScanFinished, IgnoreChanged,
+                           OrphanedWriteFound, KeptFound, Tick>;
 
 // Effects. The caller commits the index first, and then carries them out in order.
 
@@ -228,6 +235,7 @@ struct LogLine {
   std::string text;
 };
 
-using Effect = std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver, LogLine>;
+using Effect =
+    std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver, LogLine>;
 
 }  // namespace syncline

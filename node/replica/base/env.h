@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "node/replica/api/events.h"
 #include "node/replica/api/options.h"
 #include "node/replica/base/notes.h"
-#include "node/replica/api/events.h"
 #include "protocol/messages.h"
 #include "protocol/packing.h"
 #include "storage/index/index.h"
