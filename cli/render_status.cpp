@@ -112,7 +112,11 @@ std::string readiness(bool ready, NodeState state, const std::string& reason) {
   if (state == NodeState::ready) return "ready";
   std::string out =
       ready ? std::string(state_name(state)) : fmt::format("NOT READY: {}", state_name(state));
-  return reason.empty() ? out : out + ": " + printable(reason);
+  // The reason stands alone in /readyz, so it may begin with the state.
+  const std::string prefix = fmt::format("{}: ", state_name(state));
+  std::string_view why = reason;
+  while (why.starts_with(prefix)) why.remove_prefix(prefix.size());
+  return why.empty() ? out : out + ": " + printable(why);
 }
 
 std::string name_line(const char* head, const std::vector<std::string>& names) {
