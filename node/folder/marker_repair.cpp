@@ -28,8 +28,7 @@ bool index_recognises(FileSystem& fs, const Index& index, FolderId folder) {
     }
   }
   if (files > 0) return 2 * same >= files;
-  const auto items = fs.list("");
-  return items && (items->empty() || fs.stat(kOwnDirectory));
+  return fs.stat(kOwnDirectory).has_value();  // an empty directory could be any directory
 }
 
 Result<bool> restore_marker_in(FileSystem& fs, const Folder::Identity& identity,

@@ -23,6 +23,7 @@ Result<Bytes> read_private(const std::string& path, std::size_t limit);
 Status make_private_directory(const std::string& path, std::vector<std::string>& made);
 
 // Fails with Error::refused unless `path` is a directory in which this process can create files.
+// Also refuses a path through a symlink of another user than root, who could point it anywhere.
 Status check_writable_directory(const std::string& path);
 
 // A line "key value" of a home file. home_lines() skips blank lines and '#' comments.

@@ -144,6 +144,14 @@ Status check_writable_directory(const std::string& path) {
   if (::stat(path.c_str(), &info) != 0)
     return fail(Error::Code::refused, fmt::format("{}: {}", path, std::strerror(errno)));
   if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is not a directory");
+  for (std::filesystem::path part = path; part.has_relative_path(); part = part.parent_path()) {
+    if (::lstat(part.c_str(), &info) == 0 && S_ISLNK(info.st_mode) && info.st_uid != 0 &&
+        info.st_uid != ::geteuid())
+      return fail(
+          Error::Code::refused,
+          part.string() +
+              ": is another user's symlink; check where it leads, and name that directory instead");
+  }
   if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0)
     return fail(Error::Code::refused,
                 fmt::format("{}: not writable: {}{}", path, std::strerror(errno),

@@ -114,7 +114,7 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
   std::error_code error;
   const fs::path canonical = fs::canonical(path, error);
   if (error) return refuse(error.message());
-  if (const Status good = check_writable_directory(canonical); !good)
+  if (const Status good = check_writable_directory(path); !good)
     return fail(Error::Code::refused, "folder " + printable(good.error().message));
   const std::string text = canonical.string();
   if (text.size() > limits::path_bytes || !is_utf8(text) ||

@@ -25,7 +25,8 @@ std::string read_write_setting(const std::string& folder) {
     if (c == '%') setting += '%';
     setting += c;
   }
-  return setting + '"';
+  const bool temporary = folder.starts_with("/tmp/") || folder.starts_with("/var/tmp/");
+  return setting + '"' + (temporary ? "\nPrivateTmp=no" : "");
 }
 
 }  // namespace

@@ -70,7 +70,9 @@ std::optional<bool> WriterCheck::guard(File::Purpose purpose) {
   if (!seen) return probe_with_lease(fd_);
   last_write_ = seen->last_write;
   const bool suspected = seen->state == WriteTracker::State::unclosed || seen->had_writer;
-  if (purpose == File::Purpose::change && !suspected) return false;
+  // A writer that has only opened the file has caused no event.
+  if (purpose == File::Purpose::change && !suspected)
+    return is_hot(*seen) ? std::optional(false) : probe_with_lease(fd_);
   return has_writer(*seen);
 }
 

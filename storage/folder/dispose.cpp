@@ -64,7 +64,13 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
   const bool unguarded = !current.guarded;
   const std::string version = names::version(hash);
   bool unfiled = false;  // a fault of the disk: it is filed when nobody can write into it any more
-  if (r_.keep_displaced && came.links == 1 && !unguarded && !current.file->guard_broken()) {
+  // Events do not show an idle writer. Under its private name the file can be probed.
+  const auto has_no_writer = [&] {
+    const auto file = f_.fs.open(at);
+    return file && (*file)->open_for_writing() == false;
+  };
+  if (r_.keep_displaced && came.links == 1 && !unguarded && !current.file->guard_broken() &&
+      has_no_writer()) {
     mark_loser(*current.file);
     if (f_.fs.replace(at, version))
       return retire(version, hash, print_after_move(version, came), false);

@@ -90,6 +90,18 @@ class Permissions(e2e_case.ClusterTest):
         (self.first.folder / "new").write_text("x")
         self.wait_for((second.folder / "new").exists, "files arrive after the chown")
 
+    def test_a_symlink_of_the_site_does_not_choose_the_folder(self):
+        target = self.farm.directory / "crontabs"
+        target.mkdir()
+        link = self.first.folder
+        link.rename(link.with_name("aside"))
+        link.symlink_to(target)
+        os.lchown(link, self.site.pw_uid, self.site.pw_gid)
+        self.wait_for(lambda: "stopped" in self.first.cli("status").stdout, "the folder stops")
+        self.assert_refused(self.first.cli("folder", "resume"), 1, "does not recognise")
+        self.assert_refused(self.farm.new_node().cli("init", str(link)), 1, "symlink")
+        self.assertEqual([], os.listdir(target))
+
     def test_init_lets_the_service_write_to_the_folder(self):
         folder = self.farm.directory / "100% html"
         folder.mkdir()
