@@ -76,7 +76,11 @@ void Waits::count(Wait& wait) {
     goal = std::max(possible,
                     members.size() >= 3 && !env_.options.limits.without_majority ? majority : 1);
   wait.done = have >= goal;
-  if (wait.done || possible < goal) finish(wait);
+  // A peer that is catching up is not waited for, unless the majority needs it.
+  const auto reserve = std::ranges::count_if(wait.absent, [&](const NodeId& member) {
+    return peers.greeted(member) && !wait.never.contains(member);
+  });
+  if (wait.done || possible + static_cast<std::size_t>(reserve) < goal) finish(wait);
 }
 
 void Waits::finish(Wait& wait) {

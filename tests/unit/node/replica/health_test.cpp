@@ -304,6 +304,21 @@ TEST_F(CutOff, one_that_returns_waits_for_no_dead_member) {
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;
 }
 
+TEST_F(CutOff, a_member_that_catches_up_can_complete_the_majority_of_a_wait) {
+  start();
+  farm_.cut(0, 2), farm_.cut(1, 2);
+  hold_contents();
+  upload_many(0, 100, 300 * 1024);
+  farm_.run();
+  for (int second = 0; second < 5; ++second) farm_.advance(1000);
+  ASSERT_EQ(of(1).state, State::catching_up);
+  farm_.upload(0, "awaited", "bytes");
+  Replica& writer = *farm_.machines[0].replica;
+  const std::uint64_t wait = *writer.start_wait(1, "awaited", {}, farm_.now());
+  farm_.advance(10);
+  EXPECT_TRUE(writer.wait_state(wait).done);
+}
+
 TEST_F(CutOff, what_one_brings_that_takes_no_readers_makes_no_other_unready) {
   start();
   farm_.cut(0, 1), farm_.cut(0, 2);
