@@ -200,11 +200,15 @@ bool Observer::is_no_news(Finding& finding) {
         !finding.offline && known.print.inode != 0 && known.print.inode != seen.disk.print.inode;
     if (replaced || !same_time) return false;
   } else if (!same_time && shows_version(entry)) {
-    // An unpublished change, or our own apply before a crash, must not undo a directory's deletion.
+    if (races.dirty_times.contains(seen.path)) return true;  // our own doing
+    // A new mtime alone does not undo a deletion. It may come from our own applies, before or after
+    // a crash, or from a change that is not published.
+    const bool is_emptied =
+        known.print.inode == seen.disk.print.inode && !folder_.has_live_child(seen.path);
     const bool may_be_unpublished =
         folder_.policy.has_rules() || finding.offline || folder_.policy.receive_only();
     const bool doomed = entry.live && live_kind(entry) != Kind::directory;
-    if (!doomed || !may_be_unpublished) return races.dirty_times.contains(seen.path);
+    if (!doomed || !(is_emptied || may_be_unpublished)) return false;
   }
   if (std::exchange(known, seen.disk) != seen.disk) {
     folder_.amend(seen.path, entry);

@@ -54,6 +54,17 @@ TEST_F(RemovedTreeTest, ALateLookAtAFileDoesNotBringItsDirectoryBack) {
   expect_nowhere("d");
 }
 
+TEST_F(RemovedTreeTest, ANewTimeOfAnEmptiedDirectoryDoesNotBringItBack) {
+  remove(0, "d/f");
+  settle();
+  disk(1).app_write("d/temporary", "makes the first removal fail");
+  remove(0, "d");
+  farm_.run();
+  disk(1).app_remove("d/temporary");
+  farm_.observe(1, "d");
+  expect_nowhere("d");
+}
+
 TEST_F(RemovedTreeTest, ADirectoryThatWasNeverSeenTakesItsFilesAlong) {
   disk(0).app_make_directory("new");
   farm_.upload(0, "new/f", "other bytes");
