@@ -193,6 +193,10 @@ bool Ledger::undo_needless_repair(const Record& repair, const PathEntry& entry) 
     return false;
   // Only its writer renews a file or link, so that there is one new version and its bytes exist.
   if (exists(entry) && (entry.behind() || !members.is_own(replaced.dot))) return false;
+  // After a power loss a forgotten apply may have replaced it on the disk already.
+  if (exists(entry) && (index_.is_distrusted(repair.folder, repair.path) ||
+                        !env_.load(Index::recovery_meta).empty()))
+    return false;
   Draft again(replaced);
   again.follow(repair);
   again.written_ms = Draft::kEarliest;
