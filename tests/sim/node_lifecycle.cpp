@@ -320,7 +320,11 @@ void Node::return_to_image() {
 
 void Node::become_copy_of(Node& other) {
   if (&other == this) return;
-  if (const auto image = other.make_image()) put_image(*image, 0);
+  const auto image = other.make_image();
+  if (!image) return;
+  // The copied index has these logs as they were written. See as_its_release_sends().
+  own_actors_.insert(other.own_actors_.begin(), other.own_actors_.end());
+  put_image(*image, 0);
 }
 
 void Node::put_image(const Image& image, std::size_t since) {
