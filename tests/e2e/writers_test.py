@@ -79,9 +79,8 @@ class Writers(e2e_case.ClusterTest):
     def test_a_writer_that_has_written_nothing_yet_loses_no_bytes(self):
         self.upload(b"old")
         with open(self.here, "ab") as late:
-            before = os.fstat(late.fileno()).st_ctime_ns
             self.there.write_bytes(b"from the other server")
-            self.until(lambda: os.fstat(late.fileno()).st_ctime_ns != before,
+            self.until(lambda: "cannot be replaced yet" in self.first.cli("status").stdout,
                        "the node tries to replace the file")
             late.write(b" and late")
         self.until(lambda: self.there.read_bytes() == b"old and late", "the late write wins")
