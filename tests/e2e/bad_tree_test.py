@@ -1,11 +1,10 @@
 """Names and kinds of files that are not everyday: synced where the platform can, else named in `status`."""
 import os
-import shutil
 import socket
 import stat
-import unittest
 
 import e2e_case
+import needs
 from farm import tree
 
 CONTROL_NAMES = [b"line\nbreak", b"tab\tname", b"escape\x1b[31mred", b"bell\x07", b"back\\slash", b"quote\"'`$", b"-rf",
@@ -61,8 +60,8 @@ class BadTree(e2e_case.ClusterTest):
         self.assertEqual(0o755, stat.S_IMODE((second.folder / "program").stat().st_mode))
         self.assertEqual(0o6755, stat.S_IMODE(program.stat().st_mode))
 
-    @unittest.skipUnless(os.geteuid() == 0 and shutil.which("setpriv"), "a file of another user, and a node with fewer capabilities")
     def test_a_slow_writer_whom_no_lease_tells(self):
+        needs.root()
         first, second = self.farm.nodes
         first.stop()
         with open(first.log, "ab") as log:

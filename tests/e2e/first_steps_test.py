@@ -6,6 +6,7 @@ import shutil
 import subprocess
 
 import e2e_case
+import needs
 
 
 class FirstSteps(e2e_case.ClusterTest):
@@ -61,8 +62,7 @@ class FirstSteps(e2e_case.ClusterTest):
         self.assertIn(f"rsync copies this folder: process {rsync.pid}", done.stderr)
 
     def test_a_user_is_sent_to_the_node_of_root(self):
-        if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"]).returncode != 0:
-            self.skipTest("needs root and a mount namespace")
+        needs.mounts()
         program = shutil.copy(e2e_case.BINARIES / "syncline", self.farm.directory)
         script = ("mount -t tmpfs none /var/lib && mkdir -m 700 /var/lib/syncline && "
                   f"exec setpriv --reuid 65534 env -i HOME=/nonexistent {program} status")

@@ -9,6 +9,7 @@ import subprocess
 import urllib.parse
 
 import e2e_case
+import needs
 from farm.cluster import die_with_parent
 from farm.ports import free_port
 from lb_farm import SlowNode, WebServer, installed, parts_of, program
@@ -210,8 +211,7 @@ class SiteRules(e2e_case.ClusterTest):
         self.check_without_node(before, after)
 
     def test_caddy(self):
-        if not installed("caddy"):
-            self.skipTest("caddy is not installed")
+        needs.program("caddy")
         self.check("caddy", CADDY)
 
     def test_a_synced_document_root_gets_no_second_address(self):

@@ -4,9 +4,9 @@ import pwd
 import shlex
 import subprocess
 import sys
-import unittest
 
 import e2e_case
+import needs
 
 GET = """import http.client, sys
 for path in sys.argv[2:]:
@@ -15,11 +15,11 @@ for path in sys.argv[2:]:
     print(connection.getresponse().status)"""
 
 
-@unittest.skipUnless(os.geteuid() == 0, "needs root")
 class Permissions(e2e_case.ClusterTest):
     nodes = 1
 
     def setUp(self):
+        needs.root()
         super().setUp()
         self.site = pwd.getpwnam("www-data")
         self.first = self.farm.nodes[0]
@@ -103,17 +103,20 @@ class Permissions(e2e_case.ClusterTest):
         self.assertEqual([], os.listdir(target))
 
     def test_init_lets_the_service_write_to_the_folder(self):
+        needs.mounts()
         folder = self.farm.directory / "100% html"
         folder.mkdir()
         init = shlex.join([str(self.farm.binaries / "syncline"), "init", str(folder),
                            "--home", "/var/lib/syncline"])
         script = ("mount -t tmpfs none /var/lib && mount -t tmpfs none /etc/systemd && "
+                  "mount -t tmpfs none /run && "  # hides the real systemd
                   f"mkdir /etc/systemd/system && {init} && "
                   "cat /etc/systemd/system/synclined.service.d/*")
         output = subprocess.check_output(["unshare", "--mount", "sh", "-c", script], text=True)
         self.assertIn(f'[Service]\nReadWritePaths="-{self.farm.directory}/100%% html"\n', output)
 
     def test_a_folder_that_is_read_only_for_the_node_names_the_units_setting(self):
+        needs.mounts()
         node = self.farm.new_node()
         node.found()
         script = (f"mount --bind -o ro {node.folder} {node.folder} && "

@@ -4,23 +4,13 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import socket
 import subprocess
 import time
-import unittest
 
 import e2e_case
+import needs
 from farm.ports import free_port
-
-NAMESPACES = ["unshare", "--user", "--map-root-user", "--mount"]
-
-
-def namespaces_are_allowed():
-    try:
-        return subprocess.run([*NAMESPACES, "true"], capture_output=True).returncode == 0
-    except FileNotFoundError:
-        return False
 
 
 def cpu_seconds(pid):
@@ -133,16 +123,16 @@ class Readiness(e2e_case.ClusterTest):
         self.assertEqual(301, sum(path.is_file() for path in third.folder.iterdir()), "ready with every file")
 
 
-@unittest.skipUnless(shutil.which("strace"), "no strace here")
 class Stop(e2e_case.ClusterTest):
     nodes = 2
 
     def test_what_was_applied_last_is_on_disk_when_the_node_has_stopped(self):
+        needs.program("strace")
         first, second = self.farm.nodes
         calls = self.farm.directory / "calls"
         tracer = subprocess.Popen(["strace", "-f", "-e", "trace=renameat,renameat2,linkat,syncfs", "-o", str(calls), "-p", str(first.process.pid)],
                                   stderr=subprocess.PIPE, text=True)
-        self.assertIn("attached", tracer.stderr.readline())
+        needs.that("attached" in tracer.stderr.readline(), "the right to trace a process")
         for i in range(3):  # the end of a group before the first, none between the last and the end
             (second.folder / f"upload-{i}").write_text("x")
             e2e_case.wait_until((first.folder / f"upload-{i}").exists, "it is applied", self.deadline(30), interval=0.001)
@@ -157,8 +147,7 @@ class Health(e2e_case.ClusterTest):
     nodes = 2
 
     def setUp(self):
-        if not namespaces_are_allowed():
-            self.skipTest("no user namespaces here")
+        needs.user_namespaces()
         super().setUp()
 
     def run_in_namespace(self, node, script):
@@ -166,7 +155,7 @@ class Health(e2e_case.ClusterTest):
         node.stop()
         with open(node.log, "ab") as log:
             node.process = node.host.popen(
-                [*NAMESPACES, "sh", "-c", f"{script} && exec {self.farm.binaries / 'syncline'} run --home {node.home}"],
+                [*needs.NAMESPACES, "sh", "-c", f"{script} && exec {self.farm.binaries / 'syncline'} run --home {node.home}"],
                 stdout=log, stderr=log)
 
     def unhealthy(self, node, word):

@@ -5,9 +5,8 @@ import shutil
 import subprocess
 
 import e2e_case
+import needs
 from farm import tree
-
-NAMESPACES = ["unshare", "--user", "--map-root-user", "--mount"]
 
 
 class Refusal(e2e_case.ClusterTest):
@@ -92,6 +91,7 @@ class Refusal(e2e_case.ClusterTest):
 
     def test_a_disk_mounted_in_the_folder(self):
         """Nothing in it counts as here or as gone, neither while it is mounted nor afterwards."""
+        needs.user_namespaces()
         first, second = self.farm.nodes
         (first.folder / "disk").mkdir()
         for i in range(5):
@@ -102,7 +102,7 @@ class Refusal(e2e_case.ClusterTest):
         covered = f"mount -t tmpfs tmpfs {second.folder}/disk && touch {second.folder}/disk/theirs"
         with open(second.log, "ab") as log:
             second.process = second.host.popen(
-                [*NAMESPACES, "sh", "-c", f"{covered} && exec {self.farm.binaries / 'syncline'} run --home {second.home}"], stdout=log, stderr=log)
+                [*needs.NAMESPACES, "sh", "-c", f"{covered} && exec {self.farm.binaries / 'syncline'} run --home {second.home}"], stdout=log, stderr=log)
         second.wait_ready(self.deadline(30))
         e2e_case.wait_until(lambda: ["disk"] == [problem["path"] for problem in second.status()["problems"]],
                             lambda: f"status names it: {second.status()['problems']}", self.deadline(20))

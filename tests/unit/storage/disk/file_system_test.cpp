@@ -15,6 +15,7 @@
 #include "storage/disk/file_posix.h"
 #include "storage/folder/hash.h"
 #include "storage/watch/watcher.h"
+#include "tests/unit/needs.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
 namespace syncline::testing::file_system_cases {
@@ -363,7 +364,7 @@ TEST(PosixFileSystem, WhatIsMountedInTheFolderIsNeitherHereNorAbsent) {
   ::waitpid(child, &status, 0);
   std::filesystem::remove_all(root);
   ASSERT_TRUE(WIFEXITED(status));
-  if (WEXITSTATUS(status) == 255) GTEST_SKIP() << "nothing can be mounted here";
+  SKIP_UNLESS(WEXITSTATUS(status) != 255, "user namespaces");
   EXPECT_EQ(WEXITSTATUS(status), 0);
 }
 

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "storage/folder/names.h"
+#include "tests/unit/needs.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
 namespace syncline::testing::hostile_cases {
@@ -22,8 +23,7 @@ class HostileApplication : public ::testing::Test, public Bench {
  protected:
   HostileApplication() : Bench(Disk::real) {}
   void SetUp() override {
-    if (::geteuid() != 0 || ::chown(at("").c_str(), kSite, kSite) != 0)
-      GTEST_SKIP() << "needs root";
+    SKIP_UNLESS(::geteuid() == 0 && ::chown(at("").c_str(), kSite, kSite) == 0, "root");
   }
   std::string at(const std::string& path) const { return world->where() + '/' + path; }
   FileStat stat(const std::string& path) const { return world->fs().stat(path).value(); }

@@ -1,0 +1,41 @@
+"""What a test needs from the machine. Without it the test is skipped; with CI=true it fails."""
+import os
+import shutil
+import subprocess
+import unittest
+
+# Runs a command as root of a new user namespace, where it may mount.
+NAMESPACES = ["unshare", "--user", "--map-root-user", "--mount"]
+
+
+def that(condition, what):
+    """Ends the test unless the condition holds. `what` completes "this test needs ..."."""
+    if condition:
+        return
+    if os.environ.get("CI") == "true":
+        raise AssertionError(f"this test needs {what}, and CI=true allows no skips")
+    print(f"\nskipped: needs {what}", flush=True)  # scripts/test collects these lines
+    raise unittest.SkipTest(f"needs {what}")
+
+
+def root():
+    that(os.geteuid() == 0, "root")
+
+
+def program(name):
+    that(shutil.which(name, path=os.environ.get("PATH", "") + ":/usr/sbin:/sbin"), name)
+
+
+def _can_mount(prefix):
+    command = [*prefix, "mount", "-t", "tmpfs", "none", "/tmp"]
+    return subprocess.run(command, capture_output=True).returncode == 0
+
+
+def mounts():
+    """For `unshare --mount`."""
+    that(_can_mount(["unshare", "--mount"]), "root with the right to mount")
+
+
+def user_namespaces():
+    """For NAMESPACES."""
+    that(_can_mount(NAMESPACES), "user namespaces")
