@@ -10,7 +10,7 @@
 namespace syncline {
 namespace {
 
-// These two must agree with scripts/packaging/synclined.service.in.
+// These two must agree with scripts/packaging/synclined.service.
 constexpr std::string_view kServiceHome = "/var/lib/syncline";
 constexpr std::string_view kServiceWritable[] = {"/srv/", "/var/www/"};
 constexpr std::string_view kSystemDirectories[] = {"/usr/", "/etc/", "/boot/"};
