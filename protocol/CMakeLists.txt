@@ -10,4 +10,4 @@ if(SYNCLINE_IPSEC_MB)
   target_link_libraries(syncline_protocol PRIVATE ${SYNCLINE_IPSEC_MB})
 endif()
 target_link_libraries(syncline_protocol PUBLIC PkgConfig::SODIUM PkgConfig::XXHASH fmt::fmt tl::expected
-                      PRIVATE nlohmann_json::nlohmann_json PkgConfig::ZSTD)
+                      PRIVATE nlohmann_json::nlohmann_json PkgConfig::ZSTD syncline_blake3)

@@ -5,16 +5,26 @@
 
 namespace syncline {
 
-// The cluster's content hash: XXH3-128 with a secret derived from the cluster's hash key. The
-// secret makes it hard for outsiders to prepare collisions. The key never changes. Thread-safe.
+// Returns the hash key for a new cluster, made from random bytes. Its ending selects BLAKE3.
+Key32 make_hash_key(Key32 random);
+
+// The hash functions of one cluster. The key never changes. Thread-safe.
 class HashKey {
  public:
   explicit HashKey(const Key32& key);
+
+  // Returns the name of a content: keyed BLAKE3, cut to 128 bits. Not even a member can find other
+  // bytes for a given name. A cluster founded before protocol 3 keeps checksum() for this, because
+  // its indexes are full of such names.
   Hash128 hash(BytesView content) const;
+  // Returns keyed XXH3-128, which is several times as fast. A member can construct collisions, so
+  // use it only where hash() checks the result.
+  Hash128 checksum(BytesView block) const;
 
  private:
   friend class ContentHasher;
-  std::array<std::uint8_t, 192> secret_;
+  Key32 key_;
+  std::array<std::uint8_t, 192> secret_;  // for XXH3
 };
 
 // Computes HashKey::hash() piece by piece. Not thread-safe; must not outlive the key.

@@ -30,7 +30,7 @@ struct FixedBytes {
 using ActorId = FixedBytes<16, struct ActorTag>;      // one run of one node
 using NodeId = FixedBytes<32, struct NodeTag>;        // a machine's Ed25519 public key
 using ClusterId = FixedBytes<16, struct ClusterTag>;  // random, made by `init`
-using Hash128 = FixedBytes<16, struct HashTag>;       // keyed XXH3-128, big-endian
+using Hash128 = FixedBytes<16, struct HashTag>;       // see HashKey
 using Key32 = FixedBytes<32, struct KeyTag>;          // an X25519 key or a symmetric secret
 
 // Ed25519. The secret key has libsodium's form: the seed, then the public key.

@@ -8,9 +8,10 @@
 // forward it. Without it a member could append to the log of another, or claim positions that are
 // not written yet, and the real entries would be taken for duplicates.
 //
-// A signature per upload would be too slow. So the actor signs the end of a hash chain once per
-// kChainLength entries, and reveals one more link with each entry (Rivest and Shamir, "PayWord and
-// MicroMint", 1996). PROTOCOL.md, "Log heads", has the bytes.
+// Checking a signature for each upload would be slow. So the actor signs the end of a hash chain
+// once per kChainLength entries, and reveals one more link with each entry (Rivest and Shamir,
+// "PayWord and MicroMint", 1996). Records are signed too, but those signatures need checking only
+// when a third member relays them. PROTOCOL.md, "Log heads", has the bytes.
 namespace syncline {
 
 inline constexpr std::uint64_t kChainLength = 256;
@@ -36,7 +37,11 @@ bool signs_its_log(const ActorId& actor);
 // one chain the check then costs one hash per entry in between; else it costs about 0.1 ms.
 bool verify(const LogHead& head, const ActorId& actor, const LogHead* earlier = nullptr);
 
-// Makes the heads of one actor. Deterministic; not thread-safe.
+// True if the record bears the signature of its actor, whose verified head is `head`. Also true if
+// the actor dates from before protocol 3, and signs no records. Costs about 0.06 ms.
+bool is_authentic(const Record& record, const LogHead& head);
+
+// Makes the heads and signs the records of one actor. Deterministic; not thread-safe.
 class LogSigner {
  public:
   // `secret` must be random, and used for one run of one node only.
@@ -45,6 +50,8 @@ class LogSigner {
   ActorId actor() const;
   // Returns the proof that the log has reached `seq`.
   const LogHead& head_at(std::uint64_t seq);
+  // Puts the signature into the record's extensions, in place of an older one. About 0.02 ms.
+  void sign(Record& record) const;
 
  private:
   void start_chain(std::uint64_t number);

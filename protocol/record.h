@@ -20,7 +20,7 @@ enum class Kind : std::uint8_t {
 // What a version of a path is, without who wrote it.
 struct Content {
   Kind kind = Kind::deleted;
-  Hash128 hash{};          // files: keyed XXH3-128 of all bytes
+  Hash128 hash{};          // files: HashKey::hash() of all bytes
   std::uint64_t size = 0;  // files: bytes
   std::uint32_t mode = 0;  // files and directories: permission bits (07777)
   // Files, directories, symlinks: since the Unix epoch; an attribute, never the clock.

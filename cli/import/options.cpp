@@ -66,7 +66,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"mkpath", 0, false, false, kNot, "make the folder once, before init or join"},
     {"checksum", 'c', false, false, kTaken,
      "every content is hashed and verified before it becomes visible"},
-    {"checksum-choice", 0, true, true, kNot, "keyed XXH3-128; nothing to choose"},
+    {"checksum-choice", 0, true, true, kNot, "keyed BLAKE3; nothing to choose"},
     {"checksum-seed", 0, true, false, kNot, "keyed by a secret of the cluster"},
     {"size-only", 0, false, false, kNot, kCompare},
     {"ignore-times", 'I', false, false, kNot, kCompare},

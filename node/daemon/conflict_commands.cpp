@@ -6,7 +6,7 @@ namespace syncline {
 
 ConflictSide ConflictCommands::side_of(const Record& record) const {
   ConflictSide side;
-  side.node = members_.writer_name(record.dot.actor);
+  side.node = members_.writer_name(record);
   side.time = WallTime{record.hlc.ms()};
   const Content& c = record.content;
   side.kind = c.kind, side.size = c.size, side.mode = c.mode, side.hash = c.hash,

@@ -30,9 +30,9 @@ std::vector<std::string> Members::names_of(const std::vector<NodeId>& nodes) con
   return names;
 }
 
-std::string Members::writer_name(const ActorId& actor) const {
-  const NodeId node = driver_.replica().node_of(actor);
-  if (node.is_zero()) return to_hex(actor);
+std::string Members::writer_name(const Record& record) const {
+  const NodeId node = driver_.replica().writer_of(record);
+  if (node.is_zero()) return to_hex(record.dot.actor);
   // A member chooses its own name, and may choose that of another.
   const std::string name = name_of(node);
   const bool ambiguous = std::ranges::any_of(members_, [&](const Member& m) {

@@ -16,7 +16,7 @@ class Members {
   std::vector<NodeId> peers() const;              // the current members except this node
   std::string name_of(const NodeId& node) const;  // the start of the id if unknown
   std::vector<std::string> names_of(const std::vector<NodeId>& nodes) const;
-  std::string writer_name(const ActorId& actor) const;
+  std::string writer_name(const Record& record) const;
   bool is_gone() const;  // this node has left or was evicted
   // Returns false once this node is evicted, or has left and a peer knows that.
   bool keeps_links() const;

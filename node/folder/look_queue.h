@@ -60,6 +60,7 @@ class LookQueue {
   const RunningLooks& running() const { return running_; }
   // Returns the number of looks from scans that wait or are running.
   std::size_t scan_backlog() const { return scan_looks_.size() + scan_looks_running_; }
+  bool has_waiting() const { return intake_.next_deadline().has_value(); }
   // Returns whether a look was wasted on a stopped folder since the last call.
   bool take_missed() { return std::exchange(missed_, false); }
 

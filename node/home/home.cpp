@@ -10,6 +10,7 @@
 
 #include "node/home/home_folders.h"
 #include "protocol/address.h"
+#include "protocol/content_hash.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 
@@ -100,7 +101,10 @@ Identity make_identity() {
 }
 
 ClusterSecrets make_cluster(const std::string& folder_name) {
-  return {random_id<ClusterId>(), random_id<Key32>(), random_id<Key32>(), {{1, folder_name}}};
+  return {random_id<ClusterId>(),
+          make_hash_key(random_id<Key32>()),
+          random_id<Key32>(),
+          {{1, folder_name}}};
 }
 
 std::string identity_text(const Identity& identity) {

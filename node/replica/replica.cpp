@@ -141,6 +141,9 @@ DrainView Replica::drain_view() const { return core_->drain.view(); }
 const Readiness& Replica::readiness() const { return core_->health.readiness(); }
 std::vector<PeerView> Replica::peers() const { return core_->gossip.views(); }
 NodeId Replica::node_of(const ActorId& actor) const { return core_->ledger.members.node_of(actor); }
+NodeId Replica::writer_of(const Record& record) const {
+  return core_->ledger.guard.is_authentic(record) ? node_of(record.dot.actor) : NodeId{};
+}
 
 std::vector<TransferView> Replica::transfers() const {
   std::vector<TransferView> views;

@@ -64,7 +64,7 @@ bool DeltaScanner::matches(std::uint64_t at, std::uint64_t block) {
            base_.strong[static_cast<std::size_t>(block)];
   const char* window = window_.at(at, bytes);
   return window != nullptr &&
-         key_.hash({window, bytes}) == base_.strong[static_cast<std::size_t>(block)];
+         key_.checksum({window, bytes}) == base_.strong[static_cast<std::size_t>(block)];
 }
 
 void DeltaScanner::take(std::uint64_t block) {
@@ -171,7 +171,7 @@ std::optional<std::uint32_t> DeltaScanner::roll(const char* window, std::uint64_
 std::optional<std::uint32_t> DeltaScanner::confirm(const char* window, std::uint32_t weak) {
   if (!index_.has(weak)) return std::nullopt;
   if (false_alarms_ > kFalseAlarmsFree + rolled_bytes_ / kBytesPerFalseAlarm) return std::nullopt;
-  const Hash128 strong = key_.hash({window, static_cast<std::size_t>(block_bytes_)});
+  const Hash128 strong = key_.checksum({window, static_cast<std::size_t>(block_bytes_)});
   const std::optional<std::uint32_t> found = index_.find(weak, strong);
   if (!found) ++false_alarms_;
   return found;

@@ -96,7 +96,7 @@ void SignatureBuilder::add_block(BytesView block) {
   if (out_.blocks() == kBlocksMax) over_limit_ = true;
   if (over_limit_) return;
   out_.weak.push_back(weak_sum(block));
-  out_.strong.push_back(key_.hash(block));
+  out_.strong.push_back(key_.checksum(block));
 }
 
 Result<Signature> SignatureBuilder::finish() {

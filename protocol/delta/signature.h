@@ -18,7 +18,7 @@ struct Signature {
   std::uint64_t file_bytes = 0;
   Hash128 file_hash;                // of the whole file
   std::vector<std::uint32_t> weak;  // weak_sum() of each block
-  std::vector<Hash128> strong;      // HashKey::hash() of each block
+  std::vector<Hash128> strong;      // HashKey::checksum() of each block
   bool operator==(const Signature&) const = default;
 
   std::size_t blocks() const { return strong.size(); }

@@ -12,6 +12,7 @@ find_path(SYNCLINE_DTL dtl/dtl.hpp REQUIRED)
 pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET libsodium)
 pkg_check_modules(ENET REQUIRED IMPORTED_TARGET libenet)
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
+include(SynclineBlake3)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 # Hashes with the widest vectors that the processor has; packages for x86 bring it.
 include(CheckCXXSymbolExists)

@@ -10,7 +10,7 @@ constexpr std::uint8_t kFormat = 2, kLoserFormat = 3;
 constexpr std::size_t kTagBytes = 8, kContentTagBytes = 4;
 
 Bytes tag(const HashKey& key, const Writer& of, std::size_t size = kTagBytes) {
-  return Bytes(key.hash(of.data()).view().substr(0, size));
+  return Bytes(key.checksum(of.data()).view().substr(0, size));
 }
 
 std::uint32_t low_size(const Content& content) {

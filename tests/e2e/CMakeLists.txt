@@ -7,9 +7,12 @@ add_executable(invent-members invent_members.cpp)
 target_link_libraries(invent-members PRIVATE syncline_node)
 
 set(transport_create _ZN8syncline9Transport6createERKNS0_7OptionsERNS_16TransportHandlerE)
+set(signer_actor _ZNK8syncline9LogSigner5actorEv)
 add_executable(next-release-node next_release_node.cpp)
-target_compile_definitions(next-release-node PRIVATE TRANSPORT_CREATE="${transport_create}")
-target_link_options(next-release-node PRIVATE LINKER:--wrap=${transport_create})
+target_compile_definitions(next-release-node PRIVATE TRANSPORT_CREATE="${transport_create}"
+                                                     SIGNER_ACTOR="${signer_actor}")
+target_link_options(next-release-node PRIVATE LINKER:--wrap=${transport_create}
+                                              LINKER:--wrap=${signer_actor})
 target_link_libraries(next-release-node PRIVATE syncline_node)
 
 set(slower 1)

@@ -64,7 +64,7 @@ class MixedReleases(e2e_case.ClusterTest):
         last.stop()
         index = b"".join(path.read_bytes() for path in (last.home / "index").iterdir())
         stored = index.split(b"\x03\x0athe-target")[1:]  # kind symlink, then its target
-        self.assertTrue(any(NEW_FIELD in entry[:100] for entry in stored), "the link's new field")
+        self.assertTrue(any(NEW_FIELD in entry[:166] for entry in stored), "the link's new field")
 
 
 if __name__ == "__main__":

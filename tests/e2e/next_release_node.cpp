@@ -5,13 +5,13 @@
 #include <csignal>
 
 #include "node/daemon/run.h"
-#include "node/home/home.h"
+#include "node/link/transport.h"
 #include "tests/sim/next_release.h"
 
 namespace syncline {
 namespace {
 
-NodeId own_node;
+std::optional<LogSigner> own_signer;
 
 class NextReleaseTransport final : public Transport {
  public:
@@ -20,8 +20,8 @@ class NextReleaseTransport final : public Transport {
   bool send(const NodeId& peer, Lane lane, const SharedParts& parts) override {
     Message message = decode(syncline::join(parts)).value();
     auto* entries = std::get_if<Entries>(&message);
-    if (entries && entries->head && entries->head->node == own_node)
-      next_release::add_fields(*entries);
+    if (entries && entries->actor == own_signer->actor())
+      next_release::add_fields(*entries, own_signer);
     real_->send(peer, Lane::control, next_release::new_message());
     return real_->send(peer, lane, next_release::encode_extended(std::move(message)));
   }
@@ -48,6 +48,15 @@ class NextReleaseTransport final : public Transport {
 
 }  // namespace
 
+// The new fields need the actor's signature, so the linker also routes LogSigner::actor() here.
+ActorId actor_real(const LogSigner*) asm("__real_" SIGNER_ACTOR);
+ActorId actor_wrapped(const LogSigner*) asm("__wrap_" SIGNER_ACTOR);
+
+ActorId actor_wrapped(const LogSigner* signer) {
+  if (!own_signer) own_signer = *signer;
+  return actor_real(signer);
+}
+
 decltype(Transport::create) create_real asm("__real_" TRANSPORT_CREATE);
 decltype(Transport::create) create_wrapped asm("__wrap_" TRANSPORT_CREATE);
 
@@ -63,6 +72,5 @@ Result<std::unique_ptr<Transport>> create_wrapped(const Transport::Options& opti
 int main(int argc, char** argv) {
   if (argc != 2 || sodium_init() < 0) return 2;
   std::signal(SIGPIPE, SIG_IGN);
-  syncline::own_node = syncline::load_home(argv[1]).value().identity.node;
   return syncline::run_node({argv[1]});
 }

@@ -11,20 +11,22 @@ namespace syncline::next_release {
 // Returns the block of new fields that the next release gives to the entry with this dot.
 inline Bytes fields_of(const Dot& dot) {
   Writer w;
-  w.varint(1), w.bytes("next release " + std::to_string(dot.seq));
+  w.varint(100), w.bytes("next release " + std::to_string(dot.seq));
   return w.take();
 }
 
 // Adds the new fields to every record, conflict and member, as their writer would have.
-inline void add_fields(Entries& entries) {
+inline void add_fields(Entries& entries, const std::optional<LogSigner>& writer) {
   for (Entries::Item& item : entries.items) {
     std::visit([](auto& entry) { entry.extensions = fields_of(entry.dot); }, item.entry);
     Record* record = std::get_if<Record>(&item.entry);
-    if (!record || record->folder != kClusterFolder) continue;
-    if (auto member = decode_member(record->content.target)) {
+    if (!record) continue;
+    if (auto member = decode_member(record->content.target);
+        member && record->folder == kClusterFolder) {
       member->extensions = fields_of(record->dot);
       record->content.target = encode_member(*member);
     }
+    if (writer) writer->sign(*record);
   }
 }
 

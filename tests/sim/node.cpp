@@ -151,7 +151,7 @@ Bytes Node::as_its_release_sends(std::size_t peer, Bytes bytes) {
   auto* entries = std::get_if<Entries>(&*message);
   if (entries && world_.next_release_actors.contains(entries->actor)) {
     const Entries stored = *entries;
-    next_release::add_fields(*entries);
+    next_release::add_fields(*entries, world_.next_release_actors.at(entries->actor));
     if (!own_actors_.contains(entries->actor)) {
       if (!runs_next_release()) world_.stats.relayed_extensions += stored.items.size();
       if (stored != *entries) world_.violation("new fields survive", name_ + " has dropped one");
@@ -322,6 +322,9 @@ bool Node::idle() const {
          process_->events.empty() &&
          (given_up_ || paused() || process_->detector->stopped().empty()) &&
          !has_replaced_files() && process_->replica->idle();
+}
+bool Node::has_waiting_looks() const {
+  return process_->detector && process_->detector->has_waiting_looks();
 }
 std::uint64_t Node::pending() const { return process_->index->counts(1).pending; }
 const VersionVector& Node::vector() const { return process_->index->vector(); }

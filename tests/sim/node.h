@@ -97,6 +97,8 @@ class Node {
   bool begins_anew() const { return process_ && process_->awaits_scan; }
   // Returns whether the node has no work other than gossip.
   bool idle() const;
+  // Without leases, a file that nobody was seen to close waits 10 s for its look.
+  bool has_waiting_looks() const;
   std::uint64_t pending() const;
   bool has_conflict_bytes() const;  // of every open conflict
   bool searches_in_vain() const;    // for bytes that a loss of power has taken

@@ -57,11 +57,12 @@ void Node::start() {
   Random actor(world_.schedule.seed,
                1'000'000 + number_ * 1000 + (planted(Fault::counter_restored) ? 0 : processes_));
   for (auto& byte : options.actor.bytes) byte = static_cast<std::uint8_t>(actor.next());
+  std::optional<LogSigner> signer;
   if (world_.conditions.signed_logs != 0) {
     std::ranges::copy(options.actor.bytes, options.actor_secret.emplace().bytes.begin());
-    options.actor = LogSigner(options.self, *options.actor_secret).actor();
+    options.actor = signer.emplace(options.self, *options.actor_secret).actor();
   }
-  if (runs_next_release()) world_.next_release_actors.insert(options.actor);
+  if (runs_next_release()) world_.next_release_actors[options.actor] = signer;
   own_actors_.insert(options.actor);
   options.actor_certificate = encode_actor({options.actor, options.self, {}});
   options.random_seed = actor.next();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "protocol/content_hash.h"
+#include "protocol/log_head.h"
 #include "tests/sim/history.h"
 #include "tests/sim/schedule.h"
 
@@ -85,7 +86,7 @@ struct World {
   History history;
   Stats stats;
   std::vector<Violation> violations;
-  std::set<ActorId> next_release_actors;
+  std::map<ActorId, std::optional<LogSigner>> next_release_actors;
   std::set<Hash128> rotten;  // contents that nobody wrote
   std::uint64_t trace_hash = 0xcbf29ce484222325;
   bool trace_on;

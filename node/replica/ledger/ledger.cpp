@@ -43,6 +43,7 @@ void Ledger::write(Draft draft, PathEntry entry) {
   clock.observe(record.hlc);
   record.dot = log.next_dot();
   prune_context(record.context);
+  guard.sign(record);
   const bool wins = merge_into(entry, record);
   if (shows_version(entry) && !record.base.is_zero() &&
       record.base == entry.disk->state.content.hash)

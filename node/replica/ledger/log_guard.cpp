@@ -1,11 +1,8 @@
 #include "node/replica/ledger/log_guard.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cassert>
 
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
 
@@ -41,8 +38,19 @@ std::optional<LogHead> LogGuard::head(const ActorId& actor) const {
   return log->second.head;
 }
 
-Status LogGuard::check(const NodeId& sender, Entries& entries) {
-  if (entries.upto == entries.after) return {};  // claims nothing
+bool LogGuard::is_authentic(const Record& record) const {
+  static const HashKey key(make_hash_key({}));
+  Writer encoded;
+  write(encoded, record);
+  const Hash128 hash = key.hash(encoded.data());
+  if (authentic_.contains(hash)) return true;
+  if (!syncline::is_authentic(record, head(record.dot.actor).value_or(LogHead{}))) return false;
+  if (authentic_.size() >= 2 * limits::conflicts_listed) authentic_.clear();
+  return authentic_.insert(hash).second;
+}
+
+Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
+  if (entries.upto == entries.after) return 0;  // claims nothing
   const auto known = head(entries.actor);
   const bool needs_proof = signs_its_log(entries.actor) && (!known || known->seq < entries.upto);
   if (needs_proof && (!entries.head || entries.head->seq < entries.upto ||
@@ -56,7 +64,11 @@ Status LogGuard::check(const NodeId& sender, Entries& entries) {
     save(entries.actor, log);
   }
   std::erase_if(entries.items, [this](const Entries::Item& item) { return !is_allowed(item); });
-  return {};
+  if (log.head.node == sender) return 0;  // the link vouches for the sender's own records
+  return std::erase_if(entries.items, [&](const Entries::Item& item) {
+    const Record* record = std::get_if<Record>(&item.entry);
+    return record && !syncline::is_authentic(*record, log.head);
+  });
 }
 
 // A version vector must fit into a Hello, or no link would come up again. After a flood of actors
@@ -97,21 +109,6 @@ std::uint64_t LogGuard::merge_above(const NodeId& sender, const Entries& entries
                                     std::uint64_t held) const {
   if (!continues_first_hand(sender, entries)) return held;
   return std::min(held, logs_.at(entries.actor).first_hand);
-}
-
-std::optional<std::string> LogGuard::find_forgery(const Entries& entries,
-                                                  std::uint64_t held) const {
-  for (const Entries::Item& item : entries.items) {
-    const Record* record = std::get_if<Record>(&item.entry);
-    if (!record || record->dot.seq > held) continue;
-    const auto found = index_.log(entries.actor, record->dot.seq - 1, 1, limits::message_bytes);
-    const Record* stored = found.empty() ? nullptr : std::get_if<Record>(&found.front().item);
-    if (!stored || stored->dot != record->dot) continue;
-    if (stored->path != record->path || stored->content != record->content)
-      return fmt::format("a member has forged a change of {}: check the file, then see SECURITY.md",
-                         printable(stored->path));
-  }
-  return std::nullopt;
 }
 
 void LogGuard::merged(const NodeId& sender, const Entries& entries, std::uint64_t held) {

@@ -14,6 +14,7 @@ namespace syncline {
 // Limits what one member can do to the logs of the others. See SECURITY.md, "Members".
 //
 // - Entries need a LogHead, so only an actor itself can make its log longer.
+// - A relayed record needs the signature of its writer.
 // - A member that relays a log could still leave entries out. So whatever came second-hand is
 //   requested again from the node that wrote it, in the background.
 //
@@ -31,17 +32,23 @@ class LogGuard {
 
   // Notes that this node's actor has written entry `seq`. Call it before the index commits.
   void wrote(std::uint64_t seq);
+  // Signs a finished record of this node's actor.
+  void sign(Record& record) const {
+    if (signer_) signer_->sign(record);
+  }
+  // True if the record's actor has written it. For records that did not come in their own log, such
+  // as the loser of a conflict. Remembers its recent verdicts.
+  bool is_authentic(const Record& record) const;
   // Returns the head to send with entries of `actor`.
   std::optional<LogHead> head(const ActorId& actor) const;
 
-  // Checks a received message, and removes the items that no honest node writes. After
-  // Error::refused the whole message must be ignored; the error's text follows "NAME sent".
-  Status check(const NodeId& sender, Entries& entries);
+  // Checks a received message, and removes the items that no honest node writes. Returns how many
+  // of them had a wrong signature. After Error::refused the whole message must be ignored; the
+  // error's text follows "NAME sent".
+  Result<std::size_t> check(const NodeId& sender, Entries& entries);
   // Returns the seq above which the items are to be merged. That is `held`, the position up to
   // which this node has taken the log, or less if the writer repeats what came second-hand.
   std::uint64_t merge_above(const NodeId& sender, const Entries& entries, std::uint64_t held) const;
-  // Returns a warning if a record in the index differs from the one that its writer now repeats.
-  std::optional<std::string> find_forgery(const Entries& entries, std::uint64_t held) const;
   // Notes that the items have been merged. `held` is the position from before the merge.
   void merged(const NodeId& sender, const Entries& entries, std::uint64_t held);
 
@@ -76,6 +83,7 @@ class LogGuard {
   std::map<ActorId, Log> logs_;  // of every known actor
   std::map<NodeId, Unconfirmed> unconfirmed_;
   std::map<NodeId, std::size_t> reserve_used_;  // new actors taken beyond limits::actors
+  mutable std::set<Hash128> authentic_;         // hashes of records
 };
 
 }  // namespace syncline

@@ -10,12 +10,12 @@ Dot OwnLog::next_dot() {
   const ActorId& actor = env_.options.actor;
   if (last_seq_ == 0) {
     // An actor's first entry names its node, so that conflicts can say who wrote what.
-    const Record certificate{
-        .folder = kClusterFolder,
-        .path = actor_path(actor),
-        .content = {.kind = Kind::value, .target = env_.options.actor_certificate},
-        .dot = {actor, ++last_seq_},
-        .hlc = clock_.tick()};
+    Record certificate{.folder = kClusterFolder,
+                       .path = actor_path(actor),
+                       .content = {.kind = Kind::value, .target = env_.options.actor_certificate},
+                       .dot = {actor, ++last_seq_},
+                       .hlc = clock_.tick()};
+    guard_.sign(certificate);
     index_.put(kClusterFolder, certificate.path, {.live = certificate});
     append({certificate, std::nullopt});
   }

@@ -58,10 +58,13 @@ bool LogReceiver::take_request(const NodeId& peer, const Entries& reply) {
 
 void LogReceiver::on_entries(Peer& peer, Entries& entries) {
   LogGuard& guard = ledger_.guard;
-  if (const Status checked = guard.check(peer.node, entries); !checked)
-    return problems_.report(
-        "", fmt::format("{} (id {:.16}) sent {}; they were ignored, see SECURITY.md", peer.name,
-                        to_hex(peer.node), checked.error().message));
+  const auto forged = guard.check(peer.node, entries);
+  if (!forged || *forged > 0)
+    problems_.report("", fmt::format("{} (id {:.16}) sent {}; they were ignored, see SECURITY.md",
+                                     peer.name, to_hex(peer.node),
+                                     forged ? "changes that their writer has not signed"
+                                            : forged.error().message));
+  if (!forged) return;
   const ActorId& actor = entries.actor;
   const bool is_reply = take_request(peer.node, entries);
   if (actor == env_.options.actor) return;
@@ -85,7 +88,6 @@ void LogReceiver::on_entries(Peer& peer, Entries& entries) {
     requests_.erase(actor);
     return;
   }
-  if (auto forgery = guard.find_forgery(entries, taken)) env_.warn(*std::move(forgery));
   for (Entries::Item& item : entries.items) {
     if (seq_of(item) > above) ledger_.accept(std::move(item), peer.node);
   }

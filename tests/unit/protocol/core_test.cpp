@@ -111,6 +111,16 @@ TEST(Codec, HostileLengthsAreMalformedNotAllocated) {
   EXPECT_FALSE(r.ok());
 }
 
+TEST(ContentHash, ANewClusterUsesBlake3) {
+  const HashKey key(make_hash_key({}));
+  const Bytes content(100'000, 'x');
+  EXPECT_EQ(to_hex(key.hash(content)),
+            "411f2e5b918a800a0d06abe5079523fc");  // by b3sum --keyed -l 16
+  ContentHasher hasher(key);
+  hasher.update(content.substr(0, 777)), hasher.update(content.substr(777));
+  EXPECT_EQ(hasher.digest(), key.hash(content));
+}
+
 TEST(ContentHash, PiecesGiveTheHashOfTheWholeAndTheKeyMatters) {
   Key32 k1, k2;
   k2.bytes[0] = 1;

@@ -88,15 +88,35 @@ TEST_F(HostileMember, WhatItLeavesOutComesFromTheWriterEvenAfterRestarts) {
   EXPECT_TRUE(victim().idle());
 }
 
-TEST_F(HostileMember, AnEntryThatItReplacesIsFoundOut) {
+TEST_F(HostileMember, CanRelayARecordAsItIs) {
   farm_.cut(kWriter, kVictim);
   upload("real");
-  const Entries real = pushed_;
-  std::get<Record>(pushed_.items.back().entry).path = "forged";
   attack(encode(pushed_));
-  const LogGuard guard(index(), {});
-  EXPECT_TRUE(guard.find_forgery(real, real.upto));
-  EXPECT_FALSE(guard.find_forgery(pushed_, real.upto));
+  EXPECT_EQ(farm_.shown(kVictim, "real"), "real");
+}
+
+TEST_F(HostileMember, CannotInventALoserUnderTheNameOfAnother) {
+  Record loser = std::get<Record>(pushed_.items.back().entry);
+  EXPECT_EQ(victim().writer_of(loser), Farm::node(kWriter));
+  loser.content.hash.bytes[0] ^= 1;
+  EXPECT_TRUE(victim().writer_of(loser).is_zero());
+}
+
+TEST_F(HostileMember, CannotAlterARecordThatItRelays) {
+  farm_.cut(kWriter, kVictim);
+  using Alteration = void (*)(Record&);
+  for (const Alteration alter : std::initializer_list<Alteration>{
+           [](Record& r) { r.path = "forged"; }, [](Record& r) { r.content.mode = 0777; },
+           [](Record& r) { r.content.hash = {}; }, [](Record& r) { r.hlc = r.hlc.next(); },
+           [](Record& r) { r.extensions += "x"; }, [](Record& r) { r.extensions.clear(); }}) {
+    farm_.advance(10);
+    upload("real");
+    alter(std::get<Record>(pushed_.items.back().entry));
+    attack(encode(pushed_));
+    ASSERT_EQ(index().vector().get(pushed_.actor), pushed_.upto);
+    EXPECT_FALSE(index().get(1, "real") || index().get(1, "forged"));
+  }
+  EXPECT_FALSE(victim().problems().empty());
   farm_.link(kWriter, kVictim);
   pass_seconds(5);
   EXPECT_EQ(farm_.shown(kVictim, "real"), "real");

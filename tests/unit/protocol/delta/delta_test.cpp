@@ -90,7 +90,7 @@ TEST(Signature, IsTheSameHoweverTheContentArrives) {
   EXPECT_EQ(whole.file_hash, key().hash(content));
   EXPECT_EQ(whole.blocks(), 49u);
   EXPECT_EQ(whole.block_length(48), 200'001 - 48 * kPage);
-  EXPECT_EQ(whole.strong[7], key().hash(BytesView(content).substr(7 * kPage, kPage)));
+  EXPECT_EQ(whole.strong[7], key().checksum(BytesView(content).substr(7 * kPage, kPage)));
   for (const std::size_t piece :
        {std::size_t{1}, std::size_t{4095}, std::size_t{4097}, std::size_t{70'000}}) {
     SignatureBuilder builder(key());

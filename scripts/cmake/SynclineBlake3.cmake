@@ -1,0 +1,26 @@
+# BLAKE3 as the target syncline_blake3. Debian 12 has no package of the C library. It ships the
+# library's sources in librust-blake3-dev, and these also serve the build for Windows.
+file(GLOB crates /usr/share/cargo/registry/blake3-*/c)
+find_path(SYNCLINE_BLAKE3_SOURCES blake3_dispatch.c PATHS ${crates} NO_CMAKE_FIND_ROOT_PATH)
+if(NOT SYNCLINE_BLAKE3_SOURCES)
+  pkg_check_modules(BLAKE3 REQUIRED IMPORTED_TARGET libblake3)
+  add_library(syncline_blake3 ALIAS PkgConfig::BLAKE3)
+  return()
+endif()
+
+set(blake3 ${SYNCLINE_BLAKE3_SOURCES}/blake3)
+set(blake3_simd)
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
+  enable_language(ASM)
+  if(WIN32)
+    file(GLOB blake3_simd ${blake3}_*_x86-64_windows_gnu.S)
+  else()
+    file(GLOB blake3_simd ${blake3}_*_x86-64_unix.S)
+  endif()
+elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64")
+  set(blake3_simd ${blake3}_neon.c)
+endif()
+add_library(syncline_blake3 STATIC
+            ${blake3}.c ${blake3}_dispatch.c ${blake3}_portable.c ${blake3_simd})
+set_target_properties(syncline_blake3 PROPERTIES COMPILE_OPTIONS "-O2;-w")
+target_include_directories(syncline_blake3 SYSTEM PUBLIC ${SYNCLINE_BLAKE3_SOURCES})
