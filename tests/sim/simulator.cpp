@@ -329,7 +329,7 @@ std::vector<Node*> Simulator::members() const {
 bool Simulator::together() const {
   const std::vector<Node*> all = members();
   return membership_.is_settled() && std::all_of(all.begin(), all.end(), [this](const Node* node) {
-           return node->idle() && node->pending() == 0 &&
+           return node->idle() && !node->has_waiting_looks() && node->pending() == 0 &&
                   node->vector() == nodes_.front()->vector();
          });
 }
