@@ -17,6 +17,7 @@ void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor), w.u8(m.ready),
       write(w, m.vector);
   if (m.version > 1) w.varint(m.epoch), w.varint(m.oldest_version);
+  if (m.version > 2) write(w, m.horizon);
 }
 void get(Reader& r, Hello& m) {
   m.version = static_cast<std::uint32_t>(r.count(UINT32_MAX));
@@ -29,6 +30,7 @@ void get(Reader& r, Hello& m) {
   if (m.version <= 1) return;
   m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
   m.oldest_version = static_cast<std::uint32_t>(r.count(m.version));
+  if (m.version > 2) m.horizon = read_vector(r, limits::vector_entries);
 }
 
 void put(Writer& w, const Announce& m) { w.id(m.actor), w.u8(m.ready), write(w, m.vector); }

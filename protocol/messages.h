@@ -26,6 +26,7 @@ struct Hello {
   VersionVector vector;
   std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
   std::uint32_t oldest_version = kOldestProtocolVersion;
+  VersionVector horizon{};  // tombstones up to here may have been collected
   bool operator==(const Hello&) const = default;
 };
 

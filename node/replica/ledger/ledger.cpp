@@ -7,6 +7,8 @@
 
 namespace syncline::core {
 
+constexpr std::string_view kHorizonKey = "horizon";
+
 Ledger::Ledger(Env& env, Index& index)
     : members(env),
       clock(env),
@@ -14,7 +16,11 @@ Ledger::Ledger(Env& env, Index& index)
       log(env, index, clock, guard),
       conflicts(env, index, log),
       env_(env),
-      index_(index) {}
+      index_(index) {
+  const Bytes saved = env.load(kHorizonKey);
+  Reader in(saved);
+  horizon_ = read_vector(in, limits::vector_entries);
+}
 
 Policy& Ledger::add_policy(FolderId folder, FolderMode mode) {
   return policies_.try_emplace(folder, index_, members, folder, mode).first->second;
@@ -83,6 +89,9 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       entry.held = policy.hold_for(record.path, entry);
     store(record, entry);
     if (!undoes_repair) repair_tree(record.folder, record.path);
+  } else if (has_tombstone(entry) && record.content.kind != Kind::deleted &&
+             horizon_.covers(entry.live->dot)) {
+    write_tombstone_after(*entry.live);  // where the tombstone is collected, the record has won
   }
   VersionArrived arrival{record.content.kind, {record.dot, sender}};
   Payload& payload = arrival.payload;
@@ -207,6 +216,43 @@ bool Ledger::undo_needless_repair(const Record& repair, const PathEntry& entry) 
   }
   write(std::move(again), entry);
   return true;
+}
+
+void Ledger::raise_horizon(const VersionVector& vector) {
+  if (horizon_.covers(vector)) return;
+  for (const auto& [actor, seq] : vector.entries()) {
+    // The horizon and the version vector must fit into one Hello.
+    if (horizon_.entries().size() < limits::actors || horizon_.get(actor) > 0)
+      horizon_.raise(actor, seq);
+  }
+  Writer out;
+  syncline::write(out, horizon_);
+  env_.save(kHorizonKey, out.data());
+}
+
+void Ledger::collect(const Record& live) {
+  if (live.content.kind != Kind::deleted || live.folder == kClusterFolder ||
+      !horizon_.covers(live.dot) || get(live.folder, live.path).disk ||
+      index_.is_distrusted(live.folder, live.path) ||
+      !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))
+    return;
+  index_.erase(live.folder, live.path);
+}
+
+void Ledger::delete_if_collected(const Record& version) {
+  if (version.content.kind != Kind::deleted && version.folder != kClusterFolder &&
+      horizon_.covers(version.dot) && index_.vector().covers(version.dot) &&
+      version.hlc.ms() + kTombstoneMs < env_.now.wall_ms && !get(version.folder, version.path).live)
+    write_tombstone_after(version);
+}
+
+// The tombstone beats `version`, and loses to every later write.
+void Ledger::write_tombstone_after(const Record& version) {
+  Draft tombstone(version.folder, version.path);
+  tombstone.follow(version);
+  tombstone.written_ms = Draft::kEarliest;
+  tombstone.keeps_hold = true;
+  write(std::move(tombstone), get(version.folder, version.path));
 }
 
 void Ledger::replace_signature(FolderId folder, const std::string& path, const Content& old,

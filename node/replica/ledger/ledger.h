@@ -9,6 +9,9 @@ namespace syncline::core {
 
 // Actors that the context of a new version may name.
 inline constexpr std::size_t kMaxContextActors = 128;
+// A tombstone stays for at least this much of the node's running time.
+inline constexpr std::uint64_t kTombstoneHours = 30 * 24,
+                               kTombstoneMs = kTombstoneHours * 3'600'000;
 
 // The versions and conflicts of all folders, also of folders that this node does not have. The only
 // writer of the index's entries. Calls no other part; posts notes.
@@ -48,6 +51,14 @@ class Ledger {
   // Writes directory versions where live paths at or below `path` lack their directory.
   void repair_tree(FolderId folder, const std::string& path);
 
+  // Covers the tombstones that this node or another member may have collected.
+  const VersionVector& horizon() const { return horizon_; }
+  void raise_horizon(const VersionVector& vector);
+  // Erases the path of a live record, if that is a tombstone with nothing left to do here.
+  void collect(const Record& live);
+  // Writes a new tombstone if this node once held `version` and has collected its path since.
+  void delete_if_collected(const Record& version);
+
   // See Index::is_distrusted().
   void distrust(FolderId folder, const std::string& path) { index_.distrust(folder, path); }
   void trust(FolderId folder, const std::string& path) { index_.trust(folder, path); }
@@ -62,6 +73,7 @@ class Ledger {
               const NodeId& sender);
   bool merge_into(PathEntry& entry, const Record& record);
   void store(const Record& record, const PathEntry& entry);
+  void write_tombstone_after(const Record& version);
   void prune_context(VersionVector& context) const;
   void write_directory(FolderId folder, std::string_view path);
   bool undo_needless_repair(const Record& repair, const PathEntry& entry);
@@ -69,6 +81,7 @@ class Ledger {
   Env& env_;
   Index& index_;
   std::map<FolderId, Policy> policies_;
+  VersionVector horizon_;
 };
 
 }  // namespace syncline::core

@@ -27,7 +27,8 @@ void Announcer::greet(const Peer& peer) {
                   .actor = ledger_.log.actor(),
                   .ready = fit,
                   .vector = env_.index.vector(),
-                  .epoch = ledger_.clock.epoch()});
+                  .epoch = ledger_.clock.epoch(),
+                  .horizon = ledger_.horizon()});
 }
 
 // Everybody hears of a version from its writer. Announcements are for nodes that the writer cannot

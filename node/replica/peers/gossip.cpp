@@ -49,6 +49,7 @@ std::optional<Message> Gossip::decode(Peer& peer, const SharedBytes& bytes) {
 }
 
 bool Gossip::on(Peer& peer, const Hello& hello) {
+  ledger_.raise_horizon(hello.horizon);
   if (peer.greeted) return clock.on_hello(peer, hello, false), false;
   if (valid_node_name(hello.name)) peer.name = hello.name;  // the name goes into log lines
   const auto version = negotiate_version(hello.oldest_version, hello.version);
@@ -68,7 +69,7 @@ bool Gossip::on(Peer& peer, const Hello& hello) {
   for (const auto& [actor, seq] : hello.vector.entries()) receiver.learn(peer, actor, seq);
   announcer.on_peers_changed();
   clock.on_hello(peer, hello, true);
-  receiver.fill_gaps(peer, true);
+  receiver.on_greeted(peer);
   return true;
 }
 
@@ -100,7 +101,8 @@ bool Gossip::is_in_agreement() const {
 }
 
 void Gossip::tick() {
-  if (clock.tick()) {
+  const bool horizon_rose = collector_.tick();
+  if (clock.tick() || horizon_rose) {
     for (const auto& [node, peer] : peers) announcer.greet(peer);
   }
   if (env_.now.mono_ms >= announcer.next_tick_ms() && is_in_agreement()) problems.clear("");

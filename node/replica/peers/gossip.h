@@ -1,6 +1,7 @@
 #pragma once
 #include "node/replica/peers/log_receiver.h"
 #include "node/replica/peers/log_sender.h"
+#include "node/replica/peers/tombstone_collector.h"
 
 namespace syncline::core {
 
@@ -40,6 +41,7 @@ class Gossip {
 
   Env& env_;
   Ledger& ledger_;
+  TombstoneCollector collector_{env_, ledger_, peers};
 };
 
 }  // namespace syncline::core

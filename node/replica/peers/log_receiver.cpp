@@ -18,6 +18,11 @@ void LogReceiver::learn(Peer& peer, const ActorId& actor, std::uint64_t seq) {
   any_leads_ = true;
 }
 
+void LogReceiver::on_greeted(Peer& peer) {
+  stale_.on_greeted(peer);
+  fill_gaps(peer, true);
+}
+
 void LogReceiver::fill_gaps(Peer& peer, bool at_once) {
   std::erase_if(peer.leads, [&](const ActorId& actor) {
     return env_.index.vector().get(actor) >= peer.vector.get(actor);
@@ -67,6 +72,7 @@ void LogReceiver::on_entries(Peer& peer, Entries& entries) {
   if (!forged) return;
   const ActorId& actor = entries.actor;
   const bool is_reply = take_request(peer.node, entries);
+  if (!claims_nothing(entries)) stale_.on_entries(peer, entries);
   if (actor == env_.options.actor) return;
   if (claims_nothing(entries)) {
     if (!is_reply) peer.lost_pushes = actor;
@@ -126,6 +132,7 @@ void LogReceiver::tick() {
     }
   }
   advance(claims_.expire());
+  stale_.tick();
   for (const auto& [peer, need] : ledger_.guard.take_due(env_.now.mono_ms, peer_vectors()))
     env_.send(peer, Lane::control, need);
 }

@@ -4,6 +4,7 @@
 #include "node/replica/peers/announcer.h"
 #include "node/replica/peers/claims.h"
 #include "node/replica/peers/clock_guard.h"
+#include "node/replica/peers/stale_peers.h"
 
 namespace syncline::core {
 
@@ -18,7 +19,8 @@ class LogReceiver {
         clock_(clock),
         announcer_(announcer),
         problems_(problems),
-        claims_(env, peers) {}
+        claims_(env, peers),
+        stale_(env, ledger, peers) {}
 
   // Notes that the peer holds the actor's log up to `seq`.
   void learn(Peer& peer, const ActorId& actor, std::uint64_t seq);
@@ -26,6 +28,7 @@ class LogReceiver {
   void fill_gaps(Peer& peer, bool at_once);
   // Sends a Need, unless one for this actor is under way.
   void request(const NodeId& peer, const ActorId& actor);
+  void on_greeted(Peer& peer);
   void on_entries(Peer& peer, Entries& entries);
   // Call after the peer has been removed.
   void on_link_down(const NodeId& node);
@@ -51,6 +54,7 @@ class LogReceiver {
   Announcer& announcer_;
   Problems& problems_;
   Claims claims_;
+  StalePeers stale_;
   std::map<ActorId, Request> requests_;
   std::map<ActorId, std::uint64_t> gap_since_ms_;
   bool any_leads_ = false;  // false: Peer::leads is empty for all peers

@@ -183,7 +183,7 @@ Message example() {
                   *vector()};
   Want want{{{*rc::gen::arbitrary<std::uint64_t>(), 1, "a/b", {}, 9, {}, Encoding::raw, 3, 5}}};
   return *rc::gen::element<Message>(
-      Hello{kProtocolVersion, "n", 5, r.dot.actor, true, *vector()},
+      Hello{kProtocolVersion, "n", 5, r.dot.actor, true, *vector(), 1, 2, *vector()},
       Announce{r.dot.actor, true, *vector()}, Digest{}, AskVector{}, Need{{{r.dot.actor, 4}}},
       entries, want, Piece{1, 2, Bytes("xy")}, Unavailable{8}, Probe{1, 1, "p", r.dot, r.hlc, true},
       ProbeAnswer{5, false}, ProbeAnswer{6, true}, ClockRefusal{r.dot.actor, 100},

@@ -1,0 +1,109 @@
+// Tombstones are collected, and still nothing that was deleted comes back.
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::tombstone_cases {
+namespace {
+
+class Tombstones : public ::testing::Test {
+ protected:
+  Tombstones() {
+    for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
+    farm_.link_all();
+    farm_.upload(0, "stays", "stays");
+    disk(0).app_make_directory("d"), farm_.observe(0, "d");
+    farm_.upload(0, "d/gone", "gone");
+    pass_seconds(2);
+  }
+
+  MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
+  std::uint64_t tombstones(std::size_t n) { return farm_.machines[n].index->counts(1).tombstones; }
+  void remove_directory() {
+    for (const char* path : {"d/gone", "d"}) disk(1).app_remove(path), farm_.observe(1, path);
+    pass_seconds(2);
+  }
+  void pass_seconds(int seconds) {
+    for (farm_.run(); seconds > 0; --seconds) farm_.advance(1000);
+  }
+  void pass_days(int days) {
+    for (int hour = 0; hour < days * 24; ++hour) farm_.advance(3'600'000);
+  }
+  void restart(std::size_t n) {
+    farm_.restart(n), farm_.feed(n, ScanFinished{1});
+    farm_.link(n, (n + 1) % 3), farm_.link(n, (n + 2) % 3);
+  }
+  void expect_deleted_everywhere() {
+    for (std::size_t n = 0; n < 3; ++n) {
+      EXPECT_FALSE(disk(n).app_stat("d")) << n;
+      EXPECT_EQ(farm_.shown(n, "stays"), "stays") << n;
+    }
+  }
+
+  testing::ReplicaFarm farm_{3, true};
+};
+
+TEST_F(Tombstones, GoAfterThirtyDaysOfSeveralRuns) {
+  remove_directory();
+  pass_days(29);
+  EXPECT_EQ(tombstones(0), 2u);
+  restart(0);
+  pass_days(2);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 0u) << n;
+  expect_deleted_everywhere();
+  disk(2).app_make_directory("d"), farm_.observe(2, "d");
+  farm_.upload(2, "d/gone", "again"), farm_.run();
+  EXPECT_EQ(farm_.shown(0, "d/gone"), "again");
+}
+
+TEST_F(Tombstones, WaitForAnAbsentMember) {
+  farm_.cut(2, 0), farm_.cut(2, 1);
+  remove_directory();
+  pass_days(60);
+  EXPECT_EQ(tombstones(0), 2u);
+  restart(2);
+  pass_days(1);
+  EXPECT_EQ(tombstones(0), 0u);
+  expect_deleted_everywhere();
+}
+
+TEST_F(Tombstones, AnOlderBackupLosesWhatWasDeletedSince) {
+  auto& machine = farm_.machines[2];
+  auto old_disk = machine.disk->copy();
+  auto old_kv = machine.kv->copy();
+  remove_directory();
+  pass_days(31);
+  ASSERT_EQ(tombstones(0) + tombstones(1), 0u);
+  farm_.cut(2, 0), farm_.cut(2, 1);
+  machine.replica.reset();
+  machine.index = *Index::open(*old_kv);
+  machine.folder = *Folder::open(*old_disk, HashKey({}), {});
+  machine.kv = std::move(old_kv), machine.disk = std::move(old_disk);
+  // The backup catches up, and the others restart before they have read its logs.
+  farm_.held = [](const auto& packet) { return packet.to == 2 && packet.template is<Need>(); };
+  restart(2);
+  pass_seconds(5);
+  ASSERT_EQ(farm_.shown(2, "d/gone"), "gone");
+  farm_.held = nullptr;
+  restart(0), restart(1);
+  pass_seconds(30);
+  expect_deleted_everywhere();
+}
+
+// Nodes collect at different times. A node that still has the tombstone must not differ for ever.
+TEST_F(Tombstones, OneThatIsLeftStillBeatsAnOldCopyEverywhere) {
+  Record copy = *farm_.machines[0].index->get(1, "d/gone")->live;
+  farm_.cut(2, 0), farm_.cut(2, 1);
+  remove_directory();
+  pass_days(31);
+  restart(2);
+  pass_days(1);
+  ASSERT_EQ(tombstones(0), 0u);
+  ASSERT_EQ(tombstones(2), 2u);
+  copy.dot = {ActorId{{99}}, 1};
+  copy.content = {.kind = Kind::symlink, .target = "old"};
+  farm_.feed(0, Received{farm_.node(1), encode(Entries{copy.dot.actor, 0, 1, {{copy, {}}}, {}})});
+  pass_seconds(30);
+  expect_deleted_everywhere();
+}
+
+}  // namespace
+}  // namespace syncline::tombstone_cases
