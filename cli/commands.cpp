@@ -9,9 +9,9 @@
 
 #include "cli/ask.h"
 #include "cli/diff.h"
-#include "cli/import/rsync_jobs.h"
 #include "cli/lb/lb.h"
 #include "cli/render.h"
+#include "cli/setup.h"
 #include "cli/system.h"
 #include "protocol/control/text.h"
 
@@ -31,23 +31,13 @@ bool print(std::string_view text) {
          std::fflush(stdout) == 0;
 }
 
-void warn_of_rsync_jobs(const std::string& folder) {
-  const auto jobs = find_rsync_jobs(folder);
-  for (const std::string& job : jobs)
-    fmt::print(stderr, "! rsync copies this folder: {}\n", printable(job));
-  if (!jobs.empty())
-    fmt::print(stderr,
-               "  A job that writes to it can delete new uploads on all servers. Stop the job,\n"
-               "  or follow cli/manual/from-rsync.md.\n");
+int run(const Command& command, const StartNode&) {
+  return failed(become_synclined({"run", "--home=" + command.home}));
 }
 
-int run(const Command&, const StartNode& start) {
-  if (!start.folder.empty()) warn_of_rsync_jobs(start.folder);
-  if (start.reads_token) {
-    const Status asked = prompt_for_secret_input("Token from `syncline invite` (not shown): ");
-    if (!asked) return failed(asked.error());
-  }
-  return failed(become_synclined(start.arguments));
+int run(const Command& command, const SetUpNode& setup) {
+  const auto status = set_up_node(command, setup);
+  return status ? *status : failed(status.error());
 }
 
 int run(const Command& command, const ShowStatus& show) {
@@ -242,6 +232,17 @@ int tell(const Command& command, const DrainReply& reply) {
   fmt::print(stderr, "syncline: timed out: {}; the node goes on draining until `syncline resume`\n",
              printable(why_not_drained(reply)));
   return kTimedOut;
+}
+
+int run(const Command& command, const AddFolder& add) {
+  warn_of_rsync_jobs(add.request.path);
+  if (add.dry_run) {
+    constexpr std::uint64_t kWalkMs = 3'600'000;  // millions of files on a slow disk
+    const auto preview = ask(command.home, FolderPreviewRequest{add.request}, kWalkMs);
+    return preview ? tell(command, *preview) : failed(preview.error());
+  }
+  const auto added = add_folder_to_node(command.home, add.request);
+  return added ? tell(command, *added) : failed(added.error());
 }
 
 // The node tells now and then how far it is, so that a dead one is noticed.

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "cli/complete.h"
 #include "cli/options_lb.h"
 #include "cli/suggest.h"
 #include "cli/system.h"
@@ -23,6 +24,7 @@ struct Values {
   std::string home, folder, token, name, listen, http, id, as, path, folder_name, mode, durability,
       ttl = "1h", nodes = "all", timeout = "5s", drain_timeout = "1m";
   std::uint32_t uses = 1;
+  bool dry_run = false;
   bool json = false, repair = false, watch = false, durable = false, strict = false,
        accept_deletions = false;
   LbCommands lb;
@@ -133,6 +135,7 @@ void add_folders(CLI::App& app, Values& v, Commands& c) {
   c.folder_add->add_option("PATH", v.path, "where it is on this machine")->required();
   c.folder_add->add_option("--name", v.folder_name,
                            "its name on all nodes (default: the last part of PATH)");
+  c.folder_add->add_flag("--dry-run", v.dry_run, "only show what would happen to the files");
   c.folder_add->add_option("--mode", v.mode, "the direction of syncing (default: send-receive)")
       ->check(CLI::IsMember({"send-receive", "receive-only", "send-only"}));
   c.folder_add
@@ -157,7 +160,7 @@ void add_folders(CLI::App& app, Values& v, Commands& c) {
 
 Commands add_commands(CLI::App& app, Values& v) {
   Commands c{};
-  c.init = app.add_subcommand("init", "create a cluster with this folder; starts nothing");
+  c.init = app.add_subcommand("init", "create a cluster with this folder, and start the service");
   add_setup_options(c.init, v);
   c.run = app.add_subcommand("run", "run the node in the foreground");
   c.cluster = app.add_subcommand("cluster", "invite, join, members, leave, evict");
@@ -169,10 +172,12 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.invite->add_option("--ttl", v.ttl, "how long the token is valid")
       ->check(duration(limits::invite_ttl_ms))
       ->capture_default_str();
-  c.join = c.cluster->add_subcommand("join", "join a cluster with this folder; starts nothing");
+  c.join =
+      c.cluster->add_subcommand("join", "join a cluster with this folder, and start the service");
   c.join->add_option("TOKEN", v.token, "what `invite` printed; - reads it from standard input")
       ->required();
   add_setup_options(c.join, v);
+  c.join->add_flag("--dry-run", v.dry_run, "only show what would happen to the files");
   c.members = add_command(*c.cluster, "members", "list the members", v);
   c.leave = add_command(*c.cluster, "leave",
                         "take this node out of the cluster once another one has everything", v);
@@ -219,31 +224,28 @@ Commands add_commands(CLI::App& app, Values& v) {
   return c;
 }
 
-StartNode start_node(const char* command, const Commands& c, const Values& v) {
-  StartNode start{{command, "--home=" + v.home}};
+SetUpNode setup_of(bool joins, const Values& v) {
+  std::vector<std::string> words{joins ? "join" : "init", "--home=" + v.home};
   const auto add = [&](const char* option, const std::string& value) {
-    if (!value.empty()) start.arguments.push_back(fmt::format("{}={}", option, value));
+    if (!value.empty()) words.push_back(fmt::format("{}={}", option, value));
   };
   add("--name", v.name), add("--listen", v.listen), add("--http", v.http);
-  if (v.json) start.arguments.push_back("--json");
-  if (c.run->parsed()) return start;
-  start.arguments.push_back("--");  // the rest are no options, whatever they look like
-  if (c.join->parsed()) start.arguments.push_back(v.token);
-  start.arguments.push_back(v.folder);
-  start.folder = absolute_path(v.folder);
-  start.reads_token = v.token == "-";
-  return start;
+  if (v.dry_run) words.push_back("--dry-run");
+  words.push_back("--");  // the rest are no options, whatever they look like
+  if (joins) words.push_back(v.token);
+  words.push_back(v.folder);
+  return {std::move(words), absolute_path(v.folder), joins, v.token == "-", v.dry_run};
 }
 
 Command command_of(const Commands& c, const Values& v) {
   Command out{{}, v.home, v.json, v.strict};
   if (take_lb_command(v.lb, out)) return out;
   if (c.init->parsed()) {
-    out.what = start_node("init", c, v);
+    out.what = setup_of(/*joins=*/false, v);
   } else if (c.run->parsed()) {
-    out.what = start_node("run", c, v);
+    out.what = StartNode{};
   } else if (c.join->parsed()) {
-    out.what = start_node("join", c, v);
+    out.what = setup_of(/*joins=*/true, v);
   } else if (c.invite->parsed()) {
     out.what = Ask(InviteRequest{v.uses, parse_duration_ms(v.ttl).value_or(0)});
   } else if (c.members->parsed()) {
@@ -257,7 +259,7 @@ Command command_of(const Commands& c, const Values& v) {
   } else if (c.folders->parsed()) {
     out.what = ShowFolders{};
   } else if (c.folder_add->parsed()) {
-    out.what = Ask(FolderAddRequest{absolute_path(v.path), v.folder_name, v.mode, v.durability});
+    out.what = AddFolder{{absolute_path(v.path), v.folder_name, v.mode, v.durability}, v.dry_run};
   } else if (c.folder_pause->parsed()) {
     out.what = Ask(FolderPauseRequest{v.folder_name});
   } else if (c.folder_resume->parsed()) {
@@ -312,7 +314,8 @@ std::optional<std::uint64_t> parse_duration_ms(std::string_view text) {
 }
 
 std::variant<Command, int> parse_command_line(int argc, char** argv) {
-  if (std::any_of(argv + std::min(argc, 1), argv + argc, is_empty_argument)) {
+  const bool completing = argc > 1 && argv[1] == std::string_view("__complete");
+  if (!completing && std::any_of(argv + std::min(argc, 1), argv + argc, is_empty_argument)) {
     fmt::print(stderr, "syncline: an argument is empty: is a variable not set?\n");
     return 2;
   }
@@ -324,6 +327,10 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
       ->envname("SYNCLINE_HOME");
   const Commands commands = add_commands(app, v);
   app.footer("Short forms: invite, join, members, version, help COMMAND");
+  if (completing) {
+    fmt::print("{}", complete_words(app, {argv + 2, argv + argc}));
+    return 0;
+  }
   const auto words = expand_short_forms({argv + std::min(argc, 1), argv + argc});
   try {
     app.parse(std::vector(words.rbegin(), words.rend()));  // CLI11 takes them from the back

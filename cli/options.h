@@ -12,10 +12,17 @@
 namespace syncline {
 
 // One struct for each command that is more than a single request to the node.
-struct StartNode {  // init, join and run, which synclined carries out
-  std::vector<std::string> arguments;
-  std::string folder{};      // absolute; empty for run
+struct StartNode {};                   // run
+struct SetUpNode {                     // init and join
+  std::vector<std::string> arguments;  // for synclined
+  std::string folder{};                // absolute
+  bool joins = false;
   bool reads_token = false;  // from standard input
+  bool dry_run = false;
+};
+struct AddFolder {
+  FolderAddRequest request;
+  bool dry_run = false;
 };
 struct ShowStatus {
   bool watch = false;
@@ -44,8 +51,8 @@ struct ImportRsync {
 using Ask = ControlRequest;  // everything else is one request and its answer
 
 struct Command {
-  std::variant<StartNode, ShowStatus, RunVerify, ShowFolders, ShowDiff, PrintLb, CheckLb,
-               ImportRsync, Ask>
+  std::variant<StartNode, SetUpNode, AddFolder, ShowStatus, RunVerify, ShowFolders, ShowDiff,
+               PrintLb, CheckLb, ImportRsync, Ask>
       what;
   std::string home;  // the node's home directory
   bool json = false;

@@ -13,6 +13,7 @@ namespace syncline {
 std::string render(const StatusReply& status);
 std::string render_folders(const StatusReply& status);
 std::string render(const MembersReply& members);
+std::string render(const PreviewReply& preview);
 std::string render(const InviteReply& invite);
 std::string render(const ConflictsReply& conflicts);
 std::string render(const ConflictShowReply& conflict);

@@ -7,7 +7,8 @@
 
 #include <cerrno>
 #include <cstring>
-#include <filesystem>
+
+#include "cli/process.h"
 
 namespace syncline {
 
@@ -41,20 +42,14 @@ bool create_public_file(const std::string& path, std::string_view content) {
 }
 
 Error become_synclined(const std::vector<std::string>& arguments) {
-  std::string program = "synclined";
-  std::error_code error;
-  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
-  const std::string beside = error ? std::string() : (self.parent_path() / program).string();
-  if (!beside.empty() && ::access(beside.c_str(), X_OK) == 0) program = beside;
-
+  const std::string program = synclined_program();
   std::vector<std::string> words{program};
   words.insert(words.end(), arguments.begin(), arguments.end());
   std::vector<char*> argv;
   for (auto& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);
   ::execvp(program.c_str(), argv.data());
-  return {Error::Code::io,
-          fmt::format("cannot start synclined ({}, or in PATH): {}", beside, std::strerror(errno))};
+  return {Error::Code::io, fmt::format("cannot start {}: {}", program, std::strerror(errno))};
 }
 
 }  // namespace syncline

@@ -11,7 +11,6 @@
 #include "node/home/folder_owner.h"
 #include "node/home/home_setup.h"
 #include "node/home/join.h"
-#include "node/home/service_access.h"
 #include "node/link/transport.h"
 #include "node/loop/allocator.h"
 #include "protocol/control/text.h"
@@ -27,26 +26,15 @@ int failed(const Error& error) {
   return kFailed;
 }
 
-std::string home_option(const std::string& home) {
-  const auto usual = resolve_home("");
-  return usual && *usual == home ? "" : " --home " + home;
-}
-
-int report(const Home& home, bool json, bool founded) {
-  if (json) {
-    fmt::print("{}\n", json_text(SetupReport{
-                           home.config.name, home.identity.node, home.cluster.cluster, home.path,
-                           home.config.folder.path, home.config.listen, home.config.http}));
-    return kDone;
-  }
-  const std::string option = home_option(home.path);
-  fmt::print("{} cluster {} as node {}.\n", founded ? "Founded" : "Joined",
-             to_hex(home.cluster.cluster).substr(0, 12), home.config.name);
-  fmt::print("  folder   {}\n  home     {}\n  listens  udp {}, http {}\n",
-             printable(home.config.folder.path), printable(home.path), home.config.listen,
-             home.config.http);
-  fmt::print("Next: syncline run{}\n", option);
-  if (founded) fmt::print("Then, for every other node: syncline cluster invite{}\n", option);
+// `syncline` reads this, and words it for people.
+int report(const Home& home) {
+  const NodeId admitted_by =
+      std::ranges::find(home.members, home.identity.node, &Member::node)->admitted_by;
+  const auto inviter = std::ranges::find(home.members, admitted_by, &Member::node);
+  fmt::print("{}\n", json_text(SetupReport{home.config.name, home.identity.node,
+                                           home.cluster.cluster, home.path, home.config.folder.path,
+                                           home.config.listen, home.config.http,
+                                           inviter == home.members.end() ? "" : inviter->name}));
   return kDone;
 }
 
@@ -60,7 +48,7 @@ std::string read_token(const std::string& argument) {
 struct Arguments {
   SetupOptions setup;
   std::string home, token;
-  bool json = false;
+  bool dry_run = false;
 };
 
 void add_setup_options(CLI::App& command, Arguments& a) {
@@ -70,7 +58,6 @@ void add_setup_options(CLI::App& command, Arguments& a) {
                      fmt::format("UDP HOST:PORT ({})", Config::kDefaultListen));
   command.add_option("--http", a.setup.http,
                      fmt::format("TCP HOST:PORT ({})", Config::kDefaultHttp));
-  command.add_flag("--json", a.json, "print JSON");
 }
 
 int run_command(const CLI::App& app, Arguments& a) {
@@ -78,15 +65,19 @@ int run_command(const CLI::App& app, Arguments& a) {
   if (!home) return failed(home.error());
   a.setup.home = *home;
   if (app.got_subcommand("run")) return run_node({*home});
+  if (a.dry_run) {
+    const auto preview = preview_join(read_token(a.token), a.setup, &Transport::create);
+    if (!preview) return failed(preview.error());
+    fmt::print("{}\n", encode_reply(*preview));
+    return kDone;
+  }
   const bool founding = app.got_subcommand("init");
   const auto made = founding ? init_home(a.setup)
                              : join_cluster(read_token(a.token), a.setup, &Transport::create);
   if (!made) return failed(made.error());
-  const HomeFolder& folder = made->folders.front();
-  for (const std::string& note : {grant_service_access(made->path, folder.config.path),
-                                  folder_owner_warning(made->path, folder)})
-    if (!note.empty()) fmt::print(stderr, "syncline: {}\n", note);
-  return report(*made, a.json, founding);
+  const std::string warning = folder_owner_warning(made->path, made->folders.front());
+  if (!warning.empty()) fmt::print(stderr, "syncline: {}\n", warning);
+  return report(*made);
 }
 
 }  // namespace
@@ -108,6 +99,7 @@ int main(int argc, char** argv) {
                    "what `syncline cluster invite` printed; - reads it from standard input")
       ->required();
   add_setup_options(*join, a);
+  join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
   app.add_subcommand("run", "run the node in the foreground");
   try {
     app.parse(argc, argv);

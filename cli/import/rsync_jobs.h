@@ -9,8 +9,8 @@ namespace syncline {
 // tables and scripts, in rsyncd.conf, and among the running processes. Scripts that a job calls are
 // not followed, and unreadable files are skipped. `root` is "/" except in tests.
 //
-// Returns places such as "/etc/crontab:7" or "process 812", never the commands: those may hold
-// passwords.
+// Returns lines such as "cron copies into this folder: /etc/crontab:7: rsync -az ...". They show no
+// values of options, which may hold passwords.
 std::vector<std::string> find_rsync_jobs(const std::string& folder,
                                          const std::filesystem::path& root = "/");
 

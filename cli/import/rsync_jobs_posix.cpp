@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <sstream>
 
 #include "cli/import/tables.h"
@@ -39,13 +40,41 @@ bool overlaps(const std::string& path, const std::string& folder) {
   return a.starts_with('/') && a != "/" && (a.starts_with(b) || b.starts_with(a));
 }
 
-bool is_rsync_of(const std::vector<std::string>& words, const std::string& folder) {
+// Returns the words after `rsync` in a command line; none if it runs no rsync.
+std::vector<std::string> rsync_arguments(const std::vector<std::string>& words) {
   const auto program = std::ranges::find_if(words, [](const std::string& word) {
     return word.starts_with('#') || fs::path(word).filename() == "rsync";
   });
-  return program != words.end() && !program->starts_with('#') &&
-         std::any_of(program + 1, words.end(),
-                     [&](const auto& word) { return overlaps(word, folder); });
+  if (program == words.end() || program->starts_with('#')) return {};
+  return {program + 1, words.end()};
+}
+
+// Adds a line to `jobs` if these arguments of rsync name the folder.
+void note_rsync_client(std::string_view who, const std::string& place,
+                       const std::vector<std::string>& arguments, const std::string& folder,
+                       std::vector<std::string>& jobs) {
+  const auto ours =
+      std::ranges::find_if(arguments, [&](const auto& word) { return overlaps(word, folder); });
+  if (ours == arguments.end()) return;
+  const bool pulls = std::any_of(arguments.begin(), ours, [](const std::string& word) {
+    return !word.starts_with('-') && word.find(':') != std::string::npos;
+  });
+  const auto is_plain = [](unsigned char c) { return c == '-' || std::isalpha(c); };
+  std::string flags;
+  for (const std::string& word : arguments)
+    if (word.starts_with('-') && std::ranges::all_of(word, is_plain)) flags += word + ' ';
+  jobs.push_back(fmt::format("{} copies {}this folder: {}: rsync {}...", who, pulls ? "into " : "",
+                             place, flags));
+}
+
+// Returns the value of --config, or "".
+std::string rsync_daemon_config(const std::vector<std::string>& arguments) {
+  constexpr std::string_view joined = "--config=";
+  for (std::size_t i = 0; i < arguments.size(); ++i) {
+    if (arguments[i].starts_with(joined)) return arguments[i].substr(joined.size());
+    if (arguments[i] == "--config" && i + 1 < arguments.size()) return arguments[i + 1];
+  }
+  return "";
 }
 
 }  // namespace
@@ -59,19 +88,25 @@ std::vector<std::string> find_rsync_jobs(const std::string& folder, const fs::pa
   for (const fs::path& table : tables) {
     const auto lines = split_at(text_of(table), '\n');
     for (std::size_t i = 0; i < lines.size(); ++i)
-      if (is_rsync_of(split_words(lines[i]), folder))
-        jobs.push_back(fmt::format("{}:{}", table.string(), i + 1));
+      note_rsync_client("cron", fmt::format("{}:{}", table.string(), i + 1),
+                        rsync_arguments(split_words(lines[i])), folder, jobs);
   }
-  const fs::path conf = root / "etc/rsyncd.conf";
-  for (const ImportFolder& module : read_conf(text_of(conf), conf).folders)
-    if (overlaps(module.path, folder))
-      jobs.push_back(fmt::format("{} [{}]", conf.string(), module.name));
+  std::set<fs::path> configs{root / "etc/rsyncd.conf"};
   for (const fs::path& process : entries_of(root / "proc")) {
     std::error_code error;
-    if (fs::read_symlink(process / "exe", error).filename() == "rsync" &&
-        is_rsync_of(split_at(text_of(process / "cmdline"), '\0'), folder))
-      jobs.push_back("process " + process.filename().string());
+    if (fs::read_symlink(process / "exe", error).filename() != "rsync") continue;
+    const auto arguments = rsync_arguments(split_at(text_of(process / "cmdline"), '\0'));
+    note_rsync_client("rsync", "process " + process.filename().string(), arguments, folder, jobs);
+    // Any user can name any file there. One without a size, like /proc/kmsg, could block us.
+    const fs::path config =
+        fs::read_symlink(process / "cwd", error) / rsync_daemon_config(arguments);
+    if (fs::file_size(config, error) > 0 && !error) configs.insert(config);
   }
+  for (const fs::path& config : configs)
+    for (const ImportFolder& module : read_conf(text_of(config), config).folders)
+      if (overlaps(module.path, folder))
+        jobs.push_back(fmt::format("an rsync daemon offers this folder: {} [{}]", config.string(),
+                                   module.name));
   return jobs;
 }
 

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/previews.h"
 #include "node/home/folder_owner.h"
 
 namespace syncline {
@@ -27,6 +28,14 @@ std::optional<Key32> Admissions::token_secret(const TokenId& token_id) {
 }
 
 Bytes Admissions::answer(const Newcomer& newcomer, BytesView message) {
+  if (const auto query = decode_preview_query(message)) {
+    spdlog::info("a dry run from {} asks about {} paths", newcomer.address, query->paths.size());
+    JoinReply reply;
+    reply.refusal = name_objection(query->node, members_.all());
+    if (!reply.refusal.empty()) return encode_join_reply(reply);
+    return encode_preview_answer(
+        preview_versions(driver_.index(), home_.folders.front().id, query->paths));
+  }
   const AdmitContext context{home_.cluster, home_.identity.signing, members_.all(), *invites_,
                              WallTime{current_time().wall_ms}};
   Admission admission = admit(message, newcomer.key, newcomer.token_id, newcomer.address, context);

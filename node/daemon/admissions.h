@@ -21,7 +21,8 @@ class Admissions {
   Result<ControlReply> invite(const InviteRequest& request);
   // Returns nullopt if the token is unknown, expired or used.
   std::optional<Key32> token_secret(const TokenId& token_id);
-  // Admits or refuses the newcomer. Returns the encoded reply; send it after the next commit.
+  // Admits or refuses the newcomer, or answers its dry run. Returns the encoded reply; send it
+  // after the next commit.
   Bytes answer(const Newcomer& newcomer, BytesView message);
 
  private:

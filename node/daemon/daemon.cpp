@@ -3,6 +3,7 @@
 #include "node/daemon/availability.h"
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
+#include "node/daemon/previews.h"
 #include "node/daemon/run.h"
 #include "node/daemon/status_reporter.h"
 #include "node/daemon/sync_recovery.h"
@@ -229,6 +230,11 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const WaitRequest& r) { clients_.wait(r, answer); },
       [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
       [&](const FolderAddRequest& r) { answer(folders_.add(r)); },
+      [&](const FolderPreviewRequest& r) {
+        const auto folder = folders_.validate(r.add);
+        if (!folder) return answer(tl::unexpected(folder.error()));
+        preview_folder(*folder, driver_.index(), scheduler_, answer);
+      },
       [&](const FolderRemoveRequest& r) { folders_.remove(r, answer); },
       [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
       [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },

@@ -190,6 +190,8 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
 Result<ControlReply> Folders::add(const FolderAddRequest& request) {
   auto add = validate(request);
   if (!add) return tl::unexpected(add.error());
+  if (const Status good = check_writable_directory(add->config.path); !good)
+    return tl::unexpected(good.error());
   auto files = open_file_system(add->config.path);
   if (!files) return tl::unexpected(files.error());
   if (const Status marked = Folder::create_marker(**files, {home_.cluster.cluster, add->id});

@@ -44,6 +44,8 @@ class Folders {
   std::optional<FolderId> id_of(const std::string& name) const;
   const std::shared_ptr<FolderSlots>& slots() const { return slots_; }
 
+  // Returns the folder that add() would make, or why it would refuse. Changes nothing.
+  Result<HomeFolder> validate(const FolderAddRequest& request) const;
   Result<ControlReply> add(const FolderAddRequest& request);
   Result<ControlReply> pause(const FolderPauseRequest& request);
   Result<ControlReply> resume(const FolderResumeRequest& request);
@@ -54,7 +56,6 @@ class Folders {
  private:
   Result<LocalFolder*> named_or_only(const std::string& name) const;
   LocalFolder& open_folder(HomeFolder home);
-  Result<HomeFolder> validate(const FolderAddRequest& request) const;
   Result<LocalFolder*> set_paused(const std::string& name, bool paused);
   Status save() const;
   void continue_removal();

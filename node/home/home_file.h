@@ -24,6 +24,7 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
 
 // Fails with Error::refused unless `path` is a directory in which this process can create files.
 // Also refuses a path through a symlink of another user than root, who could point it anywhere.
+// A read-only mount gives Error::unsupported.
 Status check_writable_directory(const std::string& path);
 
 // A line "key value" of a home file. home_lines() skips blank lines and '#' comments.

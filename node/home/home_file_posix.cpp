@@ -153,7 +153,7 @@ Status check_writable_directory(const std::string& path) {
               ": is another user's symlink; check where it leads, and name that directory instead");
   }
   if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0)
-    return fail(Error::Code::refused,
+    return fail(errno == EROFS ? Error::Code::unsupported : Error::Code::refused,
                 fmt::format("{}: not writable: {}{}", path, std::strerror(errno),
                             errno == EROFS ? posix::kReadOnlyAdvice : ""));
   return {};

@@ -113,8 +113,12 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
   };
   std::error_code error;
   const fs::path canonical = fs::canonical(path, error);
+  if (error == std::errc::no_such_file_or_directory)
+    return fail(Error::Code::not_found, fmt::format("folder {}: {}; check the name, or create it",
+                                                    printable(path), error.message()));
   if (error) return refuse(error.message());
-  if (const Status good = check_writable_directory(path); !good)
+  if (const Status good = check_writable_directory(path);
+      !good && good.error().code != Error::Code::unsupported)
     return fail(Error::Code::refused, "folder " + printable(good.error().message));
   const std::string text = canonical.string();
   if (text.size() > limits::path_bytes || !is_utf8(text) ||

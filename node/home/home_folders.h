@@ -17,7 +17,8 @@ Status save_folders(const std::string& home, const std::vector<HomeFolder>& fold
 
 // Returns the canonical form of the absolute `path`, if this node can sync it. It must be a
 // writable directory. It must not overlap the home, one of the given folders, or the folder of
-// another node. Fails with Error::refused.
+// another node. Fails with Error::not_found or Error::refused. A read-only mount passes, for it
+// may be the service's sandbox: call check_writable_directory() before writing.
 Result<std::string> usable_folder(const std::string& path, const std::string& home,
                                   const std::vector<HomeFolder>& folders);
 

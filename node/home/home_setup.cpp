@@ -43,12 +43,13 @@ Status take_name(const std::string& given, std::string& into) {
 
 }  // namespace
 
-Result<HomeSetup> HomeSetup::begin(const SetupOptions& options) {
+Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder missing) {
   HomeSetup setup;
   setup.home_ = options.home;
   Status good = take_name(options.name, setup.config_.name);
   if (good) good = take_address("--listen", options.listen, false, setup.config_.listen);
   if (good) good = take_address("--http", options.http, true, setup.config_.http);
+  if (good && missing == MissingFolder::create) good = setup.create_folder(options.folder);
   if (good) good = setup.check_folder(options.folder);
   if (good) good = make_private_directory(setup.home_, setup.made_);
   if (!good) return tl::unexpected(good.error());
@@ -60,18 +61,36 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options) {
   if (cluster)
     return fail(
         Error::Code::refused,
-        fmt::format("{} already belongs to a node; name another with --home DIR", setup.home_));
+        fmt::format("{} already belongs to a node. For one more folder: syncline folder add PATH. "
+                    "To start anew, stop the node and remove that directory",
+                    setup.home_));
   if (cluster.error().code != Error::Code::not_found) return tl::unexpected(cluster.error());
   setup.written_.push_back(setup.home_ + "/lock");
   if (good = setup.check_marker(); !good) return tl::unexpected(good.error());
   return setup;
 }
 
+Status HomeSetup::create_folder(const std::string& folder) {
+  std::error_code error;
+  fs::path path = fs::absolute(folder, error).lexically_normal();
+  if (!path.has_filename()) path = path.parent_path();  // "/srv/uploads/"
+  if (!path.has_relative_path() || fs::exists(fs::symlink_status(path, error))) return {};
+  const std::string above = path.parent_path().string();
+  if (const Status made = create_folder(above); !made) return made;
+  if (const Status good = check_writable_directory(above); !good) return good;
+  const auto parent = open_file_system(fs::canonical(above, error).string());
+  if (!parent) return tl::unexpected(parent.error());
+  const std::string name = path.filename().string();
+  if (const Status made = (*parent)->make_directory(name, 0755); !made) return made;
+  made_.push_back(path.string());
+  return (*parent)->set_attributes(name, 0755, std::nullopt);  // whatever the umask
+}
+
 Status HomeSetup::check_folder(const std::string& folder) {
   const auto path = usable_folder(folder, home_, {});
   if (!path) return tl::unexpected(path.error());
   config_.folder.path = *path;
-  return {};
+  return check_writable_directory(*path);
 }
 
 // A folder that is marked is in use, but for a marker that a killed set-up in this same home left

@@ -16,15 +16,17 @@ struct SetupOptions {
   std::string http;
 };
 
-// Creates a home completely or not at all. begin() makes all checks, and creates only the directory
-// and its lock. finish() writes the files, marks the folder, and writes HOME/cluster last.
+// Creates a home completely or not at all. begin() makes all checks, and creates only directories
+// and the lock. finish() writes the files, marks the folder, and writes HOME/cluster last.
 // Without a finish() the destructor removes what was created. If the process is killed in between,
 // the next begin() reuses the leftovers.
 class HomeSetup {
  public:
+  enum class MissingFolder : std::uint8_t { refuse, create };
   // Fails if the home already holds a node, an option is malformed, or the folder is unusable or
   // belongs to another cluster.
-  static Result<HomeSetup> begin(const SetupOptions& options);
+  static Result<HomeSetup> begin(const SetupOptions& options,
+                                 MissingFolder missing = MissingFolder::refuse);
   HomeSetup(HomeSetup&&) noexcept = default;
   HomeSetup& operator=(HomeSetup&&) = delete;
   ~HomeSetup();
@@ -39,6 +41,7 @@ class HomeSetup {
 
  private:
   HomeSetup() = default;
+  Status create_folder(const std::string& folder);
   Status check_folder(const std::string& folder);
   Status check_marker();
   Status write(const std::string& name, const std::string& text);

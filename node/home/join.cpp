@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "node/home/folder_owner.h"
+#include "node/home/folder_preview.h"
 #include "node/home/join_wait.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
@@ -38,15 +39,15 @@ class Newcomer final : public TransportHandler {
     if (!transport_->join_send(link, request_)) outcome_ = refused("the inviter hung up");
   }
   void join_received(JoinLinkId, BytesView message) override {
-    if (!outcome_) outcome_ = decode_join_reply(message);
+    if (!outcome_) outcome_ = Bytes(message);
   }
   void join_closed(JoinLinkId, const std::string& reason) override {
     if (!outcome_) outcome_ = refused("the inviter did not accept the link: " + printable(reason));
   }
 
   // nullopt: no answer in time.
-  std::optional<Result<JoinReply>> run(Transport& transport, const JoinTarget& target,
-                                       Clock::time_point until) {
+  std::optional<Result<Bytes>> run(Transport& transport, const JoinTarget& target,
+                                   Clock::time_point until) {
     transport_ = &transport;
     const JoinLinkId link = transport.join(target);
     for (auto now = Clock::now(); !outcome_ && now < until; now = Clock::now()) {
@@ -61,7 +62,7 @@ class Newcomer final : public TransportHandler {
  private:
   Bytes request_;
   Transport* transport_ = nullptr;
-  std::optional<Result<JoinReply>> outcome_;
+  std::optional<Result<Bytes>> outcome_;
 };
 
 // What a lying or broken inviter could send. It is authenticated by the token's key, so this is
@@ -93,15 +94,14 @@ std::vector<std::string> claimed_addresses(const Config& config) {
   return config.advertise.empty() ? std::vector{config.listen} : config.advertise;
 }
 
-Result<JoinReply> ask(const Token& token, const Identity& identity, const Member& self,
-                      const Config& config, const TransportFactory& factory,
-                      const JoinTimes& times) {
+Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, const Config& config,
+                  const TransportFactory& factory, const JoinTimes& times) {
   Transport::Options options;
   auto local = *parse_address(
       config.listen);  // the same interface, so that the inviter sees the right source; any port
   local.port = 0;
   options.listen = local.text(), options.cluster = token.cluster, options.keys = identity.link;
-  Newcomer newcomer(encode_join_request({kProtocolVersion, self}));
+  Newcomer newcomer(std::move(request));
   auto transport = factory(options, newcomer);
   if (!transport) return tl::unexpected(transport.error());
   const JoinTarget target{token.inviter_key, token.id, token.secret, token.addresses};
@@ -114,22 +114,61 @@ Result<JoinReply> ask(const Token& token, const Identity& identity, const Member
       fmt::join(token.addresses, ", "), static_cast<double>(times.total.count()) / 1000));
 }
 
+Result<Token> unexpired_token(const std::string& text) {
+  auto token = parse_token(text);
+  if (const WallTime now = wall_clock(); token && token->expires <= now)
+    return refused(
+        fmt::format("the token has expired: it was valid until {}, and it is {} here; "
+                    "get a new one on a member with: syncline invite",
+                    iso8601(token->expires), iso8601(now)));
+  return token;
+}
+
+Result<PreviewAnswer> read_preview_answer(BytesView bytes, std::size_t paths) {
+  if (const auto reply = decode_join_reply(bytes))
+    return refused("the inviter refused: " + printable(reply->refusal));
+  auto answer = decode_preview_answer(bytes);
+  if (answer && answer->versions.size() != paths)
+    return fail(Error::Code::invalid, "bad answer from the inviter: it is about other files");
+  return answer;
+}
+
 }  // namespace
+
+Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& options,
+                                  const TransportFactory& factory, const JoinTimes& times) {
+  const auto token = unexpired_token(text);
+  if (!token) return tl::unexpected(token.error());
+  const auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create);  // never finished
+  if (!setup) return tl::unexpected(setup.error());
+  auto preview = FolderPreview::open(setup->config().folder);
+  if (!preview) return tl::unexpected(preview.error());
+  while (!preview->done()) {
+    const auto paths = preview->next_paths();
+    if (!paths) return tl::unexpected(paths.error());
+    const Bytes query = encode_preview_query({setup->config().name, *paths});
+    const auto bytes = ask(*token, make_identity(), query, setup->config(), factory, times);
+    if (!bytes) return tl::unexpected(bytes.error());
+    const auto answer = read_preview_answer(*bytes, paths->size());
+    if (!answer) return tl::unexpected(answer.error());
+    preview->compare(*answer);
+  }
+  return preview->result();
+}
 
 Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
                           const TransportFactory& factory, const JoinTimes& times) {
-  const auto token = parse_token(text);
+  const auto token = unexpired_token(text);
   if (!token) return tl::unexpected(token.error());
-  if (const WallTime now = wall_clock(); token->expires <= now)
-    return refused(fmt::format("the token has expired: it was valid until {}, and it is {} here",
-                               iso8601(token->expires), iso8601(now)));
   // Whatever can be refused on this machine is refused before the token is used up.
-  auto setup = HomeSetup::begin(options);
+  auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create);
   if (!setup) return tl::unexpected(setup.error());
   const Identity identity = make_identity();
   const Member self = make_member(identity, token->cluster, setup->config().name,
                                   claimed_addresses(setup->config()), NodeId{});
-  auto reply = ask(*token, identity, self, setup->config(), factory, times);
+  auto reply = ask(*token, identity, encode_join_request({kProtocolVersion, self}), setup->config(),
+                   factory, times)
+                   .and_then(decode_join_reply);
   if (!reply) return tl::unexpected(reply.error());
   if (const Status good = check_reply(*reply, *token, self); !good)
     return tl::unexpected(good.error());

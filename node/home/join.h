@@ -22,12 +22,20 @@ struct JoinTimes {
   std::chrono::milliseconds total{10'000};  // how long to wait for the reply
 };
 
-// Asks the token's inviter for admission, and creates the home. Blocks. Fails if the token is
-// malformed, the inviter refuses, or nobody answers. No home is left behind then.
+// Asks the token's inviter for admission, and creates the home and a missing folder. Blocks. Fails
+// if the token is malformed, the inviter refuses, or nobody answers. No home is left behind then.
 Result<Home> join_cluster(const std::string& token, const SetupOptions& options,
                           const TransportFactory& transport, const JoinTimes& times = {});
 
+// Tells what join_cluster() would do with the folder's files, and fails where that would fail.
+// Leaves nothing behind, and does not use up the token. Blocks.
+Result<PreviewReply> preview_join(const std::string& token, const SetupOptions& options,
+                                  const TransportFactory& transport, const JoinTimes& times = {});
+
 // The inviter's side.
+
+// Returns why a new member cannot have this name, or "".
+std::string name_objection(const std::string& name, std::span<const Member> members);
 
 struct AdmitContext {
   const ClusterSecrets& cluster;

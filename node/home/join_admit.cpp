@@ -50,10 +50,8 @@ std::string objection(const JoinRequest& request, const Key32& link_key, const A
   for (const Member& other : c.members) {
     if (other.node == m.node || other.link_key == m.link_key)
       return fmt::format("a member with these keys is known already: {}", other.name);
-    if (other.state == MemberState::joined && other.name == m.name)
-      return fmt::format("a member named {} is known already: choose another name with --name",
-                         m.name);
   }
+  if (std::string taken = name_objection(m.name, c.members); !taken.empty()) return taken;
   const auto joined = std::ranges::count(c.members, MemberState::joined, &Member::state);
   if (static_cast<std::size_t>(joined) >= limits::members)
     return "the cluster is full; remove a member with: syncline cluster evict NODE";
@@ -69,6 +67,16 @@ Admission rejection(std::string reason) {
 }
 
 }  // namespace
+
+std::string name_objection(const std::string& name, std::span<const Member> members) {
+  for (const Member& other : members)
+    if (other.state == MemberState::joined && other.name == name)
+      return fmt::format(
+          "a member named {0} is known already: choose another name with --name; or, if this "
+          "server replaces it, run on a member: syncline cluster evict {0}",
+          name);
+  return {};
+}
 
 Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
                 const std::string& address, const AdmitContext& context) {

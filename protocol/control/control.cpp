@@ -16,9 +16,10 @@ using json::Json;
 // The word in "request".
 std::string_view request_name(const ControlRequest& request) {
   static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
-      "status", "ready",      "members",       "invite",       "conflicts",    "show",  "restore",
-      "drop",   "wait",       "revert",        "drain",        "resume",       "leave", "evict",
-      "verify", "folder_add", "folder_remove", "folder_pause", "folder_resume"};
+      "status",     "ready",         "members",      "invite",        "conflicts",
+      "show",       "restore",       "drop",         "wait",          "revert",
+      "drain",      "resume",        "leave",        "evict",         "verify",
+      "folder_add", "folder_remove", "folder_pause", "folder_resume", "folder_preview"};
   return words[request.index()];
 }
 
@@ -73,6 +74,7 @@ Status check(const FolderAddRequest& add) {
     return fail(Error::Code::invalid, "\"path\" is missing, or not absolute");
   return {};
 }
+Status check(const FolderPreviewRequest& preview) { return check(preview.add); }
 template <class T>
 Status check(const T& request) {
   if constexpr (requires { request.id; }) {
@@ -169,6 +171,7 @@ template Result<Done> decode_reply(std::string_view);
 template Result<StatusReply> decode_reply(std::string_view);
 template Result<ReadyReply> decode_reply(std::string_view);
 template Result<MembersReply> decode_reply(std::string_view);
+template Result<PreviewReply> decode_reply(std::string_view);
 template Result<InviteReply> decode_reply(std::string_view);
 template Result<ConflictsReply> decode_reply(std::string_view);
 template Result<ConflictShowReply> decode_reply(std::string_view);
@@ -195,6 +198,13 @@ std::string folders_json(const StatusReply& status) {
 }
 
 std::string json_text(const SetupReport& report) { return line(json::to_json(report)); }
+
+Result<SetupReport> parse_setup_report(std::string_view text) {
+  SetupReport report;
+  const auto object = parse_object(text, limits::control_reply_bytes);
+  if (object && read(*object, report)) return report;
+  return fail(Error::Code::invalid, "bad answer from synclined; is it of another release?");
+}
 
 Result<WaitRequest> parse_wait(std::string_view text) {
   const auto object = parse_object(text, limits::control_request_bytes);

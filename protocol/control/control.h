@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/control/preview.h"
 #include "protocol/control/status.h"
 #include "protocol/error.h"
 #include "protocol/record.h"
@@ -255,7 +256,8 @@ struct FolderReply {
   bool operator==(const FolderReply&) const = default;
 };
 // Starts to sync the cluster's folder of this name, and creates it if it is new.
-// Fails with Error::refused if the path or the name is unusable or taken.
+// Fails with Error::refused if the path or the name is unusable or taken, with Error::not_found if
+// the node does not see the path, and with Error::unsupported if it is read-only for the node.
 struct FolderAddRequest {
   using Reply = FolderReply;
   std::string path;        // absolute
@@ -263,6 +265,12 @@ struct FolderAddRequest {
   std::string mode;        // as in config.toml; empty for send-receive
   std::string durability;  // as in config.toml; empty for group
   bool operator==(const FolderAddRequest&) const = default;
+};
+// Tells what `add` would do. It is no flag of that request, because an older node would ignore one.
+struct FolderPreviewRequest {
+  using Reply = PreviewReply;
+  FolderAddRequest add;
+  bool operator==(const FolderPreviewRequest&) const = default;
 };
 // Stops syncing a folder on this node. The files stay on the disk.
 // Fails with Error::not_found, or with Error::refused for the node's first folder.
@@ -290,10 +298,11 @@ using ControlRequest =
                  ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest,
                  RevertRequest, DrainRequest, ResumeRequest, LeaveRequest, EvictRequest,
                  VerifyRequest, FolderAddRequest, FolderRemoveRequest, FolderPauseRequest,
-                 FolderResumeRequest>;
-using ControlReply = std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply,
-                                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply,
-                                  RevertReply, DrainReply, EvictReply, VerifyReply, FolderReply>;
+                 FolderResumeRequest, FolderPreviewRequest>;
+using ControlReply =
+    std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply, ConflictsReply,
+                 ConflictShowReply, RestoreReply, WaitReply, RevertReply, DrainReply, EvictReply,
+                 VerifyReply, FolderReply, PreviewReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.
@@ -313,8 +322,10 @@ struct SetupReport {
   NodeId id;
   ClusterId cluster;
   std::string home, folder, listen, http;
+  std::string inviter{};  // its name; empty for `init`
 };
 std::string json_text(const SetupReport& report);
+Result<SetupReport> parse_setup_report(std::string_view json);  // fails with Error::invalid
 // Returns the JSON array for `folder list`: this node's folders, then the cluster's other folders.
 std::string folders_json(const StatusReply& status);
 

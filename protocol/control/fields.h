@@ -161,7 +161,7 @@ template <class Io, json::Is<SetupReport> T>
 void fields(Io& io, T& v) {
   io("node", v.node), io("id", v.id), io("cluster", v.cluster), io("home", v.home),
       io("folder", v.folder);
-  io("listen", v.listen), io("http", v.http);
+  io("listen", v.listen), io("http", v.http), io("inviter", v.inviter, limits::node_name_bytes);
 }
 
 template <class Io, json::Is<WaitReply> T>
@@ -230,6 +230,19 @@ void fields(Io& io, T& v) {
   io("path", v.path, limits::control_path_bytes), io("name", v.name, limits::name_bytes),
       io("mode", v.mode, limits::name_bytes);
   io("durability", v.durability, limits::name_bytes);
+}
+template <class Io, json::Is<FolderPreviewRequest> T>
+void fields(Io& io, T& v) {
+  fields(io, v.add);
+}
+template <class Io, json::Is<PreviewGroup> T>
+void fields(Io& io, T& v) {
+  io("files", v.files), io("bytes", v.bytes), io("paths", v.paths, PreviewGroup::kMaxPaths);
+}
+template <class Io, json::Is<PreviewReply> T>
+void fields(Io& io, T& v) {
+  io("equal", v.equal), io("added", v.added), io("newer", v.newer), io("older", v.older);
+  io("deleted", v.deleted), io("held", v.held), io("incoming", v.incoming);
 }
 template <class Io, class T>
 requires json::Is<T, FolderRemoveRequest> || json::Is<T, FolderPauseRequest>

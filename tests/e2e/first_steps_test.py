@@ -61,6 +61,27 @@ class FirstSteps(e2e_case.ClusterTest):
         self.assertEqual(0, done.returncode, done.stderr)
         self.assertIn(f"rsync copies this folder: process {rsync.pid}", done.stderr)
 
+    def test_init_names_a_running_rsync_daemon(self):
+        node = self.farm.new_node()
+        config = self.farm.directory / "other.conf"
+        config.write_text(f"[up]\npath = {node.folder}\n")
+        with subprocess.Popen(["rsync", "--server", "--daemon", f"--config={config}", "."],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as rsync:
+            rsync.stdout.read(1)
+            done = node.cli("init", node.folder, *node._addresses())
+        self.assertIn(f"an rsync daemon offers this folder: {config} [up]", done.stderr)
+
+    def test_join_makes_a_missing_folder_and_says_how_to_start(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        folder = second.folder / "site" / "files"
+        self.assert_refused(second.cli("join", first.invite(), folder, "--name", "web1"), 1, "evict")
+        self.assertEqual([], os.listdir(second.folder))
+        said = second.command("join", first.invite(), f"{folder}/", *second._addresses(), umask=0o77)
+        self.assertIn("Joined web1", said)
+        self.assertIn(f"syncline run --home {second.home}\n", said)
+        self.assertEqual(0o755, folder.parent.stat().st_mode & 0o777)
+        self.assertTrue((folder / ".syncline").is_dir())
+
     def test_a_user_is_sent_to_the_node_of_root(self):
         needs.mounts()
         program = shutil.copy(e2e_case.BINARIES / "syncline", self.farm.directory)

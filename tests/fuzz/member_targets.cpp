@@ -1,6 +1,7 @@
 // What a member can send, and what the index stores of it.
 #include "protocol/delta/patch.h"
 #include "protocol/packing.h"
+#include "protocol/preview.h"
 #include "storage/folder/version_mark.h"
 #include "storage/index/codec.h"
 #include "tests/fuzz/targets.h"
@@ -107,6 +108,8 @@ bool run_membership(BytesView input) {
          round_trips(input, decode_actor, encode_actor) ||
          round_trips(input, decode_departure, encode_departure) ||
          round_trips(input, decode_folder, encode_folder) || decode_join_reply(input) ||
+         round_trips(input, decode_preview_query, encode_preview_query) ||
+         round_trips(input, decode_preview_answer, encode_preview_answer) ||
          !decode_join_request(input).value_or(JoinRequest{}).member.name.empty();
 }
 
@@ -122,6 +125,8 @@ Seeds membership_seeds() {
           encode_departure({member.node, MemberState::left, member.node}),
           encode_folder({folder_id_of("media"), "media"}),
           encode_join_request({kProtocolVersion, member}),
+          encode_preview_query({"web2", {"a/b.jpg"}}),
+          encode_preview_answer({1, 9, {{Kind::file, 9, 5, 7}}}),
           encode_join_reply(reply)};
 }
 

@@ -184,8 +184,8 @@ TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
 
 TEST_F(JoinTest, what_this_machine_can_refuse_does_not_use_the_token_up) {
   SetupOptions o = options();
-  o.folder = (root_ / "missing").string();
-  refused(join_cluster(token_, o, factory()), "missing");
+  o.folder = "/dev/null/missing";
+  refused(join_cluster(token_, o, factory()), "is not a directory");
   o = options();
   o.folder = (root_ / "a").string();  // the founder's own
   refused(join_cluster(token_, o, factory()), "already belongs to a cluster");

@@ -1,0 +1,24 @@
+#pragma once
+#include <string>
+#include <vector>
+
+#include "protocol/error.h"
+
+// The system service that runs the node of the default home. These functions block, and those that
+// change something need an administrator's rights. Every error is one line with a cure.
+namespace syncline {
+
+// True if a service manager runs here, has our service, and `home` is that service's home.
+bool service_manages(const std::string& home);
+
+// Lets the sandboxed service write to these canonical folders, from its next start on. Replaces the
+// list of an earlier call. Does nothing if `home` is not the service's.
+Status allow_service_folders(const std::string& home, const std::vector<std::string>& folders);
+
+// True if the sandbox explains why the node has refused this existing, canonical folder.
+bool is_sandbox_refusal(const std::string& folder, const Error& refusal);
+
+// Starts or restarts the service, and has it start at boot. Returns when the node answers.
+Status start_service();
+
+}  // namespace syncline

@@ -1,0 +1,20 @@
+#pragma once
+#include "node/home/home.h"
+#include "node/loop/scheduler.h"
+#include "node/server/control_server.h"
+#include "protocol/preview.h"
+#include "storage/index/index.h"
+
+// The running node's share of `--dry-run`. Call these on the loop's thread.
+namespace syncline {
+
+// Looks up the live versions of canonical paths. The node need not sync the folder.
+PreviewAnswer preview_versions(const Index& index, FolderId folder,
+                               const std::vector<std::string>& paths);
+
+// Walks `folder` on a worker, and answers with a PreviewReply or an error. `index` must outlive
+// `scheduler`.
+void preview_folder(const HomeFolder& folder, const Index& index, Scheduler& scheduler,
+                    ControlAnswer answer);
+
+}  // namespace syncline

@@ -1,0 +1,57 @@
+#include "protocol/preview.h"
+
+#include "protocol/codec.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+
+// Stands where a JoinRequest has its version, and a JoinReply its format. Neither is ever 0.
+constexpr std::uint32_t kPreviewTag = 0;
+
+Bytes encode_preview_query(const PreviewQuery& query) {
+  Writer w;
+  w.u32(kPreviewTag), w.bytes(query.node), w.varint(query.paths.size());
+  for (const std::string& path : query.paths) w.bytes(path);
+  return w.take();
+}
+
+Result<PreviewQuery> decode_preview_query(BytesView bytes) {
+  Reader r(bytes);
+  if (r.u32() != kPreviewTag) r.fail();
+  PreviewQuery query;
+  query.node = r.bytes(limits::node_name_bytes);
+  for (std::size_t n = r.count(kPreviewFiles); n > 0 && r.ok(); --n)
+    if (!is_canonical_path(query.paths.emplace_back(r.bytes(limits::path_bytes)))) r.fail();
+  read_trailing_extensions(r);
+  if (!r.done()) return fail(Error::Code::invalid, "malformed query of a dry run");
+  return query;
+}
+
+Bytes encode_preview_answer(const PreviewAnswer& answer) {
+  Writer w;
+  w.u32(kPreviewTag), w.varint(answer.files), w.varint(answer.bytes);
+  w.varint(answer.versions.size());
+  for (const PreviewVersion& version : answer.versions) {
+    w.u8(static_cast<std::uint8_t>(version.kind)), w.varint(version.size);
+    w.signed_varint(version.mtime_ns), w.varint(version.written_ms);
+  }
+  return w.take();
+}
+
+Result<PreviewAnswer> decode_preview_answer(BytesView bytes) {
+  Reader r(bytes);
+  if (r.u32() != kPreviewTag) r.fail();
+  PreviewAnswer answer;
+  answer.files = r.varint(), answer.bytes = r.varint();
+  for (std::size_t n = r.count(kPreviewFiles); n > 0 && r.ok(); --n) {
+    PreviewVersion& version = answer.versions.emplace_back();
+    version.kind = static_cast<Kind>(r.u8()), version.size = r.varint();
+    version.mtime_ns = r.signed_varint(), version.written_ms = r.varint();
+    if (version.kind > Kind::symlink) r.fail();
+  }
+  read_trailing_extensions(r);
+  if (!r.done()) return fail(Error::Code::invalid, "malformed answer to a dry run");
+  return answer;
+}
+
+}  // namespace syncline

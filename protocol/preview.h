@@ -1,0 +1,42 @@
+#pragma once
+#include <string>
+#include <vector>
+
+#include "protocol/error.h"
+#include "protocol/record.h"
+
+// The messages of `join --dry-run` (MEMBERSHIP.md, "Dry run"). The new server names its own files,
+// so it learns no name of the cluster's. All functions are thread-safe.
+namespace syncline {
+
+// With these bounds a query fits limits::message_bytes, and costs the inviter's loop some 10 ms.
+inline constexpr std::size_t kPreviewFiles = 4096, kPreviewPathBytes = 512 * 1024;
+
+struct PreviewQuery {
+  std::string node;                // the name under which the server would join
+  std::vector<std::string> paths;  // canonical; at most kPreviewFiles
+  bool operator==(const PreviewQuery&) const = default;
+};
+
+// The live version of a path. A path that the cluster never had counts as deleted at time 0.
+struct PreviewVersion {
+  Kind kind = Kind::deleted;
+  std::uint64_t size = 0;
+  std::int64_t mtime_ns = 0;
+  std::uint64_t written_ms = 0;  // since the Unix epoch
+  bool operator==(const PreviewVersion&) const = default;
+};
+
+struct PreviewAnswer {
+  std::uint64_t files = 0, bytes = 0;    // of the cluster's whole folder
+  std::vector<PreviewVersion> versions;  // one for each path of the query
+  bool operator==(const PreviewAnswer&) const = default;
+};
+
+Bytes encode_preview_query(const PreviewQuery& query);
+Bytes encode_preview_answer(const PreviewAnswer& answer);
+// Both fail with Error::invalid, also for a JoinRequest or a JoinReply.
+Result<PreviewQuery> decode_preview_query(BytesView bytes);
+Result<PreviewAnswer> decode_preview_answer(BytesView bytes);
+
+}  // namespace syncline

@@ -1,0 +1,98 @@
+"""`--dry-run` of `join` and `folder add` changes nothing, and the real command does as foretold."""
+import os
+import shutil
+import time
+
+import e2e_case
+from farm import tree
+
+
+def write(path, text, hours_ago):
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(text)
+    os.utime(path, (time.time() - 3600 * hours_ago,) * 2)
+
+
+class DryRun(e2e_case.ClusterTest):
+    nodes = 1
+    many_files = True
+
+    def drift_apart(self, synced, copy):
+        first = self.farm.nodes[0]
+        for name in ("a/equal", "older", "newer", "deleted"):
+            write(synced / name, "before", 5)
+            first.command("wait", synced / name)
+        shutil.copytree(synced, copy, ignore=shutil.ignore_patterns(".syncline"), dirs_exist_ok=True)
+        (synced / "deleted").unlink()
+        for name in ("older", "incoming"):
+            write(synced / name, "cluster", 0)
+            first.command("wait", synced / name)
+        e2e_case.wait_until(lambda: first.status()["totals"]["files"] == 4, "the deletion is seen",
+                            self.deadline(20))
+        write(copy / "a/added", "copy", 9)
+        write(copy / "newer", "copy", -1)
+
+    def assert_foretold(self, preview):
+        self.assertEqual({"equal": ["a/equal"], "added": ["a/added"], "newer": ["newer"],
+                          "older": ["older"], "deleted": ["deleted"], "held": [], "incoming": []},
+                         {outcome: group["paths"] for outcome, group in preview.items()})
+        self.assertEqual((1, 7), (preview["incoming"]["files"], preview["incoming"]["bytes"]))
+
+    def assert_came_true(self, *folders):
+        texts = {"a/equal": b"before", "a/added": b"copy", "newer": b"copy", "older": b"cluster",
+                 "incoming": b"cluster"}
+        expected = {path: tree.digest(text) for path, text in texts.items()}
+        first = self.farm.nodes[0]
+        e2e_case.wait_until(
+            lambda: all(tree.snapshot(folder) == tree.snapshot(folders[0]) for folder in folders)
+            and {conflict["path"] for conflict in first.conflicts()} == {"older", "newer", "deleted"},
+            lambda: f"the folders are equal, with three conflicts: {first.conflicts()}",
+            self.deadline(30))
+        self.assertEqual(expected, tree.contents(folders[0]))
+
+    def test_join(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        self.drift_apart(first.folder, second.folder)
+        token, before = first.invite(), tree.snapshot(second.folder)
+        dry_run = ("join", token, second.folder, "--dry-run")
+        self.assert_foretold(second.json(*dry_run, *second._addresses()))
+        self.assertIn("1 file (4 B) would go to all servers: only here\n  a/added\n",
+                      second.command(*dry_run, *second._addresses()))
+        self.assert_refused(second.cli(*dry_run, "--name", "web1"), 1, "known already")
+        self.assertEqual(before, tree.snapshot(second.folder))
+        self.assertFalse(second.home.exists() or (second.folder / ".syncline").exists())
+        self.assertEqual([], first.status()["peers"])
+        second.join(token)
+        second.start()
+        self.assert_came_true(first.folder, second.folder)
+
+    def test_folder_add(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        synced, copy = (node.folder.with_name("media") for node in self.farm.nodes)
+        synced.mkdir()
+        first.command("folder", "add", synced)
+        self.drift_apart(synced, copy)
+        second.join(first.invite())
+        second.start()
+        self.farm.wait_linked(self.deadline(30))
+        dry_run = ("folder", "add", copy, "--dry-run")
+        self.assert_foretold(second.json(*dry_run))
+        self.assertEqual(["deleted", "older"],
+                         second.json(*dry_run, "--mode", "send-only")["held"]["paths"])
+        self.assertEqual(4, second.json(*dry_run, "--mode", "receive-only")["held"]["files"])
+        self.assertFalse((copy / ".syncline").exists())
+        second.command("folder", "add", copy)
+        self.assert_came_true(synced, copy)
+
+    def test_more_files_than_fit_one_query(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        for i in range(6000):
+            (second.folder / f"{i:0200}").touch()
+        (second.folder / ".synclineignore").write_text("*7\n")
+        for preview in (second.json("join", first.invite(), second.folder, "--dry-run", "--name", "x"),
+                        first.json("folder", "add", second.folder, "--dry-run", "--name", "x")):
+            self.assertEqual(5401, preview["added"]["files"])
+
+
+if __name__ == "__main__":
+    e2e_case.main()
