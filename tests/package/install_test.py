@@ -1,0 +1,131 @@
+"""The life of the packages on fresh servers, and the node in the sandbox of its systemd unit."""
+import json
+import time
+
+import containers
+import images
+import pages
+
+FIRST_STEPS = pages.steps("README.md", "The first five minutes")
+FIFTY_FILES = ("mkdir /srv/uploads; for i in $(seq 50); do echo $i > /srv/uploads/$i.jpg; done; "
+               "chown -R www-data: /srv/uploads")
+NODE_PID = "systemctl show -p MainPID synclined"
+REPACK_AS_NEWER = ("dpkg-deb -R syncline_*.deb next; rm syncline_*.deb; "
+                   "sed -i '/^Version/s/$/.1/' next/DEBIAN/control; dpkg-deb -Znone -b next .; "
+                   "rm -r next")
+UPLOADER = """i=0
+until [ -e /root/stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep .02; done
+echo $i > /root/count"""
+
+
+class Install(containers.ServerTest):
+    def fresh(self, *names):
+        return self.servers(images.minimal(images.DEBIAN_12), *names)
+
+    def pair(self):
+        servers = self.fresh("web1", "web2")
+        servers[0].run(FIFTY_FILES)
+        pages.Reader(servers).follow(FIRST_STEPS)
+        return servers
+
+    def assert_syncs(self, writer, reader, folder="/srv/uploads"):
+        path = f"'{folder}/{time.monotonic_ns()}'"
+        writer.run(f"echo hello > {path}")
+        reader.wait_for(f"grep hello {path}")
+
+    def test_the_first_five_minutes_take_less_than_one(self):
+        web1, web2 = self.fresh("web1", "web2")
+        web1.run(FIFTY_FILES)
+        web1.write("/etc/cron.d/uploads", "* * * * * root rsync -az --delete old::up /srv/uploads\n")
+        started = time.monotonic()
+        output = pages.Reader([web1, web2]).follow(FIRST_STEPS)
+        self.assertEqual("www-data\n7\n", web2.run("cd /srv/uploads; stat -c %U 7.jpg; cat 7.jpg"))
+        seconds = time.monotonic() - started
+        print(f"from `apt install` to 50 files on the second server: {seconds:.1f} s")
+        self.assertLess(seconds, 60)
+        self.assertIn("shared.\n! cron copies into this folder: /etc/cron.d/uploads:1: "
+                      "rsync -az --delete ...\n", output)
+        web2.halt(orderly=True)
+        web2.boot()
+        self.assert_syncs(web2, web1)
+
+    def test_an_upgrade_loses_no_upload(self):
+        web1, web2 = servers = self.pair()
+        for server in servers:
+            server.write("/root/uploader", UPLOADER)
+            server.run(f"{REPACK_AS_NEWER}; systemd-run sh /root/uploader")
+        before = [server.run(NODE_PID) for server in servers]
+        web1.install()  # without a drain
+        self.assertNotEqual(before[0], web1.run(NODE_PID))
+        self.assertEqual(before[1], web2.run(NODE_PID))
+        pages.Reader(servers).follow(pages.steps("cli/manual/upgrade.md", "On each server"))
+        self.assertNotEqual(before[1], web2.run(NODE_PID))
+        for writer, reader in (servers, servers[::-1]):
+            writer.wait_for("touch stop; test -s count")
+            count = int(writer.run("cat count"))
+            reader.wait_for(f"cat /srv/uploads/{writer.name}-{{1..{count}}} | cmp - <(seq {count})")
+            print(f"{reader.name} has all {count} uploads of {writer.name}")
+        self.assertEqual([], json.loads(web1.run("syncline conflicts --json")))
+
+    def test_remove_keeps_the_node_and_purge_keeps_the_folders(self):
+        web1, web2 = self.pair()
+        web2.run("apt remove syncline; ! systemctl is-active synclined")
+        web2.install()
+        self.assert_syncs(web1, web2)
+        web2.run("cp -r /etc/apt /var/lib/syncline/odd; syncline folder add /var/lib/syncline/odd; "
+                 "mkdir /data; syncline folder add /data; systemctl stop synclined")
+        listing = "find /srv/uploads /data /var/lib/syncline/odd -printf '%p %i %C@\\n' | sort"
+        before = web2.run(listing)
+        for server in (web1, web2):
+            server.run("apt purge syncline; ! systemctl is-active synclined")
+            self.assertEqual("", server.run("find /etc /usr -name '*syncline*'"))
+        self.assertEqual(before, web2.run(listing))
+        self.assertEqual("odd\n", web2.run("ls -A /var/lib/syncline"))
+        web1.run("test ! -e /var/lib/syncline; test -s /srv/uploads/50.jpg")
+
+    def test_the_sandbox_opens_for_folders_and_nothing_else(self):
+        web1, web2 = self.pair()
+        folders = ("/home/site/100% media", "/usr/share/site", "/tmp/trial")
+        for folder in folders:
+            for server in (web1, web2):
+                server.run(f"mkdir -p '{folder}'; syncline folder add '{folder}'")
+        for folder in folders:
+            self.assert_syncs(web1, web2, folder)
+        pid = web1.run(NODE_PID)
+        web1.run("syncline folder add --dry-run /etc; ! syncline folder add /var/lib")
+        self.assertEqual(pid, web1.run(NODE_PID))
+        self.assertIn("Read-only", web1.run(f"{pid}! touch /proc/$MainPID/root/etc/x"))
+
+    def test_disks_come_and_go_below_the_sandbox(self):
+        web1, web2 = self.pair()
+        for place in ("/srv", "/mnt"):
+            for folder in (f"{place}/disk", f"{place}/other/below"):
+                disk, name = folder.removesuffix("/below"), folder.replace("/", "_")
+                mount = f"mount --bind /var/{name} {disk}"
+                web2.run(f"mkdir /var/{name} {disk}; {mount}")
+                for server in (web1, web2):
+                    server.run(f"mkdir -p {folder}; syncline folder add {folder} --name {name}")
+                self.assert_syncs(web1, web2, folder)
+                web2.run(f"syncline folder pause {name}")
+                web2.wait_for(f"umount {disk}")  # replaced by a larger one
+                web2.run(f"mv /var/{name}{{,.old}}; cp -a /var/{name}{{.old,}}; {mount}; "
+                         f"syncline folder resume {name}")
+                self.assert_syncs(web1, web2, folder)
+
+    def test_a_service_that_cannot_start_is_reported(self):
+        (web1,) = self.fresh("web1")
+        web1.install()
+        output = web1.run("mkdir /srv/up; ! syncline init /srv/up --listen 10.23.0.99:7440")
+        self.assertIn("journalctl -u synclined", output)
+        web1.wait_for("journalctl -u synclined | grep 10.23.0.99")
+
+    def test_the_tarball_on_debian_13(self):
+        (web1,) = self.fresh("web1")
+        web2 = containers.Server(images.minimal(images.DEBIAN_13), "web2", 2)
+        self.addCleanup(web2.close)
+        web2.boot()
+        web1.run(FIFTY_FILES)
+        reader = pages.Reader([web1, web2])
+        reader.follow(pages.steps("cli/manual/install.md", "The tarball"))
+        reader.follow(s for s in FIRST_STEPS if s[0] == "web1" or not s[1].startswith("apt"))
+        self.assert_syncs(web2, web1)

@@ -1,0 +1,65 @@
+"""A new user who knows only the README: three servers, a balancer, and the Tab key."""
+import containers
+import images
+import install_test
+import web_farm
+
+NGINX_SITE = r"""server {
+    listen 80;
+    root /srv;
+    location = /upload.php {
+        include snippets/fastcgi-php.conf;
+        fastcgi_pass unix:/run/php/php-fpm.sock;
+    }
+    include snippets/syncline.conf;
+}"""
+UPLOAD = """<?php $file = $_FILES['file'];
+move_uploaded_file($file['tmp_name'], "/srv/uploads/$file[name]") or http_response_code(500);"""
+
+# Types a line into an interactive shell on a terminal, and waits for a text on the screen.
+TYPIST = r"""zmodload zsh/zpty
+zpty shell TERM=xterm $1
+zpty -r shell screen '*\#*'
+zpty -w -n shell $2
+zpty -r shell screen "*$3*"
+"""
+
+
+class Newcomer(web_farm.WebFarmTest):
+    def upload_and_read(self, names):
+        for name in names:
+            data = web_farm.picture(100)
+            self.browser.text("/upload.php", file=(name, data))
+            for _ in self.web:
+                self.assertEqual((200, data), self.browser.ask(f"/uploads/{name}"))
+
+    def test_three_servers_and_a_balancer(self):
+        self.web[0].run(install_test.FIFTY_FILES)
+        self.reader.follow(install_test.FIRST_STEPS)
+        self.reader.follow(("web3", command, []) for name, command, _ in install_test.FIRST_STEPS
+                           if name == "web2")
+        self.reader.follow(web_farm.BALANCER_STEPS[:1])
+        for server in self.web:
+            server.write("/etc/nginx/sites-available/default", NGINX_SITE)
+            server.write("/srv/upload.php", UPLOAD)
+        self.install_balancer()
+        print(self.reader.follow(web_farm.BALANCER_STEPS[-1:]))
+        self.upload_and_read(f"before-{i}.png" for i in range(30))
+        self.assert_all_took_posts_and_are_well()
+        self.web[1].halt(orderly=False)
+        self.upload_and_read(f"after-{i}.png" for i in range(30))
+        self.web[1].boot()
+        self.web[1].wait_for("test $(ls /srv/uploads | wc -l) = 110")
+
+
+class Shells(containers.ServerTest):
+    def test_tab_completes_commands_options_and_files(self):
+        (server,) = self.servers(images.web_server(), "web1")
+        server.install()
+        server.write("/root/typist", TYPIST)
+        server.write("/root/.zshrc", "autoload compinit; compinit\n")
+        server.run("mkdir -p .local/share/fish/generated_completions; man -w syncline synclined")
+        for shell in ("bash -l", "zsh", "fish"):
+            for typed, shown in (("fol\tpa\t", "use"), ("join --dr\t", "y-run"),
+                                 ("init /etc/ngi\t", "nx")):
+                server.run(f"timeout 60 zsh typist '{shell}' 'syncline {typed}' {shown}")

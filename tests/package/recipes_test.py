@@ -1,0 +1,105 @@
+"""The recipes of the manual, with Debian's WordPress and MediaWiki behind a round robin."""
+import concurrent.futures
+import json
+
+import pages
+import web_farm
+from web_farm import SITE, picture
+
+PASSWORD = "only-for-this-test"
+WORDPRESS_CONFIG = f"""<?php
+foreach (['DB_NAME', 'DB_USER', 'DB_PASSWORD'] as $name) define($name, 'site');
+define('DB_HOST', 'balancer');
+define('WP_HOME', '{SITE}');
+define('WP_HTTP_BLOCK_EXTERNAL', true);
+define('DISABLE_WP_CRON', true);
+"""
+
+
+class Recipes(web_farm.WebFarmTest):
+    def follow_recipe(self, page, prefix):
+        for server in self.web:
+            server.install()
+            pages.write_files(page, "Prepare each server", server)
+        self.reader.follow(pages.steps(page, "Sync the uploads"))
+        self.install_balancer()
+        servers = " ".join(f"--server http://{server.name}{prefix}" for server in self.web)
+        print(self.web[0].run(f"syncline lb check http://balancer{prefix} {servers}"))
+
+    def test_wordpress(self):
+        page = "cli/manual/wordpress.md"
+        self.start_database()
+        for server in self.web:
+            server.write("/etc/wordpress/config-default.php", WORDPRESS_CONFIG)
+        self.follow_recipe(page, "/wp-content/uploads/")
+        self.browser.text("/wp-admin/install.php?step=2", weblog_title="Farm", user_name="admin",
+                          admin_password=PASSWORD, admin_password2=PASSWORD,
+                          admin_email="admin@example.org")
+        self.browser.text("/wp-login.php", log="admin", pwd=PASSWORD, redirect_to=f"{SITE}/")
+        nonce = self.browser.text("/wp-admin/admin-ajax.php?action=rest-nonce")
+
+        def media(route="", **form):
+            url = f"/index.php?rest_route=/wp/v2/media{route}&_wpnonce={nonce}"
+            return json.loads(self.browser.text(url, **form))
+
+        def upload(data):
+            item = media(file=("photo.png", data))
+            self.assert_served_by_all(item["source_url"], data)
+            self.assert_served_by_all(item["media_details"]["sizes"]["thumbnail"]["source_url"])
+            return item
+
+        with concurrent.futures.ThreadPoolExecutor(3) as editors:
+            items = list(editors.map(upload, [picture() for _ in range(18)]))
+        self.assertEqual(18, len({item["source_url"] for item in items}))
+        for item in items[:3]:
+            edited = media(f"/{item['id']}/edit", src=item["source_url"], rotation=90)
+            self.assert_served_by_all(edited["source_url"])
+        media(f"/{items[-1]['id']}&_method=DELETE", force="true")
+        self.reader.follow(pages.steps(page, "Plugins and themes"))
+        self.web[1].write("/var/lib/wordpress/wp-content/plugins/new/new.php", "<?php")
+        for server in self.web:
+            server.wait_for("test -s /var/lib/wordpress/wp-content/plugins/new/new.php")
+            server.wait_for("test ! -e " + items[-1]["source_url"].replace(SITE, "/var/lib/wordpress"))
+        self.assert_all_took_posts_and_are_well()
+
+    def wiki(self, action, **form):
+        answer = json.loads(self.browser.text("/api.php", action=action, format="json", **form))
+        self.assertIn(action, answer)
+        return answer[action]
+
+    def upload_in_chunks(self, name, data, token):
+        """Returns the file's URL."""
+        form = {"filename": name, "token": token, "ignorewarnings": 1}
+        for offset in range(0, len(data), 50_000):
+            form["filekey"] = self.wiki("upload", stash=1, filesize=len(data), offset=offset,
+                                        chunk=(name, data[offset:offset + 50_000]), **form)["filekey"]
+        return self.wiki("upload", **form)["imageinfo"]["url"]
+
+    def test_mediawiki(self):
+        self.start_database()
+        settings = self.web[0].run(
+            "php /var/lib/mediawiki/maintenance/install.php --dbserver balancer --dbname site "
+            f"--dbuser site --dbpass site --server {SITE} --scriptpath '' --pass {PASSWORD} "
+            "--confpath /root --quiet Farm admin > log; cat LocalSettings.php")
+        for server in self.web:
+            server.write("/etc/mediawiki/LocalSettings.php",
+                         settings + "require '/etc/mediawiki/farm.php';\n")
+        self.follow_recipe("cli/manual/mediawiki.md", "/images/")
+        token = self.wiki("query", meta="tokens", type="login")["tokens"]["logintoken"]
+        self.wiki("login", lgname="admin", lgpassword=PASSWORD, lgtoken=token)
+        token = self.wiki("query", meta="tokens")["tokens"]["csrftoken"]
+        for name in (f"Photo{i}.png" for i in range(4)):
+            data = picture()
+            url = self.upload_in_chunks(name, data, token)
+            self.assert_served_by_all(url, data)
+            (info,) = self.wiki("query", titles=f"File:{name}", prop="imageinfo", iiprop="url",
+                                iiurlwidth=99)["pages"].values()
+            self.assert_served_by_all(info["imageinfo"][0]["thumburl"])
+        self.wiki("delete", title=f"File:{name}", token=token)
+        find_deleted = "cd /var/lib/mediawiki; ls images/deleted/*/*/*/*.png"
+        for server in self.web:
+            server.wait_for(f"{find_deleted}; test ! -e .{url.removeprefix(SITE)}")
+            self.assertEqual(403, self.browser.ask("/" + server.run(find_deleted).strip())[0])
+        self.wiki("undelete", title=f"File:{name}", token=token)
+        self.assert_served_by_all(url, data)
+        self.assert_all_took_posts_and_are_well()

@@ -1,0 +1,96 @@
+"""Three web servers and a balancer, which also has the database; and a visitor's browser."""
+import json
+import os
+import shutil
+import struct
+import urllib.error
+import urllib.request
+import zlib
+
+import containers
+import images
+import pages
+
+NAMES = ("web1", "web2", "web3", "balancer")
+SITE = "http://10.23.0.4"
+BALANCER_STEPS = pages.steps("README.md", "Add the balancer")
+
+
+def picture(side=400):
+    """Returns a PNG of random grey."""
+    def chunk(data):
+        return struct.pack(">I", len(data) - 4) + data + struct.pack(">I", zlib.crc32(data))
+
+    rows = b"".join(b"\0" + os.urandom(side) for _ in range(side))
+    return (b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR" + struct.pack(">II5B", side, side, 8, 0, 0, 0, 0))
+            + chunk(b"IDAT" + zlib.compress(rows)) + chunk(b"IEND"))
+
+
+class Browser:
+    def __init__(self):
+        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                                   urllib.request.HTTPCookieProcessor())
+
+    def ask(self, url, **form):
+        """Returns (status, body). Posts the form, if any; a value (name, bytes) is a file."""
+        boundary, body = os.urandom(16).hex(), b""
+        for field, value in form.items():
+            name, data = value if isinstance(value, tuple) else (None, str(value).encode())
+            head = f'--{boundary}\r\nContent-Disposition: form-data; name="{field}"'
+            head += f'; filename="{name}"' if name else ""
+            body += f"{head}\r\n\r\n".encode() + data + b"\r\n"
+        request = urllib.request.Request(SITE + url if url.startswith("/") else url)
+        if form:
+            request.data = body + f"--{boundary}--\r\n".encode()
+            request.add_header("Content-Type", f"multipart/form-data; boundary={boundary}")
+        try:
+            answer = self._opener.open(request, timeout=containers.PATIENCE)
+        except urllib.error.HTTPError as error:
+            answer = error
+        with answer:
+            return answer.status, answer.read()
+
+    def text(self, url, **form):
+        status, body = self.ask(url, **form)
+        assert status in (200, 201), f"{url}: {status} {body[-1000:]}"
+        return body.decode()
+
+
+def _prepare(server):
+    with open(server.path("/etc/hosts"), "a") as hosts:
+        hosts.writelines(f"\n10.23.0.{n} {name}" for n, name in enumerate(NAMES, 1))
+    unused = ("nginx", "php*") if server.name == "balancer" else ("haproxy",)
+    for service in ("mariadb", *unused):
+        for link in list(server.path("/etc/systemd/system").glob(f"*.wants/{service}.*")):
+            link.unlink()
+
+
+class WebFarmTest(containers.ServerTest):
+    def setUp(self):
+        *self.web, self.balancer = self.servers(images.web_server(), *NAMES, prepare=_prepare)
+        self.reader = pages.Reader([*self.web, self.balancer])
+        self.browser = Browser()
+
+    def start_database(self):
+        """Database, user and password are all named "site"."""
+        self.balancer.write("/etc/mysql/mariadb.conf.d/99.cnf", "[mysqld]\nbind-address=0.0.0.0\n")
+        self.balancer.run("systemctl start mariadb; mariadb -e \"create database site; "
+                          "grant all on site.* to site identified by 'site'\"")
+
+    def install_balancer(self):
+        """Installs what `syncline lb` has written on web1, as the README says."""
+        for server in (*self.web[1:], self.balancer):
+            shutil.copytree(self.web[0].path("/root/lb"), server.path("/root/lb"))
+        self.reader.follow(BALANCER_STEPS[1:-1])
+        self.balancer.wait_for(": < /dev/tcp/127.0.0.1/80")
+
+    def assert_served_by_all(self, url, expected=None):
+        answers = {self.browser.ask(url.replace(SITE, f"http://{s.address}")) for s in self.web}
+        self.assertEqual([200], [status for status, _ in answers], url)
+        self.assertTrue(expected is None or answers == {(200, expected)}, url)
+
+    def assert_all_took_posts_and_are_well(self):
+        for server in self.web:
+            server.run("grep -q 'POST.*\\.php' /var/log/nginx/access.log")
+            status = json.loads(server.run("syncline status --json"))
+            self.assertEqual(([], 0), (status["problems"], status["totals"]["conflicts"]))
