@@ -40,17 +40,31 @@ int run(const Command& command, const SetUpNode& setup) {
   return status ? *status : failed(status.error());
 }
 
+// Once --watch has shown something on a terminal, it outlasts restarts of the node.
 int run(const Command& command, const ShowStatus& show) {
-  for (;;) {
+  const bool redraws = show.watch && !command.json && writes_to_terminal();
+  for (bool first = true;; first = false) {
     const auto status = ask(command.home, StatusRequest{});
-    if (!status) return failed(status.error());
-    std::string text = command.json ? json_text(*status) + "\n" : render(*status);
-    if (show.watch && !command.json)
-      text = writes_to_terminal() ? "\x1b[H\x1b[2J" + text : text + "\n";
+    if (!status && (first || !redraws)) return failed(status.error());
+    std::string text = !status        ? printable(status.error().message) + "\n"
+                       : command.json ? json_text(*status) + "\n"
+                                      : render(*status, show.verbose);
+    if (show.watch && !command.json) text = redraws ? "\x1b[H\x1b[2J" + text : text + "\n";
     if (!print(text)) return kFailed;
     if (!show.watch) return kDone;
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
+}
+
+int run(const Command& command, const ShowEvents& show) {
+  const Status shown = show_events(command.home, show, command.json);
+  return shown ? kDone : failed(shown.error());
+}
+
+int run(const Command& command, const PrintMonitoring& what) {
+  const auto text = monitoring_file(command.home, what);
+  if (!text) return failed(text.error());
+  return print(*text) ? kDone : kFailed;
 }
 
 int run(const Command& command, const ShowFolders&) {

@@ -10,6 +10,7 @@
 
 #include "cli/complete.h"
 #include "cli/options_lb.h"
+#include "cli/options_monitoring.h"
 #include "cli/suggest.h"
 #include "cli/system.h"
 #include "protocol/address.h"
@@ -27,6 +28,8 @@ struct Values {
   bool dry_run = false;
   bool json = false, repair = false, watch = false, durable = false, strict = false,
        accept_deletions = false;
+  bool verbose = false;
+  std::optional<decltype(Command::what)> monitoring;
   LbCommands lb;
 };
 
@@ -189,9 +192,10 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.evict =
       add_command(*c.cluster, "evict", "remove another node for good, even one that is down", v);
   c.evict->add_option("NODE", v.id, "its name, or the start of its id")->required();
-  c.status =
-      add_command(app, "status", "show this node, its peers, lag, transfers and problems", v);
+  c.status = add_command(app, "status", "show all servers, what they lack, and what is wrong", v);
   c.status->add_flag("--watch", v.watch, "repeat every second, until Ctrl-C");
+  c.status->add_flag("--verbose", v.verbose, "also show versions, ports and the traffic of links");
+  add_monitoring_commands(app, v.monitoring, v.json);
   add_conflicts(app, v, c);
   c.wait = add_command(app, "wait", "wait until other nodes have this version of a file", v);
   c.wait->add_option("PATH", v.path, "absolute, or relative to the folder")->required();
@@ -255,7 +259,9 @@ Command command_of(const Commands& c, const Values& v) {
   } else if (c.evict->parsed()) {
     out.what = Ask(EvictRequest{v.id});
   } else if (c.status->parsed()) {
-    out.what = ShowStatus{v.watch};
+    out.what = ShowStatus{v.watch, v.verbose};
+  } else if (v.monitoring) {
+    out.what = *v.monitoring;
   } else if (c.folders->parsed()) {
     out.what = ShowFolders{};
   } else if (c.folder_add->parsed()) {

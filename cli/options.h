@@ -7,6 +7,7 @@
 #include "cli/import/import.h"
 #include "cli/lb/check.h"
 #include "cli/lb/plan.h"
+#include "cli/monitoring.h"
 #include "protocol/control/control.h"
 
 namespace syncline {
@@ -26,6 +27,7 @@ struct AddFolder {
 };
 struct ShowStatus {
   bool watch = false;
+  bool verbose = false;
 };
 struct RunVerify {
   bool repair = false;
@@ -51,8 +53,8 @@ struct ImportRsync {
 using Ask = ControlRequest;  // everything else is one request and its answer
 
 struct Command {
-  std::variant<StartNode, SetUpNode, AddFolder, ShowStatus, RunVerify, ShowFolders, ShowDiff,
-               PrintLb, CheckLb, ImportRsync, Ask>
+  std::variant<StartNode, SetUpNode, AddFolder, ShowStatus, ShowEvents, PrintMonitoring, RunVerify,
+               ShowFolders, ShowDiff, PrintLb, CheckLb, ImportRsync, Ask>
       what;
   std::string home;  // the node's home directory
   bool json = false;

@@ -10,7 +10,7 @@
 // file names and in what other nodes sent are escaped.
 namespace syncline {
 
-std::string render(const StatusReply& status);
+std::string render(const StatusReply& status, bool verbose = false);
 std::string render_folders(const StatusReply& status);
 std::string render(const MembersReply& members);
 std::string render(const PreviewReply& preview);

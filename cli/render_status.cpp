@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/render.h"
+#include "protocol/address.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -54,69 +55,96 @@ std::string held(const FolderStatus& f) {
   return out;
 }
 
-std::string peers(const StatusReply& s) {
-  if (s.peers.empty())
-    return "no peers yet: `syncline cluster invite` prints a token for another machine\n";
-  Table table({{"peer", kLeft},
-               {"link", kLeft},
-               {"state", kLeft},
-               {"behind", kRight},
+// Returns this server and its peers in one form, by name.
+std::vector<PeerStatus> all_servers(const StatusReply& s) {
+  std::vector<PeerStatus> servers = s.peers;
+  PeerStatus& self = servers.emplace_back();
+  self.name = s.node, self.id = s.id, self.address = s.address, self.ready = s.ready;
+  self.state = state_name(s.state), self.reason = s.reason, self.since_seconds = s.uptime_seconds;
+  self.pending = s.progress.left, self.progress = s.progress;
+  self.problem_count = s.totals.problems, self.problems = s.problems;
+  std::ranges::sort(servers, {}, &PeerStatus::name);
+  return servers;
+}
+
+std::string server_table(const std::vector<PeerStatus>& servers, const NodeId& self) {
+  Table table({{"server"}, {"state"}, {"lacks", kRight}, {"since"}, {"address"}, {""}});
+  std::string reasons;
+  for (const PeerStatus& p : servers) {
+    const std::string since = human_duration(p.since_seconds);
+    table.row({p.name, p.state, p.lacks() ? human_count(*p.lacks()) : "?",
+               since.substr(0, since.find(' ')), parse_address(p.address).value_or(Address{}).host,
+               p.id == self ? "(this one)" : ""});
+    if (!p.reason.empty())
+      reasons += printable(fmt::format("! {} is {}", p.name, state_text(p.state, p.reason))) + "\n";
+  }
+  return table.text() + reasons;
+}
+
+std::string link_table(const StatusReply& s) {
+  Table table({{"link to"},
+               {"version"},
                {"rtt", kRight},
                {"sent", kRight},
                {"received", kRight},
-               {"address", kLeft}});
+               {"address"}});
   for (const PeerStatus& p : s.peers)
-    table.row({p.name,
-               fmt::format("{} {}", p.linked ? "up" : "DOWN", human_duration(p.since_seconds)),
-               !p.linked ? "-"
-               : p.ready ? "ready"
-                         : "not ready",
-               human_count(p.behind), p.linked ? human_rtt(p.rtt_us) : "-",
-               human_size(p.sent_bytes), human_size(p.received_bytes), p.address});
-  return table.text();
+    table.row({p.name, p.version, p.linked ? human_rtt(p.rtt_us) : "-", human_size(p.sent_bytes),
+               human_size(p.received_bytes), p.address});
+  return fmt::format("version {}, cluster {:.12}, udp {}, http {}\n{}", printable(s.version),
+                     to_hex(s.cluster), printable(s.listen), printable(s.http),
+                     s.peers.empty() ? "" : table.text());
 }
 
-std::string transfers(const StatusReply& s) {
-  Table table({{"transfer", kLeft},
-               {"done", kRight},
-               {"of", kRight},
-               {"rate", kRight},
-               {"left", kRight},
-               {"from", kLeft}});
-  for (const TransferStatus& t : s.transfers) {
-    const std::uint64_t missing = t.size - std::min(t.done, t.size);
-    const double share =
-        t.size == 0 ? 100
-                    : 100.0 * static_cast<double>(t.size - missing) / static_cast<double>(t.size);
-    table.row({t.path, fmt::format("{:.0f} %", share), human_size(t.size),
-               human_size(t.rate_bytes_s) + "/s",
-               t.rate_bytes_s == 0 ? "-" : human_duration(missing / t.rate_bytes_s), t.peer});
+std::string progress_bar(std::uint64_t done, std::uint64_t total) {
+  const std::uint64_t percent = done >= total ? 100 : done * 100 / total;
+  return fmt::format("[{:.<20}] {:>3} %", std::string(percent / 5, '#'), percent);
+}
+
+// Returns "" if nothing is on its way.
+std::string progress_table(const std::vector<PeerStatus>& servers,
+                           const std::vector<TransferStatus>& transfers) {
+  constexpr std::size_t kMaxTransfers = 10;  // so that --watch fits a screen
+  const auto estimate = [](std::uint64_t seconds) {
+    return seconds ? human_duration(seconds) : "?";
+  };
+  Table table({{"on its way"}, {"of", kRight}, {"left", kRight}, {""}});
+  bool any = !transfers.empty();
+  for (const PeerStatus& p : servers) {
+    const auto [done, left, seconds] = p.progress;
+    if (left == 0 || (p.ready && seconds <= 2)) continue;  // ordinary uploads
+    any = true;
+    table.row({progress_bar(done, done + left), human_count(done + left), estimate(seconds),
+               "changes for " + p.name});
   }
-  return table.text();
+  for (std::size_t i = 0; i < std::min(transfers.size(), kMaxTransfers); ++i) {
+    const TransferStatus& t = transfers[i];
+    const std::uint64_t missing = t.size - std::min(t.done, t.size);
+    table.row({progress_bar(t.done, t.size), human_size(t.size),
+               estimate(t.rate_bytes_s == 0 ? 0 : 1 + missing / t.rate_bytes_s),
+               t.peer.empty()
+                   ? t.path
+                   : fmt::format("{} from {}, {}/s", t.path, t.peer, human_size(t.rate_bytes_s))});
+  }
+  if (transfers.size() <= kMaxTransfers) return any ? table.text() : "";
+  return table.text() + fmt::format("and {} more\n", transfers.size() - kMaxTransfers);
 }
 
-std::string problems(const StatusReply& s) {
-  Table table({{"since", kLeft}, {"problem", kLeft}, {"path", kLeft}});
-  for (const ProblemStatus& p : s.problems)
-    table.row({iso8601(p.since), p.problem,
-               p.path.empty()     ? p.folder
-               : p.folder.empty() ? p.path
-                                  : fmt::format("{}: {}", p.folder, p.path)});
-  std::string out = table.text();
-  if (s.totals.problems > s.problems.size())
-    out += fmt::format("and {} more\n", human_count(s.totals.problems - s.problems.size()));
+std::string problem_lines(const std::vector<PeerStatus>& servers, bool name_folders) {
+  std::string out;
+  for (const PeerStatus& server : servers) {
+    for (const ProblemStatus& p : server.problems) {
+      std::string line = "! on " + server.name;
+      for (const std::string& part : {name_folders ? p.folder : "", p.path, p.problem})
+        if (!part.empty()) line += ": " + part;
+      out += printable(line) + "\n";
+    }
+    if (server.problem_count > server.problems.size())
+      out += fmt::format("  and {} more on {}\n",
+                         human_count(server.problem_count - server.problems.size()),
+                         printable(server.name));
+  }
   return out;
-}
-
-std::string readiness(bool ready, NodeState state, const std::string& reason) {
-  if (state == NodeState::ready) return "ready";
-  std::string out =
-      ready ? std::string(state_name(state)) : fmt::format("NOT READY: {}", state_name(state));
-  // The reason stands alone in /readyz, so it may begin with the state.
-  const std::string prefix = fmt::format("{}: ", state_name(state));
-  std::string_view why = reason;
-  while (why.starts_with(prefix)) why.remove_prefix(prefix.size());
-  return why.empty() ? out : out + ": " + printable(why);
 }
 
 std::string name_line(const char* head, const std::vector<std::string>& names) {
@@ -127,7 +155,10 @@ std::string name_line(const char* head, const std::vector<std::string>& names) {
 
 }  // namespace
 
-std::string render(const ReadyReply& r) { return readiness(r.ready, r.state, r.reason) + "\n"; }
+std::string render(const ReadyReply& r) {
+  return (r.ready ? "" : "NOT READY: ") + printable(state_text(state_name(r.state), r.reason)) +
+         "\n";
+}
 
 std::string render_folders(const StatusReply& s) {
   std::string out = folders(s);
@@ -136,14 +167,14 @@ std::string render_folders(const StatusReply& s) {
   return out;
 }
 
-std::string render(const StatusReply& s) {
-  std::string out = fmt::format("{}: {}", printable(s.node), readiness(s.ready, s.state, s.reason));
-  out += fmt::format("\nversion {}, up {}, cluster {}, udp {}, http {}\n\n", printable(s.version),
-                     human_duration(s.uptime_seconds), to_hex(s.cluster).substr(0, 12),
-                     printable(s.listen), printable(s.http));
-  out += folders(s) + "\n" + peers(s);
-  if (!s.transfers.empty()) out += "\n" + transfers(s);
-  if (!s.problems.empty()) out += "\n" + problems(s);
+std::string render(const StatusReply& s, bool verbose) {
+  const auto servers = all_servers(s);
+  std::string out = summary_of(s) + "\n" + server_table(servers, s.id);
+  if (s.peers.empty()) out += "To add a server: syncline invite\n";
+  for (const std::string& part : {progress_table(servers, s.transfers), folders(s),
+                                  problem_lines(servers, s.folders.size() + s.elsewhere.size() > 1),
+                                  verbose ? link_table(s) : ""})
+    if (!part.empty()) out += "\n" + part;
   if (s.totals.conflicts > 0)
     out += fmt::format("\n{} open conflict{}: syncline conflicts\n",
                        human_count(s.totals.conflicts), s.totals.conflicts == 1 ? "" : "s");

@@ -16,6 +16,14 @@ endif()
 
 target_compile_definitions(syncline_node PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
 
+set(scripts base.js overview.js diff.js conflicts.js history.js main.js)
+list(TRANSFORM scripts PREPEND server/page/)
+syncline_embed(page kPageHtml server/page/page.html)
+syncline_embed(page kPageStyle server/page/page.css)
+syncline_embed(page kPageScript ${scripts})
+file(CONFIGURE OUTPUT web_page.inc CONTENT "@page@" @ONLY)
+target_include_directories(syncline_node PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+
 add_executable(synclined main.cpp)
 target_link_libraries(synclined PRIVATE syncline_node CLI11::CLI11 spdlog::spdlog)
 install(TARGETS synclined RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -33,10 +33,11 @@ static NodeState state_of(Readiness::State state) {
 }
 
 Availability::Availability(Loop& loop, ReplicaDriver& driver, Members& members,
-                           const Folders& folders)
+                           const Folders& folders, const Links& links)
     : driver_(driver),
       members_(members),
       folders_(folders),
+      links_(links),
       drains_(loop, [this] { poll(); }),
       resumes_(loop, [this] { poll(); }),
       leaves_(loop, [this] { poll(); }) {}
@@ -128,11 +129,46 @@ Result<ControlReply> Availability::drain_reply(bool done, bool gone) const {
                     .absent = members_.names_of(view.absent)};
 }
 
+// A drain needs one member with all folders. Returns what the linked members lack, or "" if such a
+// member may exist.
+std::string Availability::missing_folders() const {
+  constexpr std::size_t kMaxNamed = 8;
+  const DrainView view = driver_.replica().drain_view();
+  if (!view.have.empty()) return "";
+  std::vector<std::string> lacks;
+  for (const NodeId& peer : members_.peers()) {
+    const Report* report = links_.report_of(peer);
+    if (!report && std::ranges::count(view.absent, peer) > 0) continue;
+    if (!report) return "";
+    const auto missing = std::ranges::find_if(folders_.all(), [&](const auto& f) {
+      return !f->home.paused && !f->home.removing && !std::ranges::count(report->folders, f->id());
+    });
+    if (missing == folders_.all().end()) return "";
+    if (lacks.size() < kMaxNamed)
+      lacks.push_back(members_.name_of(peer) + " lacks the folder " + (*missing)->home.name);
+  }
+  return fmt::format("{}", fmt::join(lacks, ", "));
+}
+
+void Availability::refuse_drain(const std::string& why) {
+  if (driver_.replica().drain_view().phase == DrainView::Phase::spreading)
+    driver_.replica().resume(current_time());
+  driver_.post(Tick{});
+  const auto refusal = [&]() -> Result<ControlReply> {
+    return fail(Error::Code::refused,
+                "no other server can take over: " + why +
+                    "; run `syncline folder add` there, or `syncline folder pause` here to go "
+                    "without that folder");
+  };
+  drains_.answer(true, refusal), leaves_.answer(true, refusal);
+}
+
 // A leaving node drains first, then publishes its departure, then waits for a peer to receive it.
 void Availability::poll() {
   resumes_.answer(driver_.replica().readiness().takes_readers(), [this] { return ready(); });
   const bool left = members_.confirm_departure(), gone = members_.is_gone();
   if (drains_.empty() && leaves_.empty()) return;
+  if (const std::string why = missing_folders(); !why.empty() && !gone) return refuse_drain(why);
   const bool resumed = driver_.replica().drain_view().phase == DrainView::Phase::off;
   const bool drained = is_drained();
   if (drained && !gone && !leaves_.empty()) members_.leave();

@@ -1,6 +1,6 @@
 #pragma once
 #include "node/daemon/folders.h"
-#include "node/daemon/members.h"
+#include "node/daemon/links.h"
 #include "node/daemon/pending_replies.h"
 
 namespace syncline {
@@ -8,7 +8,8 @@ namespace syncline {
 // Tells balancers whether this node takes readers. Carries out `drain`, `resume` and `leave`.
 class Availability {
  public:
-  Availability(Loop& loop, ReplicaDriver& driver, Members& members, const Folders& folders);
+  Availability(Loop& loop, ReplicaDriver& driver, Members& members, const Folders& folders,
+               const Links& links);
 
   ReadyReply ready() const;
   std::string agent_line();  // the reply to HAProxy's agent-check, without the newline
@@ -20,12 +21,15 @@ class Availability {
 
  private:
   std::string unhealthy() const;
+  std::string missing_folders() const;
+  void refuse_drain(const std::string& why);
   bool is_drained();
   Result<ControlReply> drain_reply(bool done, bool gone) const;
 
   ReplicaDriver& driver_;
   Members& members_;
   const Folders& folders_;
+  const Links& links_;
   PendingReplies drains_, resumes_, leaves_;
   std::optional<Clock::time_point> ready_since_;  // as told to agents; reset by resume()
   bool drain_was_early_ = false;  // it finished while local changes were still unread

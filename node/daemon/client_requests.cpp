@@ -1,6 +1,7 @@
 #include "node/daemon/client_requests.h"
 
 #include "node/server/file_open.h"
+#include "protocol/limits.h"
 
 namespace syncline {
 
@@ -74,6 +75,21 @@ Result<OpenedFile> ClientRequests::open(const std::string& name, std::string& pa
                           [&index, id](const std::string& p) { return index.get(id, p); },
                           home_.cluster.hash_key};
   return opener.open(path);
+}
+
+Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& hash,
+                                        std::size_t size) {
+  const auto id = folders_.id_of(name);
+  const auto folder = id ? folders_.slots()->get(*id) : nullptr;
+  if (!folder) return fail(Error::Code::busy, "the folder is not available");
+  Bytes bytes;
+  for (std::size_t at = 0; at < size; at += limits::range_bytes) {
+    const auto piece =
+        folder->folder->read_version(hash, at, std::min(size - at, limits::range_bytes));
+    if (!piece) return tl::unexpected(piece.error());
+    bytes += BytesView(*piece);
+  }
+  return bytes;
 }
 
 void ClientRequests::find(const std::string& name, const std::string& path, FindAnswer answer) {

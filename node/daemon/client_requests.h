@@ -13,6 +13,8 @@ class ClientRequests final : public FileSource {
 
   void wait(const WaitRequest& request, ControlAnswer answer);
   Result<OpenedFile> open(const std::string& folder, std::string& path) override;
+  Result<Bytes> read_kept(const std::string& folder, const Hash128& hash,
+                          std::size_t size) override;
   void find(const std::string& folder, const std::string& path, FindAnswer answer) override;
   // These answer the clients, after the effects WaitOver and FindOver.
   void end_wait(std::uint64_t id);

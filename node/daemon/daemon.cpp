@@ -3,8 +3,10 @@
 #include "node/daemon/availability.h"
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
+#include "node/daemon/hook.h"
 #include "node/daemon/previews.h"
 #include "node/daemon/run.h"
+#include "node/daemon/server_watch.h"
 #include "node/daemon/status_reporter.h"
 #include "node/daemon/sync_recovery.h"
 #include "node/daemon/verifier.h"
@@ -44,6 +46,7 @@ class Daemon final : private ControlHandler {
   void turn();
   void process_events();
   bool commit();
+  StatusReply status(bool thorough);
   void execute(Effect& effect);
   void handle(const ControlRequest& request, ControlAnswer answer) override;
 
@@ -53,6 +56,9 @@ class Daemon final : private ControlHandler {
   ReplicaDriver driver_;
   Members members_{home_, driver_};
   Folders folders_{home_, loop_, executor_, driver_};
+  EventLog events_{home_, driver_, members_, folders_};
+  Hook hook_{home_.config.hook, loop_, driver_, folders_, events_};
+  Activity activity_{driver_};
   Admissions admissions_{home_, driver_, members_};
   Links links_{home_, loop_, driver_, members_, admissions_};
   LoopScheduler scheduler_{loop_, executor_};
@@ -60,10 +66,11 @@ class Daemon final : private ControlHandler {
                   [this](Event e) { driver_.post(std::move(e)); }};
   SyncRecovery recovery_{scheduler_, driver_, folders_};
   ClientRequests clients_{home_, loop_, driver_, members_, folders_};
-  Availability availability_{loop_, driver_, members_, folders_};
+  Availability availability_{loop_, driver_, members_, folders_, links_};
   ConflictCommands conflicts_{driver_, members_, folders_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
-  StatusReporter status_{home_, driver_, members_, folders_, links_};
+  StatusReporter status_{home_, driver_, members_, folders_, links_, activity_};
+  ServerWatch watch_{driver_, folders_, links_, activity_, events_};
   std::unique_ptr<ControlServer> control_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<AgentServer> agent_;
@@ -113,6 +120,7 @@ Status Daemon::start_servers() {
 
 Status Daemon::run() {
   if (Status s = driver_.open(home_, kv_options()); !s) return s;
+  events_.open(), hook_.open(), activity_.open();
   folders_.load();
   if (Status s = admissions_.load(); !s) return s;
   if (Status s = links_.listen(); !s) return s;
@@ -155,7 +163,9 @@ void Daemon::turn() {
   folders_.poll();
   availability_.poll();
   verifier_.poll();
+  watch_.poll([this] { return status(false); });
   links_.flush(clients_.need_every_member());
+  activity_.poll(), events_.poll(), hook_.poll();  // uploads have gone first
   if (driver_.has_events() || driver_.has_deferred()) loop_.post([] {});
   const std::uint64_t now = current_time().mono_ms, due = driver_.replica().next_tick_ms();
   tick_.set(Clock::now() + std::chrono::milliseconds(due > now ? due - now : 0));
@@ -205,40 +215,44 @@ void Daemon::execute(Effect& effect) {
         if (kv.durable() >= kv.applied()) driver_.post(Durable{kv.durable()});
       },
       [&](MembersChanged&) { members_.mark_dirty(); },
-      [&](WaitOver& e) { clients_.end_wait(e.wait); },
+      [&](WaitOver& e) { clients_.end_wait(e.wait), activity_.end_wait(e.wait); },
       [&](FindOver& e) { clients_.end_find(e.find); },
       [&](LogLine& e) { e.warning ? spdlog::warn(e.text) : spdlog::info(e.text); }};
   std::visit(handlers, effect);
 }
 
+StatusReply Daemon::status(bool thorough) {
+  return status_.report(availability_.ready(), http_->local_address(),
+                        {recovery_.problem(), hook_.problem()}, thorough);
+}
+
 void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
-  const Handlers handlers{
-      [&](const StatusRequest&) {
-        answer(status_.report(availability_.ready(), http_->local_address(), recovery_.problem()));
-      },
-      [&](const ReadyRequest&) { answer(availability_.ready()); },
-      [&](const DrainRequest& r) { availability_.drain(r, answer); },
-      [&](const ResumeRequest&) { availability_.resume(answer); },
-      [&](const LeaveRequest& r) { availability_.leave(r, answer); },
-      [&](const MembersRequest&) { answer(members_.list()); },
-      [&](const EvictRequest& r) { members_.evict(r, answer); },
-      [&](const InviteRequest& r) { answer(admissions_.invite(r)); },
-      [&](const ConflictsRequest& r) { answer(conflicts_.list(r)); },
-      [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },
-      [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
-      [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
-      [&](const WaitRequest& r) { clients_.wait(r, answer); },
-      [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
-      [&](const FolderAddRequest& r) { answer(folders_.add(r)); },
-      [&](const FolderPreviewRequest& r) {
-        const auto folder = folders_.validate(r.add);
-        if (!folder) return answer(tl::unexpected(folder.error()));
-        preview_folder(*folder, driver_.index(), scheduler_, answer);
-      },
-      [&](const FolderRemoveRequest& r) { folders_.remove(r, answer); },
-      [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
-      [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
-      [&](const RevertRequest& r) { answer(folders_.revert(r)); }};
+  const Handlers handlers{[&](const StatusRequest&) { answer(status(true)); },
+                          [&](const EventsRequest& r) { events_.follow(r, answer); },
+                          [&](const UiRequest&) { answer(http_->open_page()); },
+                          [&](const ReadyRequest&) { answer(availability_.ready()); },
+                          [&](const DrainRequest& r) { availability_.drain(r, answer); },
+                          [&](const ResumeRequest&) { availability_.resume(answer); },
+                          [&](const LeaveRequest& r) { availability_.leave(r, answer); },
+                          [&](const MembersRequest&) { answer(members_.list()); },
+                          [&](const EvictRequest& r) { members_.evict(r, answer); },
+                          [&](const InviteRequest& r) { answer(admissions_.invite(r)); },
+                          [&](const ConflictsRequest& r) { answer(conflicts_.list(r)); },
+                          [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },
+                          [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
+                          [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
+                          [&](const WaitRequest& r) { clients_.wait(r, answer); },
+                          [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
+                          [&](const FolderAddRequest& r) { answer(folders_.add(r)); },
+                          [&](const FolderPreviewRequest& r) {
+                            const auto folder = folders_.validate(r.add);
+                            if (!folder) return answer(tl::unexpected(folder.error()));
+                            preview_folder(*folder, driver_.index(), scheduler_, answer);
+                          },
+                          [&](const FolderRemoveRequest& r) { folders_.remove(r, answer); },
+                          [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
+                          [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
+                          [&](const RevertRequest& r) { answer(folders_.revert(r)); }};
   std::visit(handlers, request);
 }
 

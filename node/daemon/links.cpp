@@ -10,6 +10,7 @@ constexpr std::chrono::seconds kRateCheck{10}, kMaxInboxAge{1};
 constexpr std::size_t kMaxPushedBytes = 20 << 20;    // per lane; above the replica's push window
 constexpr std::size_t kMaxOverflowBytes = 40 << 20;  // with requested data; above a peer's credit
 constexpr std::size_t kMaxInboxBytes = 64 << 20, kMaxStalledBytes = 64 << 20;
+constexpr std::size_t kMaxReportedLatencies = 1024;
 constexpr std::size_t kDeliveryBatch = 8;  // small, since Replica::is_full() lags by one batch
 
 Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, Members& members,
@@ -44,6 +45,31 @@ Clock::time_point Links::changed_at(const NodeId& peer) const {
   return changed_at_.contains(peer) ? changed_at_.at(peer) : started_;
 }
 
+std::string Links::failure(const NodeId& peer) const {
+  return failures_.contains(peer) ? failures_.at(peer) : "";
+}
+
+void Links::send_report(Report report, std::vector<std::uint64_t> latencies_us) {
+  const bool news = std::exchange(own_report_, report) != report || !latencies_us.empty();
+  report.latencies_us = std::move(latencies_us);
+  const Bytes message = encode_report(report);
+  for (auto& [peer, link] : up_) {
+    if (news || !link.has_report) link.has_report = transport_->send(peer, Lane::control, message);
+  }
+}
+
+void Links::take_report(const NodeId& peer, BytesView message) {
+  auto report = decode_report(message);
+  if (!report) return spdlog::debug("{} sent a malformed report", members_.name_of(peer));
+  if (latencies_us_.size() < kMaxReportedLatencies)
+    std::ranges::copy(report->latencies_us, std::back_inserter(latencies_us_));
+  reports_[peer] = *std::move(report);
+}
+
+const Report* Links::report_of(const NodeId& peer) const {
+  return reports_.contains(peer) ? &reports_.at(peer) : nullptr;
+}
+
 void Links::update_peers() {
   std::vector<LinkPeer> peers;
   for (const Member& m : members_.all()) {
@@ -73,6 +99,7 @@ void Links::flush(bool urgent) {
 }
 
 void Links::received(const NodeId& peer, Lane lane, SharedBytes message) {
+  if (is_report(message)) return take_report(peer, message);
   if (driver_.stalled()) bytes_while_stalled_ += message.size() + sizeof(Event);
   if (lane != Lane::small) return driver_.post(Received{peer, std::move(message)});
   inbox_bytes_ += message.size();
@@ -128,7 +155,8 @@ void Links::report_round_trips() {
 
 void Links::link_up(const NodeId& peer) {
   changed_at_[peer] = Clock::now();
-  up_.try_emplace(peer);
+  up_[peer].has_report = false;
+  ++changes_, failures_.erase(peer), reports_.erase(peer);
   spdlog::info("linked to {} ({})", members_.name_of(peer), transport_->stats(peer).address);
   driver_.post(LinkUp{peer});
 }
@@ -136,6 +164,7 @@ void Links::link_up(const NodeId& peer) {
 void Links::link_down(const NodeId& peer, const std::string& reason) {
   changed_at_[peer] = Clock::now();
   up_.erase(peer);
+  ++changes_, failures_[peer] = reason;
   const Member* member = members_.find(peer);
   if (member && member->state == MemberState::left) members_.mark_dirty();
   spdlog::info("link to {} is down: {}", members_.name_of(peer), reason);
@@ -146,6 +175,7 @@ void Links::link_down(const NodeId& peer, const std::string& reason) {
 }
 
 void Links::dial_failed(const NodeId& peer, const std::string& reason) {
+  failures_[peer] = reason;
   spdlog::warn("no link to {}: {}", members_.name_of(peer), reason);
 }
 

@@ -2,6 +2,7 @@
 #include "node/daemon/admissions.h"
 #include "node/link/transport.h"
 #include "node/loop/loop.h"
+#include "protocol/control/report.h"
 
 namespace syncline {
 
@@ -15,6 +16,9 @@ class Links final : private TransportHandler {
   const Transport& transport() const { return *transport_; }
   // Returns when the link last came up or went down, or else when the node started.
   Clock::time_point changed_at(const NodeId& peer) const;
+  std::uint64_t changes() const { return changes_; }  // counts links that came up or went down
+  // Returns why the last link or the last attempt has failed, or "".
+  std::string failure(const NodeId& peer) const;
   void update_peers();  // call after Members::update()
 
   // Reads the socket and posts events. Messages of Lane::small wait in the inbox.
@@ -28,6 +32,13 @@ class Links final : private TransportHandler {
   // Queues a message in order. Posts SendRefused if the queue is full.
   void send(Send& message);
   void flush(bool urgent);  // see Transport::set_urgent()
+
+  // Sends the report to each peer that has not got an equal one, or to all if there are latencies.
+  void send_report(Report report, std::vector<std::uint64_t> latencies_us);
+  // Returns the peer's latest report, also after its link went down. Null if there is none.
+  const Report* report_of(const NodeId& peer) const;
+  // Returns the latencies that peers have reported since the last call.
+  std::vector<std::uint64_t> take_latencies() { return std::exchange(latencies_us_, {}); }
 
  private:
   using TokenId = Admissions::TokenId;
@@ -43,6 +54,7 @@ class Links final : private TransportHandler {
   struct Link {
     std::optional<std::uint32_t> reported_rtt_ms;
     std::map<Lane, Overflow> overflow;
+    bool has_report = false;  // own_report_
   };
 
   void link_up(const NodeId& peer) override;
@@ -57,6 +69,7 @@ class Links final : private TransportHandler {
   void join_received(JoinLinkId link, BytesView message) override;
   void join_closed(JoinLinkId link, const std::string&) override { newcomers_.erase(link); }
   void post(Incoming& incoming);
+  void take_report(const NodeId& peer, BytesView message);
   void apply_rate();
 
   const Home& home_;
@@ -67,6 +80,11 @@ class Links final : private TransportHandler {
   std::unique_ptr<Transport> transport_;
   std::map<NodeId, Link> up_;
   std::map<NodeId, Clock::time_point> changed_at_;
+  std::uint64_t changes_ = 0;
+  std::map<NodeId, std::string> failures_;
+  Report own_report_;
+  std::map<NodeId, Report> reports_;
+  std::vector<std::uint64_t> latencies_us_;
   std::map<JoinLinkId, Admissions::Newcomer> newcomers_;
   std::deque<Incoming> inbox_;
   std::size_t inbox_bytes_ = 0, bytes_while_stalled_ = 0;

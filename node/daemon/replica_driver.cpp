@@ -68,8 +68,11 @@ Status ReplicaDriver::open(const Home& home, const KvOptions& options) {
         "; install that one again, or move {} away: the node then rebuilds its index from the "
         "folder and the other members",
         options.directory);
-  if (opened) replica_ = std::make_unique<Replica>(*index_, replica_options(home));
-  return opened;
+  if (!opened) return opened;
+  ReplicaOptions settings = replica_options(home);
+  actor_ = settings.actor;
+  replica_ = std::make_unique<Replica>(*index_, std::move(settings));
+  return {};
 }
 
 void ReplicaDriver::run_next_deferred() {

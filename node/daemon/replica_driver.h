@@ -20,6 +20,7 @@ class ReplicaDriver {
   Replica& replica() const { return *replica_; }
   Index& index() const { return *index_; }
   Kv& kv() const { return *kv_; }
+  const ActorId& actor() const { return actor_; }  // of this run
 
   // Queues an event. Post a Tick after changing the replica directly, to get the change committed.
   void post(Event event) { events_.push_back(std::move(event)); }
@@ -44,6 +45,7 @@ class ReplicaDriver {
   std::unique_ptr<Kv> kv_;
   std::unique_ptr<Index> index_;
   std::unique_ptr<Replica> replica_;
+  ActorId actor_;
   std::deque<Event> events_;
   std::vector<Effect> effects_;
   std::deque<std::function<void()>> deferred_;

@@ -12,7 +12,7 @@ static std::uint64_t seconds_since(Clock::time_point time) {
 }
 
 StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
-                                   const std::string& sync_problem) {
+                                   const std::vector<std::string>& problems, bool thorough) {
   StatusReply s;
   s.node = home_.config.name;
   s.id = home_.identity.node;
@@ -26,7 +26,7 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   s.uptime_seconds = seconds_since(started_);
   for (const auto& f : folders_.all()) {
     if (!f->runner) continue;
-    s.folders.push_back(folder_status(*f));
+    s.folders.push_back(folder_status(*f, thorough));
     for (const FolderBehind& behind : ready.folders)
       if (behind.name == f->home.name) s.folders.back().behind_seconds = behind.seconds;
   }
@@ -38,13 +38,16 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
     if (f.state == FolderState::stopped || f.state == FolderState::paused)
       s.problems.push_back({f.name, "", f.reason, s.now});
   }
+  s.progress = activity_.progress();
+  activity_.add_to(s);
   add_peers(s);
   add_transfers(s);
-  add_problems(s, sync_problem);
+  add_problems(s, problems, thorough);
+  s.summary = summary_of(s);
   return s;
 }
 
-FolderStatus StatusReporter::folder_status(const LocalFolder& local) const {
+FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorough) const {
   FolderStatus f;
   const FolderId id = local.id();
   f.name = local.home.name;
@@ -55,8 +58,10 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local) const {
   f.mode = mode_name(local.home.config.mode);
   f.rules = local.runner->rules();
   f.unpublished = c.unpublished, f.unapplied = c.unapplied;
-  for (HeldView& held : driver_.replica().held(id, limits::status_held))
-    f.held.push_back({std::move(held.path), held.held == Held::unpublished});
+  if (thorough) {
+    for (HeldView& held : driver_.replica().held(id, limits::status_held))
+      f.held.push_back({std::move(held.path), held.held == Held::unpublished});
+  }
   const std::string stopped = driver_.replica().folder_stopped(id);
   const auto is = [&f](FolderState state, std::string reason) {
     f.state = state, f.reason = std::move(reason);
@@ -68,13 +73,14 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local) const {
   else if (local.runner->scanning())
     is(FolderState::scanning, "comparing the folder with the index");
   else if (c.pending > 0)
-    is(FolderState::catching_up, fmt::format("{} files on their way", c.pending));
+    is(FolderState::catching_up, fmt::format("files on their way: {}", c.pending));
   return f;
 }
 
 void StatusReporter::add_peers(StatusReply& s) const {
   const auto views = driver_.replica().peers();
   for (const Member& m : members_.all()) {
+    if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
     if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
     PeerStatus p;
     p.name = m.name;
@@ -88,19 +94,51 @@ void StatusReporter::add_peers(StatusReply& s) const {
     const auto view = std::ranges::find(views, m.node, &PeerView::node);
     if (view != views.end())
       p.linked = view->linked, p.ready = view->ready, p.behind = view->behind;
+    describe(p);
     s.peers.push_back(std::move(p));
   }
+}
+
+// Adds the peer's own account. The replica hears sooner than a report whether a peer is ready.
+void StatusReporter::describe(PeerStatus& p) const {
+  const Report* report = links_.report_of(p.id);
+  if (report) p.version = report->version, p.pending = report->pending;
+  if (!p.linked) {
+    p.behind = driver_.replica().behind_of_absent(p.id);
+    p.state = "down", p.reason = "no link to it";
+    if (const std::string why = links_.failure(p.id); !why.empty()) p.reason += ": " + why;
+    return;
+  }
+  p.state = p.ready ? "ready" : "not ready";
+  if (!report) return;
+  if (report->state != "ready") p.state = report->state, p.reason = report->reason;
+  p.ready = p.ready && (p.state == "ready" || p.state == "draining");
+  p.progress = report->progress;
+  p.problem_count = report->problem_count, p.problems = report->problems;
+}
+
+// A transfer advances in steps of megabytes. So the rate is an average over about half a minute.
+void StatusReporter::Rate::update(std::uint64_t now_done) {
+  constexpr double kMinSeconds = 0.5, kWindowSeconds = 30;
+  const double elapsed = std::chrono::duration<double>(Clock::now() - at).count();
+  if (elapsed < (now_done == done ? kWindowSeconds : kMinSeconds)) return;
+  const double weight = std::clamp(kWindowSeconds - elapsed, 0.0, seconds);
+  const auto bytes = static_cast<double>(now_done - std::min(now_done, done));
+  seconds = weight + elapsed;
+  bytes_s = static_cast<std::uint64_t>((static_cast<double>(bytes_s) * weight + bytes) / seconds);
+  done = now_done, at = Clock::now();
 }
 
 void StatusReporter::add_transfers(StatusReply& s) {
   std::map<PathKey, Rate> rates;
   for (const TransferView& t : driver_.replica().transfers()) {
     const PathKey key{t.folder, t.path};
-    Rate rate = rates_.contains(key) ? rates_[key] : Rate{t.done, 0, Clock::now()};
-    const auto elapsed = std::chrono::duration<double>(Clock::now() - rate.at).count();
-    const auto bytes = static_cast<double>(t.done - std::min(t.done, rate.done));
-    if (elapsed >= 0.5) rate = {t.done, static_cast<std::uint64_t>(bytes / elapsed), Clock::now()};
+    Rate rate = rates_.contains(key) ? rates_[key] : Rate{t.done};
+    rate.update(t.done);
     rates[key] = rate;
+    if (rate.bytes_s > 0 && t.done < t.size)
+      s.progress.seconds_left =
+          std::max(s.progress.seconds_left, 1 + (t.size - t.done) / rate.bytes_s);
     if (s.transfers.size() < limits::status_transfers) {
       s.transfers.push_back({folders_.name_of(t.folder), t.path, t.size, t.done, rate.bytes_s,
                              t.peer.is_zero() ? "" : members_.name_of(t.peer)});
@@ -109,7 +147,8 @@ void StatusReporter::add_transfers(StatusReply& s) {
   rates_ = std::move(rates);
 }
 
-void StatusReporter::add_problems(StatusReply& s, const std::string& sync_problem) const {
+void StatusReporter::add_problems(StatusReply& s, const std::vector<std::string>& others,
+                                  bool thorough) {
   s.totals.problems = s.problems.size();
   const auto add = [&s](std::string folder, std::string path, std::string text, WallTime since) {
     if (!text.empty() && ++s.totals.problems <= limits::status_problems)
@@ -119,12 +158,15 @@ void StatusReporter::add_problems(StatusReply& s, const std::string& sync_proble
     if (!f->runner) continue;
     const std::string name = folders_.all().size() > 1 ? f->home.name : "";
     add(name, "", f->runner->watch_problem(), s.now);
-    add(name, "", folder_owner_warning(home_.path, f->home), s.now);
+    const auto [warning, is_first] = owner_warnings_.try_emplace(f->id());
+    if (thorough || is_first || !warning->second.empty())
+      warning->second = folder_owner_warning(home_.path, f->home);
+    add(name, "", warning->second, s.now);
     for (const std::string& path : f->runner->elsewhere())
       add(name, path, "it is on another file system: nothing in it is synced", s.now);
   }
   for (const std::string& problem : member_problems()) add("", "", problem, s.now);
-  add("", "", sync_problem, s.now);
+  for (const std::string& problem : others) add("", "", problem, s.now);
   for (const ProblemView& p : driver_.replica().problems())
     add(folders_.name_of(p.folder), p.path, p.text, WallTime{p.since_wall_ms});
 }

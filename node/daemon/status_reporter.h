@@ -1,4 +1,5 @@
 #pragma once
+#include "node/daemon/activity.h"
 #include "node/daemon/folders.h"
 #include "node/daemon/links.h"
 #include "node/replica/api/path_key.h"
@@ -9,30 +10,43 @@ namespace syncline {
 class StatusReporter {
  public:
   StatusReporter(const Home& home, const ReplicaDriver& driver, const Members& members,
-                 const Folders& folders, const Links& links)
-      : home_(home), driver_(driver), members_(members), folders_(folders), links_(links) {}
+                 const Folders& folders, const Links& links, const Activity& activity)
+      : home_(home),
+        driver_(driver),
+        members_(members),
+        folders_(folders),
+        links_(links),
+        activity_(activity) {}
 
   // `http` is the HOST:PORT bound. Transfer rates are measured from one call to the next.
-  StatusReply report(const ReadyReply& ready, std::string http, const std::string& sync_problem);
+  // `problems` are those of other parts; empty ones do not count. Without `thorough` the report is
+  // cheap: it lacks the held paths, and takes what needs the disk from the last thorough one.
+  StatusReply report(const ReadyReply& ready, std::string http,
+                     const std::vector<std::string>& problems, bool thorough);
 
  private:
   struct Rate {
     std::uint64_t done = 0, bytes_s = 0;
-    Clock::time_point at;
+    double seconds = 0;  // that `bytes_s` is the average of
+    Clock::time_point at = Clock::now();
+    void update(std::uint64_t now_done);
   };
-  FolderStatus folder_status(const LocalFolder& local) const;
+  FolderStatus folder_status(const LocalFolder& local, bool thorough) const;
   std::vector<std::string> member_problems() const;
+  void describe(PeerStatus& peer) const;
   void add_peers(StatusReply& s) const;
   void add_transfers(StatusReply& s);
-  void add_problems(StatusReply& s, const std::string& sync_problem) const;
+  void add_problems(StatusReply& s, const std::vector<std::string>& others, bool thorough);
 
   const Home& home_;
   const ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
   const Links& links_;
+  const Activity& activity_;
   const Clock::time_point started_ = Clock::now();
   std::map<PathKey, Rate> rates_;
+  std::map<FolderId, std::string> owner_warnings_;
 };
 
 }  // namespace syncline

@@ -123,6 +123,36 @@ Problem schedule(const toml::node& node, std::vector<std::string>& into) {
   return std::nullopt;
 }
 
+Problem strings(const toml::node& node, std::vector<std::string>& into) {
+  const toml::array* list = node.as_array();
+  if (!list || !(list->empty() || list->is_homogeneous<std::string>()))
+    return "must be a list of strings, [\"like\", \"this\"]";
+  for (const toml::node& item : *list) into.push_back(*text_of(item));
+  return std::nullopt;
+}
+
+Keys hook_keys(HookConfig& hook) {
+  static constexpr std::array<std::string_view, 9> kTypes{
+      "arrived", "written", "deleted", "conflict", "unwell", "well", "brake", "started", "lost"};
+  constexpr std::int64_t kMaxSeconds = 24 * 3600;
+  using Node = const toml::node&;
+  const auto command = [&hook](Node n) -> Problem {
+    if (Problem problem = strings(n, hook.command); problem || hook.command.empty()) return problem;
+    return absolute_path(n.as_array()->front(), hook.command.front());
+  };
+  const auto events = [&hook](Node n) -> Problem {
+    Problem problem = strings(n, hook.events);
+    for (std::size_t i = 0, type = 0; !problem && i < hook.events.size(); ++i)
+      problem = word((*n.as_array())[i], kTypes, type);
+    return problem;
+  };
+  return {{"command", command},
+          {"events", events},
+          {"user", [&hook](Node n) { return hook.user = text_of(n).value_or(""), Problem{}; }},
+          {"timeout_seconds",
+           [&hook](Node n) { return number(n, 1, kMaxSeconds, hook.timeout_seconds); }}};
+}
+
 class Loader {
  public:
   explicit Loader(const std::string& file) : file_(file) {}
@@ -169,7 +199,7 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
 
   using Node = const toml::node&;
   Config c;
-  Status folder, bounds, balancer;
+  Status folder, bounds, balancer, hook;
   const Keys folder_keys{
       {"path", [&](Node n) { return absolute_path(n, c.folder.path); }},
       {"durability", [&](Node n) { return word(n, kDurabilities, c.folder.durability); }},
@@ -199,12 +229,16 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
       {"folder", table_of(loader, "folder", folder_keys, folder)},
       {"limits", table_of(loader, "limits", limits_keys, bounds)},
       {"balancer", table_of(loader, "balancer", balancer_keys, balancer)},
+      {"hook", table_of(loader, "hook", hook_keys(c.hook), hook)},
   };
   Status all = loader.take(parsed.table(), keys, "");
-  for (const Status* status : {&all, &folder, &bounds, &balancer})
+  for (const Status* status : {&all, &folder, &bounds, &balancer, &hook})
     if (!*status) return tl::unexpected(status->error());
   if (c.name.empty()) return loader.bad(1, "\"name\" is missing");
   if (c.folder.path.empty()) return loader.bad(1, "[folder] with \"path\" is missing");
+  if (!c.hook.command.empty() && c.hook.user.empty())
+    return loader.bad(parsed.table().get("hook")->source().begin.line,
+                      "[hook] needs the name of a user to run as, such as user = \"www-data\"");
   return c;
 }
 
@@ -239,6 +273,23 @@ static std::string quoted(std::string_view text) {
     }
   }
   return out + '"';
+}
+
+static std::string hook_text(const HookConfig& hook) {
+  const auto list = [](const std::vector<std::string>& items) {
+    std::string out;
+    for (const std::string_view item : items) out += (out.empty() ? "" : ", ") + quoted(item);
+    return out;
+  };
+  return fmt::format(R"([hook]
+# A program to call for each event, such as ["/usr/local/bin/purge-cdn"], and the user to run it as.
+command = [{}]
+user = {}
+# The types of events, such as ["arrived", "conflict", "unwell"]. Empty means all.
+events = [{}]
+timeout_seconds = {})",
+                     list(hook.command), quoted(std::string_view(hook.user)), list(hook.events),
+                     hook.timeout_seconds);
 }
 
 std::string config_text(const Config& c) {
@@ -288,6 +339,8 @@ upload = {}
 # Other rates by local time, such as ["08:00-18:00 5 MiB/s"]. The first match counts.
 schedule = [{}]
 
+{}
+
 [balancer]
 # The TCP HOST:PORT for HAProxy's agent-check, open to anybody who can reach it. "" turns it off.
 agent = {}
@@ -299,8 +352,8 @@ seconds_behind = {}
       quoted(kLevels[static_cast<std::size_t>(c.log)]), c.ready_without_majority,
       quoted(c.folder.path), quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]),
       quoted(mode_name(c.folder.mode)), c.rescan_seconds, c.mass_delete_percent,
-      quoted(c.bandwidth.upload), periods, quoted(c.balancer.agent), c.balancer.changes_behind,
-      c.balancer.seconds_behind);
+      quoted(c.bandwidth.upload), periods, hook_text(c.hook), quoted(c.balancer.agent),
+      c.balancer.changes_behind, c.balancer.seconds_behind);
 }
 
 }  // namespace syncline

@@ -26,6 +26,15 @@ struct BalancerConfig {
   bool operator==(const BalancerConfig&) const = default;
 };
 
+// The program that is called for events.
+struct HookConfig {
+  std::vector<std::string> command;  // an absolute path and its arguments; empty: no hook
+  std::string user;                  // not empty if there is a command
+  std::vector<std::string> events;   // types; empty: all
+  std::uint64_t timeout_seconds = 60;
+  bool operator==(const HookConfig&) const = default;
+};
+
 struct FolderConfig {
   std::string path;  // absolute
   Durability durability = Durability::group;
@@ -55,6 +64,7 @@ struct Config {
   Bandwidth bandwidth;
   FolderConfig folder;
   BalancerConfig balancer;
+  HookConfig hook;
   bool operator==(const Config&) const = default;
 };
 

@@ -140,6 +140,9 @@ DrainView Replica::drain_view() const { return core_->drain.view(); }
 
 const Readiness& Replica::readiness() const { return core_->health.readiness(); }
 std::vector<PeerView> Replica::peers() const { return core_->gossip.views(); }
+std::optional<std::uint64_t> Replica::behind_of_absent(const NodeId& node) const {
+  return core_->gossip.behind_of_absent(node);
+}
 NodeId Replica::node_of(const ActorId& actor) const { return core_->ledger.members.node_of(actor); }
 NodeId Replica::writer_of(const Record& record) const {
   return core_->ledger.guard.is_authentic(record) ? node_of(record.dot.actor) : NodeId{};

@@ -107,6 +107,8 @@ class Replica {
 
   const Readiness& readiness() const;  // as of the last step
   std::vector<PeerView> peers() const;
+  // Like PeerView::behind, for a member without a link. Nullopt if it has had none in this run.
+  std::optional<std::uint64_t> behind_of_absent(const NodeId& node) const;
   std::vector<TransferView> transfers() const;
   std::vector<ProblemView> problems() const;
   // Returns why the folder is not synced, or "".

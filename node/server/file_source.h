@@ -34,6 +34,9 @@ class FileSource {
   // Error::not_found: find() may fetch it. Error::refused: it is never served. Error::busy: it is
   // being written.
   virtual Result<OpenedFile> open(const std::string& folder, std::string& path) = 0;
+  // Reads the kept bytes of a conflict's loser. Thread-safe.
+  virtual Result<Bytes> read_kept(const std::string& folder, const Hash128& hash,
+                                  std::size_t size) = 0;
   // Asks all members for the path and fetches it. Runs on the loop thread, and calls `answer` there
   // exactly once.
   virtual void find(const std::string& folder, const std::string& path, FindAnswer answer) = 0;

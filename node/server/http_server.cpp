@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <charconv>
 #include <chrono>
 #include <optional>
 
@@ -13,6 +14,7 @@
 #include "node/server/http_file.h"
 #include "node/server/http_listener.h"
 #include "node/server/http_reply.h"
+#include "node/server/web_page.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
 
@@ -26,6 +28,7 @@ constexpr milliseconds kWaitMargin{1'000};  // a wait ends itself; this much lat
 // Of one connection, doubled by the kernel: large enough for a balancer next door, small enough for
 // a slow reader to be seen to take some of it before he is given up.
 constexpr int kSendBufferBytes = 128 * 1024;
+constexpr std::size_t kMaxEventClients = 16;
 constexpr const char* kJson = "application/json";
 constexpr const char* kText = "text/plain; charset=utf-8";
 
@@ -33,11 +36,36 @@ bool same_secret(std::string_view a, std::string_view b) {
   return a.size() == b.size() && sodium_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
+// A foreign site can point its name at this machine (DNS rebinding), and then read the answers in
+// an administrator's browser. It cannot do that with a numeric address or with "localhost".
+bool is_own_host(std::string_view header, const Address& local) {
+  const std::string_view host = header.substr(0, header.find(':'));
+  return host.starts_with('[') || host.find_first_not_of("0123456789.") == std::string_view::npos ||
+         host == "localhost" || host == local.host;
+}
+
+Result<EventsRequest> parse_events_query(const httplib::Request& request) {
+  const auto read = [&](const char* name, std::uint64_t& into) {
+    const std::string text = request.get_param_value(name);
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), into);
+    return !request.has_param(name) || (error == std::errc{} && end == text.data() + text.size());
+  };
+  EventsRequest events;
+  if (request.get_param_value("since") != "now" && !read("since", events.since.emplace()))
+    return fail(Error::Code::invalid, "since must be the cursor of an event, or \"now\"");
+  if (!read("timeout_ms", events.timeout_ms) || events.timeout_ms > limits::events_timeout_ms)
+    return fail(Error::Code::invalid,
+                fmt::format("timeout_ms must be a number up to {}", limits::events_timeout_ms));
+  return events;
+}
+
 }  // namespace
 
 struct HttpServer::Impl {
   Impl(const Options& o, ControlHandler& handler, Post post, FileSource* source)
-      : options(o), bridge(std::make_shared<HttpBridge>(handler, std::move(post))) {
+      : options(o),
+        bridge(std::make_shared<HttpBridge>(handler, std::move(post))),
+        page(bridge, source) {
     if (source) files = std::make_unique<HttpFiles>(*source, bridge);
   }
 
@@ -73,16 +101,27 @@ struct HttpServer::Impl {
       files->answer(request, r);
       return httplib::Server::HandlerResponse::Handled;
     });
-    // The library's "Content-Length: 0" would say that the file is empty now.
     server.set_post_routing_handler([](Request, Response r) {
+      // The library's "Content-Length: 0" would say that the file is empty now.
       if (r.status == 304) r.headers.erase("Content-Length");
+      // Uploads have the origin of the web page. Their scripts could read its token.
+      r.set_header("X-Content-Type-Options", "nosniff");
+      if (!r.has_header("Content-Security-Policy"))
+        r.set_header("Content-Security-Policy", "sandbox; script-src 'none'");
     });
+  }
+
+  void add_routes() {
     server.Get("/healthz", [this](Request, Response r) { health(r); });
     server.Get("/readyz", [this](Request, Response r) { ready(r); });
     server.Get("/metrics", [this](Request, Response r) { metrics(r); });
     server.Get("/v1/status", [this](Request, Response r) { show(StatusRequest{}, r); });
     server.Get("/v1/conflicts", [this](Request, Response r) { show(ConflictsRequest{}, r); });
     server.Post("/v1/wait", [this](Request q, Response r) { wait(q, r); });
+    server.Get("/v1/events", [this](Request q, Response r) { events(q, r); });
+    server.Get("/", [](Request, Response r) { WebPage::send_page(r); });
+    server.Post("/ui/ask", [this](Request q, Response r) { page.ask(q, r); });
+    server.Get("/ui/conflict", [this](Request q, Response r) { page.send_conflict_side(q, r); });
   }
 
   bool is_fetch(Request request) const {
@@ -98,15 +137,27 @@ struct HttpServer::Impl {
 
   httplib::Server::HandlerResponse admit(Request request, Response response) const {
     using enum httplib::Server::HandlerResponse;
-    if (open || request.path == "/healthz" || request.path == "/readyz") return Unhandled;
-    if (is_fetch(request) && is_from_this_machine(request)) return Unhandled;
-    const std::string given = request.get_header_value("Authorization");
+    const std::string& path = request.path;
+    if (path == "/healthz" || path == "/readyz") return Unhandled;
+    if (is_fetch(request) && (open || is_from_this_machine(request))) return Unhandled;
+    const std::string header = request.get_header_value("Authorization");
     constexpr std::string_view scheme = "Bearer ";
-    if (given.starts_with(scheme) && !options.token.empty() &&
-        same_secret(std::string_view(given).substr(scheme.size()), options.token))
+    const std::string token = header.starts_with(scheme) ? header.substr(scheme.size()) : "";
+    const bool of_page = path.starts_with("/ui/");
+    if (!of_page && !token.empty() && same_secret(token, options.token)) return Unhandled;
+    if (!is_own_host(request.get_header_value("Host"), local)) {
+      http_reply_error(response, 403, Error::Code::refused,
+                       "unknown Host: use the numeric address or localhost, or send the token from "
+                       "the file http-token");
+      return Handled;
+    }
+    // Events name every file, also in directories that other users of this machine cannot list.
+    if (of_page ? page.knows(token) : path == "/" || (open && path != "/v1/events"))
       return Unhandled;
-    http_reply_error(response, 401, Error::Code::refused,
-                     "send \"Authorization: Bearer\" with the token from the file http-token");
+    http_reply_error(
+        response, 401, Error::Code::refused,
+        of_page ? "open the address that `syncline ui` prints"
+                : "send \"Authorization: Bearer\" with the token from the file http-token");
     response.set_header("WWW-Authenticate", "Bearer");
     return Handled;
   }
@@ -152,8 +203,8 @@ struct HttpServer::Impl {
         "text/plain; version=0.0.4; charset=utf-8");
   }
 
-  void show(const ControlRequest& request, Response response) {
-    const auto reply = bridge->ask(request, kAnswer);
+  void show(const ControlRequest& request, Response response, milliseconds patience = kAnswer) {
+    const auto reply = bridge->ask(request, patience);
     if (!reply) return http_reply_silent(response);
     if (!*reply)
       return http_reply_error(response, http_status_of(reply->error().code), reply->error().code,
@@ -163,6 +214,17 @@ struct HttpServer::Impl {
       return http_reply_error(response, 500, Error::Code::full,
                               "the answer is too long to be sent");
     response.set_content(text + "\n", kJson);
+  }
+
+  void events(Request request, Response response) {
+    const auto wanted = parse_events_query(request);
+    if (!wanted)
+      return http_reply_error(response, 400, wanted.error().code, wanted.error().message);
+    const HttpPermit permit(event_clients, kMaxEventClients);
+    if (!permit.got())
+      return http_reply_error(response, 503, Error::Code::busy,
+                              "too many clients wait for events; try again");
+    show(*wanted, response, kAnswer + milliseconds(wanted->timeout_ms));
   }
 
   void wait(Request request, Response response) {
@@ -211,8 +273,9 @@ struct HttpServer::Impl {
   bool open = false;  // bound to loopback: no token wanted
   Address local;
   std::shared_ptr<HttpBridge> bridge;
+  WebPage page;
   std::unique_ptr<HttpFiles> files;
-  std::atomic<std::size_t> waits{0};
+  std::atomic<std::size_t> waits{0}, event_clients{0};
   HttpListener server;
 };
 
@@ -223,6 +286,7 @@ Result<std::unique_ptr<HttpServer>> HttpServer::start(const Options& options,
                                                       FileSource* files) {
   auto impl = std::make_unique<Impl>(options, handler, std::move(post), files);
   impl->configure();
+  impl->add_routes();
   if (const Status bound = impl->bind(); !bound) return tl::unexpected(bound.error());
   impl->server.begin();
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(impl)));
@@ -232,6 +296,8 @@ HttpServer::~HttpServer() {
   impl_->bridge->close();
   impl_->server.end();
 }
+
+UiReply HttpServer::open_page() { return impl_->page.open(impl_->local); }
 
 std::string HttpServer::local_address() const { return impl_->local.text(); }
 

@@ -10,9 +10,9 @@ namespace syncline {
 
 class FileSource;
 
-// Serves health checks, metrics, status, wait and files over HTTP/1.1. The ControlHandler answers
-// all but file requests. Each connection carries one request, because an idle one would hold a
-// thread.
+// Serves health checks, metrics, status, events, wait, files and the web page over HTTP/1.1. The
+// ControlHandler answers all but file requests. Each connection carries one request, because an
+// idle one would hold a thread.
 class HttpServer {
  public:
   struct Options {
@@ -34,6 +34,7 @@ class HttpServer {
   HttpServer& operator=(const HttpServer&) = delete;
 
   std::string local_address() const;  // the HOST:PORT actually bound
+  UiReply open_page();                // makes a token for the web page
 
  private:
   struct Impl;

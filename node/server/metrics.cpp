@@ -2,6 +2,8 @@
 
 #include <prometheus/text_serializer.h>
 
+#include <cmath>
+
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -51,6 +53,32 @@ void add_node_metrics(Families& out, const StatusReply& s) {
       s.totals.received_bytes);
 }
 
+void add_histogram(Families& out, const char* name, const char* help, const LatencyHistogram& h) {
+  prometheus::ClientMetric metric;
+  auto& histogram = metric.histogram;
+  histogram.sample_sum = static_cast<double>(h.sum_us) / 1e6;
+  for (std::size_t i = 0; i < h.counts.size(); ++i) {
+    histogram.sample_count += h.counts[i];
+    if (i < h.kBoundsUs.size())  // the library adds +Inf
+      histogram.bucket.push_back(
+          {histogram.sample_count, static_cast<double>(h.kBoundsUs[i]) / 1e6});
+  }
+  out.push_back({name, help, prometheus::MetricType::Histogram, {metric}});
+}
+
+void add_upload_metrics(Families& out, const UploadTotals& uploads) {
+  out.push_back({"syncline_uploads_total",
+                 "Files written on this server.",
+                 kCounter,
+                 {sample({}, uploads.written)}});
+  add_histogram(out, "syncline_upload_everywhere_seconds",
+                "From closing a file here until every server in service shows it; a sample.",
+                uploads.everywhere);
+  add_histogram(out, "syncline_upload_arrival_seconds",
+                "From a write on another server until this one shows it, by the two clocks.",
+                uploads.arrival);
+}
+
 void add_peer_metrics(Families& out, const StatusReply& s) {
   using P = const PeerStatus&;
   each(out, s.peers, "syncline_peer_linked", kGauge, "1 while a link is up.",
@@ -58,7 +86,10 @@ void add_peer_metrics(Families& out, const StatusReply& s) {
   each(out, s.peers, "syncline_peer_ready", kGauge, "1 when the peer says it has caught up.",
        [](P p) { return p.ready ? 1 : 0; });
   each(out, s.peers, "syncline_peer_behind_entries", kGauge,
-       "Log entries the peer is known to lack.", [](P p) { return p.behind; });
+       "Log entries that the peer has not confirmed; NaN if unknown.",
+       [](P p) { return p.behind ? static_cast<double>(*p.behind) : std::nan(""); });
+  each(out, s.peers, "syncline_peer_pending", kGauge,
+       "Versions that the peer knows but does not show yet.", [](P p) { return p.pending; });
   each(out, s.peers, "syncline_peer_rtt_seconds", kGauge, "Round-trip time of the link.",
        [](P p) { return p.rtt_us / 1e6; });
   each(out, s.peers, "syncline_peer_sent_bytes_total", kCounter, "UDP payload sent.",
@@ -93,6 +124,7 @@ void add_folder_metrics(Families& out, const StatusReply& s) {
 std::string metrics_text(const StatusReply& status, const std::vector<FileRequests>& requests) {
   Families out;
   add_node_metrics(out, status);
+  if (status.uploads) add_upload_metrics(out, *status.uploads);
   add_peer_metrics(out, status);
   add_folder_metrics(out, status);
   each(out, requests, "syncline_file_requests_total", kCounter,

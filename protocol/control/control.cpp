@@ -9,19 +9,19 @@
 #include "protocol/control/fields.h"
 
 namespace syncline {
+
+std::string_view request_name(const ControlRequest& request) {
+  static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
+      "status",        "ready",          "members", "invite",     "conflicts",     "show",
+      "restore",       "drop",           "wait",    "revert",     "drain",         "resume",
+      "leave",         "evict",          "verify",  "folder_add", "folder_remove", "folder_pause",
+      "folder_resume", "folder_preview", "events",  "ui"};
+  return words[request.index()];
+}
+
 namespace {
 
 using json::Json;
-
-// The word in "request".
-std::string_view request_name(const ControlRequest& request) {
-  static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
-      "status",     "ready",         "members",      "invite",        "conflicts",
-      "show",       "restore",       "drop",         "wait",          "revert",
-      "drain",      "resume",        "leave",        "evict",         "verify",
-      "folder_add", "folder_remove", "folder_pause", "folder_resume", "folder_preview"};
-  return words[request.index()];
-}
 
 // A default request of the type that goes by this name.
 template <std::size_t I = 0>
@@ -169,6 +169,8 @@ Result<Reply> decode_reply(std::string_view text) {
 }
 template Result<Done> decode_reply(std::string_view);
 template Result<StatusReply> decode_reply(std::string_view);
+template Result<EventsReply> decode_reply(std::string_view);
+template Result<UiReply> decode_reply(std::string_view);
 template Result<ReadyReply> decode_reply(std::string_view);
 template Result<MembersReply> decode_reply(std::string_view);
 template Result<PreviewReply> decode_reply(std::string_view);
@@ -197,6 +199,7 @@ std::string folders_json(const StatusReply& status) {
   return line(folders);
 }
 
+std::string json_text(const NodeEvent& event) { return line(json::to_json(event)); }
 std::string json_text(const SetupReport& report) { return line(json::to_json(report)); }
 
 Result<SetupReport> parse_setup_report(std::string_view text) {

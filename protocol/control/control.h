@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/control/monitoring.h"
 #include "protocol/control/preview.h"
 #include "protocol/control/status.h"
 #include "protocol/error.h"
@@ -298,11 +299,11 @@ using ControlRequest =
                  ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest,
                  RevertRequest, DrainRequest, ResumeRequest, LeaveRequest, EvictRequest,
                  VerifyRequest, FolderAddRequest, FolderRemoveRequest, FolderPauseRequest,
-                 FolderResumeRequest, FolderPreviewRequest>;
+                 FolderResumeRequest, FolderPreviewRequest, EventsRequest, UiRequest>;
 using ControlReply =
     std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply, ConflictsReply,
                  ConflictShowReply, RestoreReply, WaitReply, RevertReply, DrainReply, EvictReply,
-                 VerifyReply, FolderReply, PreviewReply>;
+                 VerifyReply, FolderReply, PreviewReply, EventsReply, UiReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.
@@ -335,6 +336,7 @@ Result<WaitRequest> parse_wait(std::string_view json);
 // Parses "all", "majority" or a number. Fails with Error::invalid.
 Result<WaitFor> parse_wait_for(std::string_view text);
 
+std::string_view request_name(const ControlRequest& request);  // the word in "request"
 std::string_view code_name(Error::Code code);
 std::string_view kind_name(Kind kind);
 std::string_view state_name(FolderState state);

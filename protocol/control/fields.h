@@ -41,6 +41,42 @@ void fields(Io& io, T& v) {
   io("linked", v.linked), io("ready", v.ready), io("behind", v.behind), io("rtt_us", v.rtt_us);
   io("sent_bytes", v.sent_bytes), io("received_bytes", v.received_bytes),
       io("since_seconds", v.since_seconds);
+  io("state", v.state), io("reason", v.reason), io("version", v.version), io("pending", v.pending);
+  io("progress", v.progress), io("problem_count", v.problem_count);
+  io("problems", v.problems, PeerStatus::kMaxProblems);
+}
+
+template <class Io, json::Is<Progress> T>
+void fields(Io& io, T& v) {
+  io("done", v.done), io("left", v.left), io("seconds_left", v.seconds_left);
+}
+
+template <class Io, json::Is<MinuteStatus> T>
+void fields(Io& io, T& v) {
+  io("start", v.start), io("uploads", v.uploads), io("bytes", v.bytes);
+  io("median_us", v.median_us), io("slowest_us", v.slowest_us);
+}
+
+template <class Io, json::Is<NodeEvent> T>
+void fields(Io& io, T& v) {
+  io("cursor", v.cursor), io("time", v.time), io("type", v.type), io("folder", v.folder);
+  io("path", v.path, limits::path_bytes), io("size", v.size), io("server", v.server);
+  io("text", v.text);
+}
+template <class Io, json::Is<EventsReply> T>
+void fields(Io& io, T& v) {
+  io("events", v.events, limits::events_listed), io("cursor", v.cursor);
+}
+template <class Io, json::Is<EventsRequest> T>
+void fields(Io& io, T& v) {
+  io("since", v.since), io("tail", v.tail, limits::events_listed);
+  io("timeout_ms", v.timeout_ms, limits::events_timeout_ms);
+}
+template <class Io, json::Is<UiRequest> T>
+void fields(Io&, T&) {}
+template <class Io, json::Is<UiReply> T>
+void fields(Io& io, T& v) {
+  io("url", v.url), io("expires", v.expires);
 }
 
 template <class Io, json::Is<HeldStatus> T>
@@ -90,6 +126,8 @@ void fields(Io& io, T& v) {
   io("transfers", v.transfers, limits::status_transfers),
       io("problems", v.problems, limits::status_problems);
   io("totals", v.totals);
+  io("summary", v.summary), io("address", v.address), io("progress", v.progress);
+  io("minutes", v.minutes, MinuteStatus::kKept);
 }
 
 template <class Io, json::Is<FolderBehind> T>

@@ -59,6 +59,9 @@ class Out {
   void put(const char* name, const FixedBytes<N, Tag>& v) {
     object_[name] = to_hex(v);
   }
+  void put(const char* name, const std::optional<std::uint64_t>& v) {
+    object_[name] = v ? Json(*v) : Json();
+  }
   template <Named E>
   void put(const char* name, E v) {
     object_[name] = names(v)[static_cast<std::size_t>(v)];
@@ -141,6 +144,9 @@ class In {
     if (!j.is_number_unsigned() || j.get<std::uint64_t>() > most)
       return fail(fmt::format("\"{}\" must be a whole number up to {}", name, most));
     v = static_cast<T>(j.get<std::uint64_t>());
+  }
+  void get(const char* name, const Json& j, std::optional<std::uint64_t>& v, std::size_t limit) {
+    j.is_null() ? v.reset() : get(name, j, v.emplace(), limit);
   }
   void get(const char* name, const Json& j, WallTime& v, std::size_t) {
     if (j.is_null()) return void(v = {});

@@ -1,5 +1,7 @@
 #pragma once
+#include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,17 +11,46 @@
 // The data behind `syncline status`, GET /v1/status and GET /metrics.
 namespace syncline {
 
+// A problem for an administrator to look at. Other paths keep syncing.
+struct ProblemStatus {
+  std::string folder;   // empty: the node itself
+  std::string path;     // empty: the folder itself
+  std::string problem;  // one line
+  WallTime since;
+  bool operator==(const ProblemStatus&) const = default;
+};
+
+// How far a server has got in catching up. All zero while it lacks nothing.
+struct Progress {
+  std::uint64_t done = 0, left = 0;  // changes
+  std::uint64_t seconds_left = 0;    // an estimate; 0 if there is none
+  bool operator==(const Progress&) const = default;
+};
+
 struct PeerStatus {
+  static constexpr std::size_t kMaxProblems = 20;
   std::string name;
   NodeId id;
   std::string address;  // of the current link, or the one being dialled
   bool linked = false;
-  bool ready = false;        // by the peer's own account
-  std::uint64_t behind = 0;  // our log entries that the peer has not confirmed
+  bool ready = false;  // by the peer's own account
+  // Our log entries that the peer has not confirmed. Unknown until it has linked to this process.
+  std::optional<std::uint64_t> behind = 0;
   std::uint32_t rtt_us = 0;
   std::uint64_t sent_bytes = 0;  // UDP payloads, since this node started
   std::uint64_t received_bytes = 0;
   std::uint64_t since_seconds = 0;  // since the link came up or went down
+  // "down", or the name of the peer's NodeState, or "not ready" until it has told its state.
+  std::string state{};
+  std::string reason{};  // empty if the state is ready
+  // The rest is from the peer's latest report.
+  std::string version{};
+  std::uint64_t pending = 0;  // versions that it knows but does not show yet
+  Progress progress{};
+  std::uint64_t problem_count = 0;
+  std::vector<ProblemStatus> problems{};  // the first kMaxProblems
+
+  std::optional<std::uint64_t> lacks() const { return behind ? *behind + pending : behind; }
   bool operator==(const PeerStatus&) const = default;
 };
 
@@ -73,13 +104,32 @@ struct TransferStatus {
   bool operator==(const TransferStatus&) const = default;
 };
 
-// A problem for an administrator to look at. Other paths keep syncing.
-struct ProblemStatus {
-  std::string folder;   // empty: the node itself
-  std::string path;     // empty: the folder itself
-  std::string problem;  // one line
-  WallTime since;
-  bool operator==(const ProblemStatus&) const = default;
+// The uploads of one minute, on all servers.
+struct MinuteStatus {
+  static constexpr std::size_t kKept = 60;
+  WallTime start;
+  std::uint64_t uploads = 0, bytes = 0;
+  std::uint64_t median_us = 0, slowest_us = 0;  // to reach every server; 0 if none was measured
+  bool operator==(const MinuteStatus&) const = default;
+};
+
+struct LatencyHistogram {
+  static constexpr std::array<std::uint64_t, 14> kBoundsUs{
+      1'000,   2'500,   5'000,     10'000,    25'000,     50'000,     100'000,
+      250'000, 500'000, 1'000'000, 2'500'000, 10'000'000, 60'000'000, 240'000'000};
+  std::array<std::uint64_t, kBoundsUs.size() + 1>
+      counts{};  // not cumulative; the last has no bound
+  std::uint64_t sum_us = 0;
+  void add(std::uint64_t us);
+  bool operator==(const LatencyHistogram&) const = default;
+};
+
+// Since this node started.
+struct UploadTotals {
+  std::uint64_t written = 0;    // files that were written on this server
+  LatencyHistogram everywhere;  // a sample of those files: until all servers in service show them
+  LatencyHistogram arrival;     // the files of other servers: until this server shows them
+  bool operator==(const UploadTotals&) const = default;
 };
 
 struct StatusTotals {
@@ -113,7 +163,17 @@ struct StatusReply {
   std::vector<TransferStatus> transfers;  // at most limits::status_transfers
   std::vector<ProblemStatus> problems;    // at most limits::status_problems
   StatusTotals totals;
+  std::string summary{};  // see summary_of()
+  std::string address{};  // the first one that peers dial
+  Progress progress{};
+  std::vector<MinuteStatus> minutes{};    // of the last hour, ascending, without the idle ones
+  std::optional<UploadTotals> uploads{};  // only for /metrics: not part of the JSON
   bool operator==(const StatusReply&) const = default;
 };
+
+// Returns the line that matters: "2 of 2 servers ready, nothing behind, no conflicts".
+std::string summary_of(const StatusReply& status);
+// Returns "STATE: REASON". A reason may be empty, or begin with the state itself.
+std::string state_text(std::string_view state, std::string_view reason);
 
 }  // namespace syncline

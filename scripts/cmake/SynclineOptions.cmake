@@ -27,6 +27,17 @@ if(SYNCLINE_SANITIZE)
   add_link_options(-fsanitize=${SYNCLINE_SANITIZE})
 endif()
 
+# Appends to the variable OUT a C++ constant NAME that holds the text of the files named after it.
+function(syncline_embed OUT NAME)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
+  set(code "${${OUT}}constexpr std::string_view ${NAME} =")
+  foreach(file IN LISTS ARGN)
+    file(READ ${file} text)
+    string(APPEND code " R\"embedded(${text})embedded\"")
+  endforeach()
+  set(${OUT} "${code};\n" PARENT_SCOPE)
+endfunction()
+
 # A layer's sources: every .cpp of its folder, the platform files only on their platform.
 function(syncline_sources OUT)
   file(GLOB_RECURSE all CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)

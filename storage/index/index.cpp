@@ -51,6 +51,7 @@ struct Index::Impl {
   KvOverlay batch;              // everything since the last commit
   std::size_t batch_bytes = 0;  // of its values; one that was written over counts as well
   mutable EntryCache entries;
+  std::vector<IndexListener*> listeners;
   VersionVector vector;
   mutable std::map<FolderId, Counted>
       counts;  // of folders that somebody has asked for: that is done at every step
@@ -188,6 +189,7 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
   flag(Table::pending, folder, path, was.pending(), is.pending());
   flag(Table::held, folder, path, is_listed(was), is_listed(is));
   shift(counts_of(folder), count(was), count(is));
+  for (IndexListener* listener : listeners) listener->on_entry(folder, path, was, is);
   entries.put(folder, path, empty ? std::nullopt : std::optional(is));
   if (is_new && is_directory(is) && !view().may_have_below(folder, path))
     entries.put_new(folder, path);
@@ -218,6 +220,8 @@ void Index::Impl::distrust_replayed() {
 
 Index::Index(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Index::~Index() = default;
+
+void Index::add_listener(IndexListener& listener) { impl_->listeners.push_back(&listener); }
 
 Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
   std::unique_ptr<Index> index(new Index(std::make_unique<Impl>(kv)));
@@ -294,6 +298,8 @@ void Index::put_conflict(const Conflict& entry) {
   auto& open = impl_->counts_of(loser.folder).open_conflicts;
   if (was && !was->resolved) --open;
   if (!entry.resolved) ++open;
+  if (was || entry.resolved) return;
+  for (IndexListener* listener : impl_->listeners) listener->on_new_conflict(entry);
 }
 
 std::vector<Conflict> Index::conflicts(FolderId folder, bool include_resolved,
@@ -426,6 +432,8 @@ void Index::put_meta(std::string_view name, BytesView value) {
   impl_->set(name_key(Table::meta, name), Bytes(value));
 }
 
+void Index::drop_meta(std::string_view name) { impl_->drop(name_key(Table::meta, name)); }
+
 std::vector<std::pair<std::string, Bytes>> Index::metas(std::string_view prefix) const {
   const Bytes first = name_key(Table::meta, prefix);
   auto out = impl_->view().range(first, prefix_end(first), SIZE_MAX);
@@ -436,6 +444,7 @@ std::vector<std::pair<std::string, Bytes>> Index::metas(std::string_view prefix)
 IndexCounts Index::counts(FolderId folder) const { return impl_->counted(folder).counts; }
 
 Result<std::uint64_t> Index::commit() {
+  for (IndexListener* listener : impl_->listeners) listener->before_commit();
   for (const auto& [folder, known] : impl_->counts) {
     if (known.changed) impl_->set(folder_key(Table::counts, folder), encode_counts(known.counts));
   }

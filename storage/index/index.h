@@ -63,6 +63,18 @@ struct IndexCounts {
   bool operator==(const IndexCounts&) const = default;
 };
 
+// Hears of the changes of an Index as they are made. Only before_commit() may call the index.
+class IndexListener {
+ public:
+  virtual void on_entry(FolderId folder, std::string_view path, const PathEntry& was,
+                        const PathEntry& is) = 0;
+  virtual void on_new_conflict(const Conflict&) {}
+  virtual void before_commit() {}
+
+ protected:
+  ~IndexListener() = default;
+};
+
 // The node's persistent state: records, logs, version vector, disk states, conflicts and
 // signatures. Changes gather until commit() writes them as one atomic batch, but reads see them at
 // once. Use it from one thread; other threads use IndexReader.
@@ -79,6 +91,8 @@ class Index {
   // program. `kv` must outlive the Index.
   static Result<std::unique_ptr<Index>> open(Kv& kv);
   ~Index();
+  // The index must not be changed once the listener is destroyed.
+  void add_listener(IndexListener& listener);
 
   std::optional<PathEntry> get(FolderId folder, std::string_view path) const;
   // Like get() without the copy. The pointer is null, or valid until the next call of any method.
@@ -143,6 +157,7 @@ class Index {
   // Small named values; FORMAT.md lists them.
   std::optional<Bytes> meta(std::string_view name) const;
   void put_meta(std::string_view name, BytesView value);
+  void drop_meta(std::string_view name);
   // Returns the values whose names begin with `prefix`, ascending.
   std::vector<std::pair<std::string, Bytes>> metas(std::string_view prefix) const;
 

@@ -6,6 +6,7 @@
 
 #include "node/daemon/run.h"
 #include "node/link/transport.h"
+#include "protocol/control/report.h"
 #include "tests/sim/next_release.h"
 
 namespace syncline {
@@ -18,6 +19,11 @@ class NextReleaseTransport final : public Transport {
   explicit NextReleaseTransport(std::unique_ptr<Transport> real) : real_(std::move(real)) {}
 
   bool send(const NodeId& peer, Lane lane, const SharedParts& parts) override {
+    if (is_report(syncline::join(parts))) {
+      Writer w;
+      w.raw(syncline::join(parts)), write_extensions(w, next_release::fields_of({}));
+      return real_->send(peer, lane, w.take());
+    }
     Message message = decode(syncline::join(parts)).value();
     auto* entries = std::get_if<Entries>(&message);
     if (entries && entries->actor == own_signer->actor())

@@ -5,6 +5,7 @@
 #include "protocol/address.h"
 #include "protocol/codec.h"
 #include "protocol/control/control.h"
+#include "protocol/control/report.h"
 #include "protocol/ignore.h"
 #include "protocol/token.h"
 #include "tests/fuzz/targets.h"
@@ -14,6 +15,10 @@ namespace {
 
 bool run_control(BytesView input) {
   require(printable(input).find('\n') == Bytes::npos, "printable text is one line");
+  if (const auto report = decode_report(input)) {
+    require(decode_report(encode_report(*report)) == report, "a report survives the wire");
+    return true;
+  }
   return decode_request(input) || parse_wait(input) || decode_reply<StatusReply>(input) ||
          decode_reply<ConflictsReply>(input) || parse_iso8601(input);
 }
@@ -27,6 +32,8 @@ Seeds control_seeds() {
           R"({"request":"invite","uses":3,"ttl_ms":1000})",
           R"({"path":"a.jpg","nodes":2,"durable":true,"timeout_ms":2000})",
           "2026-01-31T19:00:00.000Z",
+          encode_report(
+              {"stopped", "why", "1.0", {1, 2}, 3, {4, 5, 6}, 7, {{"f", "p", "x", {8}}}, {9}}),
           encode_reply(ControlReply(status)),
           encode_reply(ControlReply(conflicts))};
 }

@@ -165,7 +165,7 @@ void Health::confirm() {
   if (ready_ && !std::exchange(was_ever_ready_, true)) env_.save(kWasReadyKey, "1");
   if (ready_) return;
   readiness_.state = State::catching_up;
-  readiness_.reason = "telling the other members";
+  readiness_.reason = offers_.empty() ? "fetching the last changes" : "telling the other members";
 }
 
 }  // namespace syncline::core

@@ -21,6 +21,7 @@ void Gossip::on(const LinkPath& event) {
 }
 
 void Gossip::on(const LinkDown& event) {
+  if (const Peer* peer = peers.greeted(event.peer)) last_vectors_[event.peer] = peer->vector;
   peers.remove(event.peer);
   announcer.on_peers_changed();
   receiver.on_link_down(event.peer);
@@ -125,6 +126,11 @@ static std::uint64_t surplus(const VersionVector& a, const VersionVector& b) {
   std::uint64_t count = 0;
   for (const auto& [actor, seq] : a.entries()) count += seq - std::min(seq, b.get(actor));
   return count;
+}
+
+std::optional<std::uint64_t> Gossip::behind_of_absent(const NodeId& node) const {
+  if (!last_vectors_.contains(node)) return std::nullopt;
+  return surplus(env_.index.vector(), last_vectors_.at(node));
 }
 
 std::vector<PeerView> Gossip::views() const {

@@ -35,6 +35,8 @@ class Gossip {
   // Sends what this step has written.
   void flush();
   std::vector<PeerView> views() const;
+  // See Replica::behind_of_absent().
+  std::optional<std::uint64_t> behind_of_absent(const NodeId& node) const;
 
  private:
   bool is_in_agreement() const;
@@ -42,6 +44,7 @@ class Gossip {
   Env& env_;
   Ledger& ledger_;
   TombstoneCollector collector_{env_, ledger_, peers};
+  std::map<NodeId, VersionVector> last_vectors_;  // of peers, when their links went down
 };
 
 }  // namespace syncline::core

@@ -28,6 +28,9 @@ class FakeSource : public FileSource {
     disk.app_replace(path, bytes);
     disk.app_set_mtime(path, kMtimeNs);
   }
+  Result<Bytes> read_kept(const std::string&, const Hash128&, std::size_t) override {
+    return fail(Error::Code::not_found, "nothing is kept");
+  }
   Result<OpenedFile> open(const std::string& folder, std::string& path) override {
     ++opens;
     if (!folder.empty() && folder != "media") return fail(Error::Code::refused, "no such folder");

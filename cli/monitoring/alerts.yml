@@ -1,0 +1,69 @@
+# Alert rules for Syncline. Name this file under rule_files in prometheus.yml.
+groups:
+  - name: syncline
+    rules:
+      - alert: SynclineNodeDown
+        expr: up{job="syncline"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Syncline does not answer on {{ $labels.instance }}."
+          description: "Run `systemctl status synclined` there."
+
+      - alert: SynclineUnhealthy
+        expr: syncline_healthy == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped syncing."
+          description: "`syncline status` says why."
+
+      - alert: SynclineNotReady
+        expr: syncline_ready == 0 unless on (instance) syncline_state{state="drained"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} takes no visitors."
+          description: "`syncline status` says why."
+
+      - alert: SynclineLinkDown
+        expr: syncline_peer_linked == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}."
+          description: "Check that server, and the UDP port between the two."
+
+      - alert: SynclineBehind
+        expr: syncline_folder_behind_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is over a minute behind in {{ $labels.folder }}."
+          description: "`syncline status --watch` shows what is on its way."
+
+      - alert: SynclineSlowUploads
+        expr: >-
+          histogram_quantile(0.9, sum by (le) (rate(syncline_upload_everywhere_seconds_bucket[10m])))
+          > 2.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A tenth of the uploads takes over 2.5 s to reach every server."
+          description: "syncline_upload_arrival_seconds shows which server is slow."
+
+      - alert: SynclineProblems
+        expr: syncline_problems > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $value }} problems."
+          description: "`syncline status` lists them."
+
+      - alert: SynclineConflicts
+        expr: max by (folder) (syncline_folder_conflicts) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.folder }} has {{ $value }} open conflicts."
+          description: "Decide them with `syncline ui` or `syncline conflicts`."

@@ -1,0 +1,118 @@
+#include "node/daemon/activity.h"
+
+#include "node/daemon/event_log.h"
+#include "protocol/control/report.h"
+
+namespace syncline {
+
+constexpr std::chrono::milliseconds kSampleInterval{250};
+constexpr std::chrono::minutes kSampleTimeout{5};
+constexpr std::size_t kMaxSampleWaits = 8, kMaxLatenciesPerMinute = 512, kRateSeconds = 15;
+constexpr std::uint64_t kMinuteMs = 60'000;
+
+// Returns how long it took to notice and hash a file. The kernel dates files by a coarse clock, so
+// a short time means nothing. After a long time the file was rather moved here than written.
+static std::chrono::milliseconds time_since_write(const Fingerprint& print, std::uint64_t wall_ms) {
+  constexpr std::int64_t kCoarseMs = 10, kMovedMs = 60'000;
+  const std::int64_t ms = static_cast<std::int64_t>(wall_ms) -
+                          (print.racy() ? print.mtime_ns : print.ctime_ns) / 1'000'000;
+  return std::chrono::milliseconds(ms > kCoarseMs && ms < kMovedMs ? ms : 0);
+}
+
+void Activity::on_entry(FolderId folder, std::string_view path, const PathEntry& was,
+                        const PathEntry& is) {
+  applied_ += was.pending() && !is.pending();
+  if (!has_new_bytes(was, is) || is.disk->dot.seq == 0) return;
+  const std::uint64_t wall_ms = current_time().wall_ms;
+  const std::uint64_t age_ms = wall_ms - std::min(wall_ms, is.disk->hlc.ms());
+  if (age_ms >= MinuteStatus::kKept * kMinuteMs) return;  // a first sync brings no uploads
+  Minute& minute = minute_at(wall_ms - age_ms);
+  ++minute.uploads, minute.bytes += is.disk->state.content.size;
+  if (is.disk->dot.actor != driver_.actor()) return arrival_.add(age_ms * 1000);
+  ++own_uploads_;
+  if (const auto now = Clock::now(); now >= sample_due_) {
+    sample_due_ = now + kSampleInterval;
+    next_sample_ =
+        Sample{folder, std::string(path), now - time_since_write(is.disk->state.print, wall_ms)};
+  }
+}
+
+Activity::Minute& Activity::minute_at(std::uint64_t wall_ms) {
+  if (minutes_.size() > 2 * MinuteStatus::kKept) {
+    const std::uint64_t present = current_time().wall_ms / kMinuteMs;
+    std::erase_if(minutes_, [&](const auto& m) {
+      return m.first > present || present - m.first >= MinuteStatus::kKept;
+    });
+  }
+  return minutes_[wall_ms / kMinuteMs];
+}
+
+void Activity::poll() {
+  const auto now = Clock::now();
+  measure_rate(now);
+  if (!waits_.empty() && now - waits_.begin()->second > kSampleTimeout)
+    end_wait(waits_.begin()->first);
+  const auto sample = std::exchange(next_sample_, std::nullopt);
+  if (!sample || waits_.size() >= kMaxSampleWaits) return;
+  const auto id = driver_.replica().start_wait(sample->folder, sample->path, {}, current_time());
+  if (!id) return;
+  waits_[*id] = sample->written;
+  driver_.post(Tick{});
+}
+
+void Activity::end_wait(std::uint64_t id) {
+  const auto wait = waits_.extract(id);
+  if (!wait) return;
+  const WaitView view = driver_.replica().wait_state(id);
+  driver_.replica().end_wait(id);
+  if (view.over && (!view.done || view.have.size() < 2)) return;  // there was nobody to reach
+  const auto us =
+      static_cast<std::uint64_t>((Clock::now() - wait.mapped()) / std::chrono::microseconds(1));
+  everywhere_.add(us);
+  add_latency(us);
+  if (unreported_us_.size() < Report::kMaxLatencies) unreported_us_.push_back(us);
+}
+
+void Activity::add_latency(std::uint64_t us) {
+  Minute& minute = minute_at(current_time().wall_ms);
+  minute.slowest_us = std::max(minute.slowest_us, us);
+  auto& sorted = minute.latencies_us;
+  if (sorted.size() < kMaxLatenciesPerMinute)
+    sorted.insert(std::ranges::upper_bound(sorted, us), us);
+}
+
+std::uint64_t Activity::changes_left() const {
+  const Readiness& readiness = driver_.replica().readiness();
+  std::uint64_t left = readiness.missing;
+  for (const FolderLag& lag : readiness.folders) left += driver_.index().counts(lag.folder).pending;
+  return left;
+}
+
+void Activity::measure_rate(Clock::time_point now) {
+  if (!applied_at_.empty() && now - applied_at_.back().first < std::chrono::seconds(1)) return;
+  if (changes_left() == 0) applied_ = 0, applied_at_.clear();
+  applied_at_.emplace_back(now, applied_);
+  if (applied_at_.size() > kRateSeconds) applied_at_.pop_front();
+}
+
+Progress Activity::progress() const {
+  const std::uint64_t left = changes_left();
+  if (left == 0) return {};
+  if (applied_at_.size() < 2) return {applied_, left, 0};
+  const auto& [from, before] = applied_at_.front();
+  const auto ms = static_cast<std::uint64_t>((Clock::now() - from) / std::chrono::milliseconds(1));
+  return {applied_, left, applied_ == before ? 0 : 1 + left * ms / (applied_ - before) / 1000};
+}
+
+void Activity::add_to(StatusReply& s) const {
+  s.uploads = UploadTotals{own_uploads_, everywhere_, arrival_};
+  const std::uint64_t present = s.now.ms / kMinuteMs;
+  for (const auto& [number, m] : minutes_) {
+    if (number > present || present - number >= MinuteStatus::kKept) continue;
+    const auto& sorted = m.latencies_us;
+    s.minutes.push_back({WallTime{number * kMinuteMs}, m.uploads, m.bytes,
+                         sorted.empty() ? 0 : sorted[sorted.size() / 2], m.slowest_us});
+  }
+}
+
+}  // namespace syncline

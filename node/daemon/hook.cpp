@@ -1,0 +1,90 @@
+#include "node/daemon/hook.h"
+
+#include <spdlog/spdlog.h>
+
+namespace syncline {
+
+constexpr std::string_view kHookCursor = "hook";
+constexpr std::chrono::seconds kMinHookPause{1}, kMaxHookPause{60};
+
+Hook::Hook(const HookConfig& config, Loop& loop, ReplicaDriver& driver, const Folders& folders,
+           const EventLog& events)
+    : config_(config),
+      loop_(loop),
+      driver_(driver),
+      folders_(folders),
+      events_(events),
+      alarm_(loop.alarm([this] {
+        pausing_ = false;
+        if (child_) timed_out_ = true, child_->kill();
+      })) {}
+
+void Hook::open() {
+  if (config_.command.empty()) return driver_.index().drop_meta(kHookCursor);
+  const auto saved = driver_.index().meta(kHookCursor);
+  read_upto_ = saved ? Reader(*saved).u64() : events_.cursor() - 1;  // before "started"
+  save(read_upto_);
+}
+
+void Hook::save(std::uint64_t cursor) {
+  Writer w;
+  w.u64(cursor);
+  driver_.index().put_meta(kHookCursor, w.data());
+  driver_.post(Tick{});
+}
+
+bool Hook::wants(const NodeEvent& event) const {
+  return config_.events.empty() || std::ranges::count(config_.events, event.type) > 0;
+}
+
+void Hook::poll() {
+  if (config_.command.empty() || child_ || pausing_) return;
+  if (queue_.empty()) {
+    EventsReply page = events_.read(read_upto_);
+    if (page.events.empty()) return;
+    if (page.events.front().type == "lost")
+      spdlog::warn("the hook is so far behind that it has missed events");
+    read_upto_ = page.cursor;
+    for (NodeEvent& event : page.events)
+      if (wants(event)) queue_.push_back(std::move(event));
+    if (queue_.empty()) return save(read_upto_);
+  }
+  call(queue_.front());
+}
+
+// Strangers choose the names. In the environment, a name cannot be taken for an option.
+void Hook::call(const NodeEvent& event) {
+  ChildProcess::Options options{config_.command, {}, config_.user};
+  const auto set = [&](const char* name, const auto& value) {
+    options.environment.push_back(fmt::format("SYNCLINE_{}={}", name, value));
+  };
+  const auto folder = folders_.named(event.folder);
+  set("EVENT", event.type), set("CURSOR", event.cursor), set("TIME", iso8601(event.time));
+  set("FOLDER", event.folder), set("PATH", event.path), set("SIZE", event.size);
+  set("FILE", folder && !event.path.empty() ? (*folder)->path() + "/" + event.path : "");
+  set("SERVER", event.server), set("TEXT", printable(event.text));
+  timed_out_ = false;
+  auto child = ChildProcess::start(loop_, std::move(options), [this](Status s) { on_ended(s); });
+  if (!child) return on_ended(tl::unexpected(child.error()));
+  child_ = std::move(*child);
+  alarm_.set(Clock::now() + std::chrono::seconds(config_.timeout_seconds));
+}
+
+void Hook::on_ended(const Status& outcome) {
+  child_.reset();
+  if (outcome) {
+    save(queue_.size() == 1 ? read_upto_ : queue_.front().cursor);
+    queue_.pop_front();
+    problem_.clear(), pause_ = {};
+    return;
+  }
+  const std::string problem =
+      fmt::format("the hook fails at event {}, and later events wait: {}", queue_.front().cursor,
+                  timed_out_ ? "it took longer than timeout_seconds" : outcome.error().message);
+  if (std::exchange(problem_, problem) != problem) spdlog::warn("{}", problem);
+  pause_ = std::clamp(2 * pause_, kMinHookPause, kMaxHookPause);
+  pausing_ = true;
+  alarm_.set(Clock::now() + pause_);
+}
+
+}  // namespace syncline

@@ -1,0 +1,39 @@
+#pragma once
+#include "node/daemon/event_log.h"
+#include "node/loop/child_process.h"
+
+namespace syncline {
+
+// Runs the program of [hook] for each event: one at a time, in order, and again until it succeeds.
+// The cursor is saved after the program has ended, so a crash repeats an event and skips none.
+class Hook {
+ public:
+  Hook(const HookConfig& config, Loop& loop, ReplicaDriver& driver, const Folders& folders,
+       const EventLog& events);
+
+  void open();  // call after EventLog::open(); a new hook begins with the present
+  void poll();  // call every turn
+  // Returns why the latest call has failed, or "".
+  const std::string& problem() const { return problem_; }
+
+ private:
+  bool wants(const NodeEvent& event) const;
+  void call(const NodeEvent& event);
+  void on_ended(const Status& outcome);
+  void save(std::uint64_t cursor);
+
+  const HookConfig& config_;
+  Loop& loop_;
+  ReplicaDriver& driver_;
+  const Folders& folders_;
+  const EventLog& events_;
+  Loop::Alarm& alarm_;  // the timeout of a call, or the end of the pause after a failure
+  std::unique_ptr<ChildProcess> child_;
+  std::deque<NodeEvent> queue_;  // the wanted events of one page
+  std::uint64_t read_upto_ = 0;
+  std::chrono::seconds pause_{0};
+  bool pausing_ = false, timed_out_ = false;
+  std::string problem_;
+};
+
+}  // namespace syncline

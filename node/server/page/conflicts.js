@@ -1,0 +1,86 @@
+// The list of conflicts. An opened one shows both versions.
+
+const MAX_TEXT_BYTES = 1 << 20;
+const PICTURE = /\.(png|jpe?g|gif|webp|avif|bmp|ico|svg)$/i;
+
+// A picture runs no script inside <img>. A data: address has no origin, so it is also harmless if
+// somebody opens it in a tab; a blob: address would have the origin of this page.
+function pictureAddress(bytes, extension) {
+  const type = extension.toLowerCase() === "svg" ? "image/svg+xml" : "image/png";  // or sniffed
+  return new Promise((resolve) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result);
+    reader.readAsDataURL(new Blob([bytes], {type}));
+  });
+}
+
+function asText(bytes) {
+  if (bytes.length > MAX_TEXT_BYTES || bytes.includes(0)) return undefined;
+  return new TextDecoder().decode(bytes);
+}
+
+// Returns {picture}, or {note} with perhaps a `text` to compare.
+async function loadSide(conflict, side) {
+  const {kind, target} = conflict[side];
+  if (kind !== "file") return {note: kind, text: target && `symlink to ${target}`};
+  try {
+    const response = await call(`ui/conflict?id=${conflict.id}&side=${side}`);
+    const bytes = new Uint8Array(await response.arrayBuffer());
+    const extension = PICTURE.exec(conflict.path)?.[1];
+    if (extension) return {picture: await pictureAddress(bytes, extension)};
+    return {note: "No preview", text: asText(bytes)};
+  } catch (error) {
+    return {note: `No preview: ${error.message}`};
+  }
+}
+
+async function comparison(conflict) {
+  const sides = await Promise.all(["winner", "loser"].map((side) => loadSide(conflict, side)));
+  if (sides.every((side) => side.text !== undefined)) return textDiff(sides[0].text, sides[1].text);
+  return el("div.sides", sides.map(({picture, note}, i) => el("div.preview.quiet",
+    picture ? el("img", {src: picture, alt: i ? "The kept picture" : "The live picture"}) : note)));
+}
+
+function conflictButtons({id, path, winner, loser}) {
+  return el("div.buttons",
+    action("button", "Discard kept version", {
+      question: `Discard the version of ${path} from ${loser.node}?`,
+      consequence: "The live version stays, and the conflict ends on all servers.",
+      act: () => ask("drop", {id}).then(() => `Discarded the kept version of ${path}`),
+    }),
+    action("button.primary", "Restore kept version", {
+      question: `Restore the version of ${path} from ${loser.node}?`,
+      consequence: `It replaces the version from ${winner.node} on all servers.`,
+      act: () => ask("restore", {id}).then(() => `Restored ${path}`),
+    }));
+}
+
+const describeVersion = (version) =>
+  `${moment(version.time)} · ${version.kind === "file" ? size(version.size) : version.kind}`;
+
+function conflictCard(conflict) {
+  const {winner, loser} = conflict;
+  const head = (mood, label, side) =>
+    el("div", el("div.line", pill(mood, label), el("b", side.node)),
+       el("p.quiet", describeVersion(side)));
+  const versions = el("div", el("p.preview.quiet", "Loading…"));
+  const ontoggle = async ({target}) =>
+    target.open && versions.replaceChildren(await comparison(conflict));
+  return el("details.card", {ontoggle, identity: JSON.stringify(conflict)},
+    el("summary", el("div.grow", el("code", `${conflict.folder}/${conflict.path}`),
+                     el("p.quiet", `changed on both ${winner.node} and ${loser.node}`))),
+    el("div.stack", el("div.sides", head("good", "live", winner), head("warn", "kept", loser)),
+       versions, conflictButtons(conflict)));
+}
+
+let listedConflicts = 0;
+async function showConflicts(count) {
+  if (count > MAX_ROWS && count === listedConflicts) return;  // a long list is costly for the node
+  const {conflicts, total} = count ? await ask("conflicts") : {conflicts: [], total: 0};
+  listedConflicts = total;
+  show("conflicts", [
+    ...conflicts.slice(0, MAX_ROWS).map(conflictCard),
+    total > MAX_ROWS &&
+      el("p.quiet", `${number(total - MAX_ROWS)} more: see `, el("code", "syncline conflicts")),
+  ]);
+}

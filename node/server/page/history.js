@@ -1,0 +1,100 @@
+// The past: events, the versions of a path, and the alarms of the brake.
+
+const LATEST_EVENTS = 6;
+const EVENT_MOODS = new Map([
+  ["arrived", "info"], ["written", "info"], ["conflict", "warn"], ["well", "good"],
+  ["unwell", "bad"], ["brake", "bad"],
+]);
+
+// Runs a rewind request to its end. Throws if a file could not be brought back.
+async function rewind(fields) {
+  let reply = {run: 0};
+  while (!reply.done) reply = await ask("rewind", {...fields, run: reply.run, timeout_ms: 5000});
+  const [first] = reply.failures;
+  if (first)
+    throw new Error(`${counted(reply.failed, "file")} not restored. ${first.path}: ${first.what}`);
+  return reply;
+}
+
+function versionRow(place, version) {
+  const restore = () => action("button", "Restore", {
+    question: `Restore ${place.path} as of ${moment(version.time)}?`,
+    consequence: "This version becomes the live one on all servers.",
+    act: async () => {
+      await rewind({...place, action: "restore", version: version.id});
+      await showVersions(place);
+      return `Restored ${place.path}`;
+    },
+  });
+  const end = version.replaced_by === "deleted" ? "deleted" : "replaced";
+  return el("li.line", {identity: JSON.stringify([place, version])},
+    el("div.grow", el("b", describeVersion(version)),
+       el("p.quiet", `on ${version.node}`,
+          version.replaced && `; ${end} on ${version.replaced_on} at ${moment(version.replaced)}`)),
+    version.conflict && pill("warn", "conflict"),
+    version.live ? pill("good", "now")
+      : version.kind !== "deleted" && (version.restorable ? restore() : pill("calm", "not kept")));
+}
+
+// `place` is {folder, path}, and `path_hex` for a name that is not UTF-8.
+let shownPlace;
+async function showVersions(place) {
+  shownPlace = place;
+  const note = (text) => el("li.quiet", text);
+  const rows = await ask("history", place).then(({versions, absent, more}) => [
+    ...versions.map((version) => versionRow(place, version)),
+    versions.length === 0 && note("No server has a version of this path."),
+    more && note("Older versions are not listed."),
+    absent.length > 0 && note(`No answer from ${absent.join(", ")}, which may have more.`),
+  ], (error) => [note(error.message)]);
+  if (shownPlace === place) show("versions", rows);
+}
+
+$("lookup").onsubmit = (event) => {
+  event.preventDefault();
+  showVersions({folder: $("folder").value, path: $("path").value});
+};
+
+function eventRow({cursor, time, type, folder, path, path_hex, server, text}) {
+  const onclick = () => {
+    $("folder").value = folder;
+    $("path").value = path;
+    $("lookup").querySelector("button").focus();
+    showVersions({folder, path, path_hex});
+  };
+  return el("li.line", {identity: cursor}, pill(EVENT_MOODS.get(type) ?? "calm", type),
+    el("div.grow", path ? el("button.link", {onclick}, el("code", path)) : server,
+       el("p.quiet", path ? `${type === "arrived" ? "from" : "on"} ${server}` : text)),
+    el("time.quiet", moment(time)));
+}
+
+async function showEvents(folders) {
+  show("folder", folders.map(({name}) => el("option", {value: name}, name)));
+  $("folder").hidden = folders.length < 2;
+  if ($("events").querySelector("button:hover, button:focus")) return;  // somebody is choosing
+  const {events} = await ask("events", {tail: LATEST_EVENTS});
+  show("events", events.reverse().map(eventRow));
+}
+
+function alarmCard({name: folder}, {node, since, files, bytes, holding}) {
+  return el("article.card.stack.alarm.bad",
+    el("div",
+      el("h3", `${node} has deleted or rewritten ${counted(files, "file")} in ${folder}`),
+      el("p", `${size(bytes)} since ${moment(since)}. `,
+         holding ? "This server holds the changes back until you decide."
+                 : "The old versions are kept until you decide.")),
+    el("div.buttons.private",
+      action("button", "Approve the changes", {
+        question: `Were the changes in ${folder} meant?`,
+        consequence: "They take effect on all servers, and the alarm ends.",
+        act: () => ask("approve", {folder}).then(() => "Approved"),
+      }),
+      action("button.primary", "Bring the files back", {
+        question: `Undo the changes in ${folder}?`,
+        consequence: `The files come back on all servers. First stop the cause on ${node}.`,
+        act: () => rewind({action: "reject", folder}).then(() => "The files are back"),
+      })));
+}
+
+const showAlarms = (folders) =>
+  show("alarms", folders.flatMap((f) => (f.alarms ?? []).map((alarm) => alarmCard(f, alarm))));

@@ -1,0 +1,169 @@
+// The parts of the page that show the status.
+
+const MAX_ROWS = 50;
+const MOODS = new Map([
+  ["ready", "good"], ["ok", "good"], ["draining", "calm"], ["drained", "calm"], ["paused", "calm"],
+  ["down", "bad"], ["stopped", "bad"], ["cut off", "bad"],
+]);
+const moodOf = (state) => MOODS.get(state) ?? "warn";
+const fileName = (path) => (hasToken() ? el("code", path) : el("span.quiet", "a file"));
+
+// Returns this server and its peers in one form, by name.
+function serversOf(status) {
+  const self = {
+    ...status, self: true, name: status.node, lacks: status.progress.left,
+    since_seconds: status.uptime_seconds, problem_count: status.totals.problems,
+  };
+  const peers =
+    status.peers.map((p) => ({...p, lacks: p.behind === null ? null : p.behind + p.pending}));
+  return [self, ...peers].sort((a, b) => a.name.localeCompare(b.name, "en", {numeric: true}));
+}
+
+function judge(status, servers) {
+  if (status.folders.some((f) => f.alarms?.length)) return ["bad", "Many files changed at once"];
+  for (const mood of ["bad", "warn", "calm"]) {
+    const [first, ...more] = servers.filter((server) => moodOf(server.state) === mood);
+    if (more.length) return [mood, `${more.length + 1} servers need a look`];
+    if (first) return [mood, `${first.name} is ${first.state}`];
+  }
+  if (servers.some((server) => server.problem_count)) return ["warn", "Something needs a look"];
+  return status.totals.conflicts ? ["warn", "Conflicts wait for you"] : ["good", "All is well"];
+}
+
+function showVerdict(mood, headline, detail) {
+  const SVG = "http://www.w3.org/2000/svg";
+  const sign = document.createElementNS(SVG, "svg");
+  sign.setAttribute("viewBox", "0 0 24 24");
+  sign.setAttribute("aria-hidden", "true");
+  sign.appendChild(document.createElementNS(SVG, "path"))
+    .setAttribute("d", mood === "good" ? "m7 12.5 3.5 3.5 6.5-7" : "M12 6.5v6.5m0 4v.1");
+  $("verdict").className = `verdict ${mood}`;
+  show("verdict", [sign, el("div", el("h1", headline), el("p", detail))]);
+  document.title = `${headline} · Syncline`;
+  const colour = getComputedStyle(sign).backgroundColor;
+  const icon = `data:image/svg+xml,${encodeURIComponent(
+    `<svg xmlns="${SVG}" viewBox="-1 -1 2 2"><circle r=".8" fill="${colour}"/></svg>`)}`;
+  if ($("icon").href !== icon) $("icon").href = icon;
+}
+
+function serverCard(server) {
+  const mood = moodOf(server.state);
+  return el(`article.card.stack.server.${mood}`,
+    el("div",
+      el("div.line", el("h3.grow", server.name), pill(mood, server.state)),
+      el("p.quiet", server.address, server.self && " · this one")),
+    facts({
+      Lacks: server.lacks === null ? "?" : server.lacks ? number(server.lacks) : "nothing",
+      [server.state === "down" ? "Down" : "Up"]: duration(server.since_seconds),
+      Ping: server.linked && latency(server.rtt_us),
+    }),
+    server.reason && el("p.note", server.reason));
+}
+
+function problemRows(server) {
+  const listed = hasToken() ? server.problems.slice(0, MAX_ROWS) : [];
+  const row = (...content) => el("li.line", pill("warn", server.name), el("div.grow", content));
+  const rest = server.problem_count - listed.length;
+  return [
+    ...listed.map((p) =>
+      row(p.path && el("code", `${p.folder && p.folder + "/"}${p.path}`), el("p", p.problem))),
+    rest > 0 && row(`${counted(rest, listed.length ? "more problem" : "problem")}: see `,
+                    el("code", "syncline status"), " there"),
+  ];
+}
+
+function progressRow(title, done, total, detail, seconds) {
+  return el("li",
+    el("div.line", el("span.grow", title), el("b", `${Math.floor(100 * done / total)} %`)),
+    el("progress", {max: total, value: done, ariaLabel: "Progress"}),
+    el("p.quiet", detail, seconds > 0 && ` · about ${duration(seconds)} left`));
+}
+
+function transferRows(status, servers) {
+  // An ordinary upload is on its way for a moment. That must not make the page jump.
+  const catchingUp = servers.filter(({progress, ready, self}) =>
+    progress.left > (self ? status.transfers.length : 0) && (!ready || progress.seconds_left > 2));
+  return [
+    ...catchingUp.map(({name, progress: {done, left, seconds_left}}) =>
+      progressRow(`${name} is catching up`, done, done + left,
+                  `${number(done)} of ${counted(done + left, "change")}`, seconds_left)),
+    ...status.transfers.slice(0, MAX_ROWS).map((t) =>
+      progressRow(fileName(t.path), t.done, t.size,
+                  `${size(t.done)} of ${size(t.size)}${t.peer && " from " + t.peer} · ` +
+                    `${size(t.rate_bytes_s)}/s`,
+                  t.rate_bytes_s && (t.size - t.done) / t.rate_bytes_s)),
+  ];
+}
+
+// Draws a bar for each minute: the field `solid` in front of the field `pale`.
+function chart({title, mood, figures, minutes, solid, pale, format}) {
+  const top = Math.max(...minutes.map((m) => m[pale]));
+  const bar = (kind, value) => {
+    const element = el(`i.${kind}`);
+    element.style.height = `${top && 100 * value / top}%`;
+    return element;
+  };
+  const range = (m) => [...new Set([m[solid], m[pale]])].map(format).join(" to ");
+  const column = (m) =>
+    el("div", {title: `${moment(m.start)}: ${range(m)}`},
+       bar("pale", m[pale]), m[solid] > 0 && bar("solid", m[solid]));
+  return el(`figure.card.stack.${mood}`, el("h3", title), facts(figures),
+    el("div", {ariaHidden: "true"},
+      el("p.quiet", top ? format(top) : "none yet"),
+      el("div.bars", minutes.map(column)),
+      el("p.axis.quiet", ["60 min ago", "30 min", "now"].map((text) => el("span", text)))));
+}
+
+function charts(status) {
+  const MINUTE = 60000;
+  const present = Math.floor(Date.parse(status.now) / MINUTE) * MINUTE;
+  const minutes = Array.from({length: 60}, (_, i) => present - (59 - i) * MINUTE).map((start) =>
+    status.minutes.find((m) => Date.parse(m.start) === start) ??
+      {start, uploads: 0, bytes: 0, median_us: 0, slowest_us: 0});
+  const sum = (field) => minutes.reduce((total, m) => total + m[field], 0);
+  const medians = minutes.map((m) => m.median_us).filter(Boolean).sort((a, b) => a - b);
+  const measured = (us) => (us ? latency(us) : "–");
+  return [
+    chart({
+      title: "Uploads per minute", mood: "info", minutes, solid: "uploads", pale: "uploads",
+      format: number,
+      figures: {
+        "This minute": number(minutes.at(-1).uploads),
+        "In the hour": number(sum("uploads")),
+        Size: size(sum("bytes")),
+      },
+    }),
+    chart({
+      title: "Time to reach every server", mood: "good", minutes, solid: "median_us",
+      pale: "slowest_us", format: measured,
+      figures: {
+        Typical: measured(medians[medians.length >> 1]),
+        Slowest: measured(Math.max(...minutes.map((m) => m.slowest_us))),
+      },
+    }),
+  ];
+}
+
+function folderRow(folder) {
+  return el("li.line.folder",
+    el("div.grow",
+      el("div.line", el("h3", folder.name), pill(moodOf(folder.state), folder.state),
+         folder.mode !== "send-receive" && pill("calm", folder.mode)),
+      el("p.quiet", folder.path, folder.reason && ` · ${folder.reason}`)),
+    facts({
+      Files: number(folder.files),
+      Size: size(folder.bytes),
+      "History since": folder.history?.since && moment(folder.history.since),
+    }));
+}
+
+function showOverview(status) {
+  const servers = serversOf(status);
+  $("about").textContent = `on ${status.node} · version ${status.version}`;
+  showVerdict(...judge(status, servers), status.summary);
+  show("servers", servers.map(serverCard));
+  show("problems", servers.flatMap(problemRows));
+  show("transfers", transferRows(status, servers));
+  show("charts", charts(status));
+  show("folders", status.folders.map(folderRow));
+}

@@ -1,0 +1,47 @@
+#include "protocol/control/report.h"
+
+#include "protocol/codec.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+
+Bytes encode_report(const Report& report) {
+  Writer w;
+  const auto text = [&w](BytesView v) { w.bytes(v.substr(0, limits::error_text_bytes)); };
+  const auto list = [&w](const auto& items, std::size_t limit, auto put) {
+    const std::size_t count = std::min(items.size(), limit);
+    w.varint(count);
+    for (std::size_t i = 0; i < count; ++i) put(items[i]);
+  };
+  w.u8(Report::kType), text(report.state), text(report.reason), text(report.version);
+  list(report.folders, limits::folders, [&](FolderId id) { w.u32(id); });
+  w.varint(report.pending), w.varint(report.progress.done), w.varint(report.progress.left);
+  w.varint(report.progress.seconds_left), w.varint(report.problem_count);
+  list(report.problems, PeerStatus::kMaxProblems, [&](const ProblemStatus& p) {
+    text(p.folder), text(p.path), text(p.problem), w.varint(p.since.ms);
+  });
+  list(report.latencies_us, Report::kMaxLatencies, [&](std::uint64_t us) { w.varint(us); });
+  return w.take();
+}
+
+std::optional<Report> decode_report(BytesView message) {
+  constexpr std::size_t kMaxNumber = std::size_t{1} << 48;  // so that sums cannot overflow
+  Reader r(message);
+  const auto text = [&r] { return std::string(r.bytes(limits::error_text_bytes)); };
+  const auto number = [&r] { return r.count(kMaxNumber); };
+  if (r.u8() != Report::kType) return std::nullopt;
+  Report report;
+  report.state = text(), report.reason = text(), report.version = text();
+  for (std::size_t n = r.count(limits::folders); n > 0; --n) report.folders.push_back(r.u32());
+  report.pending = number();
+  report.progress = {number(), number(), number()};
+  report.problem_count = number();
+  for (std::size_t n = r.count(PeerStatus::kMaxProblems); n > 0; --n)
+    report.problems.push_back({text(), text(), text(), WallTime{number()}});
+  for (std::size_t n = r.count(Report::kMaxLatencies); n > 0; --n)
+    report.latencies_us.push_back(number());
+  read_trailing_extensions(r);
+  return r.done() ? std::optional(std::move(report)) : std::nullopt;
+}
+
+}  // namespace syncline

@@ -1,0 +1,41 @@
+#include "protocol/control/status.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace syncline {
+
+void LatencyHistogram::add(std::uint64_t us) {
+  ++counts[static_cast<std::size_t>(std::ranges::lower_bound(kBoundsUs, us) - kBoundsUs.begin())];
+  sum_us += us;
+}
+
+std::string state_text(std::string_view state, std::string_view reason) {
+  const std::string prefix = fmt::format("{}: ", state);
+  while (reason.starts_with(prefix)) reason.remove_prefix(prefix.size());
+  return reason.empty() ? std::string(state) : prefix + std::string(reason);
+}
+
+std::string summary_of(const StatusReply& s) {
+  const auto counted = [](std::uint64_t n, const char* noun) {
+    return fmt::format("{} {}{}", n, noun, n == 1 ? "" : "s");
+  };
+  std::uint64_t ready = s.ready, lacks = s.progress.left, problems = s.totals.problems;
+  bool unknown = false;
+  for (const PeerStatus& peer : s.peers) {
+    ready += peer.ready, problems += peer.problem_count;
+    lacks = std::max(lacks, peer.lacks().value_or(0));
+    unknown |= !peer.behind;
+  }
+  const std::string behind = unknown      ? "? behind"
+                             : lacks == 0 ? "nothing behind"
+                                          : counted(lacks, "change") + " behind";
+  std::string line = fmt::format(
+      "{} of {} ready, {}, {}", ready, counted(s.peers.size() + 1, "server"), behind,
+      s.totals.conflicts == 0 ? "no conflicts" : counted(s.totals.conflicts, "conflict"));
+  if (problems > 0) line += ", " + counted(problems, "problem");
+  return line;
+}
+
+}  // namespace syncline

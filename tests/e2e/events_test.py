@@ -1,0 +1,134 @@
+"""Events and the hook: nothing is missed, and a name is never a command."""
+import json
+import os
+import pwd
+import subprocess
+
+import e2e_case
+import needs
+from watching import WatchingTest, configure, http_token, request
+
+
+def events(node, *options):
+    return [json.loads(line) for line in node.command("events", "--json", *options).splitlines()]
+
+
+class Events(WatchingTest):
+    def until_event(self, node, **fields):
+        return self.until(lambda: [e for e in events(node) if fields.items() <= e.items()],
+                          lambda: f"{fields} in {events(node)}")[0]
+
+    def test_each_type_and_the_cursor(self):
+        first, second = self.farm.nodes
+        self.upload(first, "a.jpg", b"12345")
+        self.until_event(first, type="written", path="a.jpg", server="web1")
+        cursor = self.until_event(second, type="arrived", folder="uploads", path="a.jpg", size=5,
+                                  server="web1")["cursor"]
+        (first.folder / "a.jpg").unlink()
+        self.until_event(second, type="deleted")
+        self.assertEqual(["deleted"], [e["type"] for e in events(second, "--since", cursor) if e["path"]])
+        self.assertEqual("lost", events(second, "--since", 1)[0]["type"])
+        self.assert_refused(second.cli("events", "--since", 2 * cursor), 1, "cursor")
+
+        self.assertEqual(401, request(second, "/v1/events")[0])
+        self.assertEqual(400, request(second, "/v1/events?since=x", http_token(second))[0])
+        body = request(second, f"/v1/events?since={cursor - 1}", http_token(second))[1]
+        self.assertEqual(cursor, json.loads(body)["events"][0]["cursor"])
+
+        self.make_conflicts({"c": (b"1", b"2")})
+        for node in self.farm.nodes:
+            self.until_event(node, type="conflict", path="c", text=first.conflicts()[0]["id"])
+        second.kill9()
+        self.until_match("unwell +web2 +down", lambda: first.command("events"))
+        second.start()
+        self.until_event(first, type="well", server="web2")
+
+    def test_a_follower_gets_every_file_once_across_kill9_and_a_rename(self):
+        first, second = self.farm.nodes
+        output = self.farm.directory / "followed"
+        with open(output, "w") as file:
+            follower = subprocess.Popen([e2e_case.BINARIES / "syncline", "events", "--follow", "--since", "0",
+                                         "--json", "--home", second.home], stdout=file)
+        self.addCleanup(follower.wait)
+        self.addCleanup(follower.kill)
+        self.until(output.read_text, "the follower is connected")
+
+        def until_seen(kind, directory):
+            def seen():
+                followed = map(json.loads, output.read_text().split("\n")[:-1])
+                return sorted(e["path"] for e in followed if e["type"] == kind and e["path"].startswith(directory))
+
+            wanted = sorted(f"{directory}/{n}" for n in range(600))
+            self.until(lambda: seen() == wanted, lambda: f"{kind}: {len(seen())}, {set(wanted) - set(seen())}")
+
+        draft = self.farm.directory / "old"
+        draft.mkdir()
+        for n in range(600):
+            (draft / str(n)).write_text(str(n))
+        draft.rename(first.folder / "old")
+        e2e_case.wait_until(lambda: any(second.folder.glob("old/*")), "a file arrives", self.deadline(30), 0.001)
+        second.kill9()
+        second.start()
+        until_seen("arrived", "old")
+        self.wait_equal()
+        (first.folder / "old").rename(first.folder / "new")
+        until_seen("arrived", "new")
+        until_seen("deleted", "old")
+
+
+class Hook(WatchingTest):
+    def install(self, script, user=pwd.getpwuid(os.geteuid()).pw_name, **settings):
+        """Gives web2 a hook for arrivals, which runs in the returned directory."""
+        place = self.farm.directory / "a $place; for the hook"
+        place.mkdir()
+        place.chmod(0o777)
+        (place / "hook").write_text(f'#!/bin/sh\ncd "$1"\n{script}\n')
+        (place / "hook").chmod(0o755)
+        self.restart(self.farm.nodes[1], command=[str(place / "hook"), str(place)], user=user,
+                     events=["arrived"], **settings)
+        return place
+
+    def test_it_runs_as_its_user_with_nothing_of_the_node(self):
+        needs.root()
+        place = self.install('id -u > user; id -G > groups; ls -l /proc/self/fd > open; env > environment\n'
+                             'printf %s "$SYNCLINE_FILE" > name; touch done', user="nobody")
+        name = "-rf $(touch hacked) `touch hacked`;\n'\".jpg"
+        self.upload(self.farm.nodes[0], name)
+        self.until((place / "done").exists, "the hook has run")
+        nobody = pwd.getpwnam("nobody")
+        self.assertEqual([str(nobody.pw_uid), str(nobody.pw_gid), str(self.farm.nodes[1].folder / name)],
+                         [(place / file).read_text().strip() for file in ("user", "groups", "name")])
+        self.assertEqual(4, (place / "open").read_text().count("->"), "0, 1, 2 and the one that ls reads")
+        self.assertNotIn("SYNCLINE_BIN", (place / "environment").read_text())
+        self.assertFalse((place / "hacked").exists())
+
+    def test_it_is_repeated_until_it_succeeds_also_across_kill9(self):
+        first, second = self.farm.nodes
+        place = self.install('test -e hang && sleep 600\ntest -e fail && echo CDN is away >&2 && exit 7\n'
+                             'echo "$SYNCLINE_PATH" >> log', timeout_seconds=int(self.deadline(1)))
+        self.upload(first, "a")
+        self.until((place / "log").exists, "the hook has run")
+        (place / "fail").touch()
+        (place / "hang").touch()
+        self.upload(first, "b")
+        self.upload(first, "c")
+        self.until_match("longer than timeout_seconds", lambda: second.command("status"))
+        (place / "hang").unlink()
+        self.until_match("on web2: the hook fails.*exit status 7: CDN is away", lambda: first.command("status"))
+        second.kill9()
+        (place / "fail").unlink()
+        second.start()
+        self.until_match(r"\Aa\n(b\n)+c\n", (place / "log").read_text)
+        self.assertEqual([], second.status()["problems"])
+
+    def test_bad_settings_are_refused(self):
+        node = self.farm.nodes[1]
+        node.stop()
+        for settings, word in (({"command": "echo hi"}, "list"), ({"command": ["echo"]}, "absolute"),
+                               ({"command": ["/bin/true"]}, "user"), ({"events": ["arived"]}, "arrived")):
+            configure(node, **settings)
+            self.assert_refused(node.cli("run"), 1, "config.toml", word)
+
+
+if __name__ == "__main__":
+    e2e_case.main()

@@ -1,0 +1,97 @@
+"""`status`, /metrics and the files for Prometheus tell the truth about every server."""
+import json
+import os
+import re
+import subprocess
+
+import e2e_case
+import needs
+from watching import WatchingTest, configure
+
+
+class Status(WatchingTest):
+    def says(self, node, pattern):
+        return self.until_match(pattern, lambda: node.cli("status").stdout)
+
+    def test_what_a_peer_lacks_and_why(self):
+        first, second = self.farm.nodes
+        self.says(second, r"\A2 of 2 servers ready, nothing behind, no conflicts\n"
+                          r"server  state  lacks  since  address\n"
+                          r"web1    ready      0  \d+s +127.0.0.1\n"
+                          r"web2    ready      0  \d+s +127.0.0.1  \(this one\)\n")
+        second.command("folder", "pause")
+        self.says(first, r"(?s)\A1 of 2 servers ready.*! web2 is paused: [^\n]*syncline folder resume")
+        self.upload(first, "known-but-not-shown", nodes=1)
+        self.until(lambda: first.status()["peers"][0]["pending"], "web2 tells what it does not show")
+        second.command("folder", "resume")
+        self.says(first, r"\A2 of 2 servers ready, nothing behind")
+
+        second.stop()
+        for n in range(30):
+            self.upload(first, f"new{n}", nodes=1)
+        # The folder's own time is a change, too.
+        self.assertIn(int(self.says(first, r"web2 +down +(\d+)")[1]), range(30, 62))
+        self.assertRegex(first.http("/metrics")[1], r"syncline_peer_behind_entries\{.*\} [3-6]\d\n")
+        first.stop()
+        first.start()
+        self.says(first, r"(?s)\? behind.*web2 +down +\? ")
+        self.assertIsNone(first.status()["peers"][0]["behind"])
+        self.assertRegex(first.http("/metrics")[1], r"(?i)syncline_peer_behind_entries\{.*\} nan\n")
+
+    def test_drain_names_a_folder_that_only_this_server_has(self):
+        first = self.farm.nodes[0]
+        (self.farm.directory / "media").mkdir()
+        first.command("folder", "add", self.farm.directory / "media")
+        for command in (["drain"], ["cluster", "leave"]):
+            self.assert_refused(first.cli(*command), 1, "web2 lacks the folder media", "folder pause")
+            self.says(first, r"web1 +ready")
+        first.command("folder", "pause", "media")
+        self.assertIn("drained", first.command("drain"))
+
+    def test_progress_of_a_first_sync_and_of_a_large_file(self):
+        first, second = self.farm.nodes
+        second.stop()
+        first.stop()
+        configure(first, upload="500 KiB/s")
+        for n in range(1000):
+            (first.folder / str(n)).write_bytes(os.urandom(20_000))
+        first.start()
+        second.start()
+        for node in (second, first):
+            self.says(node, r"\[[#.]{20}\] +[1-9]\d? % +1,0\d\d +\d+[sm].* changes for web2")
+        (first.folder / "film.mp4").write_bytes(os.urandom(50 << 20))
+        first.stop()
+        configure(first, upload="5 MiB/s")
+        first.start()
+        self.says(second, r"\] +[1-9]\d? % +50 MiB +\d+[sm].* film.mp4 from web1, .*B/s")
+
+    def test_metrics_and_the_files_for_prometheus(self):
+        needs.program("promtool")
+        first, second = self.farm.nodes
+        self.says(first, r"\A2 of 2")
+        self.upload(first, "a")
+        self.until_match(r"syncline_upload_everywhere_seconds_count 1\n", lambda: first.http("/metrics")[1])
+        metrics = first.http("/metrics")[1]
+        self.assertIn('syncline_upload_everywhere_seconds_bucket{le="60"} 1\n', metrics)
+        self.assertIn("syncline_uploads_total 1\n", metrics)
+        self.assertIn("syncline_upload_arrival_seconds_count 1\n", second.http("/metrics")[1])
+        self.until(lambda: any(m["median_us"] for m in second.status()["minutes"]), "web2 hears how long it took")
+
+        self.restart(second, http=f"0.0.0.0:{second.http_port}")
+        self.until_match("credentials_file: syncline-web2.token", lambda: first.command("monitoring", "scrape"))
+        files = {name: first.command("monitoring", name) for name in ("scrape", "alerts", "dashboard")}
+        for node in self.farm.nodes:
+            self.assertIn(f'["127.0.0.1:{node.http_port}"]', files["scrape"])
+        for name in re.findall(r"syncline_\w+", files["alerts"] + files["dashboard"]):
+            self.assertRegex(metrics, rf"\b{name}\b")
+        queries = [{"record": f"panel{panel['id']}{t['refId']}", "expr": t["expr"].replace("$__rate_interval", "1m")}
+                   for panel in json.loads(files["dashboard"])["panels"] for t in panel["targets"]]
+        files["queries"] = json.dumps({"groups": [{"name": "dashboard", "rules": queries}]})
+        for name, text in {**files, "syncline-web2.token": "secret"}.items():
+            (self.farm.directory / name).write_text(text)
+        for check in (["metrics"], ["config", "scrape"], ["rules", "alerts", "queries"]):
+            subprocess.run(["promtool", "check", *check], cwd=self.farm.directory, input=metrics.encode(), check=True)
+
+
+if __name__ == "__main__":
+    e2e_case.main()

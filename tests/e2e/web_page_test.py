@@ -1,0 +1,154 @@
+"""The web page in headless Chromium, by keyboard alone. Screenshots go to screenshots/ beside bin/."""
+import os
+import shutil
+import struct
+import tempfile
+import zlib
+
+import e2e_case
+import needs
+from browser import Browser
+from watching import WatchingTest, http_token, request
+
+SCREENSHOTS = e2e_case.BINARIES.parent / "screenshots"
+ATTACK = "console.log('attack')"
+
+
+def picture(blue):
+    """Returns a PNG of 240 by 120 pixels."""
+    def chunk(kind, data):
+        return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
+
+    rows = b"".join(b"\0" + b"".join(bytes((x, 80 + y, blue)) for x in range(240)) for y in range(120))
+    return (b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", struct.pack(">IIBBBBB", 240, 120, 8, 2, 0, 0, 0))
+            + chunk(b"IDAT", zlib.compress(rows)) + chunk(b"IEND", b""))
+
+
+class Access(WatchingTest):
+    def test_tokens_and_host(self):
+        node = self.farm.nodes[0]
+        self.make_conflicts({"secret": (b"loser", b"winner")})
+        conflict = node.conflicts()[0]["id"]
+        token = node.command("ui").strip().partition("#token=")[2]
+        side = f"/ui/conflict?id={conflict}&side=loser"
+        for wrong in (None, "0" * len(token), http_token(node)):
+            for path in (side, side.replace("/ui/", "/%75i/")):
+                self.assertEqual(401, request(node, path, wrong)[0])
+            self.assertEqual(401, request(node, "/ui/ask", wrong, {"request": "drop", "id": conflict})[0])
+        self.assertEqual((200, "loser"), request(node, side, token))
+        for more in ({"request": "invite"}, {"request": "ui"}, {"request": "folder_add", "path": "/nowhere"}):
+            self.assertIn("use the command line", request(node, "/ui/ask", token, more)[1])
+        for path in ("/", side, "/v1/status", "/v1/file/secret", "/metrics"):
+            self.assertEqual(403, request(node, path, token, Host="127.0.0.1.evil.example")[0], path)
+            self.assertEqual(200, request(node, path, token, Host="localhost:8000")[0], path)
+        self.assertEqual(200, request(node, "/metrics", http_token(node), Host="web1.example")[0])
+        self.restart(node)
+        self.assertEqual(401, request(node, side, token)[0])
+
+
+class Page(WatchingTest):
+    nodes = 3
+
+    @classmethod
+    def setUpClass(cls):
+        needs.program("chromium")
+        if os.geteuid() != 0:
+            needs.user_namespaces()  # for Chromium's sandbox
+        profile = tempfile.mkdtemp(prefix="syncline-browser-")
+        cls.addClassCleanup(shutil.rmtree, profile, ignore_errors=True)
+        cls.browser = Browser(profile, 60 * e2e_case.SLOWER)
+        cls.addClassCleanup(cls.browser.close)
+
+    def open(self, url):
+        self.browser.open("about:blank")
+        self.browser.value("0")
+        self.browser.events.clear()
+        self.browser.open(url.strip())
+        self.shows("#servers", "web3")
+
+    def shows(self, selector, pattern):
+        self.until_match(pattern, lambda: self.browser.text(selector))
+
+    def until_pictures(self, count):
+        self.until(lambda: self.browser.value("[...document.images].filter(i => i.naturalWidth).length") == count,
+                   "the pictures are shown")
+
+    def confirm(self, label):
+        self.browser.choose(label)
+        self.shows("dialog", label)
+        self.browser.choose(label)
+
+    def until_everywhere(self, path, content):
+        files = [node.folder / path for node in self.farm.nodes if node.running()]
+        self.until(lambda: all(f.exists() and f.read_bytes() == content for f in files), f"{path} is restored")
+
+    def assert_no_errors(self):
+        for method in ("Runtime.exceptionThrown", "Runtime.consoleAPICalled", "Log.entryAdded"):
+            self.assertEqual([], self.browser.reported(method))
+
+    def test_overview_and_restoring_a_conflict(self):
+        first, second, third = self.farm.nodes
+        kept = b"item,price\ntea,3.20\ncoffee,3.50\ncake,4.00\nsoup,6.50\n"
+        self.make_conflicts({"prices.csv": (kept, b"item,price\ntea,2.90\ncoffee,3.50\nsoup,6.50\n"),
+                             "banner.png": (picture(60), picture(230))})
+        self.restart(second, upload="2 MiB/s")
+        self.upload(third, "2026/05/team.jpg")
+        self.until(lambda: any(m["median_us"] for m in first.status()["minutes"]), "a measurement")
+        third.kill9()
+        self.upload(second, "tour.mp4", os.urandom(1 << 20) * 100, nodes=1)
+
+        self.open(f"http://127.0.0.1:{first.http_port}/")
+        self.shows("#locked", "syncline ui")
+        self.shows("#transfers", "of 100 MiB from web2")
+        self.assertNotRegex(self.browser.text("body"), "prices|tour|team")
+
+        self.open(first.command("ui"))
+        self.assertEqual("", self.browser.value("location.hash"))
+        self.shows("#verdict", "web3 is down")
+        self.shows(".server.bad", "(?s)web3.*no link")
+        self.shows("#transfers", "(?s)tour.mp4.*about .* left")
+        self.shows("#charts", r"(?s)In the hour\n[1-9].*Typical\n[\d.]+ m?s")
+        self.browser.choose("uploads/banner.png")
+        self.until_pictures(2)
+        self.browser.choose("uploads/prices.csv")
+        self.shows("del", r"\Atea,2.90\Z")
+        self.shows("ins", r"\Atea,3.20\ncake,4.00\Z")
+        for width, scheme in ((360, "light"), (768, "dark"), (1280, "light")):
+            self.assertEqual(width, self.browser.screenshot(SCREENSHOTS / f"{width}.png", width, scheme))
+
+        self.confirm("Restore kept version")
+        self.until_everywhere("prices.csv", kept)
+        self.shows("#verdict", "1 conflict")
+        self.assert_no_errors()
+        for sent in self.browser.reported("Network.requestWillBeSent"):
+            self.assertRegex(sent["request"]["url"], rf"^(data:|http://127.0.0.1:{first.http_port}/)")
+        first.kill9()
+        self.shows("#verdict", "does not answer")
+
+    def test_names_and_uploads_never_run(self):
+        first = self.farm.nodes[0]
+        name = f'"><img src=x onerror={ATTACK}>.html'
+        html = f"<p>hello</p><script>{ATTACK}</script>".encode()
+        svg = (f'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="{ATTACK}">'
+               f"<script>{ATTACK}</script></svg>").encode()
+        self.make_conflicts({name: (html, b"other"), "a.svg": (svg, svg + b"\n")})
+        self.upload(first, "a.html", html)
+        self.upload(first, "a.js", ATTACK.encode())
+        self.open(first.command("ui"))
+        self.browser.choose(f"uploads/{name}")
+        self.shows("ins", "<script>")
+        self.browser.choose("uploads/a.svg")
+        self.until_pictures(2)
+        self.assertEqual([2, 1], self.browser.value("[document.images.length, document.scripts.length]"))
+        self.assert_no_errors()
+        # Even a slip in the page's own code could not load an upload as a script.
+        self.assertEqual("refused", self.browser.value("import('/v1/file/a.js').catch(() => 'refused')"))
+        for path in ("a.html", "a.svg"):
+            self.browser.open(f"http://127.0.0.1:{first.http_port}/v1/file/{path}")
+            self.until_match(f"{path} complete 1 null", lambda: self.browser.value(
+                "[location, document.readyState, document.querySelectorAll('script').length, origin].join(' ')"))
+        self.assertEqual([], self.browser.reported("Runtime.consoleAPICalled"))
+
+
+if __name__ == "__main__":
+    e2e_case.main()
