@@ -205,6 +205,10 @@ int tell(const Command& command, const WaitReply& reply) {
     return failed({Error::Code::refused, fmt::format("not confirmed by {}; see: syncline status",
                                                      fmt::join(names, ", "))});
   }
+  if (!reply.never.empty())
+    return failed({Error::Code::refused,
+                   fmt::format("never there: {} cannot hold this path; see: syncline status",
+                               fmt::join(reply.never, ", "))});
   std::string why = reply.lacking.empty()
                         ? "too few nodes are in service"
                         : fmt::format("not confirmed by {}", fmt::join(reply.lacking, ", "));

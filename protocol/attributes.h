@@ -3,9 +3,6 @@
 
 // Comparisons of Content. Its data are kind, hash, size and target. Every other field is an
 // attribute, so nothing here changes when one is added.
-//
-// To add an attribute, add a field to Content, encode it in protocol/codec.cpp, and read and write
-// it in storage/disk/attributes.cpp.
 namespace syncline {
 
 inline bool same_data(const Content& a, const Content& b) {

@@ -110,8 +110,7 @@ VersionVector read_vector(Reader& r, std::size_t limit) {
   return v;
 }
 
-void write(Writer& w, const Content& v) {
-  w.u8(static_cast<std::uint8_t>(v.kind));
+static void write_fields_of_kind(Writer& w, const Content& v) {
   switch (v.kind) {
     case Kind::deleted:
       break;
@@ -132,9 +131,8 @@ void write(Writer& w, const Content& v) {
 
 static std::uint32_t read_mode(Reader& r) { return static_cast<std::uint32_t>(r.count(07777)); }
 
-Content read_content(Reader& r) {
+static Content read_fields_of_kind(Reader& r, unsigned kind) {
   Content v;
-  const std::uint8_t kind = r.u8();
   if (kind > static_cast<std::uint8_t>(Kind::value)) return r.fail(), v;
   v.kind = static_cast<Kind>(kind);
   switch (v.kind) {
@@ -159,6 +157,60 @@ Content read_content(Reader& r) {
   return v;
 }
 
+// A content outside a record says in its first byte whether metadata follows.
+constexpr unsigned kHasMetadata = 0x80;
+
+void write(Writer& w, const Content& v) {
+  w.u8(static_cast<std::uint8_t>(static_cast<unsigned>(v.kind) |
+                                 (v.metadata.empty() ? 0 : kHasMetadata)));
+  write_fields_of_kind(w, v);
+  if (!v.metadata.empty()) w.bytes(v.metadata);
+}
+
+Content read_content(Reader& r) {
+  const unsigned first = r.u8();
+  Content v = read_fields_of_kind(r, first & ~kHasMetadata);
+  if (first & kHasMetadata) v.metadata = r.bytes(limits::metadata_bytes);
+  return v;
+}
+
+// In a record the metadata is a field of the extensions, which older nodes forward.
+constexpr std::uint64_t kMetadataTag = 2;
+
+// Returns the length of the well-formed fields with lower tags at the start of `extensions`.
+static std::size_t metadata_offset(BytesView extensions) {
+  Reader r(extensions);
+  while (true) {
+    const std::size_t offset = extensions.size() - r.left();
+    const std::uint64_t tag = r.varint();
+    r.bytes(limits::extension_bytes);
+    if (!r.ok() || tag >= kMetadataTag) return offset;
+  }
+}
+
+static Bytes extensions_with_metadata(const Record& v) {
+  if (v.content.metadata.empty()) return v.extensions;
+  const BytesView others = v.extensions;
+  const std::size_t offset = metadata_offset(others);
+  Writer w;
+  w.reserve(others.size() + v.content.metadata.size() + 3);
+  w.raw(others.substr(0, offset)), w.varint(kMetadataTag), w.bytes(v.content.metadata);
+  w.raw(others.substr(offset));
+  return w.take();
+}
+
+// Leaves a malformed or misplaced field where it is, so that the record is forwarded unchanged.
+static void take_metadata(Record& v) {
+  if (v.content.kind == Kind::deleted || v.content.kind == Kind::value) return;
+  const std::size_t offset = metadata_offset(v.extensions);
+  Reader r(BytesView(v.extensions).substr(offset));
+  if (r.varint() != kMetadataTag) return;
+  const BytesView metadata = r.bytes(limits::metadata_bytes), rest = r.raw(r.left());
+  if (metadata.empty() || metadata_offset(rest) > 0) return;
+  v.content.metadata = metadata;
+  v.extensions.erase(offset, v.extensions.size() - offset - rest.size());
+}
+
 void write_extensions(Writer& w, BytesView extensions) {
   if (!extensions.empty()) w.bytes(extensions);
 }
@@ -177,24 +229,26 @@ BytesView read_trailing_extensions(Reader& r) {
 constexpr unsigned kHasBase = 1, kIsResolved = 1, kHasExtensions = 2;
 
 void write(Writer& w, const Record& v) {
-  w.varint(v.folder), w.bytes(v.path), write(w, v.content), write(w, v.dot), write(w, v.context),
-      w.u64(v.hlc.value);
-  w.varint((v.base.is_zero() ? 0 : kHasBase) | (v.extensions.empty() ? 0 : kHasExtensions));
+  const Bytes extensions = extensions_with_metadata(v);
+  w.varint(v.folder), w.bytes(v.path), w.u8(static_cast<std::uint8_t>(v.content.kind));
+  write_fields_of_kind(w, v.content), write(w, v.dot), write(w, v.context), w.u64(v.hlc.value);
+  w.varint((v.base.is_zero() ? 0 : kHasBase) | (extensions.empty() ? 0 : kHasExtensions));
   if (!v.base.is_zero()) w.id(v.base);
-  write_extensions(w, v.extensions);
+  write_extensions(w, extensions);
 }
 
 Record read_record(Reader& r) {
   Record v;
   v.folder = static_cast<FolderId>(r.count(UINT32_MAX));
   v.path = r.bytes(limits::path_bytes);
-  v.content = read_content(r);
+  v.content = read_fields_of_kind(r, r.u8());
   v.dot = read_dot(r);
   v.context = read_vector(r, limits::context_entries);
   v.hlc.value = r.u64();
   const std::size_t flags = r.count(kHasBase | kHasExtensions);
   if (flags & kHasBase) v.base = r.id<Hash128>();
   if (flags & kHasExtensions) v.extensions = read_extensions(r);
+  take_metadata(v);
   const bool is_value = v.content.kind == Kind::value;
   const bool kind_fits =
       v.folder == kClusterFolder ? is_value || v.content.kind == Kind::deleted : !is_value;

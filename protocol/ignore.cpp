@@ -2,16 +2,22 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "protocol/limits.h"
 #include "protocol/record.h"
 
 namespace syncline {
 
+bool is_own_name(std::string_view name) {
+  return std::ranges::equal(name.substr(0, kOwnDirectory.size()), kOwnDirectory, {}, ascii_lower) &&
+         name.find_first_not_of(". ", kOwnDirectory.size()) == name.npos;
+}
+
 bool is_own_path(std::string_view path) {
-  for (std::size_t at = path.find(kOwnDirectory); at != path.npos;
-       at = path.find(kOwnDirectory, at + 1)) {
-    const std::size_t end = at + kOwnDirectory.size();
-    if ((at == 0 || path[at - 1] == '/') && (end == path.size() || path[end] == '/')) return true;
+  for (std::size_t at = path.find('.'); at != path.npos; at = path.find('.', at + 1)) {
+    if ((at == 0 || path[at - 1] == '/') && is_own_name(path.substr(at, path.find('/', at) - at)))
+      return true;
   }
   return false;
 }

@@ -17,6 +17,7 @@ inline constexpr std::size_t ignore_pattern_bytes = 1024;
 // Records and logs.
 inline constexpr std::size_t value_bytes = 4096;      // a payload in the cluster's own folder
 inline constexpr std::size_t extension_bytes = 4096;  // fields of later releases in one value
+inline constexpr std::size_t metadata_bytes = 3800;   // owner, ACLs and xattrs; one such field
 inline constexpr std::size_t vector_entries = 65536;  // actors in a version vector
 inline constexpr std::size_t context_entries = 1024;  // actors in a record's context
 inline constexpr std::size_t actors = 16384;          // accepted from any peer

@@ -172,8 +172,14 @@ void get(Reader& r, Probe& m) {
   if (!is_canonical_path(m.path)) r.fail();
 }
 
-void put(Writer& w, const ProbeAnswer& m) { w.varint(m.id), w.u8(m.never ? 1 : 0); }
-void get(Reader& r, ProbeAnswer& m) { m.id = r.varint(), m.never = r.u8() != 0; }
+void put(Writer& w, const ProbeAnswer& m) {
+  w.varint(m.id), w.u8(m.unholdable ? 2 : m.never ? 1 : 0);
+}
+void get(Reader& r, ProbeAnswer& m) {
+  m.id = r.varint();
+  const std::uint8_t why = r.u8();
+  m.never = why != 0, m.unholdable = why == 2;
+}
 
 void put(Writer& w, const ClockRefusal& m) { w.id(m.actor), w.varint(m.ahead_ms); }
 void get(Reader& r, ClockRefusal& m) {

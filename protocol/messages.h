@@ -125,7 +125,8 @@ struct Probe {
 };
 struct ProbeAnswer {
   std::uint64_t id = 0;
-  bool never = false;  // the node ignores the path, only sends, or lacks the folder
+  bool never = false;       // the node ignores the path, only sends, or lacks the folder
+  bool unholdable = false;  // with `never`: its disk cannot hold the path
   bool operator==(const ProbeAnswer&) const = default;
 };
 

@@ -2,12 +2,14 @@
 
 #include "protocol/attributes.h"
 #include "protocol/limits.h"
+#include "protocol/metadata.h"
 
 namespace syncline {
 
 bool worth_a_conflict(const Content& winner, const Content& loser) {
   if (loser.kind != Kind::file && loser.kind != Kind::symlink) return false;
-  return !same_but_for_mtime(winner, loser);
+  return !same_data(winner, loser) ||
+         (winner.mode != loser.mode && !metadata_of(loser).mode_assumed);
 }
 
 bool is_canonical_path(std::string_view path) {

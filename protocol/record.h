@@ -26,10 +26,11 @@ struct Content {
   // Files, directories, symlinks: since the Unix epoch; an attribute, never the clock.
   std::int64_t mtime_ns = 0;
   std::string target{};  // symlinks: where to; values: the payload
+  Bytes metadata{};      // owner, ACLs and extended attributes, encoded; see protocol/metadata.h
   bool operator==(const Content&) const = default;
 };
 
-// True if the loser is a file or symlink that differs from the winner in more than its mtime.
+// True if the loser is a file or symlink that differs from the winner in its data or its mode.
 bool worth_a_conflict(const Content& winner, const Content& loser);
 
 // One version of one path. It is the same on every node, and never changes.

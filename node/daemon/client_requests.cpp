@@ -47,7 +47,8 @@ void ClientRequests::end_wait(std::uint64_t id) {
   wait.mapped().answer(WaitReply{.done = view.done,
                                  .have = members_.names_of(view.have),
                                  .lacking = members_.names_of(view.lacking),
-                                 .absent = members_.names_of(view.absent)});
+                                 .absent = members_.names_of(view.absent),
+                                 .never = members_.names_of(view.never)});
 }
 
 void ClientRequests::expire_waits() {

@@ -140,6 +140,7 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.key = &hash_key_;
   options.strict = f.home.config.durability == Durability::strict;
   options.paused = f.home.paused;
+  options.attributes = home_.config.attributes.of(f.home.name);
   options.missing_percent = static_cast<std::uint32_t>(home_.config.mass_delete_percent);
   options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
   options.looks_as_of = [this] { return driver_.replica().looks_as_of(); };

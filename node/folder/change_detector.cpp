@@ -122,6 +122,8 @@ void ChangeDetector::try_open() {
   if (origin == TreeOrigin::unsynced) return probe_disk(opened);
   if (origin == TreeOrigin::replaced) return forget_tree("replaced by a copy or a backup");
   opened->folder->sync_before_showing(options().strict);
+  opened->folder->sync_attributes(options().attributes);
+  context_.tell(DiskOpened{options().id, opened->folder->traits()});
   const auto rules = read_ignore_file(*opened->fs);
   if (!rules) return stop(fmt::format("{}: {}", kIgnoreFile, rules.error().message));
   exclusions_.set_file_rules(IgnoreRules::parse(*rules));

@@ -68,7 +68,7 @@ struct Runner {
   // Free bytes alone tell neither of a quota nor of inodes, nor that the disk takes no writes.
   FileOutcome operator()(const SpaceProbeJob& job) {
     const Hash128 nobodys{};
-    const Status written = folder.stage_write(nobodys, 0, Bytes(job.bytes, '\0'));
+    const Status written = folder.stage_write(nobodys, 0, Bytes(job.bytes, 'x'));  // not a hole
     folder.stage_drop(nobodys);
     return written.and_then([&] { return folder.file_system().free_bytes(); });
   }

@@ -17,9 +17,10 @@ struct FolderOptions {
   std::string name;
   std::string path;
   Folder::Identity identity;
-  const HashKey* key = nullptr;        // must outlive the folder's tasks
-  bool strict = false;                 // Folder::sync_before_showing()
-  bool paused = false;                 // starts paused
+  const HashKey* key = nullptr;  // must outlive the folder's tasks
+  bool strict = false;           // Folder::sync_before_showing()
+  bool paused = false;           // starts paused
+  AttributeOptions attributes = kOnlyModesAndTimes;
   std::uint32_t missing_percent = 50;  // ScanOptions::missing_percent
   std::chrono::seconds rescan{3600};   // between two full scans
   // Returns true while the index cannot be written. Observations would only pile up then.

@@ -18,14 +18,6 @@ constexpr std::chrono::milliseconds kBackPressureRetry{100};
 constexpr std::chrono::seconds kOverdue{1};
 constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
 
-// Returns whether a file with several hard links has been changed in place.
-bool changes_other_names(FileSystem& fs, const DiskState& known, const Observation& seen) {
-  if (seen.state != Observation::State::present || known.content.kind != Kind::file ||
-      seen.disk.print.inode != known.print.inode || seen.disk.content == known.content)
-    return false;
-  const auto stat = fs.stat(seen.path);
-  return stat && stat->links > 1;
-}
 }  // namespace
 
 // All that a worker needs for one look.
@@ -41,7 +33,6 @@ struct LookQueue::Order {
 struct LookQueue::Finding {
   Observation seen;
   bool half_written = false;
-  bool other_names_changed = false;
   Status marker{};  // checked before an absence is believed
 };
 
@@ -59,7 +50,11 @@ LookQueue::LookQueue(const FolderContext& context, const FolderCondition& condit
     : context_(context),
       condition_(condition),
       listener_(std::move(listener)),
-      timer_(context.scheduler.add_timer([this] { pump(); })) {}
+      timer_(context.scheduler.add_timer([this] { pump(); })),
+      hard_links_(context, [this](const std::string& path) {
+        recheck(path);
+        context_.scheduler.set_timer(timer_, context_.scheduler.now());
+      }) {}
 
 std::shared_ptr<OpenFolder> LookQueue::folder() const {
   return condition_.pause == FolderCondition::Pause::paused ? nullptr
@@ -78,10 +73,6 @@ void LookQueue::add_event(const WatchEvent& event) {
 
 // `directory` is watched from now on. What the index knew below it may have gone without an event.
 void LookQueue::recheck_below(const std::string& directory) {
-  const auto recheck = [this](const std::string& path) {
-    intake_.on_event({WatchEvent::Kind::attributes, path, {}, false, false, {}},
-                     context_.scheduler.now());
-  };
   for (const std::string& path : own_changes_.below(directory)) recheck(path);
   const auto known = context_.index.below(context_.options.id, directory, "", kRecheckedPathsMax);
   for (const auto& [path, entry] : known)
@@ -89,14 +80,8 @@ void LookQueue::recheck_below(const std::string& directory) {
   if (known.size() == kRecheckedPathsMax) listener_.scan_needed(directory, "");
 }
 
-// The watcher reports only the name that the application used. The index still has the file's other
-// names under the old content.
-void LookQueue::recheck_other_names(const DiskState& old) {
-  for (const std::string& path :
-       context_.index.paths_with(context_.options.id, old.content.hash, kRecheckedPathsMax)) {
-    if (known_at(path).print.inode == old.print.inode)
-      add_event({WatchEvent::Kind::attributes, path, {}, false, false, {}});
-  }
+void LookQueue::recheck(const std::string& path) {
+  add_event({WatchEvent::Kind::attributes, path, {}, false, false, {}});
 }
 
 void LookQueue::add_scan_looks(std::vector<Look> looks) {
@@ -215,9 +200,6 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
   out.half_written = may_be_half_written(*open.fs, look, order.known, out.seen);
   if (out.half_written) out.seen.state = Observation::State::busy;
   if (out.seen.state == Observation::State::absent) out.marker = folder.check_marker();
-  // A recheck has neither flag, so it causes no further rechecks.
-  if (look.force || look.only_attributes)
-    out.other_names_changed = changes_other_names(*open.fs, order.known, out.seen);
   return out;
 }
 
@@ -225,7 +207,6 @@ void LookQueue::finish(const Order& order, Finding finding) {
   running_.end(order.number);
   scan_looks_running_ -= order.cause == Cause::scan;
   if (finding.half_written) do_without_leases();
-  if (finding.other_names_changed) recheck_other_names(order.known);
   if (finding.marker) return report(order.look, order.cause, std::move(finding.seen), order.as_of);
   listener_.marker_lost(finding.marker.error().message);
   if (order.cause == Cause::question) answer_unknown(order.look.path);
@@ -243,6 +224,11 @@ void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uin
   else if (problem_paths_.size() < kProblemPathsMax)
     problem_paths_.insert(look.path);
   seen.written = look.written;
+  // A recheck has neither flag, so it causes no further rechecks.
+  if (seen.links > 1 && (look.force || look.only_attributes)) {
+    const DiskState known = known_at(look.path);
+    if (known.content != seen.disk.content) hard_links_.on_changed(seen, known);
+  }
   context_.tell(Observed{context_.options.id, std::move(seen), as_of, cause == Cause::question});
   if (look.path == kIgnoreFile) listener_.ignore_file_touched();
 }

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "node/folder/folder_context.h"
+#include "node/folder/hard_links.h"
 #include "node/folder/own_changes.h"
 #include "node/folder/running_looks.h"
 #include "storage/watch/intake.h"
@@ -71,7 +72,7 @@ class LookQueue {
 
   std::shared_ptr<OpenFolder> folder() const;
   DiskState known_at(const std::string& path) const;
-  void recheck_other_names(const DiskState& old);
+  void recheck(const std::string& path);
   void recheck_below(const std::string& directory);
   void start_due(Clock::time_point now);
   bool start_scan_looks();
@@ -89,6 +90,7 @@ class LookQueue {
   const FolderCondition& condition_;
   const Listener listener_;
   const Scheduler::Timer timer_;
+  HardLinks hard_links_;
   Intake intake_;
   OwnChanges own_changes_;
   RunningLooks running_;

@@ -26,6 +26,7 @@ namespace {
 constexpr std::array<std::string_view, 4> kLevels{"debug", "info", "warning", "error"};
 constexpr std::array<std::string_view, 2> kDurabilities{"group", "strict"};
 constexpr std::array<std::string_view, 3> kModes{"send-receive", "receive-only", "send-only"};
+constexpr std::array<std::string_view, 3> kOwners{"name", "number", "off"};
 constexpr std::int64_t kRescanMin = 10, kRescanMax = 30 * 24 * 3600;
 constexpr std::int64_t kChangesMax = 1'000'000, kBehindMax = 24 * 3600;
 
@@ -177,6 +178,34 @@ class Loader {
   const std::string& file_;
 };
 
+Keys attribute_keys(AttributeOptions& into) {
+  using Node = const toml::node&;
+  return {{"owners", [&](Node n) { return word(n, kOwners, into.owners); }},
+          {"acls", [&](Node n) { return flag(n, into.acls); }},
+          {"xattrs", [&](Node n) { return flag(n, into.xattrs); }},
+          {"holes", [&](Node n) { return flag(n, into.holes); }},
+          {"safe_links", [&](Node n) { return flag(n, into.safe_links); }}};
+}
+
+Problem section(const toml::node& node) {
+  return node.is_table() ? Problem{} : "must be a section";
+}
+
+Status take_attributes(const Loader& loader, const toml::table* table, AttributesConfig& into) {
+  if (!table) return {};
+  Keys keys = attribute_keys(into.all);
+  keys["folders"] = section;
+  Status taken = loader.take(*table, keys, "attributes.");
+  if (!taken || !table->contains("folders")) return taken;
+  for (const auto& [name, own] : *(*table)["folders"].as_table()) {
+    const std::string prefix = "attributes.folders." + printable(name.str());
+    if (!own.is_table()) return loader.bad(own.source().begin.line, prefix + ": must be a section");
+    AttributeOptions& options = into.folders[std::string(name.str())] = into.all;
+    if (taken = loader.take(*own.as_table(), attribute_keys(options), prefix + "."); !taken) break;
+  }
+  return taken;
+}
+
 // A key whose value is a table of its own; an error inside stands in `inner`, with the line it was
 // found on.
 Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) {
@@ -226,6 +255,7 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
       {"advertise", [&](Node n) { return advertise(n, c.advertise); }},
       {"log", [&](Node n) { return word(n, kLevels, c.log); }},
       {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
+      {"attributes", section},
       {"folder", table_of(loader, "folder", folder_keys, folder)},
       {"limits", table_of(loader, "limits", limits_keys, bounds)},
       {"balancer", table_of(loader, "balancer", balancer_keys, balancer)},
@@ -234,6 +264,9 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
   Status all = loader.take(parsed.table(), keys, "");
   for (const Status* status : {&all, &folder, &bounds, &balancer, &hook})
     if (!*status) return tl::unexpected(status->error());
+  if (Status taken = take_attributes(loader, parsed.table()["attributes"].as_table(), c.attributes);
+      !taken)
+    return tl::unexpected(taken.error());
   if (c.name.empty()) return loader.bad(1, "\"name\" is missing");
   if (c.folder.path.empty()) return loader.bad(1, "[folder] with \"path\" is missing");
   if (!c.hook.command.empty() && c.hook.user.empty())
@@ -292,6 +325,23 @@ timeout_seconds = {})",
                      hook.timeout_seconds);
 }
 
+static std::string attributes_text(const AttributesConfig& config) {
+  const auto lines = [](const AttributeOptions& o) {
+    return fmt::format("owners = {}\nacls = {}\nxattrs = {}\nholes = {}\nsafe_links = {}\n",
+                       quoted(kOwners[static_cast<std::size_t>(o.owners)]), o.acls, o.xattrs,
+                       o.holes, o.safe_links);
+  };
+  std::string text = R"([attributes]
+# What is synced besides modes and times. Owners travel by "name" or "number", or are "off".
+# safe_links leaves out symlinks that lead out of the folder. A section [attributes.folders.NAME]
+# overrides these settings for one folder.
+)" + lines(config.all);
+  for (const auto& [name, options] : config.folders)
+    text += fmt::format("\n[attributes.folders.{}]\n{}", quoted(std::string_view(name)),
+                        lines(options));
+  return text;
+}
+
 std::string config_text(const Config& c) {
   std::string advertise;
   for (const auto& a : c.advertise) advertise += (advertise.empty() ? "" : ", ") + quoted(a);
@@ -328,6 +378,7 @@ durability = {}
 # not applied). `syncline folder list` shows what is held back.
 mode = {}
 
+{}
 [limits]
 # The time between full scans, which find changes that the system did not report.
 rescan_seconds = {}
@@ -351,9 +402,9 @@ seconds_behind = {}
       quoted(c.name), quoted(c.listen), example, quoted(c.http),
       quoted(kLevels[static_cast<std::size_t>(c.log)]), c.ready_without_majority,
       quoted(c.folder.path), quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]),
-      quoted(mode_name(c.folder.mode)), c.rescan_seconds, c.mass_delete_percent,
-      quoted(c.bandwidth.upload), periods, hook_text(c.hook), quoted(c.balancer.agent),
-      c.balancer.changes_behind, c.balancer.seconds_behind);
+      quoted(mode_name(c.folder.mode)), attributes_text(c.attributes), c.rescan_seconds,
+      c.mass_delete_percent, quoted(c.bandwidth.upload), periods, hook_text(c.hook),
+      quoted(c.balancer.agent), c.balancer.changes_behind, c.balancer.seconds_behind);
 }
 
 }  // namespace syncline

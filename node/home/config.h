@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -8,6 +9,7 @@
 #include "node/home/bandwidth.h"
 #include "node/replica/api/folder_mode.h"
 #include "protocol/error.h"
+#include "storage/disk/disk_traits.h"
 
 namespace syncline {
 
@@ -33,6 +35,16 @@ struct HookConfig {
   std::vector<std::string> events;   // types; empty: all
   std::uint64_t timeout_seconds = 60;
   bool operator==(const HookConfig&) const = default;
+};
+
+// [attributes], and the sections [attributes.folders.NAME] that override it.
+struct AttributesConfig {
+  AttributeOptions all;
+  std::map<std::string, AttributeOptions> folders;
+  AttributeOptions of(const std::string& folder) const {
+    return folders.contains(folder) ? folders.at(folder) : all;
+  }
+  bool operator==(const AttributesConfig&) const = default;
 };
 
 struct FolderConfig {
@@ -63,6 +75,7 @@ struct Config {
   std::uint64_t mass_delete_percent = 50;  // 1 to 100: ScanOptions::missing_percent
   Bandwidth bandwidth;
   FolderConfig folder;
+  AttributesConfig attributes;
   BalancerConfig balancer;
   HookConfig hook;
   bool operator==(const Config&) const = default;

@@ -4,9 +4,9 @@
 #include "node/home/home.h"
 #include "protocol/member.h"
 
-// Lets the site write to a folder on a new server. Files that arrive get the owner of their
-// directory, so the owner of the folder's root decides for all of them. These functions read the
-// disk and the user database.
+// Lets the site write to a folder on a new server. Where owners are not synced, files get the owner
+// of their directory, so the folder's root decides for all of them. These functions read the disk
+// and the user database.
 namespace syncline {
 
 // Returns the owner and mode of the directory `path`, with empty names if it cannot be read.

@@ -241,7 +241,7 @@ struct HttpServer::Impl {
       return http_reply_error(response, http_status_of(reply->error().code), reply->error().code,
                               reply->error().message);
     const auto* result = std::get_if<WaitReply>(&**reply);
-    response.status = result && result->done ? 200 : 504;
+    response.status = result && result->done ? 200 : result && !result->never.empty() ? 409 : 504;
     response.set_content(json_text(**reply) + "\n", kJson);
   }
 

@@ -151,6 +151,7 @@ struct WaitFor {
 struct WaitReply {
   bool done = false;  // false after a timeout, or if the wait can no longer succeed
   std::vector<std::string> have, lacking, absent;  // names; absent: down, cut off or catching up
+  std::vector<std::string> never{};                // those of `absent` that cannot hold the path
   bool operator==(const WaitReply&) const = default;
 };
 // Waits until other nodes have a path. Fails with Error::not_found if this node does not have it.

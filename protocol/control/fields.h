@@ -206,7 +206,7 @@ template <class Io, json::Is<WaitReply> T>
 void fields(Io& io, T& v) {
   io("done", v.done), io("have", v.have, limits::members),
       io("lacking", v.lacking, limits::members);
-  io("absent", v.absent, limits::members);
+  io("absent", v.absent, limits::members), io("never", v.never, limits::members);
 }
 
 template <class Io, class T>

@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <optional>
 
 #include "protocol/record.h"
 
@@ -19,10 +20,19 @@ struct Fingerprint {
   bool operator==(const Fingerprint&) const = default;
 };
 
+// The attributes as this disk has them. They may differ from the version's, for example where its
+// owner is unknown. Only a change of these values is an application's change.
+struct LocalAttributes {
+  std::uint32_t mode = 0, uid = 0, gid = 0;
+  std::uint64_t acls = 0, xattrs = 0;  // digests; 0 for none
+  bool operator==(const LocalAttributes&) const = default;
+};
+
 // What was at a path when it was last observed. Kind::deleted means that nothing was there.
 struct DiskState {
   Content content;
   Fingerprint print;
+  std::optional<LocalAttributes> local{};  // nullopt if not known
   bool operator==(const DiskState&) const = default;
   bool present() const { return content.kind != Kind::deleted; }
 };

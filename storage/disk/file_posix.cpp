@@ -17,6 +17,8 @@
 #include <memory>
 #include <vector>
 
+#include "storage/disk/xattr_posix.h"
+
 namespace syncline::posix {
 
 Fd& Fd::operator=(Fd&& other) noexcept {
@@ -150,7 +152,6 @@ bool is_out_of_range(std::int64_t ns) { return ns == kLatestNs || ns == kEarlies
 
 namespace {
 
-constexpr const char* kMarkName = "user.syncline";
 constexpr std::size_t kMarkBytesMax = 4096;
 constexpr std::size_t kDirectBytes = 256 << 10,
                       kDirectAlign = 4096;       // of a read that goes past the system's cache
@@ -202,6 +203,16 @@ class PosixFile : public File {
     return {};
   }
 
+  Status write_hole(std::uint64_t offset, std::size_t size) override {
+    const auto before = stat();
+    if (!before) return tl::unexpected(before.error());
+    if (offset < before->print.size &&
+        ::fallocate(fd_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                    static_cast<off_t>(offset), static_cast<off_t>(size)) != 0)
+      return File::write_hole(offset, size);
+    return offset + size > before->print.size ? truncate(offset + size) : Status{};
+  }
+
   Status truncate(std::uint64_t size) override {
     if (::ftruncate(fd_.get(), static_cast<off_t>(size)) != 0)
       return os_error(errno, "truncate", path_);
@@ -241,20 +252,25 @@ class PosixFile : public File {
     return {};
   }
 
+  Result<Xattrs> extended_attributes() override { return read_xattrs(fd_.get(), path_); }
+  Status set_extended_attribute(const std::string& name, std::optional<BytesView> value) override {
+    return write_xattr(fd_.get(), path_, name, value);
+  }
+
   Status sync() override {
     if (::fsync(fd_.get()) != 0) return os_error(errno, "sync", path_);
     return {};
   }
 
   Status set_mark(BytesView mark) override {
-    if (::fsetxattr(fd_.get(), kMarkName, mark.data(), mark.size(), 0) != 0)
+    if (::fsetxattr(fd_.get(), kMarkXattr, mark.data(), mark.size(), 0) != 0)
       return os_error(errno, "mark", path_);
     return {};
   }
 
   std::optional<Bytes> mark() override {
     Bytes bytes(kMarkBytesMax, '\0');
-    const ssize_t size = ::fgetxattr(fd_.get(), kMarkName, bytes.data(), bytes.size());
+    const ssize_t size = ::fgetxattr(fd_.get(), kMarkXattr, bytes.data(), bytes.size());
     if (size < 0) return std::nullopt;
     bytes.resize(static_cast<std::size_t>(size));
     return bytes;
@@ -305,6 +321,21 @@ Status copy_by_hand(int from, int to, off_t offset, std::string_view path,
   }
 }
 
+// Copies the ranges with data of a file that has holes. Returns false for other files and after any
+// failure; an ordinary copy then overwrites what was done.
+bool copy_around_holes(int from, int to, const std::atomic<bool>& interrupted) {
+  struct stat raw;
+  if (::fstat(from, &raw) != 0 || raw.st_blocks * S_BLKSIZE >= raw.st_size) return false;
+  for (off_t in = 0; (in = ::lseek(from, in, SEEK_DATA)) >= 0;) {
+    off_t out = in;
+    const off_t size = std::min<off_t>(::lseek(from, in, SEEK_HOLE) - in, kShortBytes);
+    if (size <= 0 || interrupted ||
+        ::copy_file_range(from, &in, to, &out, static_cast<std::size_t>(size), 0) <= 0)
+      return false;
+  }
+  return errno == ENXIO && ::ftruncate(to, raw.st_size) == 0;
+}
+
 }  // namespace
 
 std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted,
@@ -314,11 +345,12 @@ std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted
 }
 
 Status copy_content(int from, int to, std::string_view path, const std::atomic<bool>& interrupted) {
-  if (::ioctl(to, FICLONE, from) == 0) return {};
+  if (::ioctl(to, FICLONE, from) == 0 || copy_around_holes(from, to, interrupted)) return {};
   off_t copied = 0;
   while (true) {
     if (copied > 0 && interrupted) return interruption();
-    const ssize_t put = ::copy_file_range(from, nullptr, to, nullptr, kShortBytes, 0);
+    off_t in = copied;
+    const ssize_t put = ::copy_file_range(from, &in, to, nullptr, kShortBytes, 0);
     if (put < 0 && errno == EINTR) continue;
     if (put < 0 && (errno == ENOSPC || errno == EDQUOT || errno == EIO))
       return os_error(errno, "copy", path);

@@ -6,6 +6,15 @@
 
 namespace syncline {
 
+Status File::write_hole(std::uint64_t offset, std::size_t size) {
+  return write_at(offset, Bytes(size, '\0'));
+}
+
+Status File::set_extended_attribute(const std::string&, std::optional<BytesView> value) {
+  return value ? fail(Error::Code::unsupported, "this file system has no extended attributes")
+               : Status{};
+}
+
 Status File::set_mark(BytesView) {
   return fail(Error::Code::unsupported, "this file system has no extended attributes");
 }

@@ -8,7 +8,9 @@
 
 #include "protocol/error.h"
 #include "protocol/ignore.h"
+#include "protocol/metadata.h"
 #include "storage/disk/disk_state.h"
+#include "storage/disk/disk_traits.h"
 
 namespace syncline {
 
@@ -38,6 +40,8 @@ class File {
   // Makes later reads bypass the page cache, where the file system allows that.
   virtual void read_past_cache() {}
   virtual Status write_at(std::uint64_t offset, BytesView data) = 0;
+  // Like writing `size` zeros, but takes no space where the file system has holes.
+  virtual Status write_hole(std::uint64_t offset, std::size_t size);
   virtual Status truncate(std::uint64_t size) = 0;
   virtual Result<FileStat> stat() = 0;
 
@@ -56,10 +60,18 @@ class File {
   // file that the caller has moved out of the tree.
   virtual bool guard_broken() { return false; }
 
-  // Sets the values that are given. Prefer write_attributes() of attributes.h.
+  // Sets the values that are given.
   virtual Status set_attributes(std::optional<std::uint32_t> mode,
                                 std::optional<std::int64_t> mtime_ns) = 0;
   virtual Status set_owner(std::uint32_t uid, std::uint32_t gid) = 0;
+  // Returns the ACLs (acl.h) and the attributes for which is_synced_xattr(). Of the latter it may
+  // leave some out once they exceed limits::metadata_bytes.
+  virtual Result<Xattrs> extended_attributes() { return {}; }
+  // Removes the attribute if there is no `value`. Fails with Error::unsupported if the file system
+  // cannot keep the value.
+  virtual Status set_extended_attribute(const std::string& name, std::optional<BytesView> value);
+  // Returns false if an ACL that FileStat::mode does not reflect may keep some user from reading.
+  virtual bool acl_lets_all_read() { return true; }
   virtual Status sync() = 0;
   // Stores a few bytes in an extended attribute, which survives renames and writes. Fails with
   // Error::unsupported where the file system has no such attributes.
@@ -76,6 +88,12 @@ class File {
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
+  // Says what this disk can keep. The answer never changes.
+  virtual DiskTraits traits() const { return {}; }
+  // Names are exact, also on a disk that ignores case. There, another spelling of an existing name
+  // is not_found, and making it fails with case_twin_error(). This call returns that error for any
+  // component of `path`, without making anything.
+  virtual Status check_spelling(std::string_view /*path*/) { return {}; }
   virtual Result<FileStat> stat(std::string_view path) = 0;
   // Returns the entries unsorted, without "." and "..".
   virtual Result<std::vector<DirectoryItem>> list(std::string_view directory) = 0;
@@ -85,6 +103,8 @@ class FileSystem {
   virtual Result<std::string> read_link(std::string_view path) = 0;
   // Opens a file or directory for reading. Refuses a hard link to another user's private file.
   virtual Result<std::unique_ptr<File>> open(std::string_view path) = 0;
+  // Opens a directory for its attributes. Gives Error::not_found for .syncline under another name.
+  virtual Result<std::unique_ptr<File>> open_directory(std::string_view path) { return open(path); }
   // Opens or creates a file for reading and writing. A new file gets `mode` minus the umask.
   virtual Result<std::unique_ptr<File>> open_write(std::string_view path,
                                                    std::uint32_t mode = 0600) = 0;

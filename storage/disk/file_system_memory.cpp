@@ -103,6 +103,7 @@ Status MemoryFileSystem::make_symlink(std::string_view path, std::string_view ta
   const std::lock_guard lock(state_->mutex);
   auto at = state_->vacant(path);
   if (!at) return tl::unexpected(at.error());
+  if (state_->windows) return fail(Error::Code::unsupported, "this file system has no symlinks");
   state_->make(*at, FileType::symlink, 0777, std::string(target));
   return {};
 }
@@ -115,6 +116,7 @@ Status MemoryFileSystem::rename_new(std::string_view from, std::string_view to) 
   if (!source) return tl::unexpected(source.error());
   auto target = state_->vacant(to);
   if (!target) return tl::unexpected(target.error());
+  if (Status allowed = state_->may_unname(*source, from); !allowed) return allowed;
   state_->move(*source, *target);
   return {};
 }
@@ -129,6 +131,10 @@ Status MemoryFileSystem::replace(std::string_view from, std::string_view to) {
   if (!target) return tl::unexpected(target.error());
   if (target->id == source->id)
     return {};  // two names of one file: POSIX says that nothing happens
+  if (Status allowed = state_->may_unname(*source, from); !allowed) return allowed;
+  const Status allowed =
+      target->id ? state_->may_unname(*target, to) : state_->may_name(*target, to);
+  if (!allowed) return allowed;
   if (target->id) {
     const bool from_directory = state_->live.find(*source->id)->stat.type == FileType::directory;
     const auto* old = state_->live.find(*target->id);
@@ -147,7 +153,7 @@ Status MemoryFileSystem::exchange(std::string_view a, std::string_view b) {
   auto entered = state_->enter("exchange", a, b);
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
-  if (!state_->can_exchange)
+  if (!state_->can_exchange || state_->windows)
     return fail(Error::Code::unsupported, "this file system cannot exchange two names");
   auto first = state_->occupied(a);
   if (!first) return tl::unexpected(first.error());
@@ -171,6 +177,7 @@ Status MemoryFileSystem::link(std::string_view from, std::string_view to) {
     return fail(Error::Code::unsupported,
                 fmt::format("cannot link '{}': a directory has one name", from));
   }
+  if (Status allowed = state_->may_unname(*source, from); !allowed) return allowed;
   state_->commit(0, [at = *target, id = *source->id, now = state_->stamp()](MemoryTree& tree) {
     tree.name(at.directory, at.name, id, now);
   });
@@ -186,6 +193,7 @@ Status MemoryFileSystem::remove_file(std::string_view path) {
   if (state_->live.find(*at->id)->stat.type == FileType::directory) {
     return fail(Error::Code::exists, fmt::format("cannot remove '{}': Is a directory", path));
   }
+  if (Status allowed = state_->may_unname(*at, path); !allowed) return allowed;
   state_->commit(0, [at = *at, now = state_->stamp()](MemoryTree& tree) {
     tree.unname(at.directory, at.name, now);
   });
@@ -220,9 +228,7 @@ Status MemoryFileSystem::set_attributes(std::string_view path, std::optional<std
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
   if (!at) return tl::unexpected(at.error());
-  state_->commit(0, [id = *at->id, mode, mtime_ns, now = state_->stamp()](MemoryTree& tree) {
-    tree.set_attributes(id, mode, mtime_ns, now);
-  });
+  state_->set_attributes(*at->id, mode, mtime_ns);
   return {};
 }
 

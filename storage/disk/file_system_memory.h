@@ -36,6 +36,12 @@ class MemoryFileSystem : public FileSystem {
   MemoryFileSystem& without_marks();   // not undone by heal()
   // Gives the root, and what applications make, to `uid`. The node then acts as user 0.
   MemoryFileSystem& owned_by(std::uint32_t uid);
+  // Makes the disk behave like NTFS for good: kWindowsDisk, names that ignore case, no exchange.
+  // A file that an application writes or has locked cannot be linked, renamed, replaced or removed.
+  // A directory cannot be renamed while any file in it is open.
+  MemoryFileSystem& as_windows();
+  // Ends new timestamps in nanoseconds that Windows cannot keep.
+  MemoryFileSystem& with_fine_stamps();
   MemoryFileSystem& heal();  // removes the faults and the space limit
   // Fails operation `index` with Error::io, without effect.
   MemoryFileSystem& fail_at(std::uint64_t index);
@@ -81,6 +87,12 @@ class MemoryFileSystem : public FileSystem {
   void app_symlink(std::string_view path, std::string target);
   void app_link(std::string_view from, std::string_view to);
   void app_chmod(std::string_view path, std::uint32_t mode);
+  void app_chown(std::string_view path, std::uint32_t uid);
+  // Keeps the file open without share-delete while the result lives, or until a power loss.
+  std::shared_ptr<void> app_lock(std::string_view path);
+  // Returns the first component of `path` as the disk spells it otherwise, or "". The app_
+  // functions do not check names themselves.
+  std::string app_case_twin(std::string_view path);
   void app_set_mtime(std::string_view path, std::int64_t mtime_ns);
   std::optional<std::string> app_read(std::string_view path);  // nullopt: no such file
   // Returns a snapshot of the bytes without copying them, or null if there is no such file.
@@ -90,6 +102,8 @@ class MemoryFileSystem : public FileSystem {
   std::vector<DirectoryItem> app_list(std::string_view directory);
   std::vector<std::string> app_paths();  // sorted, including .syncline
 
+  DiskTraits traits() const override;
+  Status check_spelling(std::string_view path) override;
   Result<FileStat> stat(std::string_view path) override;
   Result<std::vector<DirectoryItem>> list(std::string_view directory) override;
   Result<std::string> read_link(std::string_view path) override;

@@ -104,9 +104,7 @@ Status MemoryFile::set_attributes(std::optional<std::uint32_t> mode,
   auto entered = enter("set_attributes");
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
-  state_->commit(0, [id = id_, mode, mtime_ns, now = state_->stamp()](MemoryTree& tree) {
-    tree.set_attributes(id, mode, mtime_ns, now);
-  });
+  state_->set_attributes(id_, mode, mtime_ns);
   return {};
 }
 

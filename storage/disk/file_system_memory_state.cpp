@@ -84,6 +84,8 @@ Result<MemoryFileSystem::State::Spot> MemoryFileSystem::State::occupied(
 Result<MemoryFileSystem::State::Spot> MemoryFileSystem::State::vacant(std::string_view path) const {
   auto at = spot(path);
   if (at && at->id) return fail(Error::Code::exists, fmt::format("'{}': File exists", path));
+  if (Status allowed = at ? may_name(*at, path) : Status{}; !allowed)
+    return tl::unexpected(allowed.error());
   return at;
 }
 
@@ -93,7 +95,7 @@ MemoryTree::Id MemoryFileSystem::State::make(const Spot& at, FileType type, std:
   const std::int64_t now = stamp();
   FileStat stat;
   stat.type = type;
-  stat.mode = mode;
+  stat.mode = windows ? default_mode(type == FileType::file ? Kind::file : Kind::directory) : mode;
   stat.uid = stat.gid = uid;
   stat.print = {next_number, 0, now, now};
   if (free_numbers.empty()) {
@@ -137,7 +139,7 @@ Status MemoryFileSystem::State::grow(Id id, std::uint64_t new_size, std::string_
 
 std::int64_t MemoryFileSystem::State::stamp() const {
   const std::int64_t now = clock();
-  return now - now % kTickNs;
+  return now - now % kTickNs + (fine_stamps ? 37 : 0);
 }
 
 void MemoryFileSystem::State::settle(Id data_of) {

@@ -43,6 +43,14 @@ struct MemoryFileSystem::State {
   void settle(Id data_of);
   MemoryTree& durable();  // what survives any power loss
 
+  // The rules of as_windows(). On other disks they allow everything.
+  std::string case_twin(Id directory, std::string_view name) const;  // "" for none
+  Status may_name(const Spot& at, std::string_view path) const;
+  Status may_unname(const Spot& at, std::string_view path) const;
+  bool is_open(Id id, bool by_anybody) const;
+  void set_attributes(Id id, std::optional<std::uint32_t> mode,
+                      std::optional<std::int64_t> mtime_ns);
+
   void write_begin(Id id);
   void write_end(Id id);
   void release_guard(Id id);
@@ -64,6 +72,7 @@ struct MemoryFileSystem::State {
   std::vector<std::uint64_t> free_numbers;  // inode numbers, reused at once as by ext4
   std::map<Id, unsigned> writers;
   std::map<Id, Guard> guards;
+  std::multimap<Id, std::weak_ptr<void>> locks;
   // The node's open files: the inode, and whether it is open for writing.
   std::map<const void*, std::pair<Id, bool>> files;
   std::uint64_t boots = 0;  // writers from an earlier boot are dead
@@ -78,6 +87,7 @@ struct MemoryFileSystem::State {
   bool can_lease = true;
   std::uint32_t owner = 0;  // of the files that applications make
   bool can_mark = true;
+  bool windows = false, fine_stamps = false;
   bool logging = false;
   std::vector<std::string> log;
 };

@@ -117,6 +117,7 @@ std::uint64_t MemoryFileSystem::crash(const Random& random) {
   }
   state_->journal.clear();
   state_->writers.clear();
+  state_->locks.clear();
   state_->live = durable;
   state_->free_numbers.clear();
   state_->live.on_drop(
@@ -137,6 +138,8 @@ std::unique_ptr<MemoryFileSystem> MemoryFileSystem::copy(ClockNs clock_ns) {
   image->changes = state_->changes;
   image->next_number = state_->next_number;
   image->can_mark = state_->can_mark;
+  image->windows = state_->windows, image->fine_stamps = state_->fine_stamps;
+  image->owner = state_->owner;
   return std::unique_ptr<MemoryFileSystem>(new MemoryFileSystem(std::move(image)));
 }
 
@@ -268,8 +271,15 @@ void MemoryFileSystem::app_chmod(std::string_view path, std::uint32_t mode) {
   const std::lock_guard lock(state_->mutex);
   const auto id = state_->find(path);
   if (!id) return;
-  state_->commit(0, [id = *id, mode, now = state_->stamp()](MemoryTree& tree) {
-    tree.set_attributes(id, mode, std::nullopt, now);
+  state_->set_attributes(*id, mode, std::nullopt);
+}
+
+void MemoryFileSystem::app_chown(std::string_view path, std::uint32_t uid) {
+  const std::lock_guard lock(state_->mutex);
+  const auto id = state_->find(path);
+  if (!id) return;
+  state_->commit(0, [id = *id, uid, now = state_->stamp()](MemoryTree& tree) {
+    tree.set_owner(id, uid, uid, now);
   });
 }
 
@@ -277,9 +287,7 @@ void MemoryFileSystem::app_set_mtime(std::string_view path, std::int64_t mtime_n
   const std::lock_guard lock(state_->mutex);
   const auto id = state_->find(path);
   if (!id) return;
-  state_->commit(0, [id = *id, mtime_ns, now = state_->stamp()](MemoryTree& tree) {
-    tree.set_attributes(id, std::nullopt, mtime_ns, now);
-  });
+  state_->set_attributes(*id, std::nullopt, mtime_ns);
 }
 
 void MemoryFileSystem::rot(std::string_view path, std::uint64_t offset) {

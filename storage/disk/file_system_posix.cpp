@@ -38,12 +38,19 @@ class PosixFileSystem : public FileSystem {
   PosixFileSystem(Fd root, std::string path, bool use_openat2)
       : paths_(std::move(root), use_openat2), root_path_(std::move(path)) {}
 
+  DiskTraits traits() const override {
+    return {.owners = privileged_ ? Owners::name : Owners::off,
+            .acls = true,
+            .xattrs = true,
+            .holes = true};
+  }
   Result<FileStat> stat(std::string_view path) override;
   Result<std::vector<DirectoryItem>> list(std::string_view directory) override;
   std::vector<Result<FileStat>> stat_many(std::string_view directory,
                                           std::span<const DirectoryItem> items) override;
   Result<std::string> read_link(std::string_view path) override;
   Result<std::unique_ptr<File>> open(std::string_view path) override;
+  Result<std::unique_ptr<File>> open_directory(std::string_view path) override;
   Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode) override {
     return open_write(path, mode, 0);
   }
@@ -337,6 +344,15 @@ Result<Fd> PosixFileSystem::open_directory_or_symlink(const Place& at, std::stri
   if (!posix::is_private_path(path) && paths_.is_private_directory(raw.st_ino))
     return os_error(ENOENT, "change", path);
   return fd;
+}
+
+Result<std::unique_ptr<File>> PosixFileSystem::open_directory(std::string_view path) {
+  const auto at = place(path);
+  if (!at) return tl::unexpected(at.error());
+  struct stat raw;
+  auto fd = open_directory_or_symlink(*at, path, O_RDONLY | O_DIRECTORY, raw);
+  if (!fd) return tl::unexpected(fd.error());
+  return posix::make_file(*std::move(fd), std::string(path), interrupted_);
 }
 
 Status PosixFileSystem::set_attributes(std::string_view path, std::optional<std::uint32_t> mode,

@@ -21,7 +21,7 @@ const ApplyRequest& Applier::made_safe(const ApplyRequest& request) {
 }
 
 bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved) {
-  if (!has_attributes(stat, expect.content)) return false;
+  if (!has_attributes(stat, expect)) return false;
   // A directory's times change with every entry, and a recreated directory is as good as the old
   // one.
   if (expect.content.kind == Kind::directory) return true;
@@ -48,6 +48,9 @@ ApplyResult Applier::run() {
     set(Outcome::unsupported,
         fmt::format("the path is longer than {} bytes, or a name in it longer than {}: shorten it",
                     limits::path_bytes, limits::name_bytes));
+  } else if (r_.only_check) {
+    const Status free = f_.fs.check_spelling(r_.path);
+    free ? set(Outcome::no_content) : fail_with(free.error());
   } else if (within_) {
     build_in_place();
   } else if (r_.expect.present()) {
@@ -66,25 +69,41 @@ void Applier::apply_absent() {
     if (stat.error().code != Error::Code::not_found) return fail_with(stat.error());
     return set(Outcome::applied);
   }
+  if (r_.content.kind == Kind::directory && !f_.attributes.traits.stages_directories)
+    return create_directory_in_tree();
   Built built;
   if (build(built, f_.owner_in(parent_path(r_.path)))) create(built);
 }
 
 void Applier::create(Built& built) {
-  auto renamed = f_.fs.rename_new(built.at, r_.path);
-  if (!renamed && renamed.error().code == Error::Code::not_found) {
-    if (!make_parents()) return discard(built);
-    renamed = f_.fs.rename_new(built.at, r_.path);
+  occupy([&] { return f_.fs.rename_new(built.at, r_.path); }) ? record_applied(built)
+                                                              : discard(built);
+}
+
+void Applier::create_directory_in_tree() {
+  const std::uint32_t mode = default_mode(Kind::directory);
+  if (!occupy([&] { return f_.fs.make_directory(r_.path, mode); })) return;
+  mark_directory(r_.path, r_.path, r_.dot, r_.content, mode);
+  (void)f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns);
+  out_.disk = {r_.content, {}, LocalAttributes{mode}};  // the next look takes the fingerprint
+  set(Outcome::applied);
+}
+
+bool Applier::occupy(const std::function<Status()>& make) {
+  Status made = make();
+  if (!made && made.error().code == Error::Code::not_found) {
+    if (!make_parents()) return false;
+    made = make();
   }
-  if (renamed) return record_applied(built);
-  if (renamed.error().code == Error::Code::exists) {
+  if (made) return true;
+  if (made.error().code == Error::Code::exists) {
     set(Outcome::changed);
-  } else if (renamed.error().code == Error::Code::not_found) {
-    set(Outcome::blocked, renamed.error().message);
+  } else if (made.error().code == Error::Code::not_found) {
+    set(Outcome::blocked, made.error().message);
   } else {
-    fail_with(renamed.error());
+    fail_with(made.error());
   }
-  discard(built);
+  return false;
 }
 
 // Creates the missing parents of the path. Sets the outcome and returns false if that fails.
@@ -111,13 +130,19 @@ bool Applier::make_parents() {
 // of root's and would be given that one.
 Status Applier::make_parent(const std::string& directory) {
   const Content content = implicit_directory();
+  if (!f_.attributes.traits.stages_directories) {
+    const Status made = f_.fs.make_directory(directory, content.mode);
+    if (made) mark_directory(directory, directory, {}, content, content.mode);
+    return made;
+  }
   const std::string at = names::building(f_.staging.next_number());
   Status done = f_.fs.make_directory(at, content.mode);
   if (!done) return done;
-  if (const auto owner = f_.owner_in(parent_path(directory)))
-    done = f_.fs.set_owner(at, owner->uid, owner->gid);
-  if (done) done = write_attributes(f_.fs, at, content, Mtime::keep);  // whatever the umask
-  mark_directory(at, directory, {}, content);
+  const AttributePlan plan{f_.owner_in(parent_path(directory)), content.mode};
+  done = set_metadata(at, Kind::directory, plan).and_then([&](const LocalAttributes& local) {
+    return f_.fs.set_attributes(at, local.mode, std::nullopt);  // whatever the umask
+  });
+  mark_directory(at, directory, {}, content, content.mode);
   if (done) done = f_.fs.rename_new(at, directory);
   if (!done) f_.fs.remove_directory(at);
   return done;
@@ -129,9 +154,10 @@ void Applier::record_applied(Built& built) {
   out_.outcome = Outcome::applied;
   out_.problem.clear();
   out_.disk.content = r_.content;
+  out_.disk.local = built.local;
   if (r_.content.kind == Kind::directory) {
     // Renaming the directory needed mode 0700, so a narrower mode is set only now.
-    if ((r_.content.mode & 0700) != 0700) write_attributes(f_.fs, r_.path, r_.content, Mtime::keep);
+    if ((built.local->mode & 0700) != 0700) f_.fs.set_attributes(r_.path, built.local->mode, {});
   }
   // An application may have changed the entry already. A racy fingerprint then forces another look.
   const auto stat = f_.fs.stat(r_.path);
@@ -145,7 +171,11 @@ void Applier::record_applied(Built& built) {
 }
 
 void Applier::apply_present() {
-  if (same_data(r_.content, r_.expect.content)) return change_attributes();
+  // A symlink gets its owner in staging, where nobody can swap it.
+  const bool chowns_link = r_.content.kind == Kind::symlink &&
+                           f_.attributes.traits.owners != Owners::off &&
+                           r_.content.metadata != r_.expect.content.metadata;
+  if (same_data(r_.content, r_.expect.content) && !chowns_link) return change_attributes();
   if (r_.content.kind == Kind::deleted && r_.expect.content.kind == Kind::directory)
     return remove_directory();
   if (!f_.retired.has_capacity())
@@ -161,11 +191,19 @@ void Applier::apply_present() {
   replace(current);
 }
 
+// An entry keeps its owner unless the version names one. A new link never does: see
+// inherit_attributes().
+std::optional<FileOwner> Applier::fallback_owner(const FileStat& current) {
+  if (!f_.fs.can_set_owner()) return std::nullopt;
+  const bool gets_owner =
+      f_.attributes.traits.owners != Owners::off && r_.path != kRootPath &&
+      (r_.content.kind == Kind::symlink || !metadata_of(r_.content).user.empty());
+  return gets_owner ? f_.owner_in(parent_path(r_.path)) : FileOwner{current.uid, current.gid};
+}
+
 void Applier::replace(Current& current) {
   Built built;
-  std::optional<Folder::Impl::Owner> owner;
-  if (f_.fs.can_set_owner()) owner = {current.stat.uid, current.stat.gid};
-  if (build(built, owner)) swap_in(built, current);
+  if (build(built, fallback_owner(current.stat))) swap_in(built, current);
 }
 
 bool Applier::look(Current& current) {
@@ -211,10 +249,34 @@ void Applier::remove_directory() {
 
 // Returns false if an application has changed the attributes again. Some file systems round times
 // down.
-static bool is_as_set(const FileStat& after, const Content& content) {
+static bool is_as_set(const FileStat& after, const DiskState& set) {
   constexpr std::int64_t coarse_ns = 2'000'000'000;
-  const std::int64_t less_ns = content.mtime_ns - after.print.mtime_ns;
-  return less_ns >= 0 && less_ns < coarse_ns && has_attributes(after, content);
+  const std::int64_t less_ns = set.content.mtime_ns - after.print.mtime_ns;
+  return less_ns >= 0 && less_ns < coarse_ns && has_attributes(after, set);
+}
+
+AttributePlan Applier::plan_in_place(const FileStat& current) {
+  return f_.attributes.plan(r_.content, fallback_owner(current), r_.path == kRootPath);
+}
+
+// The next two functions change all but mode and mtime of the visible entry.
+Result<LocalAttributes> Applier::change_metadata(File& file, FileStat stat) {
+  if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
+  return f_.attributes.write(file, stat, plan_in_place(stat), true).map([](const auto& written) {
+    return written.local;
+  });
+}
+
+Result<LocalAttributes> Applier::change_directory_metadata(const FileStat& stat) {
+  if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
+  if (!f_.attributes.traits.has_metadata())
+    return LocalAttributes{plan_in_place(stat).mode, stat.uid, stat.gid};
+  const auto directory = f_.fs.open_directory(r_.path);
+  const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
+  if (!opened) return tl::unexpected(opened.error());
+  if (opened->print.inode != stat.print.inode)
+    return fail(Error::Code::not_found, "an application has swapped the directory");
+  return change_metadata(**directory, *opened);
 }
 
 void Applier::change_attributes() {
@@ -223,19 +285,22 @@ void Applier::change_attributes() {
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
   if (!stat || !is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed);
   const bool is_directory = r_.content.kind == Kind::directory;
-  auto changed = has_attributes(*stat, r_.content)
-                     ? f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns)
-                     : write_attributes(f_.fs, r_.path, r_.content, Mtime::set);
+  const auto local = is_directory ? change_directory_metadata(*stat) : local_attributes(*stat);
+  const Status changed = local.and_then([&](const LocalAttributes& wanted) {
+    const bool keeps_mode = !is_directory || same_attributes(r_.content, r_.expect.content);
+    return f_.fs.set_attributes(r_.path, keeps_mode ? std::nullopt : std::optional(wanted.mode),
+                                r_.content.mtime_ns);
+  });
   if (!changed && changed.error().code == Error::Code::not_found) return set(Outcome::changed);
   if (!changed) return fail_with(changed.error());
   const auto after = f_.fs.stat(r_.path);
-  out_.disk = {r_.content, after ? after->print : Fingerprint{}};
+  out_.disk = {r_.content, after ? after->print : Fingerprint{}, *local};
   if (after &&
       after->print.inode != stat->print.inode) {  // an application's by now: to be looked at
     out_.disk.print = stat->print;
     out_.disk.print.ctime_ns = 0;
   }
-  if (out_.disk.print.mtime_ns != r_.content.mtime_ns)
+  if (out_.disk.print.mtime_ns != f_.attributes.traits.rounded(r_.content.mtime_ns))
     out_.disk.print.ctime_ns = 0;  // an entry came or went meanwhile
   // An application's new symlink may have reused the inode number, so the target is compared too.
   if (!is_directory && f_.fs.read_link(r_.path).value_or("") != r_.content.target)
@@ -268,16 +333,18 @@ void Applier::change_file_attributes() {
     return replace(current);
   }
   if (!guard(current)) return;
-  auto changed = write_attributes(*current.file, r_.content, Mtime::set);
+  const auto local = change_metadata(*current.file, current.stat);
+  if (!local) return fail_with(local.error());
+  const Status changed = current.file->set_attributes(local->mode, r_.content.mtime_ns);
   if (!changed) return fail_with(changed.error());
-  mark(*current.file, r_.path, r_.dot, r_.content);
+  mark(*current.file, r_.path, r_.dot, r_.content, local->mode);
   const auto after = current.file->stat();
   set(Outcome::applied);
-  out_.disk = {r_.content, after ? after->print : current.stat.print};
+  out_.disk = {r_.content, after ? after->print : current.stat.print, *local};
   // The new mtime hides a write that came just before it. Then the next look must read the file.
   const bool may_be_written = !current.guarded || current.file->written_since_guard();
   if (may_be_written) out_.disk.print.size = r_.content.size;
-  if (may_be_written || r_.expect.print.racy() || !after || !is_as_set(*after, r_.content) ||
+  if (may_be_written || r_.expect.print.racy() || !after || !is_as_set(*after, out_.disk) ||
       hides_a_write(after->print))
     out_.disk.print.ctime_ns = 0;
 }

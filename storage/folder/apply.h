@@ -54,6 +54,7 @@ class Applier {
     std::string at;
     std::unique_ptr<File> file;  // open until the file is complete
     Fingerprint print;
+    std::optional<LocalAttributes> local;
     bool was_staged = false;  // if unused, returns to its staged name
     bool was_taken = false;   // if unused, returns to ApplyRequest::from
   };
@@ -63,6 +64,10 @@ class Applier {
   void build_in_place();
   void remove_directory();
   void change_attributes();
+  Result<LocalAttributes> change_directory_metadata(const FileStat& stat);
+  Result<LocalAttributes> change_metadata(File& file, FileStat stat);
+  std::optional<FileOwner> fallback_owner(const FileStat& current);
+  AttributePlan plan_in_place(const FileStat& current);
   void change_file_attributes();
   bool may_have_other_names(const FileStat& stat) const;
   void replace(Current& current);
@@ -80,14 +85,19 @@ class Applier {
   void move_directory();
   bool is_all_known();
   bool has_hash(const KnownFile& known);
-  Result<FileStat> set_metadata(File& file, const std::optional<Folder::Impl::Owner>& owner);
-  bool finish_file(Built& built, const std::optional<Folder::Impl::Owner>& owner);
-  bool finish_other(Built& built, const std::optional<Folder::Impl::Owner>& owner);
-  void mark(File& file, std::string_view path, const Dot& dot, const Content& content);
+  Result<FileStat> set_metadata(Built& built, const AttributePlan& plan);
+  Result<LocalAttributes> set_metadata(const std::string& at, Kind kind, const AttributePlan& plan);
+  bool finish_file(Built& built, const AttributePlan& plan);
+  bool finish_other(Built& built, const AttributePlan& plan);
+  // `mode` is the mode that `content` has on this disk.
+  void mark(File& file, std::string_view path, const Dot& dot, Content content, std::uint32_t mode);
   void mark_directory(std::string_view at, std::string_view path, const Dot& dot,
-                      const Content& content);
+                      const Content& content, std::uint32_t mode);
   void discard(Built& built);
   void create(Built& built);
+  void create_directory_in_tree();
+  // Calls `make` to put something at the vacant path, and makes missing parents for it.
+  bool occupy(const std::function<Status()>& make);
   bool make_parents();
   Status make_parent(const std::string& directory);
   void record_applied(Built& built);  // fills in the result once the entry is visible
@@ -104,6 +114,8 @@ class Applier {
   void dispose(const std::string& at, const FileStat& came, bool expected, const Current& current,
                Built* built);
   void dispose_of_file(const std::string& at, const FileStat& came, const Current& current);
+  Content displaced_content(const FileStat& stat, File* file, const Hash128& hash,
+                            std::string target = {});
   Fingerprint print_after_move(const std::string& at, const FileStat& came);
   void dispose_of_displaced_file(const std::string& at, const Current& current);
   void dispose_of_symlink(const std::string& at, const FileStat& came, bool expected, Built* built);

@@ -13,7 +13,7 @@ namespace names = folder_names;
 void Applier::build_in_place() {
   Built built;
   if (!build(built, within_->owner)) return;
-  out_.disk = {r_.content, built.print};
+  out_.disk = {r_.content, built.print, built.local};
   if (hides_a_write(built.print)) out_.disk.print.ctime_ns = 0;
   set(Outcome::applied);
 }
@@ -21,7 +21,8 @@ void Applier::build_in_place() {
 bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
                        const Folder::BeforeShowing& before_showing,
                        std::vector<ApplyResult>& results) {
-  const Within here{names::building(f_.staging.next_number()), f_.owner_in(parent_path(r_.path))};
+  const AttributePlan plan = f_.attributes.plan(r_.content, f_.owner_in(parent_path(r_.path)));
+  const Within here{names::building(f_.staging.next_number()), plan.owner};
   Built built;
   built.at = here.at;
   if (!f_.fs.make_directory(here.at, r_.content.mode | 0700)) return false;
@@ -31,7 +32,7 @@ bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
       results.push_back(Applier(f_, *requests[i], hold_, &here).run());
     std::ranges::copy(next(), std::back_inserter(requests));
   }
-  const bool is_complete = finish_other(built, here.owner);
+  const bool is_complete = finish_other(built, plan);
   hold_.renew();  // that may have taken its time
   if (is_complete && before_showing) before_showing(here.at, r_.path);
   if (is_complete) create(built);
@@ -57,7 +58,8 @@ std::vector<ApplyResult> Folder::apply_new(const NextRequests& next,
   const auto hold = impl_->fs.hold_directories();
   std::vector<const ApplyRequest*> requests = next();
   const ApplyRequest& first = *requests.front();
-  const bool is_whole = requests.size() > 1 && parent_path(requests[1]->path) == first.path;
+  const bool is_whole = traits().stages_directories && requests.size() > 1 &&
+                        parent_path(requests[1]->path) == first.path;
   if (is_whole && Applier(*impl_, first, *hold).run_with(requests, next, before_showing, results))
     return results;
   std::vector<std::string> made_parents =

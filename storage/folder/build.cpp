@@ -3,6 +3,7 @@
 
 #include "protocol/record.h"
 #include "storage/folder/apply.h"
+#include "storage/folder/holes.h"
 
 namespace syncline {
 
@@ -35,16 +36,17 @@ std::string Applier::next_place() const {
 }
 
 bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
+  const AttributePlan plan = f_.attributes.plan(r_.content, owner);
   bool done = false;
   if (r_.content.kind == Kind::file) {
-    done = build_file(built) && finish_file(built, owner);
+    done = build_file(built) && finish_file(built, plan);
   } else {
     built.at = next_place();
     const auto made = r_.content.kind == Kind::directory
                           ? f_.fs.make_directory(built.at, r_.content.mode | 0700)
                           : f_.fs.make_symlink(built.at, r_.content.target);
     if (!made) return fail_with(made.error()), false;
-    done = finish_other(built, owner);
+    done = finish_other(built, plan);
   }
   if (!done) discard(built);
   return done;
@@ -67,7 +69,9 @@ bool Applier::build_file(Built& built) {
     }
     if (!file) return fail_with(file.error()), false;
     built.file = *std::move(file);
-    auto written = r_.bytes->empty() ? Status{} : built.file->write_at(0, *r_.bytes);
+    auto written = r_.bytes->empty()
+                       ? Status{}
+                       : write_sparsely(*built.file, 0, *r_.bytes, f_.attributes.traits.holes);
     if (!written) return fail_with(written.error()), false;
     return true;
   }
@@ -103,39 +107,56 @@ bool Applier::copy_visible_file(Built& built) {
 }
 
 // Errors are ignored: a missing mark costs at most one needless conflict after a power loss.
-void Applier::mark(File& file, std::string_view path, const Dot& dot, const Content& content) {
+void Applier::mark(File& file, std::string_view path, const Dot& dot, Content content,
+                   std::uint32_t mode) {
+  content.mode = mode;
+  content.mtime_ns = f_.attributes.traits.rounded(content.mtime_ns);
   if (f_.marks) (void)file.set_mark(encode_mark(f_.key, path, dot, r_.hlc, content));
 }
 
 void Applier::mark_directory(std::string_view at, std::string_view path, const Dot& dot,
-                             const Content& content) {
+                             const Content& content, std::uint32_t mode) {
   if (!f_.marks) return;
-  if (const auto directory = f_.fs.open(at)) mark(**directory, path, dot, content);
+  if (const auto directory = f_.fs.open(at)) mark(**directory, path, dot, content, mode);
 }
 
-// Sets the owner and the attributes, and skips those that are right already.
-Result<FileStat> Applier::set_metadata(File& file,
-                                       const std::optional<Folder::Impl::Owner>& owner) {
+// Sets all attributes of a file, and skips those that are right already.
+Result<FileStat> Applier::set_metadata(Built& built, const AttributePlan& plan) {
+  File& file = *built.file;
   if (Status timed = file.set_attributes(std::nullopt, r_.content.mtime_ns); !timed)
     return tl::unexpected(timed.error());
-  const auto now = file.stat();
+  auto now = file.stat();
   if (!now) return now;
-  const bool is_owned = !owner || (now->uid == owner->uid && now->gid == owner->gid);
-  if (Status owned = is_owned ? Status{} : file.set_owner(owner->uid, owner->gid); !owned)
-    return tl::unexpected(owned.error());
-  const bool is_set = has_attributes(*now, r_.content);
-  if (Status written = is_set ? Status{} : write_attributes(file, r_.content, Mtime::keep);
-      !written)
-    return tl::unexpected(written.error());
-  const bool is_final = is_owned && is_set;
+  const auto written = f_.attributes.write(file, *now, plan, false);
+  if (!written) return tl::unexpected(written.error());
+  built.local = written->local;
+  const bool is_set = now->mode == built.local->mode;
+  if (Status set = is_set ? Status{} : file.set_attributes(built.local->mode, std::nullopt); !set)
+    return tl::unexpected(set.error());
+  const bool is_final = is_set && !written->changed;
   return within_ && !is_final ? file.stat() : now;  // elsewhere record_applied() looks again
 }
 
-bool Applier::finish_file(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
-  mark(*built.file, r_.path, r_.dot, r_.content);
-  Result<FileStat> stat = built.was_taken
-                              ? FileStat{}
-                              : set_metadata(*built.file, owner);  // one that moves has all of that
+// Sets all but mode and mtime of a directory or symlink in staging. The result lacks the owner.
+Result<LocalAttributes> Applier::set_metadata(const std::string& at, Kind kind,
+                                              const AttributePlan& plan) {
+  if (kind == Kind::symlink || !f_.attributes.traits.has_extended()) {
+    const Status owned =
+        plan.owner ? f_.fs.set_owner(at, plan.owner->uid, plan.owner->gid) : Status{};
+    return owned.map([&] { return LocalAttributes{plan.mode}; });
+  }
+  const auto directory = f_.fs.open_directory(at);
+  auto stat = directory ? (*directory)->stat() : tl::unexpected(directory.error());
+  if (!stat) return tl::unexpected(stat.error());
+  return f_.attributes.write(**directory, *stat, plan, false).map([](const auto& written) {
+    return written.local;
+  });
+}
+
+bool Applier::finish_file(Built& built, const AttributePlan& plan) {
+  mark(*built.file, r_.path, r_.dot, r_.content, plan.mode);
+  // A file that moves has its attributes already.
+  Result<FileStat> stat = built.was_taken ? FileStat{} : set_metadata(built, plan);
   if (stat && f_.strict) {
     if (Status synced = built.file->sync(); !synced) stat = tl::unexpected(synced.error());
     hold_.renew();  // that may take its time, and directories have been renamed
@@ -151,17 +172,20 @@ bool Applier::finish_file(Built& built, const std::optional<Folder::Impl::Owner>
   return true;
 }
 
-bool Applier::finish_other(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
-  Status done;
-  if (owner) done = f_.fs.set_owner(built.at, owner->uid, owner->gid);
-  if (r_.content.kind == Kind::directory) mark_directory(built.at, r_.path, r_.dot, r_.content);
-  Content movable = r_.content;
-  movable.mode |= 0700;  // renaming a directory needs the right to write to it
-  if (done) done = write_attributes(f_.fs, built.at, movable, Mtime::set);
+bool Applier::finish_other(Built& built, const AttributePlan& plan) {
+  const auto local = set_metadata(built.at, r_.content.kind, plan);
+  if (!local) return fail_with(local.error()), false;
+  std::optional<std::uint32_t> mode;
+  if (r_.content.kind == Kind::directory) {
+    mark_directory(built.at, r_.path, r_.dot, r_.content, local->mode);
+    mode = local->mode | 0700;  // renaming a directory needs the right to write to it
+  }
+  const Status done = f_.fs.set_attributes(built.at, mode, r_.content.mtime_ns);
   if (!done) return fail_with(done.error()), false;
   const auto stat = f_.fs.stat(built.at);
   if (!stat) return fail_with(stat.error()), false;
   built.print = stat->print;
+  built.local = {local->mode, stat->uid, stat->gid, local->acls, local->xattrs};
   return true;
 }
 

@@ -52,7 +52,7 @@ void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bo
     const bool failed_look =
         r_.expect.content.kind == Kind::symlink && *target == r_.expect.content.target;
     if (failed_look) return void(f_.fs.remove_file(at));
-    Content content = content_of(came, {}, std::move(*target));
+    Content content = displaced_content(came, nullptr, {}, std::move(*target));
     out_.displaced = DiskState{std::move(content), {}};
     return f_.retired.keep_note(at);
   }
@@ -92,6 +92,16 @@ void Applier::mark_loser(File& file) {
   if (f_.marks && r_.loser) (void)file.set_mark(encode_loser(f_.key, *r_.loser));
 }
 
+Content Applier::displaced_content(const FileStat& stat, File* file, const Hash128& hash,
+                                   std::string target) {
+  std::string problem;  // the next look reports it
+  DiskState found =
+      f_.attributes.read(stat, file, problem).value_or(DiskState{content_of(stat), {}});
+  found.content.hash = hash;
+  found.content.target = std::move(target);
+  return inherit_attributes(found, r_.expect, f_.attributes.traits);
+}
+
 // Renaming changes ctime. Any other change since it came out makes the fingerprint worthless.
 Fingerprint Applier::print_after_move(const std::string& at, const FileStat& came) {
   const auto stat = f_.fs.stat(at);
@@ -115,7 +125,7 @@ void Applier::dispose_of_displaced_file(const std::string& at, const Current& cu
   // The file is the expected one after all: the earlier check had an I/O error.
   if (stable && is_as_expected(*stat, r_.expect, true) && hash == r_.expect.content.hash)
     return dispose_of_file(at, *stat, current);
-  Content content = content_of(*stat, hash);
+  Content content = displaced_content(*stat, file->get(), hash);
   if (!stable ||
       !f_.retired.keep_orphan(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}},
                               stat->links)) {

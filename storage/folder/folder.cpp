@@ -21,7 +21,7 @@ Result<Fingerprint> Folder::restore_directory_time(std::string_view path, std::i
                 set.error().message);  // it can be read, and is another user's, perhaps
   return impl_->fs.stat(path).map([&](const FileStat& after) {
     Fingerprint print = after.print;
-    if (print.mtime_ns != mtime_ns)
+    if (print.mtime_ns != traits().rounded(mtime_ns))
       print.ctime_ns = 0;  // changed again meanwhile: the next scan is not to pass over it
     return print;
   });
@@ -29,6 +29,12 @@ Result<Fingerprint> Folder::restore_directory_time(std::string_view path, std::i
 
 void Folder::sync_before_showing(bool strict) { impl_->strict = strict; }
 bool Folder::syncs_before_showing() const { return impl_->strict; }
+
+void Folder::sync_attributes(const AttributeOptions& options) {
+  impl_->attributes.traits = impl_->fs.traits().with(options);
+  impl_->staging.make_holes(traits().holes);
+}
+const DiskTraits& Folder::traits() const { return impl_->attributes.traits; }
 
 std::vector<OrphanedWrite> Folder::settle_retired(bool at_once) {
   return impl_->retired.settle(at_once);

@@ -35,13 +35,14 @@ struct Observation {
   std::optional<SharedBytes> content;
   // Set if the file was read and has at least limits::signature_min_file_bytes.
   std::shared_ptr<const Signature> signature;
-  std::string problem;
+  std::string problem;  // with State::present: some attributes are not synced
   // Set by observe_moved(): the old path, if nothing is there any more.
   std::string vacated;
   // Marks were requested and are supported. Then no `mark` means that no apply made this entry.
   bool marks = false;
   std::optional<VersionMark> mark;  // not read if the state is `unchanged`
   std::uint64_t read_bytes = 0;     // the size of the file, if the look began to read it
+  std::uint32_t links = 1;          // the number of names of a file that is `present`
 };
 
 // A path and its last observed state.
@@ -71,6 +72,8 @@ struct ApplyRequest {
   DiskState from_known{};
   // For the rename of a directory: everything below it, by old path. The disk must match exactly.
   std::shared_ptr<const std::vector<KnownFile>> inside{};
+  // Only asks whether the disk can hold the path. The outcome is `unsupported` or `no_content`.
+  bool only_check = false;
 };
 
 struct ApplyResult {
@@ -136,6 +139,9 @@ class Folder {
   // With `strict`, syncs each file before it becomes visible. Call before the first apply.
   void sync_before_showing(bool strict);
   bool syncs_before_showing() const;
+  // Says what to sync besides modes and times; at first nothing. Call before the first look.
+  void sync_attributes(const AttributeOptions& options);
+  const DiskTraits& traits() const;
 
   // Checks that root and marker are in place. Call it before taking a missing file for deleted.
   Status check_marker();

@@ -2,6 +2,7 @@
 #include <map>
 #include <mutex>
 
+#include "storage/disk/attribute_mapper.h"
 #include "storage/folder/folder.h"
 #include "storage/folder/retired_files.h"
 #include "storage/folder/staging.h"
@@ -11,7 +12,9 @@ namespace syncline {
 // The state that the source files of Folder share.
 struct Folder::Impl {
   Impl(FileSystem& file_system, const HashKey& hash_key, Identity id)
-      : fs(file_system), key(hash_key), identity(id), retired(fs, key), staging(fs, key) {}
+      : fs(file_system), key(hash_key), identity(id), retired(fs, key), staging(fs, key) {
+    attributes.traits = fs.traits().with(kOnlyModesAndTimes);
+  }
 
   // True for a canonical path outside .syncline.
   static bool is_tree_path(std::string_view path);
@@ -23,10 +26,9 @@ struct Folder::Impl {
   bool strict = false;  // see sync_before_showing()
   RetiredFiles retired;
   Staging staging;
+  AttributeMapper attributes;
 
-  struct Owner {
-    std::uint32_t uid = 0, gid = 0;
-  };
+  using Owner = FileOwner;
   // Returns the owner to give new entries of `directory`; nullopt unless we run as root. The answer
   // is cached for a second.
   std::optional<Owner> owner_in(std::string_view directory);

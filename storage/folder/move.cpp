@@ -23,6 +23,7 @@ bool Applier::take_file(Built& built) {
   built.at = at;
   built.file = *std::move(opened);
   built.was_taken = true;
+  built.local = r_.from_known.local;
   const auto came = f_.fs.stat(at);
   return came && came->print.inode == stat->print.inode;  // no other was renamed over it in between
 }
@@ -55,7 +56,11 @@ void Applier::move_directory() {
   out_.disk.content = r_.content;
   const auto stat = f_.fs.stat(r_.path);
   if (!stat || stat->type != FileType::directory) return;
-  out_.disk = {content_of(*stat), stat->print};
+  out_.disk = {r_.from_known.content, stat->print, r_.from_known.local};
+  if (stat->print.mtime_ns == f_.attributes.traits.rounded(r_.content.mtime_ns))
+    out_.disk.content.mtime_ns = r_.content.mtime_ns;
+  else
+    out_.disk.content.mtime_ns = stat->print.mtime_ns;
 }
 
 constexpr std::uint64_t kHashedMax = 1 << 30;  // of such as follow, in one directory

@@ -19,8 +19,8 @@ using State = Observation::State;
 
 class Observer {
  public:
-  Observer(FileSystem& fs, const HashKey& key, std::string_view path, bool marks)
-      : fs_(fs), key_(key) {
+  Observer(Folder::Impl& folder, std::string_view path, bool marks)
+      : fs_(folder.fs), key_(folder.key), attributes_(folder.attributes) {
     out_.path = path;
     out_.marks = marks;
   }
@@ -33,7 +33,8 @@ class Observer {
  private:
   void look_at_file(File& file);
   void look_at_symlink(const FileStat& stat);
-  void take(const FileStat& stat);
+  bool take(const FileStat& stat, File* file = nullptr);
+  void take_directory(const FileStat& stat, const DiskState& known);
   void read_mark(File& file);
   Observation& refuse(const Error& error);
   Observation& busy(std::string why);
@@ -41,6 +42,7 @@ class Observer {
 
   FileSystem& fs_;
   const HashKey& key_;
+  AttributeMapper& attributes_;
   std::uint64_t size_max_ = UINT64_MAX;
   std::int64_t now_ns_ = 0;  // before anything was read, or when nobody could have written since
   Observation out_;
@@ -67,14 +69,29 @@ bool Observer::is_racy(const FileStat& stat, std::int64_t now_ns) const {
   return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns();
 }
 
-void Observer::take(const FileStat& stat) {
+// Returns false if the attributes of `file` cannot be read.
+bool Observer::take(const FileStat& stat, File* file) {
+  auto state = attributes_.read(stat, file, out_.problem);
+  if (!state) return refuse(state.error()), false;
   out_.state = State::present;
-  out_.disk = {content_of(stat), stat.print};
+  out_.disk = *std::move(state);
+  if (stat.type == FileType::file) out_.links = stat.links;
   if (stat.type != FileType::directory && is_racy(stat, now_ns_)) out_.disk.print.ctime_ns = 0;
+  return true;
+}
+
+void Observer::take_directory(const FileStat& stat, const DiskState& known) {
+  if (!attributes_.traits.has_extended()) return void(take(stat));
+  const auto directory = fs_.open_directory(out_.path);
+  if (directory) return void(take(stat, directory->get()));
+  // Its mode may lock out a node that is not root. That removes no ACL.
+  take(stat);
+  if (known.local)
+    out_.disk.local->acls = known.local->acls, out_.disk.local->xattrs = known.local->xattrs;
 }
 
 bool shows(const FileStat& stat, const DiskState& known) {
-  return stat.print == known.print && has_attributes(stat, known.content);
+  return stat.print == known.print && has_attributes(stat, known);
 }
 
 bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
@@ -94,14 +111,16 @@ Observation Observer::look(const DiskState& known, bool force, bool is_file) {
   }
   const auto stat = fs_.stat(out_.path);
   if (!stat) return refuse(stat.error());
-  if (!force && shows(*stat, known)) {
+  // A directory's fingerprint is never racy, so it can miss a new ACL in the same clock tick.
+  if (stat->type == FileType::directory) take_directory(*stat, known);
+  const bool has_news = out_.disk.local && known.local && out_.disk.local != known.local;
+  if (!force && !has_news && shows(*stat, known)) {
     out_.state = State::unchanged;
     out_.disk = known;
     return out_;
   }
   switch (stat->type) {
     case FileType::directory:
-      take(*stat);
       if (out_.marks) {
         if (const auto directory = fs_.open(out_.path)) read_mark(**directory);
       }
@@ -134,7 +153,7 @@ std::optional<Observation> Observer::look_at_new() {
 std::optional<Observation> Observer::look_at_directory() {
   const auto stat = fs_.stat(out_.path);
   if (!stat || stat->type != FileType::directory) return std::nullopt;
-  take(*stat);
+  take_directory(*stat, {});
   return std::move(out_);
 }
 
@@ -145,8 +164,10 @@ Observation Observer::look_at_attributes(const DiskState& known) {
       stat && stat->type == FileType::file && stat->print.inode == known.print.inode &&
       stat->print.size == known.print.size && stat->print.mtime_ns == known.print.mtime_ns;
   if (!same_bytes || shows(*stat, known)) return look(known, false, false);
-  take(*stat);
-  out_.disk.content.hash = known.content.hash;
+  const auto file =
+      attributes_.traits.has_extended() ? fs_.open(out_.path) : std::unique_ptr<File>();
+  if (!file) return look(known, false, false);
+  if (take(*stat, file->get())) out_.disk.content.hash = known.content.hash;
   return std::move(out_);
 }
 
@@ -196,7 +217,7 @@ void Observer::look_at_file(File& file) {
   if (after->print != stat->print) return void(busy("changed while it was read"));
   // guard() may have failed only for a moment.
   if (!writer.has_value() && file.open_for_writing() == true) return void(busy("open for writing"));
-  take(*stat);
+  if (!take(*stat, &file)) return;
   out_.unguarded = !writer;
   out_.disk.content.hash = hashed->hash;
   out_.content = std::move(hashed->content);
@@ -229,12 +250,11 @@ std::vector<bool> Folder::are_unchanged(std::span<const KnownFile> known) {
 }
 
 std::optional<Observation> Folder::observe_new(std::string_view path) {
-  return Impl::is_tree_path(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_new()
-                                  : std::nullopt;
+  return Impl::is_tree_path(path) ? Observer(*impl_, path, false).look_at_new() : std::nullopt;
 }
 
 std::optional<Observation> Folder::observe_directory(std::string_view path) {
-  return Impl::is_tree_path(path) ? Observer(impl_->fs, impl_->key, path, false).look_at_directory()
+  return Impl::is_tree_path(path) ? Observer(*impl_, path, false).look_at_directory()
                                   : std::nullopt;
 }
 
@@ -249,19 +269,20 @@ Observation Folder::observe(std::string_view path, const DiskState& known, bool 
                     limits::path_bytes, limits::name_bytes);
     return out;
   }
-  return Observer(impl_->fs, impl_->key, path, marks && impl_->marks).look(known, force, is_file);
+  return Observer(*impl_, path, marks && impl_->marks).look(known, force, is_file);
 }
 
 Observation Folder::observe_attributes(std::string_view path, const DiskState& known) {
   const bool may_be_torn = known.print.ctime_ns < 0;  // By a loss of power; see Fingerprint.
   if (known.content.kind != Kind::file || may_be_torn || !Impl::is_tree_path(path))
     return observe(path, known);
-  return Observer(impl_->fs, impl_->key, path, false).look_at_attributes(known);
+  return Observer(*impl_, path, false).look_at_attributes(known);
 }
 
 Observation Folder::observe_moved(std::string_view path, const std::string& from,
                                   const DiskState& known) {
   Observation out = observe(path, known);
+  if (out.state == State::present) out.disk.content = inherit_attributes(out.disk, known, traits());
   if (out.state == State::unchanged) out.state = State::present;
   if (out.state != State::present || out.disk.content.kind == Kind::symlink ||
       !Impl::is_tree_path(from))

@@ -6,6 +6,7 @@
 
 #include "protocol/delta/patch.h"
 #include "protocol/limits.h"
+#include "storage/folder/holes.h"
 #include "storage/folder/names.h"
 #include "storage/folder/piece_pipeline.h"
 
@@ -181,7 +182,7 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
     if (part.hasher) part.file = std::move(opened);
   }
   File& file = part.file ? *part.file : *opened;
-  if (auto written = file.write_at(offset, piece); !written) {
+  if (auto written = write_sparsely(file, offset, piece, holes_); !written) {
     part.hasher.reset();  // it may have begun
     return written;
   }
@@ -298,7 +299,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
     return (*base)->read_at(offset, into);
   };
   PiecePipeline writing(size, [&](BytesView piece) {
-    auto done = (*file)->write_at(written, piece);
+    auto done = write_sparsely(**file, written, piece, holes_);
     written += piece.size();
     return done;
   });

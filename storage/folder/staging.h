@@ -20,6 +20,7 @@ class Staging {
   // Creates missing directories. Marks the contents left by an earlier process as unverified,
   // because a power loss may have torn them.
   Status open();
+  void make_holes(bool holes) { holes_ = holes; }  // see write_sparsely()
   // Returns the paths of all entries that an earlier process may have left.
   Result<std::vector<std::string>> list();
   std::uint64_t next_number() { return next_.fetch_add(1); }
@@ -65,6 +66,7 @@ class Staging {
 
   FileSystem& fs_;
   const HashKey& key_;
+  bool holes_ = false;
   std::set<unsigned> older_;  // building directories that existed before open()
   std::uint64_t first_ = 0;
   std::atomic<std::uint64_t> next_{0};

@@ -20,8 +20,9 @@ enum : std::uint8_t {
   kBase = 16,        // live has a base
   kPlainPrint = 32,  // the fingerprint's size and mtime are those of disk's content
   kRacy = 64,        // its ctime is 0
-  kHeld = 128,       // the entry is held
+  kMore = 128,       // a byte with the hold and kLocal follows
 };
+constexpr unsigned kLocal = 128;  // the local attributes follow
 
 void append_folder(Bytes& key, FolderId folder) {  // a varint
   for (; folder >= 0x80; folder >>= 7) key.push_back(static_cast<char>(folder | 0x80));
@@ -53,7 +54,7 @@ std::uint8_t flags_of(const PathEntry& e) {
   std::uint8_t flags = 0;
   if (e.live) flags |= kLive;
   if (e.live && !e.live->base.is_zero()) flags |= kBase;
-  if (e.held != Held::no) flags |= kHeld;
+  if (e.held != Held::no || (e.disk && e.disk->state.local)) flags |= kMore;
   if (!e.disk) return flags;
   flags |= kDisk;
   const OnDisk& d = *e.disk;
@@ -98,6 +99,23 @@ OnDisk read_disk(Reader& r, std::uint8_t flags, const std::optional<Record>& liv
   print.mtime_ns = (flags & kPlainPrint) ? d.state.content.mtime_ns : r.signed_varint();
   print.ctime_ns = (flags & kRacy) ? 0 : plus(print.mtime_ns, r.signed_varint());
   return d;
+}
+
+void write_more(Writer& w, const PathEntry& e) {
+  const bool has_local = e.disk && e.disk->state.local;
+  w.u8(static_cast<std::uint8_t>(static_cast<unsigned>(e.held) | (has_local ? kLocal : 0)));
+  if (!has_local) return;
+  const LocalAttributes& local = *e.disk->state.local;
+  w.varint(local.mode), w.varint(local.uid), w.varint(local.gid);
+  w.varint(local.acls), w.varint(local.xattrs);
+}
+
+void read_more(Reader& r, PathEntry& e) {
+  const unsigned more = r.u8();
+  e.held = static_cast<Held>(more & ~kLocal);
+  if (more == 0 || e.held > Held::kept || ((more & kLocal) && !e.disk)) return r.fail();
+  const auto u32 = [&] { return static_cast<std::uint32_t>(r.count(UINT32_MAX)); };
+  if (more & kLocal) e.disk->state.local = {u32(), u32(), u32(), r.varint(), r.varint()};
 }
 
 }  // namespace
@@ -215,7 +233,7 @@ Bytes encode_entry(std::string_view path, const PathEntry& e) {
     if (flags & kBase) w.id(e.live->base);
   }
   if (e.disk) write_disk(w, flags, *e.disk);
-  if (flags & kHeld) w.u8(static_cast<std::uint8_t>(e.held));
+  if (flags & kMore) write_more(w, e);
   if (e.live) write_extensions(w, e.live->extensions);
   return w.take();
 }
@@ -238,10 +256,7 @@ std::optional<NamedEntry> decode_entry(FolderId folder, BytesView key, BytesView
     if (flags & kBase) live.base = r.id<Hash128>();
   }
   if (flags & kDisk) out.entry.disk = read_disk(r, flags, out.entry.live);
-  if (flags & kHeld) {
-    out.entry.held = static_cast<Held>(r.u8());
-    if (out.entry.held == Held::no || out.entry.held > Held::kept) return std::nullopt;
-  }
+  if (flags & kMore) read_more(r, out.entry);
   if (flags & kLive) out.entry.live->extensions = read_trailing_extensions(r);
   out.path = *std::move(path);
   return r.done() ? std::optional(std::move(out)) : std::nullopt;

@@ -214,12 +214,14 @@ std::optional<LogItem> IndexView::item(const LogTarget& target, const Dot& dot,
   if (target.loser.seq != 0) {
     auto found = conflict(target.folder, target.path, target.loser);
     if (!found || found->dot != dot) return std::nullopt;
-    bytes += sizeof(Conflict) + found->loser.path.size() + found->loser.content.target.size();
+    bytes += sizeof(Conflict) + found->loser.path.size() + found->loser.content.target.size() +
+             found->loser.content.metadata.size();
     return *std::move(found);
   }
   auto found = entry(target.folder, target.path);
   if (!found || !found->live || found->live->dot != dot) return std::nullopt;
-  bytes += sizeof(Record) + found->live->path.size() + found->live->content.target.size();
+  bytes += sizeof(Record) + found->live->path.size() + found->live->content.target.size() +
+           found->live->content.metadata.size();
   return *std::move(found->live);
 }
 

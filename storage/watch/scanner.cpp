@@ -31,13 +31,15 @@ bool same_print(const Fingerprint& known, const Fingerprint& found) {
   return known.ctime_ns != 0 && known == found;
 }
 
-bool differs(const PathEntry* known, const FileStat& found) {
+bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& traits) {
   if (known == nullptr || !is_present(*known)) return true;
   const DiskState& state = known->disk->state;
-  if (!has_attributes(found, state.content)) return true;
-  // A directory's size and ctime change with its entries, and are not synced.
-  if (found.type == FileType::directory) return state.content.mtime_ns != found.print.mtime_ns;
-  return !same_print(state.print, found.print);
+  if (!has_attributes(found, state)) return true;
+  if (found.type != FileType::directory) return !same_print(state.print, found.print);
+  // Only the ctime shows a new ACL or extended attribute.
+  if (traits.has_extended() && state.local && state.print.ctime_ns != found.print.ctime_ns)
+    return true;
+  return traits.rounded(state.content.mtime_ns) != found.print.mtime_ns;
 }
 
 }  // namespace
@@ -205,7 +207,7 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
            slice);
     if (known == nullptr || !is_present(*known)) return;
   }
-  if (!differs(known, entry.stat)) return;
+  if (!differs(known, entry.stat, fs_.traits())) return;
   ++totals_.changed;
   if (counting_) return;
   Look look;

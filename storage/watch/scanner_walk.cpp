@@ -39,7 +39,7 @@ Status TreeWalk::open() {
 Status TreeWalk::enter(std::string directory) {
   auto items = fs_.list(directory);
   if (!items) return tl::unexpected(items.error());
-  std::erase_if(*items, [](const DirectoryItem& item) { return item.name == kOwnDirectory; });
+  std::erase_if(*items, [](const DirectoryItem& item) { return is_own_name(item.name); });
   std::sort(items->begin(), items->end(),
             [](const DirectoryItem& a, const DirectoryItem& b) { return a.name < b.name; });
   levels_.push_back({std::move(directory), *std::move(items), {}, 0, 0});

@@ -317,7 +317,7 @@ void DirectoryWatches::list_entry(const std::string& directory, const char* name
   const Id id = active_->id;
   const Walk walk = active_->walk;
   const std::uint32_t number = active_->number;
-  if (name == kOwnDirectory) return;
+  if (is_own_name(name)) return;
   if (type == FileType::directory) {
     recheck_in({id, name, dirfd(active_->dir)}, walk, sink);
     const Id child = tree_.find(id, name);

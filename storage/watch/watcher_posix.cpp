@@ -207,7 +207,7 @@ void InotifyWatcher::handle(const Raw& raw, const Sink& sink) {
   }
   if (raw.mask & IN_IGNORED) return directories_.forgotten(raw.watch);
   if (id == WatchTree::root) handle_root(raw, sink);
-  if (raw.name.empty() || raw.name == kOwnDirectory) return;
+  if (raw.name.empty() || is_own_name(raw.name)) return;
   handle_name(id, raw, sink);
 }
 

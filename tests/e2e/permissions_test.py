@@ -59,6 +59,8 @@ class Permissions(e2e_case.ClusterTest):
 
     def test_an_empty_folder_gets_the_owner_that_it_has_elsewhere(self):
         (self.first.folder / "picture").write_text("x")
+        os.chown(self.first.folder / "picture", self.site.pw_uid, self.site.pw_gid)
+        self.first.command("wait", "picture")
         media = self.first.folder.with_name("media")
         media.mkdir()
         self.give_to_site(media)
@@ -82,6 +84,8 @@ class Permissions(e2e_case.ClusterTest):
                           *second._addresses())
         self.assertIn("chown -R www-data:www-data", done.stderr)
         self.assertEqual(0, second.folder.stat().st_uid)
+        config = second.home / "config.toml"  # otherwise the owner arrives by itself
+        config.write_text(config.read_text().replace('owners = "name"', 'owners = "off"'))
         second.start()
         second.wait_ready(self.deadline(20))
         self.assertIn("chown -R www-data:www-data", second.command("status"))

@@ -176,20 +176,23 @@ Seeds delta_seeds() {
 bool run_index(BytesView input) {
   return decode_entry(kFirstFolder, "f", input) || decode_target(input) || decode_counts(input) ||
          decode_signature(input) || decode_mark(hash_key(), "f", input, {}) ||
-         decode_loser(hash_key(), input) || parse_entry_key(input);
+         decode_loser(hash_key(), input) || parse_entry_key(input) ||
+         metadata_of({.metadata = Bytes(input)}) != Metadata{};
 }
 
 Seeds index_seeds() {
   const Record record = sample_record(Kind::file, "f", 1);
   SignatureBuilder builder(hash_key());
   builder.update(delta_base());
-  return {encode_entry("f", {record, OnDisk{}, Held::ignored}),
-          encode_target({1, "f", record.dot}),
-          encode_counts({}),
-          encode_signature(builder.finish().value()),
-          encode_mark(hash_key(), "f", record.dot, record.hlc, record.content),
-          encode_loser(hash_key(), record),
-          entry_key(Table::live, 1, "d/f")};
+  return {
+      encode_entry("f", {record, OnDisk{}, Held::ignored}),
+      encode_target({1, "f", record.dot}),
+      encode_counts({}),
+      encode_metadata({"u", "g", false, {{AclEntry::Tag::user, "v", 4}}, {}, {{"user.a", "1"}}}),
+      encode_signature(builder.finish().value()),
+      encode_mark(hash_key(), "f", record.dot, record.hlc, record.content),
+      encode_loser(hash_key(), record),
+      entry_key(Table::live, 1, "d/f")};
 }
 
 }  // namespace

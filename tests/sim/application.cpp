@@ -7,6 +7,7 @@
 #include <map>
 
 #include "protocol/ignore.h"
+#include "tests/sim/windows_checkers.h"
 
 namespace syncline::sim {
 namespace {
@@ -178,15 +179,16 @@ void Application::linger(const std::string& path) {
 void Application::copy(Application& other, std::uint64_t at_us) {
   at_us_ = at_us;
   for (const auto& [path, theirs] : read_tree(other.disk_, history_)) {
-    if (at(path) || other.holds(path)) continue;
+    if (at(path) || other.holds(path) || !can_name(path)) continue;
+    if (theirs.state.type == FileType::symlink && disk_.traits().windows_names) continue;
     if (const std::size_t slash = path.rfind('/');
         slash != std::string::npos && at(path.substr(0, slash)) != other.at(path.substr(0, slash)))
       continue;
-    if (theirs.state.type == FileType::directory) disk_.app_make_directory(path, theirs.state.mode);
+    if (theirs.state.type == FileType::directory) disk_.app_make_directory(path, theirs.mode);
     if (theirs.state.type == FileType::symlink) disk_.app_symlink(path, theirs.state.target);
     if (theirs.state.type == FileType::file) {
       disk_.app_write(path, history_.bytes(theirs.state.content));
-      disk_.app_chmod(path, theirs.state.mode);
+      disk_.app_chmod(path, theirs.mode);
       disk_.app_set_mtime(path, theirs.mtime_ns);
     }
     wrote(path, std::nullopt, theirs.state);
@@ -254,12 +256,34 @@ std::vector<WatchEvent> Application::finish_all(std::uint64_t at_us) {
 
 void Application::change_mode(const std::string& path, std::uint32_t mode) {
   const auto old = at(path);
-  if (!old || old->type == FileType::symlink || old->mode == mode || holds(path)) return;
+  if (!old || old->type == FileType::symlink || shown(path)->mode == mode || holds(path)) return;
   disk_.app_chmod(path, mode);
   State now = *old;
   now.mode = mode;
   wrote(path, old, now);
   note(Change::attributes, path, old->type == FileType::directory);
+}
+
+void Application::change_owner(const std::string& path, std::uint32_t uid) {
+  const auto old = shown(path);
+  if (!old || old->uid == uid || holds(path)) return;
+  disk_.app_chown(path, uid);
+  wrote(path, old->state, old->state);
+  note(Change::attributes, path, old->state.type == FileType::directory);
+}
+
+bool Application::can_name(const std::string& path) {
+  return !disk_.traits().windows_names || windows_can_name(disk_, path);
+}
+
+bool Application::can_do(const Step& step) {
+  if (!disk_.traits().windows_names) return true;
+  if (step.verb == Verb::symlink || step.verb == Verb::chmod || step.verb == Verb::chown)
+    return false;
+  if (step.verb == Verb::save && !can_name(step.path + ".app-tmp")) return false;
+  if (step.verb != Verb::rename || can_name(step.to)) return can_name(step.path);
+  return step.path == join(std::string(parent_path(step.to)), disk_.app_case_twin(step.to)) &&
+         parent_path(step.path) == parent_path(step.to);
 }
 
 void Application::touch(const std::string& path) {
@@ -343,6 +367,7 @@ std::vector<WatchEvent> Application::run(const Step& step, std::uint64_t at_us) 
   at_us_ = at_us;
   notices_.clear();
   made_ = 0;  // so that what this step writes does not depend on what others wrote
+  if (!can_do(step)) return {};
   const auto size = static_cast<std::size_t>(step.number);
   switch (step.verb) {
     case Verb::write:
@@ -374,6 +399,9 @@ std::vector<WatchEvent> Application::run(const Step& step, std::uint64_t at_us) 
       break;
     case Verb::chmod:
       change_mode(step.path, static_cast<std::uint32_t>(step.number));
+      break;
+    case Verb::chown:
+      change_owner(step.path, static_cast<std::uint32_t>(step.number));
       break;
     case Verb::touch:
       touch(step.path);

@@ -81,6 +81,9 @@ class Application {
   void hold(const std::string& path);
   void linger(const std::string& path);
   void change_mode(const std::string& path, std::uint32_t mode);
+  void change_owner(const std::string& path, std::uint32_t uid);
+  bool can_name(const std::string& path);
+  bool can_do(const Step& step);
   void touch(const std::string& path);
   void remove(const std::string& path);
   void make_link(const std::string& path, const std::string& target);

@@ -21,8 +21,11 @@ std::string path_difference(const World& world, const std::string& path, const T
   return fmt::format("{}: {} / {}", path, text(a, x), text(b, y));
 }
 
-bool same(const Shown& a, const Shown& b) {
-  return a.state == b.state && (a.state.type != FileType::file || a.mtime_ns == b.mtime_ns);
+// `a` is on Linux.
+bool same(const Shown& a, const Shown& b, bool b_on_windows) {
+  const std::int64_t mtime_ns = a.mtime_ns - (b_on_windows ? a.mtime_ns % 100 : 0);
+  return a.state == b.state && (b_on_windows || a.mode == b.mode) &&
+         (a.state.type != FileType::file || mtime_ns == b.mtime_ns);
 }
 
 // A folder that only sends need not be like the others', one that only receives where it was
@@ -36,8 +39,8 @@ void check_trees(World& world, const std::vector<NodeView>& nodes, const Exempti
     for (const auto& [path, shown] : b) paths.insert(path);
     for (const std::string& path : paths) {
       const auto x = a.find(path), y = b.find(path);
-      if (x != a.end() && y != b.end() && same(x->second, y->second)) continue;
-      if (exemptions.is_exempt(path, other)) continue;
+      if (x != a.end() && y != b.end() && same(x->second, y->second, other.windows)) continue;
+      if (other.unholdable.contains(path) || exemptions.is_exempt(path, other)) continue;
       world.violation("convergence of trees",
                       fmt::format("{} / {}: {}", nodes.front().name, other.name,
                                   path_difference(world, path, a, b)));
@@ -267,6 +270,7 @@ void check_resurrection(World& world, const NodeView& node, const Exemptions& ex
   for (const auto& [path, shown] : node.tree) {
     if (exemptions.was_ignored(path) || world.history.has_stand_in(path)) continue;
     if (shown.state.type != FileType::file && shown.state.type != FileType::symlink) continue;
+    if (node.unholdable.contains(path)) continue;  // a link has replaced it
     const Write* made = nullptr;
     std::size_t count = 0;
     for (const Write& w : world.history.writes()) {
@@ -322,7 +326,7 @@ void check_conflicts_are_concurrent(World& world, const NodeView& node,
                                     const Exemptions& exemptions) {
   if (world.stats.crashes > 0) return;
   for (const ConflictView& c : node.conflicts) {
-    if (exemptions.was_ignored(c.path)) continue;
+    if (exemptions.was_ignored(c.path) || node.unholdable.contains(c.path)) continue;
     if (c.resolved || !c.loser || c.loser->type != FileType::file) continue;
     if (sole_write(world.history, c.path, c.loser) == nullptr) continue;
     const auto live = node.tree.find(c.path);
@@ -464,8 +468,9 @@ void DebtRegister::answered(std::size_t asker, std::size_t by, std::uint64_t wan
 
 void check_all(World& world, std::vector<NodeView> nodes) {
   // The one whose tree stands for all.
-  std::stable_partition(nodes.begin(), nodes.end(),
-                        [](const NodeView& n) { return n.mode == FolderMode::send_receive; });
+  std::stable_partition(nodes.begin(), nodes.end(), [](const NodeView& n) {
+    return n.mode == FolderMode::send_receive && !n.windows;
+  });
   const Exemptions exemptions(world, nodes.front());
   check_trees(world, nodes, exemptions);
   exemptions.check(nodes);

@@ -23,6 +23,8 @@ struct NodeView {
   std::size_t number = 0;
   FolderMode mode = FolderMode::send_receive;
   std::uint64_t rules_since_us = 0;  // When the current ignore rules took effect.
+  bool windows = false;
+  std::set<std::string> unholdable;  // See Node::unholdable().
   Tree tree;
   std::vector<ConflictView> conflicts;  // resolved ones too
   std::vector<LogItem> log;             // every live entry of every actor
@@ -36,6 +38,7 @@ void check_all(World& world, std::vector<NodeView> nodes);
 class DotRegister {
  public:
   void saw(World& world, const std::string& node, const Entries::Item& item);
+  const std::map<Dot, LogItem>& seen() const { return seen_; }
   // check_claims() requires that `index` holds each sent item that its vector covers, or a
   // successor of the item. `is_overwritten` excuses an item if another node has a successor and
   // `index` knows that it lacks that successor.

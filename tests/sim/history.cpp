@@ -25,6 +25,7 @@ std::size_t History::content(const std::shared_ptr<const std::string>& bytes) {
 void History::wrote(std::uint64_t at_us, std::size_t node, const std::string& path,
                     std::optional<State> before, std::optional<State> after, std::uint64_t change) {
   if (after) {
+    after->mode = state_mode(after->mode);
     showable_.insert({path, after->type, after->content, after->target});
   }
   const bool away = away_.contains(node);
@@ -211,7 +212,8 @@ std::optional<Shown> read_path(MemoryFileSystem& disk, History& history, const s
   if (stat->type == FileType::symlink)
     out.state.target = disk.app_read_link(path);
   else
-    out.state.mode = stat->mode;
+    out.state.mode = history.state_mode(out.mode = stat->mode);
+  out.uid = stat->uid;
   return out;
 }
 

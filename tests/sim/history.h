@@ -30,6 +30,7 @@ struct Shown {
   std::int64_t mtime_ns = 0;
   std::uint64_t inode = 0;
   std::int64_t ctime_ns = 0;
+  std::uint32_t mode = 0, uid = 0;  // as on the disk
 };
 using Tree = std::map<std::string, Shown>;  // without the root and without .syncline
 
@@ -69,6 +70,11 @@ class History {
   // Interns shared bytes, with a cache by address.
   std::size_t content(const std::shared_ptr<const std::string>& bytes);
   const std::string& bytes(std::size_t content) const { return *contents_.at(content); }
+
+  // In a cluster with Windows nodes a writer may not see modes, so a State has none. A chmod then
+  // counts like a touch, and windows_checkers.h judges the modes.
+  bool with_modes = true;
+  std::uint32_t state_mode(std::uint32_t mode) const { return with_modes ? mode : 0; }
 
   void set_racing(bool on) { racing_ = on; }
   void set_unwatched(bool on) { unwatched_ = on; }

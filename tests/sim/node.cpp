@@ -6,8 +6,10 @@
 #include <algorithm>
 
 #include "node/folder/file_jobs.h"
+#include "storage/disk/attributes.h"
 #include "tests/sim/next_release.h"
 #include "tests/sim/trace.h"
+#include "tests/sim/windows_checkers.h"
 
 namespace syncline::sim {
 namespace {
@@ -45,6 +47,10 @@ Node::Node(World& world, std::size_t number, Network& network)
     world.history.set_receive_only(number);
   set_up_disk(std::make_unique<MemoryFileSystem>(disk_clock()));
   set_owners();
+  if (is_windows())
+    disk_->as_windows();
+  else if (world.conditions.windows != 0)
+    disk_->with_fine_stamps();
   const Status marked = Folder::create_marker(*disk_, folder_identity());
   if (!marked) world.violation("setup", marked.error().message);
   (void)disk_->sync_all();
@@ -72,7 +78,12 @@ void Node::before_operation(const MemoryFileSystem::Access& access) {
     ++world_.stats.ambushes;
     world_.trace(fmt::format("{}   an application comes in before {} {}", name_, access.operation,
                              access.path));
-    notice(application_->interfere(ambushed_, world_.queue.now_us()));
+    // A rename at that moment is lost on a disk without exchange (KNOWN.md).
+    const bool is_gap = is_windows() && access.operation == "replace";
+    if (is_windows() && random_.chance(is_gap ? 400 : 150))
+      lock(ambushed_, draw(2000));
+    else if (!is_gap)
+      notice(application_->interfere(ambushed_, world_.queue.now_us()));
   }
   if (std::string_view(access.operation) == "rename_new")
     writes_before_ = world_.history.writes().size();
@@ -223,6 +234,10 @@ void Node::run_application(const Step& step) {
   });
 }
 
+void Node::lock(const std::string& path, std::uint64_t ms) {
+  world_.queue.after(ms * 1000, [handle = disk_->app_lock(path)] {});
+}
+
 void Node::finish_holds() { notice(application_->finish_all(world_.queue.now_us())); }
 
 void Node::disk_full(std::uint64_t ms) {
@@ -276,7 +291,7 @@ void Node::resolve(const std::string& path, bool restore) {
     const State state{
         FileType::file,
         world_.history.content(Bytes(c.loser.content.size > 0 ? BytesView(*bytes) : "")),
-        c.loser.content.mode,
+        world_.history.state_mode(c.loser.content.mode),
         {}};
     world_.trace(fmt::format("{} {} conflict of {}: {}", name_, restore ? "restores" : "drops",
                              path, world_.history.describe(state)));
@@ -286,8 +301,8 @@ void Node::resolve(const std::string& path, bool restore) {
     } else {
       const auto shown = read_path(*disk_, world_.history, path);
       const auto known = process_->index->get(1, path);
-      const bool same_mode =
-          !shown || (known && known->disk && known->disk->state.content.mode == shown->state.mode);
+      const bool same_mode = !shown || (known && known->disk &&
+                                        has_attributes(*disk_->app_stat(path), known->disk->state));
       if (shown && (!is_told(path, shown->state) || !same_mode))
         return;  // he does not see what nobody has looked at
       if (process_->replica->restore_conflict(1, path, c.loser.dot, "", now())) {
@@ -326,7 +341,27 @@ bool Node::idle() const {
 bool Node::has_waiting_looks() const {
   return process_->detector && process_->detector->has_waiting_looks();
 }
-std::uint64_t Node::pending() const { return process_->index->counts(1).pending; }
+
+std::set<std::string> Node::unholdable() const {
+  std::set<std::string> paths;
+  if (!is_windows()) return paths;
+  for (const std::string& path : index().pending(1, "", SIZE_MAX)) {
+    const Kind kind = index().peek(1, path)->live->content.kind;
+    if (kind == Kind::symlink || (kind != Kind::deleted && !windows_can_name(*disk_, path)))
+      paths.insert(path);
+  }
+  return paths;
+}
+
+std::uint64_t Node::pending() const {
+  const auto problems = is_windows() ? process_->replica->problems() : std::vector<ProblemView>{};
+  const auto is_named = [&](const std::string& path) {
+    return std::ranges::count(problems, path, &ProblemView::path) > 0;
+  };
+  return index().counts(1).pending -
+         static_cast<std::uint64_t>(std::ranges::count_if(unholdable(), is_named));
+}
+
 const VersionVector& Node::vector() const { return process_->index->vector(); }
 
 std::string Node::why_busy() const {

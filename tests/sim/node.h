@@ -37,6 +37,13 @@ class Node {
   void become_copy_of(Node& other);
   void run_application(const Step& step);
   void finish_holds();
+  bool is_windows() const {
+    return number_ < 64 && (world_.conditions.windows >> number_ & 1) != 0;
+  }
+  void lock(const std::string& path, std::uint64_t ms);
+  // Returns the pending paths that this disk cannot hold. pending() counts them only until
+  // `status` names them.
+  std::set<std::string> unholdable() const;
   void feed(const Event& event);
   void resolve(const std::string& path, bool restore);
   void revert(const std::string& path);

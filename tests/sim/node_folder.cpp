@@ -18,8 +18,7 @@ bool Node::has_seen_all() const {
     const auto entry = process_->index->get(1, path);
     if (!entry || !entry->disk || !entry->disk->state.present() || !is_told(path, shown.state))
       return false;
-    if (shown.state.type == FileType::file && entry->disk->state.content.mode != shown.state.mode)
-      return false;
+    if (has_untold_mode(path, shown.state)) return false;
   }
   for (const auto& [path, entry] : process_->index->below(1, "", "", SIZE_MAX)) {
     if (path != kRootPath && entry.disk && entry.disk->state.present() && !tree.contains(path))
@@ -121,7 +120,8 @@ std::vector<std::string> Node::given_away() {
 }
 
 void Node::set_owners() {
-  if (world_.conditions.owners != 0) disk_->owned_by(kSite);
+  if (world_.conditions.owners != 0 || (world_.conditions.windows != 0 && !is_windows()))
+    disk_->owned_by(kSite);
 }
 
 }  // namespace syncline::sim

@@ -77,7 +77,7 @@ class Node::Worker final : public JobWorker {
 
   FileOutcome run(Folder& folder, const FileJob& job) override {
     const auto* apply = std::get_if<ApplyJob>(&job.work);
-    if (!apply) return JobWorker::run(folder, job);
+    if (!apply || apply->request.only_check) return JobWorker::run(folder, job);
     const ApplyRequest& request = apply->request;
     node_.begin_apply(request);
     const std::size_t written = node_.world_.history.writes().size();

@@ -7,6 +7,7 @@
 #include "protocol/limits.h"
 #include "protocol/log_head.h"
 #include "protocol/member.h"
+#include "storage/disk/attributes.h"
 #include "tests/sim/faults/planted_fault.h"
 #include "tests/sim/node.h"
 
@@ -64,6 +65,7 @@ void Node::start() {
   }
   if (runs_next_release()) world_.next_release_actors[options.actor] = signer;
   own_actors_.insert(options.actor);
+  if (is_windows()) world_.windows_actors.insert(options.actor);
   options.actor_certificate = encode_actor({options.actor, options.self, {}});
   options.random_seed = actor.next();
   options.whole_from_paths = 1;
@@ -308,7 +310,7 @@ bool Node::is_told(const std::string& path, const State& state) const {
 bool Node::has_untold_mode(const std::string& path, const State& state) const {
   const auto entry = (process_ ? process_->index : sleeping_)->get(1, path);
   return state.type == FileType::file && is_told(path, state) &&
-         entry->disk->state.content.mode != state.mode;
+         !has_attributes(*disk_->app_stat(path), entry->disk->state);
 }
 
 void Node::take_image() {
@@ -320,7 +322,7 @@ void Node::return_to_image() {
 }
 
 void Node::become_copy_of(Node& other) {
-  if (&other == this) return;
+  if (&other == this || other.is_windows() != is_windows()) return;
   const auto image = other.make_image();
   if (!image) return;
   // The copied index has these logs as they were written. See as_its_release_sends().

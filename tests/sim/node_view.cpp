@@ -11,7 +11,8 @@ namespace {
 std::optional<State> loser_state(const Content& content, Folder& folder, History& history) {
   if (content.kind == Kind::symlink) return State{FileType::symlink, 0, 0, content.target};
   if (content.kind != Kind::file) return std::nullopt;
-  if (content.size == 0) return State{FileType::file, history.content(""), content.mode, {}};
+  const std::uint32_t mode = history.state_mode(content.mode);
+  if (content.size == 0) return State{FileType::file, history.content(""), mode, {}};
   Bytes bytes;
   while (bytes.size() < content.size) {
     const auto piece = folder.read_version(content.hash, bytes.size(),
@@ -19,7 +20,7 @@ std::optional<State> loser_state(const Content& content, Folder& folder, History
     if (!piece || piece->empty()) return std::nullopt;
     bytes += *piece;
   }
-  return State{FileType::file, history.content(bytes), content.mode, {}};
+  return State{FileType::file, history.content(bytes), mode, {}};
 }
 
 // Of a version that another node has made.
@@ -114,7 +115,7 @@ bool Node::knows(const Write& write) const {
   const auto listed = index->conflicts_of(1, write.path);
   return std::any_of(listed.begin(), listed.end(), [&](const Conflict& c) {
     return !c.resolved && c.loser.content.hash == hash(*write.after) &&
-           c.loser.content.mode == write.after->mode;
+           world_.history.state_mode(c.loser.content.mode) == write.after->mode;
   });
 }
 
@@ -164,6 +165,8 @@ NodeView Node::view() {
   out.name = name_;
   out.number = number_;
   out.mode = mode_;
+  out.windows = is_windows();
+  out.unholdable = unholdable();
   out.rules_since_us = rules_since_us_;
   out.tree = read_tree(*disk_, world_.history);
   Process& p = *process_;

@@ -10,6 +10,7 @@ void Node::open_folder() {
   FolderOptions options;
   options.identity = folder_identity();
   options.key = &world_.hash_key;
+  if (world_.conditions.windows != 0) options.attributes.owners = Owners::number;
   options.looks_as_of = [&p] { return p.replica->looks_as_of(); };
   options.recovering = [&p] { return p.replica->recovering(); };
   options.is_ahead = [this, &p] { return p.replica->is_ahead(now()); };

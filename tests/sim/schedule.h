@@ -22,6 +22,7 @@ enum class Verb : std::uint8_t {
   hold,     // PATH MS      writes a half, writes the rest and closes after MS
   linger,   // PATH MS      opens it, appends and closes after MS
   chmod,    // PATH MODE    octal
+  chown,    // PATH UID
   touch,    // PATH
   remove,   // PATH         with everything below it
   mkdir,    // PATH         with its parents
@@ -34,7 +35,8 @@ enum class Verb : std::uint8_t {
   ignore,   // RULES        writes the folder's ignore file; a comma ends each rule ("d/,-_*.tmp,"),
             // _ is a space
   ambush,   // MS           the next apply within MS finds an application writing in its midst
-  // the administrator
+  lock,     // PATH MS      a reader has it open without share-delete
+            // the administrator
   restore,  // PATH         the first conflict of PATH
   drop,     // PATH         the first conflict of PATH
   revert,   // PATH         what was changed at and below PATH (".": anywhere) in a folder that only
@@ -117,6 +119,8 @@ struct Conditions {
   // Bit n set: node n runs the next release. It is downgraded at its second start, updated again at
   // its third, and so on.
   std::uint64_t next_release = 0;
+  // Bit n set: node n has a Windows disk. The other nodes then sync owners.
+  std::uint64_t windows = 0;
 };
 
 struct Schedule {
@@ -154,6 +158,9 @@ Schedule make_members_schedule(std::uint64_t seed);
 // Applies every kind of change with a fault (Verb::crash or glitch) at each operation in turn.
 // `exchange` says whether the disk can exchange two names.
 Schedule make_sweep_schedule(Verb fault, bool exchange);
+// Gives some nodes Windows disks. Adds case twins, names that Windows cannot hold, locked files and
+// changes of owners.
+Schedule with_windows(Schedule schedule);
 // Removes power losses, and writes that race with an apply.
 Schedule make_fair(Schedule schedule);
 // Returns the text of the ignore file for the operand of Verb::ignore.

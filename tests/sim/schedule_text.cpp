@@ -27,12 +27,13 @@ constexpr std::array kVerbs = {
     VerbForm{"save", Operands::path_number},   VerbForm{"append", Operands::path_number},
     VerbForm{"patch", Operands::path},         VerbForm{"sneak", Operands::path},
     VerbForm{"hold", Operands::path_number},   VerbForm{"linger", Operands::path_number},
-    VerbForm{"chmod", Operands::path_mode},    VerbForm{"touch", Operands::path},
-    VerbForm{"remove", Operands::path},        VerbForm{"mkdir", Operands::path},
-    VerbForm{"symlink", Operands::path_word},  VerbForm{"rename", Operands::path_word},
-    VerbForm{"swap", Operands::path_word},     VerbForm{"to_dir", Operands::path},
-    VerbForm{"to_file", Operands::path},       VerbForm{"unpack", Operands::path_number},
-    VerbForm{"ignore", Operands::word},        VerbForm{"ambush", Operands::number},
+    VerbForm{"chmod", Operands::path_mode},    VerbForm{"chown", Operands::path_number},
+    VerbForm{"touch", Operands::path},         VerbForm{"remove", Operands::path},
+    VerbForm{"mkdir", Operands::path},         VerbForm{"symlink", Operands::path_word},
+    VerbForm{"rename", Operands::path_word},   VerbForm{"swap", Operands::path_word},
+    VerbForm{"to_dir", Operands::path},        VerbForm{"to_file", Operands::path},
+    VerbForm{"unpack", Operands::path_number}, VerbForm{"ignore", Operands::word},
+    VerbForm{"ambush", Operands::number},      VerbForm{"lock", Operands::path_number},
     VerbForm{"restore", Operands::path},       VerbForm{"drop", Operands::path},
     VerbForm{"revert", Operands::path},        VerbForm{"cut", Operands::peer},
     VerbForm{"mute", Operands::peer},          VerbForm{"mend", Operands::peer},
@@ -117,6 +118,7 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "next_release") return &w.next_release;
   if (name == "one_near") return &w.one_near;
   if (name == "owners") return &w.owners;
+  if (name == "windows") return &w.windows;
   if (name == "receive_only") return &w.receive_only;
   if (name == "send_only") return &w.send_only;
   if (name == "modes_end") return &w.modes_end;
@@ -185,7 +187,8 @@ std::string to_text(const Schedule& schedule) {
        {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max",   "job_us_max",
         "watch_us_max",   "skew_ms_max",    "drift_ppm_max", "ambush_per_mille", "sync_ms",
         "no_leases",      "no_exchange",    "late_nodes",    "signed_logs",      "next_release",
-        "one_near",       "owners",         "receive_only",  "send_only",        "modes_end"}) {
+        "one_near",       "owners",         "windows",       "receive_only",     "send_only",
+        "modes_end"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

@@ -100,7 +100,7 @@ int main(int argc, char** argv) {
   CLI::App app("Runs simulated clusters and judges them.");
   std::uint64_t seed = 0, first = 1, count = 2000, failures = 10;
   double minutes = 0;
-  bool trace = false, fair = false, mixed = false, strict = false;
+  bool trace = false, fair = false, mixed = false, strict = false, windows = false;
   std::string file;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
   app.add_option("--file", file, "run this schedule");
@@ -112,6 +112,7 @@ int main(int argc, char** argv) {
                "though the disk had kept it");
   for (Choice& profile : profiles) app.add_flag(profile.flag, profile.chosen, profile.what);
   app.add_flag("--mixed", mixed, "each of these profiles, and the common one, in turn");
+  app.add_flag("--windows", windows, "with any profile: some nodes have Windows disks");
   app.add_option("--from", first, "first seed of many");
   app.add_option("--count", count, "how many seeds");
   app.add_option("--minutes", minutes, "go on for so long instead");
@@ -132,6 +133,7 @@ int main(int argc, char** argv) {
     Schedule schedule =
         turn < profiles.size() ? profiles[turn].make(number) : make_schedule(number);
     schedule.strict = strict;
+    if (windows) schedule = with_windows(std::move(schedule));
     return fair ? make_fair(std::move(schedule)) : schedule;
   };
   for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { interrupted = 1; });

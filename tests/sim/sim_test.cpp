@@ -74,6 +74,15 @@ TEST_P(MembersSeedTest, EveryInvariantHolds) {
 INSTANTIATE_TEST_SUITE_P(Sim, MembersSeedTest,
                          testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
 
+TEST(WindowsSeedTest, EveryInvariantHolds) {
+  constexpr std::array profiles{make_schedule, make_requests_schedule, make_held_schedule,
+                                make_bad_disk_schedule, make_members_schedule};
+  for (std::uint64_t seed = 1; seed <= kBlock; ++seed) {
+    const Schedule schedule = make_fair(with_windows(profiles[seed % profiles.size()](seed)));
+    ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
+  }
+}
+
 // A kill -9, and an error of the disk, at every operation of every kind of apply.
 TEST(SweepTest, EveryInvariantHolds) {
   for (const Verb fault : {Verb::crash, Verb::glitch}) {

@@ -8,6 +8,7 @@
 #include "tests/sim/next_release.h"
 #include "tests/sim/status.h"
 #include "tests/sim/trace.h"
+#include "tests/sim/windows_checkers.h"
 
 namespace syncline::sim {
 namespace {
@@ -212,6 +213,8 @@ void Simulator::perform(const Step& step) {
   switch (step.verb) {
     case Verb::ambush:
       return node.ambush(ms);
+    case Verb::lock:
+      return node.lock(step.path, ms);
     case Verb::restore:
       return node.resolve(step.path, true);
     case Verb::drop:
@@ -445,6 +448,11 @@ Outcome Simulator::run() {
   if (world_.violations.empty()) {
     const auto nodes = views();
     check_all(world_, nodes);
+    check_no_fight(world_, dots_);
+    for (Node* node : members()) {
+      if (world_.conditions.windows != 0 && !node->is_windows())
+        check_attributes(world_, node->name(), node->tree(), node->index());
+    }
     for (const Node* node : members())
       dots_.check_claims(world_, node->name(), node->index(), is_overwritten_);
     membership_.check();

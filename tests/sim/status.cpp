@@ -54,11 +54,16 @@ void check_quiet_status(World& world, const std::vector<std::unique_ptr<Node>>& 
     for (const TransferView& transfer : node->replica().transfers())
       world.violation("honest status", fmt::format("{} still speaks of a transfer of {}",
                                                    node->name(), transfer.path));
+    std::set<std::string> unnamed = node->unholdable();
     for (const ProblemView& problem : node->replica().problems()) {
       if (problem.path == kIgnoreFile) continue;  // torn by a loss of power, and so it stays
+      if (unnamed.erase(problem.path) > 0) continue;
       world.violation("honest status", fmt::format("{} still has a problem: {}: {}", node->name(),
                                                    problem.path, problem.text));
     }
+    for (const std::string& path : unnamed)
+      world.violation("honest status",
+                      fmt::format("{} does not say that it lacks {}", node->name(), path));
     if (const std::string why = node->replica().folder_stopped(1); !why.empty())
       world.violation("honest status",
                       fmt::format("{} says that its folder is stopped: {}", node->name(), why));

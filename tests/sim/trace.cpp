@@ -132,9 +132,10 @@ std::string to_text(const Content& c) {
     case Kind::deleted:
       return "deleted";
     case Kind::file:
-      return fmt::format("file {} {}B {:o} t{}", short_hash(c.hash), c.size, c.mode, c.mtime_ns);
+      return fmt::format("file {} {}B {:o} t{} {}", short_hash(c.hash), c.size, c.mode, c.mtime_ns,
+                         to_hex(c.metadata));
     case Kind::directory:
-      return fmt::format("dir {:o} t{}", c.mode, c.mtime_ns);
+      return fmt::format("dir {:o} t{} {}", c.mode, c.mtime_ns, to_hex(c.metadata));
     case Kind::symlink:
       return "-> " + c.target;
     case Kind::value:
@@ -218,6 +219,7 @@ std::string to_text(const Event& event, const World&) {
     std::string operator()(const Durable& e) const { return fmt::format("durable {}", e.batch); }
     std::string operator()(const FolderStopped& e) const { return "folder stopped: " + e.reason; }
     std::string operator()(const ScanFinished&) const { return "scan finished"; }
+    std::string operator()(const DiskOpened&) const { return "disk opened"; }
     std::string operator()(const IgnoreChanged& e) const {
       return fmt::format("{} ignore rules", e.rules->size());
     }

@@ -69,7 +69,9 @@ struct Stats {
 // The state that all parts of one simulation share.
 struct World {
   explicit World(const Schedule& s, bool tracing)
-      : schedule(s), conditions(s.conditions), trace_on(tracing), hash_key(Key32{}) {}
+      : schedule(s), conditions(s.conditions), trace_on(tracing), hash_key(Key32{}) {
+    history.with_modes = conditions.windows == 0;
+  }
 
   void trace(const std::string& line);
   // Adds to the trace hash. The value may depend only on the schedule (DeterminismTest).
@@ -87,6 +89,7 @@ struct World {
   Stats stats;
   std::vector<Violation> violations;
   std::map<ActorId, std::optional<LogSigner>> next_release_actors;
+  std::set<ActorId> windows_actors;
   std::set<Hash128> rotten;  // contents that nobody wrote
   std::uint64_t trace_hash = 0xcbf29ce484222325;
   bool trace_on;

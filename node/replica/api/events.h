@@ -178,6 +178,11 @@ struct FolderStopped {
 struct ScanFinished {
   FolderId folder = 0;
 };
+// Says what the folder can keep on this node. Comes before the first look.
+struct DiskOpened {
+  FolderId folder = 0;
+  DiskTraits traits;
+};
 // Comes before the first look, and whenever the rules change. ScanFinished follows.
 struct IgnoreChanged {
   FolderId folder = 0;
@@ -197,8 +202,8 @@ struct KeptFound {
 struct Tick {};
 
 using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable,
-                           Observed, FileDone, Durable, FolderStopped, ScanFinished, IgnoreChanged,
-                           OrphanedWriteFound, KeptFound, Tick>;
+                           Observed, FileDone, Durable, FolderStopped, ScanFinished, DiskOpened,
+                           IgnoreChanged, OrphanedWriteFound, KeptFound, Tick>;
 
 // Effects. The caller commits the index first, and then carries them out in order.
 

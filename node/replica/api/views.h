@@ -90,6 +90,7 @@ struct WaitView {
   std::vector<NodeId> have;     // this node included
   std::vector<NodeId> lacking;  // asked, no answer yet
   std::vector<NodeId> absent;   // not linked, not ready, or will never have the version
+  std::vector<NodeId> never{};  // those of `absent` whose disks cannot hold the path
 };
 
 // The progress of fetch on miss for one path.

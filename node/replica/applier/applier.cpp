@@ -11,6 +11,8 @@ constexpr std::size_t kMaxLocalCopies = 4;
 constexpr std::size_t kApplyOverheadBytes = 16 << 10;  // what a file costs besides its bytes
 // After so many failures a directory is scanned, and a path is reported as stuck.
 constexpr unsigned kFailuresUntilScan = 3, kFailuresUntilStuck = 7;
+// After a rename that changes only the case, the old name is in the way for a moment.
+constexpr unsigned kFailuresUntilUnholdable = 4;
 
 using Outcome = ApplyResult::Outcome;
 
@@ -32,9 +34,24 @@ Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& co
 
 void Applier::begin(const Record& version, Payload payload, bool bulk, std::uint64_t since_ms) {
   assert(!tasks_.contains(version.path));
-  find_content(
+  Task& task =
       tasks_.try_emplace(version.path, budget_, version, std::move(payload), bulk, since_ms)
-          .first->second);
+          .first->second;
+  folder_.problems.is_unholdable(version.path) ? check_name(task) : find_content(task);
+}
+
+// A name may be taken for years. Its retries must not fetch the content each time.
+void Applier::check_name(Task& task) {
+  ApplyRequest request;
+  request.path = task.target.path;
+  request.only_check = true;
+  folder_.jobs.start<ApplyResult>(task.target.path, false, ApplyJob{std::move(request), true},
+                                  [this, &task](const ApplyResult& result) {
+                                    if (result.outcome != Outcome::unsupported)
+                                      return find_content(task);
+                                    on_unsupported(task.target, result.problem);
+                                    end(task);
+                                  });
 }
 
 // Tries the next source, the cheapest first: the message, a file on this disk, a delta, a peer.
@@ -260,10 +277,11 @@ void Applier::finish(Task& task, const ApplyResult& result) {
       return fail_for_space(task, same_bytes(task.expected.content, task.target.content)
                                       ? 0
                                       : task.target.content.size);
+    case Outcome::unsupported:
+      on_unsupported(task.target, result.problem);
+      break;
     case Outcome::failed:
       space.on_error(path);
-      [[fallthrough]];
-    case Outcome::unsupported:
       folder_.problems.report_stuck(path, result.problem);
       retries.add(path, kMaxRetryMs);
   }
@@ -314,6 +332,14 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   if (deleted) folder_.post(parent_of(path), ChildRemoved{});
   if (result.displaced)
     publish_displaced(folder_, contents_.kept, path, result.displaced->content, before);
+}
+
+void Applier::on_unsupported(const Record& version, const std::string& why) {
+  const std::string& path = version.path;
+  if (retries.failures(path) < kFailuresUntilUnholdable && !folder_.problems.is_unholdable(path))
+    return retries.add(path);
+  folder_.problems.report_unholdable(version, why);
+  retries.erase(path);  // see Scheduler::on_changed()
 }
 
 // The directory has entries that are not known to go: new files, or files that are not synced.

@@ -27,6 +27,7 @@ class Applier {
 
  private:
   // Each of these may end the task.
+  void check_name(Task& task);
   void find_content(Task& task);
   void stage(Task& task, Jobs::Work job);
   void on_staged(Task& task, const Result<Staged>& result);
@@ -45,6 +46,7 @@ class Applier {
   void end_intent(Task& task);
   void record_parents(const Task& task, const ApplyResult& result);
   void record_success(const Task& task, const ApplyResult& result);
+  void on_unsupported(const Record& version, const std::string& why);
   void on_not_empty(const std::string& path);
   void on_obstacle(const std::string& path, std::string what);
 

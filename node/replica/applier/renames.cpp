@@ -98,6 +98,7 @@ bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const 
         folder_.problems.is_unreadable(entry->live->path))
       return false;
   }
+  if (!folder_.policy.traits.refusal(target.live->path, target.live->content).empty()) return false;
   const Content& content = source.disk->state.content;
   if (content.kind == Kind::directory) return live_kind(target) == Kind::directory;
   return target.live->content == content &&

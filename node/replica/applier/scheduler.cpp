@@ -3,6 +3,7 @@
 namespace syncline::core {
 
 constexpr unsigned kMaxDeletionDelays = 5;
+constexpr std::uint64_t kRecheckSoonMs = 500, kRecheckMs = 60'000;
 
 bool Scheduler::schedule(const std::string& path, Payload payload) {
   const PathEntry& cached = folder_.peek(path);
@@ -56,6 +57,12 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     return true;
   }
   if (observer_.is_publishing(path) || folder_.hold_back(path, entry)) return false;
+  if (auto why = folder_.policy.traits.refusal(path, live.content); !why.empty()) {
+    folder_.problems.report_unholdable(live, std::move(why));
+    applier_.retries.erase(path);
+    parked_.erase(path);
+    return true;
+  }
   if (applier_.renames.defers_task(live)) {
     if (payload.has_data()) park(path, std::move(payload));
     return false;
@@ -99,6 +106,7 @@ bool Scheduler::has_capacity(const std::string& path, bool bulk, std::size_t byt
 }
 
 bool Scheduler::is_scheduled(const std::string& path) const {
+  if (folder_.problems.is_unholdable(path)) return false;
   return tasks_.contains(path) || awaiting_look_.contains(path) ||
          (applier_.backlog.is_active() && !applier_.retries.contains(path));
 }
@@ -106,6 +114,14 @@ bool Scheduler::is_scheduled(const std::string& path) const {
 void Scheduler::on(const std::string& path, VersionArrived arrival) {
   applier_.renames.on(path, arrival);
   arrived_.emplace_back(path, std::move(arrival));
+}
+
+// A removal may have freed the name of a case twin. The delay grows by 1 ms for each path to check.
+void Scheduler::on_changed(const std::string& path) {
+  schedule(path);
+  const std::size_t waiting = folder_.problems.unholdable_count();
+  if (waiting > 0 && !is_on_disk(folder_.peek(path)))
+    recheck_ms_ = std::min(recheck_ms_, folder_.now_ms() + kRecheckSoonMs + waiting);
 }
 
 void Scheduler::schedule_arrived() {
@@ -164,12 +180,19 @@ void Scheduler::defer_awaited() {
 }
 
 void Scheduler::tick() {
+  if (folder_.now_ms() >= recheck_ms_) {
+    recheck_ms_ = folder_.now_ms() + kRecheckMs;
+    // More than this would count as an overload. The others follow with the next round.
+    for (const std::string& path : folder_.problems.next_unholdable(Budget::kMaxTasks / 2))
+      schedule(path);
+  }
   for (const std::string& path : applier_.retries.take_due()) {
     if (!tasks_.contains(path)) schedule(path);
     applier_.retries.rearm(path);
   }
   applier_.backlog.tick([this](const std::string& path) {
-    return tasks_.contains(path) || applier_.retries.contains(path) || schedule(path);
+    return tasks_.contains(path) || applier_.retries.contains(path) ||
+           folder_.problems.is_unholdable(path) || schedule(path);
   });
 }
 

@@ -32,6 +32,7 @@ class Scheduler {
   // both be known before either begins.
   void on(const std::string& path, VersionArrived arrival);
   void schedule_arrived();
+  void on_changed(const std::string& path);
   void on(const std::string& path, const PathInspected& note);
   void on(const std::string& path, const TaskEnded& note);
   void on(const std::string& path, const RenameEnded& note);
@@ -65,6 +66,7 @@ class Scheduler {
   Applier& applier_;
   std::vector<std::pair<std::string, VersionArrived>> arrived_;
   std::set<std::string> awaiting_look_;
+  std::uint64_t recheck_ms_ = 0;  // when to try the paths again that the disk cannot hold
   // Payloads of paths that wait for a look, a rename or an older task. The writer may be gone by
   // the time they begin.
   std::map<std::string, Parked> parked_;

@@ -58,9 +58,33 @@ void Problems::report_stuck(const std::string& path, std::string why, bool lacks
   if (stuck_.size() < kMaxStuck || is_stuck(path)) stuck_[path] = lacks_space;
 }
 
+void Problems::report_unholdable(const Record& version, std::string why) {
+  const std::string& path = version.path;
+  report_stuck(path, std::move(why));
+  if (is_stuck(path) && std::exchange(unholdable_[path], version.dot) != version.dot)
+    env_.post(folder_, path, PathChanged{});
+}
+
+bool Problems::is_unholdable(const std::string& path) const {
+  const auto it = unholdable_.find(path);
+  const PathEntry* entry = it == unholdable_.end() ? nullptr : env_.index.peek(folder_, path);
+  return entry && entry->pending() && entry->live->dot == it->second;
+}
+
+std::vector<std::string> Problems::next_unholdable(std::size_t limit) {
+  std::vector<std::string> paths;
+  while (paths.size() < std::min(limit, unholdable_.size())) {
+    const auto next = unholdable_.upper_bound(unholdable_cursor_);
+    unholdable_cursor_ = (next == unholdable_.end() ? unholdable_.begin() : next)->first;
+    paths.push_back(unholdable_cursor_);
+  }
+  return paths;
+}
+
 void Problems::clear_stuck(const std::string& path) {
   clear(path);
   stuck_.erase(path);
+  unholdable_.erase(path);
 }
 
 std::size_t Problems::lacking_space_count() const {

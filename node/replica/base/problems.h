@@ -31,6 +31,13 @@ class Problems {
 
   // Reports a problem that keeps a path pending. Stuck paths do not count as lag.
   void report_stuck(const std::string& path, std::string why, bool lacks_space = false);
+  // Like report_stuck(), for a version that this disk cannot hold. Tells those who wait for it.
+  void report_unholdable(const Record& version, std::string why);
+  // True if that has been reported of the path's pending version.
+  bool is_unholdable(const std::string& path) const;
+  std::size_t unholdable_count() const { return unholdable_.size(); }
+  // Returns up to `limit` such paths. The next call goes on behind them.
+  std::vector<std::string> next_unholdable(std::size_t limit);
   void clear_stuck(const std::string& path);
   bool is_stuck(const std::string& path) const { return stuck_.contains(path); }
   std::size_t stuck_count() const { return stuck_.size(); }
@@ -43,8 +50,9 @@ class Problems {
   FolderId folder_;
   std::map<std::string, ProblemView> listed_;
   PathTimers unreadable_;
-  std::map<std::string, bool> stuck_;  // true: for lack of space
-  std::string prune_cursor_;
+  std::map<std::string, bool> stuck_;      // true: for lack of space
+  std::map<std::string, Dot> unholdable_;  // some of stuck_
+  std::string prune_cursor_, unholdable_cursor_;
 };
 
 }  // namespace syncline::core

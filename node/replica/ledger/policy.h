@@ -15,6 +15,7 @@ class Policy {
 
   std::shared_ptr<const IgnoreRules> rules;  // null until they have been read
   bool awaits_scan = false;                  // the rules have changed, and no scan has used them
+  DiskTraits traits;
 
   bool receive_only() const;
   bool send_only() const;

@@ -18,6 +18,13 @@ bool CrashRecovery::has_intent_below(const std::string& directory) const {
   return next != open_.applies.end() && is_within(next->first, directory);
 }
 
+std::vector<Content> CrashRecovery::targets_of(const std::string& path) const {
+  std::vector<Content> targets;
+  for (auto [it, last] = open_.applies.equal_range(path); it != last; ++it)
+    targets.push_back(it->second.target.content);
+  return targets;
+}
+
 bool CrashRecovery::explain(Finding& finding) {
   const auto [first, last] = open_.applies.equal_range(finding.path());
   if (first == last || !finding.is_conclusive()) return false;

@@ -17,6 +17,8 @@ class CrashRecovery {
   bool has_intents() const { return !open_.applies.empty(); }
   bool has_intent(const std::string& path) const { return open_.applies.contains(path); }
   bool has_intent_below(const std::string& directory) const;
+  // Returns what the interrupted applies were to put at the path.
+  std::vector<Content> targets_of(const std::string& path) const;
 
   // Ends the path's intents. Returns true if one of them explains the finding. Otherwise may update
   // Finding::entry and set Finding::interrupted.

@@ -52,7 +52,7 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const std::strin
 
 void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWrite& write) {
   kept.recheck(write.replaced);  // that very file may have been kept for a conflict
-  const Content& written = write.disk.content;
+  Content written = write.disk.content;
   const std::string path = path_of(folder, write);
   if (path.empty()) {
     kept.pin(written.hash);
@@ -61,6 +61,10 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWr
         "an application wrote these bytes into a replaced file whose name is not known any more");
   }
   const auto live = folder.get(path).live;
+  if (live && live->content.kind == Kind::file && written.kind == Kind::file) {
+    written.metadata = live->content.metadata;  // Folder reports only mode and mtime
+    if (!folder.policy.traits.modes) written.mode = live->content.mode;
+  }
   if (!is_first_report(folder, path, written) ||
       (live && !worth_a_conflict(live->content, written)))
     return;

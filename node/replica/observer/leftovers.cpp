@@ -239,7 +239,7 @@ void Leftovers::yield_to_live(Finding& finding) {
   const PathEntry& entry = finding.entry;
   const bool has_children = folder_.has_live_child(finding.path());
   const bool has_own_mode =
-      finding.is_directory() && !same_but_for_mtime(implicit_directory(), finding.content());
+      finding.is_directory() && finding.content().mode != implicit_directory().mode;
   if (!entry.live && has_own_mode && has_children && power_.has_heard_members())
     return publish(finding, true);
   settle(finding, placeholder(finding.seen.disk));

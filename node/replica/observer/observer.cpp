@@ -1,5 +1,7 @@
 #include "node/replica/observer/observer.h"
 
+#include "node/replica/observer/inheritance.h"
+
 namespace syncline::core {
 
 Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, DeltaCache& deltas,
@@ -42,8 +44,11 @@ void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renami
     return folder_.problems.clear(path);
   release_hold(finding);
   if (!power_.recovering() && crash.follow_rename(finding)) return;
-  if (finding.is_conclusive()) folder_.problems.clear(path);
-  if (!leftovers.judge(finding) && !is_left_by_crash(finding)) compare(finding);
+  update_problem(finding);
+  if (lacks_live_metadata(folder_, crash, finding))
+    await_live_metadata(finding);
+  else if (!leftovers.judge(finding) && !is_left_by_crash(finding))
+    compare(finding);
   if (!is_publishing(path) && !folder_.is_distrusted(path))
     folder_.post(path, PathInspected{changed});
 }
@@ -90,6 +95,20 @@ void Observer::release_hold(Finding& finding) {
   if (entry.held != Held::kept && !(entry.held == Held::ignored && finding.is_conclusive())) return;
   entry.held = Held::no;
   folder_.amend(finding.path(), entry);
+}
+
+void Observer::update_problem(const Finding& finding) {
+  if (!finding.is_conclusive() || folder_.problems.is_unholdable(finding.path())) return;
+  if (finding.seen.problem.empty()) return folder_.problems.clear(finding.path());
+  folder_.problems.report(finding.path(), finding.seen.problem);
+}
+
+// Makes the path pending. Its apply changes only the attributes.
+void Observer::await_live_metadata(Finding& finding) {
+  crash.forget(finding.path());
+  publisher.keep_signature(finding);
+  finding.entry.disk = placeholder(finding.seen.disk);
+  distrusted.trust(finding.path(), finding.entry);
 }
 
 bool Observer::is_left_by_crash(Finding& finding) {
@@ -164,6 +183,10 @@ void Observer::on_present(Finding& finding) {
   if (replaces_directory && !is_directory_gone(finding)) return;
   races.close_question(path);
   if (!remove_files_above(finding) || (is_on_disk(entry) && is_no_news(finding))) return;
+  if (auto why = folder_.policy.traits.refusal(path, finding.content()); !why.empty()) {
+    if (is_on_disk(entry)) publisher.remove_tree(finding);
+    return folder_.problems.report_unreadable(path, std::move(why), false);
+  }
   if (replaces_directory) publisher.remove_below(path, finding.offline);
   if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.ids().size() > 1 &&
       !folder_.policy.receive_only()) {

@@ -37,6 +37,8 @@ class Observer {
   bool may_be_side_effect(const Finding& finding) const;
   void on_ignored(Finding& finding);
   void release_hold(Finding& finding);
+  void update_problem(const Finding& finding);
+  void await_live_metadata(Finding& finding);
   bool is_left_by_crash(Finding& finding);
   void compare(Finding& finding);
   bool is_directory_gone(const Finding& finding);

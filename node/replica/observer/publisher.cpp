@@ -38,10 +38,14 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
   // Our own apply may have changed the time just before a crash. That must not undo a deletion.
   if (finding.is_directory() && same_but_for_mtime(disk_state(finding.entry).content, content))
     return Draft::kEarliest;
+  // The owners and modes of a copy are often those of whoever made it. The originals must win.
+  const bool is_copy =
+      brought_along && !content.metadata.empty() && folder_.ledger.members.ids().size() > 1;
+  if (is_copy && finding.is_directory()) return Draft::kEarliest;
   std::uint64_t ms = ctime_ms(finding.seen);
   if (brought_along && content.kind == Kind::file) {  // a copy's ctime is the time of copying
-    const auto mtime_ms =
-        static_cast<std::uint64_t>(std::max<std::int64_t>(content.mtime_ns / 1'000'000, 1));
+    const auto mtime_ms = static_cast<std::uint64_t>(
+        std::max<std::int64_t>(content.mtime_ns / 1'000'000 - is_copy, 1));
     ms = ms == 0 ? mtime_ms : std::min(ms, mtime_ms);
   }
   return ms > 0 && ms < folder_.env.now.wall_ms ? std::optional(ms) : std::nullopt;

@@ -12,8 +12,9 @@ constexpr std::uint64_t kDeferNeedMs = 2'000;
 static std::size_t wire_bytes(const Entries::Item& item) {
   const auto* conflict = std::get_if<Conflict>(&item.entry);
   const Record& record = conflict ? conflict->loser : std::get<Record>(item.entry);
-  return 256 + record.path.size() + record.content.target.size() + record.extensions.size() +
-         record.context.entries().size() * 26 + (conflict ? 128 + conflict->extensions.size() : 0) +
+  return 256 + record.path.size() + record.content.target.size() + record.content.metadata.size() +
+         record.extensions.size() + record.context.entries().size() * 26 +
+         (conflict ? 128 + conflict->extensions.size() : 0) +
          (item.attachment ? item.attachment->bytes.size() + 8 : 0);
 }
 

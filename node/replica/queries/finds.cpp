@@ -40,6 +40,7 @@ void Finds::advance(Find& find, bool index_is_current) {
     return finish(find, State::unavailable);
   }
   if (is_withheld(tree->folder(), path)) return finish(find, State::nowhere);
+  if (tree->folder().problems.is_unholdable(path)) return finish(find, State::unavailable);
   const PathEntry entry = tree->folder().get(path);
   if (exists(entry) && entry.pending()) {
     if (!tree->has_task(path)) tree->expedite(path, !std::exchange(find.expedited, true));

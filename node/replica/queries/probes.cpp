@@ -37,6 +37,8 @@ void Probes::inspect(Open& open) {
   const PathEntry entry = folder.get(probe.path);
   if (shows(entry, probe))
     open.shown = probe.durable ? durability_.request() : 0;
+  else if (folder.problems.is_unholdable(probe.path) && entry.live->hlc >= probe.hlc)
+    open.never = open.unholdable = true;
   else
     open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||
                  (folder.policy.send_only() && !folder.ledger.members.is_own(probe.dot));
@@ -51,7 +53,8 @@ void Probes::check_all() {
     const bool answered =
         never || (open.shown && (!probe.durable ||
                                  unsynced_.is_durable({probe.folder, probe.path}, *open.shown)));
-    if (answered) env_.send(entry.first.first, Lane::control, ProbeAnswer{probe.id, never});
+    if (answered)
+      env_.send(entry.first.first, Lane::control, ProbeAnswer{probe.id, never, open.unholdable});
     return answered || env_.now.mono_ms > open.expires_ms;
   });
 }

@@ -25,7 +25,7 @@ class Probes {
     Probe probe;
     std::uint64_t expires_ms = 0;
     std::optional<Durability::Ticket> shown{};
-    bool never = false;
+    bool never = false, unholdable = false;
   };
   void inspect(Open& open);
 

@@ -75,12 +75,14 @@ void Waits::count(Wait& wait) {
   if (for_all)
     goal = std::max(possible,
                     members.size() >= 3 && !env_.options.limits.without_majority ? majority : 1);
-  wait.done = have >= goal;
+  // Nobody has chosen to do without the path there, so readers of such a member will miss it.
+  const bool is_missed = for_all && !wait.unholdable.empty();
+  wait.done = have >= goal && !is_missed;
   // A peer that is catching up is not waited for, unless the majority needs it.
   const auto reserve = std::ranges::count_if(wait.absent, [&](const NodeId& member) {
     return peers.greeted(member) && !wait.never.contains(member);
   });
-  if (wait.done || possible + static_cast<std::size_t>(reserve) < goal) finish(wait);
+  if (have >= goal || possible + static_cast<std::size_t>(reserve) < goal) finish(wait);
 }
 
 void Waits::finish(Wait& wait) {
@@ -98,13 +100,14 @@ void Waits::on_answer(const NodeId& peer, const ProbeAnswer& answer) {
   const auto it = waits_.find(answer.id);
   if (it == waits_.end()) return;
   (answer.never ? it->second.never : it->second.have).insert(peer);
+  if (answer.unholdable) it->second.unholdable.insert(peer);
   advance(it->second);
 }
 
 void Waits::ask_again(const NodeId& peer) {
   for (auto& [id, wait] : waits_) {
     if (wait.over || wait.probe.dot.seq == 0 || wait.have.contains(peer)) continue;
-    wait.never.erase(peer);
+    wait.never.erase(peer), wait.unholdable.erase(peer);
     env_.send(peer, Lane::control, wait.probe);
   }
 }
@@ -117,7 +120,7 @@ WaitView Waits::view(std::uint64_t id) const {
   const auto it = waits_.find(id);
   if (it == waits_.end()) return {};
   const Wait& wait = it->second;
-  WaitView view{wait.over, wait.done, {}, {}, {}};
+  WaitView view{wait.over, wait.done, {}, {}, {}, {wait.unholdable.begin(), wait.unholdable.end()}};
   for (const NodeId& member : everybody())
     (wait.have.contains(member)     ? view.have
      : wait.absent.contains(member) ? view.absent

@@ -37,6 +37,7 @@ class Waits {
     Probe probe;  // its dot is zero until the path's version is known
     WaitGoal goal;
     std::set<NodeId> have{}, never{}, absent{};
+    std::set<NodeId> unholdable{};  // some of `never`
     Durability::Ticket own_sync = 0;
     std::uint64_t ask_ms = 0;
     bool over = false, done = false;

@@ -1,6 +1,7 @@
 #include "node/replica/tree/tree.h"
 
 #include "node/replica/observer/displaced_writes.h"
+#include "node/replica/observer/inheritance.h"
 
 namespace syncline::core {
 
@@ -30,7 +31,7 @@ void Tree::deliver(Note& note) {
   const std::string& path = note.path;
   const Overloaded handlers{
       [&](PathChanged&) {
-        scheduler_.schedule(path);
+        scheduler_.on_changed(path);
         observer_.holds.release_below(path);
       },
       [&](VersionArrived& arrival) {
@@ -59,10 +60,17 @@ void Tree::deliver(Note& note) {
 
 void Tree::on(const Observed& event) {
   if (folder_.stopped() || clock_wrong_) return;
-  observe(event.observation, event.as_of);
+  std::optional<Observation> completed;
+  if (event.observation.state == Seen::present) {
+    Content content = completed_content(folder_, observer_.crash, event.observation);
+    if (content != event.observation.disk.content)
+      completed.emplace(event.observation).disk.content = std::move(content);
+  }
+  const Observation& seen = completed ? *completed : event.observation;
+  observe(seen, event.as_of);
   // Both paths of a renamed file go out in one message, so that the peers can move their file.
-  if (observer_.proves_vacated(event.observation, event.as_of))
-    observe(observation_of(event.observation.vacated), event.as_of);
+  if (observer_.proves_vacated(seen, event.as_of))
+    observe(observation_of(seen.vacated), event.as_of);
 }
 
 void Tree::observe(const Observation& seen, std::uint64_t as_of) {

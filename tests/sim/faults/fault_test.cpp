@@ -42,6 +42,8 @@ Schedule bad_disk(std::uint64_t seed) { return make_fair(make_bad_disk_schedule(
 
 Schedule members(std::uint64_t seed) { return make_fair(make_members_schedule(seed)); }
 
+Schedule windows(std::uint64_t seed) { return with_windows(fair(seed)); }
+
 // Uploads of one node, each asked for at once; the others are slow to have them, and lose their
 // power in the end.
 Schedule with_requests(std::uint64_t seed) {
@@ -156,6 +158,8 @@ constexpr Planted kPlanted[] = {
     {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
     {"owner_forgotten", Fault::owner_forgotten, "files belong to the site", 50, members},
+    {"nothing_inherited", Fault::nothing_inherited, "no fight", 50, windows},
+    {"twin_forgotten", Fault::twin_forgotten, "liveness", 500, windows},
     {"not_looked_again", Fault::not_looked_again, "no lost write", 100, ambushes},
     {"grace_skipped", Fault::grace_skipped, "no lost write", 50, without_leases},
     {"directory_emptied", Fault::directory_emptied, "no lost write", 200},

@@ -39,7 +39,10 @@ enum class Fault : std::uint8_t {
   rot_passed_over,   // a rotten file passes for whole
   repair_forgotten,  // what was found damaged is not brought again
   owner_forgotten,   // what an apply makes stays the node's own
-  // what is held back
+  // Windows
+  nothing_inherited,   // a look publishes the mode and time that the disk shows
+  twin_forgotten,      // a name that was taken is not tried again
+                       // what is held back
   receiver_publishes,  // a folder that only receives publishes what is changed in it
   sender_takes_over,   // one that only sends takes over what others wrote
   ignored_is_synced,   // rules are read and not followed

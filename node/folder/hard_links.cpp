@@ -1,0 +1,50 @@
+#include "node/folder/hard_links.h"
+
+namespace syncline {
+
+constexpr std::size_t kLinksByContentMax = 64, kLinkSearchSlice = 256;
+constexpr std::size_t kWaitingInodesMax = 65'536;  // the next scan takes care of more
+
+HardLinks::HardLinks(const FolderContext& context, Recheck recheck)
+    : context_(context),
+      recheck_(std::move(recheck)),
+      timer_(context.scheduler.add_timer([this] { search_slice(); })) {}
+
+// The index mostly has the other names under the old content. It does not for an empty file, or for
+// a write through a new link. Then a pass over the index looks for the inode.
+void HardLinks::on_changed(const Observation& seen, const DiskState& known) {
+  const Index& index = context_.index;
+  const FolderId folder = context_.options.id;
+  const std::uint64_t inode = seen.disk.print.inode;
+  const Hash128& old = (known.print.inode == inode ? known : seen.disk).content.hash;
+  std::uint32_t names = 1;
+  for (const std::string& path : index.paths_with(folder, old, kLinksByContentMax)) {
+    const PathEntry* entry = index.peek(folder, path);
+    if (path == seen.path || !entry || !entry->disk || entry->disk->state.print.inode != inode)
+      continue;
+    ++names;
+    if (entry->disk->state.content != seen.disk.content) recheck_(path);
+  }
+  if (names >= seen.links || waiting_.size() >= kWaitingInodesMax) return;
+  waiting_.insert(inode);
+  if (searched_.empty())
+    context_.scheduler.set_timer(timer_, std::max(next_pass_, context_.scheduler.now()));
+}
+
+void HardLinks::search_slice() {
+  using namespace std::chrono_literals;
+  const FolderId folder = context_.options.id;
+  const auto now = context_.scheduler.now();
+  if (searched_.empty()) searched_.swap(waiting_);
+  const auto page = context_.index.below(folder, "", cursor_, kLinkSearchSlice);
+  for (const auto& [path, entry] : page)
+    if (entry.disk && searched_.contains(entry.disk->state.print.inode)) recheck_(path);
+  cursor_ = page.empty() ? "" : page.back().first;
+  if (!page.empty()) return context_.scheduler.set_timer(timer_, now + 1ms);
+  searched_.clear();
+  // Names outside the folder are never found, so the pause is far longer than a pass.
+  next_pass_ = now + 100ms + 100us * static_cast<std::int64_t>(context_.index.counts(folder).files);
+  if (!waiting_.empty()) context_.scheduler.set_timer(timer_, next_pass_);
+}
+
+}  // namespace syncline

@@ -1,0 +1,29 @@
+#pragma once
+#include <set>
+
+#include "node/folder/folder_context.h"
+
+namespace syncline {
+
+// Finds the other names of a changed file. The watcher reports only the name that the application
+// used. Loop thread only; `context` must outlive this object.
+class HardLinks {
+ public:
+  using Recheck = std::function<void(const std::string& path)>;
+  HardLinks(const FolderContext& context, Recheck recheck);
+
+  // Calls `recheck`, now or later, for the other names of a file that has changed from `known`.
+  void on_changed(const Observation& seen, const DiskState& known);
+
+ private:
+  void search_slice();
+
+  const FolderContext& context_;
+  const Recheck recheck_;
+  const Scheduler::Timer timer_;
+  std::set<std::uint64_t> searched_, waiting_;  // the inodes of this pass, and of the next
+  std::string cursor_;
+  Clock::time_point next_pass_{};
+};
+
+}  // namespace syncline

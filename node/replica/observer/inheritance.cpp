@@ -1,0 +1,82 @@
+#include "node/replica/observer/inheritance.h"
+
+#include "storage/disk/attributes.h"
+
+namespace syncline::core {
+namespace {
+
+// Returns the states that the path may be in without an application's help, the likeliest first.
+std::vector<DiskState> possible_states(const FolderScope& folder, const CrashRecovery& crash,
+                                       const std::string& path, const PathEntry& entry) {
+  std::vector<DiskState> states;
+  for (Content& target : crash.targets_of(path)) states.push_back({std::move(target), {}});
+  if (is_on_disk(entry)) states.push_back(entry.disk->state);
+  if (exists(entry) && entry.behind()) states.push_back({entry.live->content, {}});
+  if (folder.is_distrusted(path)) {
+    for (const Conflict& conflict : folder.conflicts_of(path))
+      states.push_back({conflict.loser.content, {}});
+  }
+  return states;
+}
+
+// Finds the old name of a file whose rename no event has shown.
+std::optional<DiskState> state_before_rename(const FolderScope& folder, const DiskState& found) {
+  constexpr std::size_t kMaxCopies = 8;
+  for (const auto& path : folder.index.paths_with(folder.id, found.content.hash, kMaxCopies)) {
+    DiskState other = disk_state(folder.peek(path));
+    if (other.print.inode == found.print.inode) return other;
+  }
+  return std::nullopt;
+}
+
+// Returns the state that `found` equals, or else the one that it was most likely made from.
+const DiskState& origin_of(const DiskState& found, const std::vector<DiskState>& states,
+                           const DiskTraits& traits) {
+  return *std::ranges::max_element(states, {}, [&](const DiskState& state) {
+    return std::tuple(inherit_attributes(found, state, traits) == state.content,
+                      same_data(found.content, state.content),
+                      found.content.mtime_ns == traits.rounded(state.content.mtime_ns));
+  });
+}
+
+}  // namespace
+
+Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
+                          const Observation& seen) {
+  const DiskTraits& traits = folder.policy.traits;
+  const DiskState& found = seen.disk;
+  const PathEntry entry = folder.get(seen.path);
+  // Publisher::imply_parents() has only guessed the attributes.
+  if (shows_version(entry) && entry.disk->state == DiskState{implicit_directory(), {}})
+    return found.content;
+  std::vector<DiskState> states = possible_states(folder, crash, seen.path, entry);
+  std::erase_if(states, [&](const auto& s) { return s.content.kind != found.content.kind; });
+  // An upload to a disk with modes is spared this search.
+  if (states.empty() && found.content.kind == Kind::file &&
+      (!traits.modes || (!folder.scanned && !folder.was_never_scanned()))) {
+    if (auto before = state_before_rename(folder, found)) states.push_back(*std::move(before));
+  }
+  if (states.empty()) return found.content;
+  return inherit_attributes(found, origin_of(found, states, traits), traits);
+}
+
+bool lacks_live_metadata(const FolderScope& folder, const CrashRecovery& crash,
+                         const Finding& finding) {
+  const PathEntry& entry = finding.entry;
+  if (!finding.is_present() || !entry.live || entry.held != Held::no) return false;
+  const Content &live = entry.live->content, &found = finding.content();
+  if (!same_data(live, found) || same_attributes(live, found)) return false;
+  const Content known = disk_state(entry).content;
+  const bool was_here = same_data(known, found), interrupted = crash.has_intent(finding.path());
+  const auto differs_from_live = [wanted = metadata_of(live)](const Content& content) {
+    Metadata metadata = metadata_of(content);
+    metadata.mode_assumed = wanted.mode_assumed;
+    return metadata != wanted;
+  };
+  // The mode is set last, so a crash may have left only the mode wrong.
+  if (interrupted && was_here && differs_from_live(known)) return true;
+  return differs_from_live(found) &&
+         (interrupted || folder.is_distrusted(finding.path()) || (finding.offline && !was_here));
+}
+
+}  // namespace syncline::core

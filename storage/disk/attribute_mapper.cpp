@@ -1,0 +1,192 @@
+#include "storage/disk/attribute_mapper.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "protocol/codec.h"
+#include "protocol/content_hash.h"
+#include "protocol/limits.h"
+#include "storage/disk/acl.h"
+
+namespace syncline {
+namespace {
+
+std::uint64_t digest_of(const Metadata& part) {
+  static const HashKey key{Key32{}};
+  const Bytes encoded = encode_metadata(part);
+  return encoded.empty() ? 0 : Reader(key.hash(encoded).view()).u64();
+}
+
+void set_digests(LocalAttributes& local, const Metadata& extended) {
+  local.acls = digest_of({.acl = extended.acl, .default_acl = extended.default_acl});
+  local.xattrs = digest_of({.xattrs = extended.xattrs});
+}
+
+// Leaves the group of a file that not everybody may read with no more rights than everybody.
+void close_to_group(AttributePlan& plan) {
+  const auto others = static_cast<std::uint8_t>(plan.mode & 7);
+  if ((others & Account::kRead) != 0) return;
+  if (plan.extended.acl.empty()) plan.mode &= ~070u | std::uint32_t{others} << 3;
+  for (AclEntry& entry : plan.extended.acl)
+    if (entry.tag == AclEntry::Tag::owning_group) entry.rights &= others;
+}
+
+// Sets or removes one attribute, and returns whether the file has it now. A file system that
+// refuses the value must not keep the file's bytes away.
+Result<bool> put_xattr(File& file, const std::string& name, std::optional<BytesView> value) {
+  const Status set = file.set_extended_attribute(name, value);
+  if (set) return value.has_value();
+  if (!value || set.error().code != Error::Code::unsupported) return tl::unexpected(set.error());
+  return put_xattr(file, name, std::nullopt);
+}
+
+// In the next two functions, `shown` is what the file has before and after.
+Status put_acl(File& file, const char* name, Acl& shown, const Acl& wanted, const Acl& whole) {
+  if (shown == wanted) return {};
+  const Bytes value = encode_posix_acl(whole);
+  return put_xattr(file, name, wanted.empty() ? std::nullopt : std::optional<BytesView>(value))
+      .map([&](bool has) { shown = has ? wanted : Acl{}; });
+}
+
+Status put_xattrs(File& file, Xattrs& shown, const Xattrs& wanted) {
+  const Xattrs before = std::exchange(shown, {});
+  for (const auto& [name, value] : before) {
+    if (wanted.contains(name)) continue;
+    if (Status removed = file.set_extended_attribute(name, std::nullopt); !removed) return removed;
+  }
+  for (const auto& [name, value] : wanted) {
+    const bool is_set = before.contains(name) && before.at(name) == value;
+    const auto has = is_set ? Result<bool>(true) : put_xattr(file, name, value);
+    if (!has) return tl::unexpected(has.error());
+    if (*has) shown[name] = value;
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string AttributeMapper::name_of(std::uint32_t id, bool is_group) {
+  if (traits.owners == Owners::number) return std::to_string(id);
+  std::string name = is_group ? group_names_(id) : user_names_(id);
+  return name.empty() || name.size() > limits::name_bytes ? std::to_string(id) : name;
+}
+
+std::optional<std::uint32_t> AttributeMapper::id_of(const std::string& name, bool is_group) {
+  if (name.empty()) return std::nullopt;
+  std::optional<std::uint32_t> id = 0;
+  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), *id);
+  if (error != std::errc{} || end != name.data() + name.size())
+    id = is_group ? group_ids_(name) : user_ids_(name);
+  return id == UINT32_MAX ? std::nullopt : id;  // to chown(), that number means "stay root's"
+}
+
+Acl AttributeMapper::with_names(Acl acl) {
+  for (AclEntry& entry : acl) {
+    if (!entry.is_named()) continue;
+    const auto id = static_cast<std::uint32_t>(std::stoul(entry.name));
+    entry.name = name_of(id, entry.tag == AclEntry::Tag::group);
+  }
+  std::ranges::sort(acl);
+  return acl;
+}
+
+// Leaves out the users and groups that do not exist here.
+Acl AttributeMapper::with_numbers(const Acl& acl) {
+  Acl out;
+  for (const AclEntry& entry : acl) {
+    if (!entry.is_named())
+      out.push_back(entry);
+    else if (const auto id = id_of(entry.name, entry.tag == AclEntry::Tag::group))
+      out.push_back({entry.tag, std::to_string(*id), entry.rights});
+  }
+  std::ranges::sort(out);
+  return out;
+}
+
+Result<Metadata> AttributeMapper::read_extended(File& file) const {
+  Metadata out;
+  auto all = traits.has_extended() ? file.extended_attributes() : Xattrs{};
+  if (!all) return tl::unexpected(all.error());
+  for (auto& [name, value] : *all) {
+    if (traits.acls && name == kAclXattr) out.acl = without_mode_entries(decode_posix_acl(value));
+    if (traits.acls && name == kDefaultAclXattr) out.default_acl = decode_posix_acl(value);
+    if (traits.xattrs && is_synced_xattr(name)) out.xattrs[name] = std::move(value);
+  }
+  return out;
+}
+
+Result<DiskState> AttributeMapper::read(const FileStat& stat, File* file, std::string& problem) {
+  DiskState state{content_of(stat), stat.print, local_attributes(stat)};
+  auto metadata = file ? read_extended(*file) : Metadata{};
+  if (!metadata) return tl::unexpected(metadata.error());
+  set_digests(*state.local, *metadata);
+  metadata->acl = with_names(std::move(metadata->acl));
+  metadata->default_acl = with_names(std::move(metadata->default_acl));
+  metadata->mode_assumed = !traits.modes;
+  if (traits.owners != Owners::off)
+    metadata->user = name_of(stat.uid, false), metadata->group = name_of(stat.gid, true);
+  if (!set_metadata(state.content, *std::move(metadata)))
+    problem = fmt::format(
+        "its extended attributes and ACL exceed {} bytes, so it is synced without them; remove "
+        "some",
+        limits::metadata_bytes);
+  return state;
+}
+
+AttributePlan AttributeMapper::plan(const Content& content,
+                                    const std::optional<FileOwner>& fallback, bool chosen) {
+  if (!traits.modes) return {fallback, default_mode(content.kind)};
+  AttributePlan plan{fallback, content.mode};
+  Metadata wanted = metadata_of(content);
+  if (traits.xattrs) plan.extended.xattrs = std::move(wanted.xattrs);
+  if (traits.acls) {
+    plan.extended.acl = with_numbers(without_mode_entries(std::move(wanted.acl)));
+    if (content.kind == Kind::directory)
+      plan.extended.default_acl = with_numbers(wanted.default_acl);
+  } else {
+    plan.mode = mode_without_acl(plan.mode, wanted.acl);
+  }
+  if (traits.owners == Owners::off || !fallback) return plan;
+  const auto gid = id_of(wanted.group, true);
+  plan.owner = {id_of(wanted.user, false).value_or(fallback->uid), gid.value_or(fallback->gid)};
+  if (!gid && !wanted.group.empty() && !chosen) close_to_group(plan);
+  return plan;
+}
+
+// Even a new file is read first: it may have inherited an ACL in staging.
+Result<AttributeMapper::Written> AttributeMapper::write(File& file, FileStat& stat,
+                                                        const AttributePlan& plan,
+                                                        bool visible) const {
+  auto shown = read_extended(file);
+  if (!shown) return tl::unexpected(shown.error());
+  const Metadata& wanted = plan.extended;
+  const FileOwner owner = plan.owner.value_or(FileOwner{stat.uid, stat.gid});
+  const bool is_owned = stat.uid == owner.uid && stat.gid == owner.gid;
+  Written out{{plan.mode, owner.uid, owner.gid}, !is_owned || *shown != wanted};
+
+  // Between the steps, the new group must not have the rights of the old one. A node that is not
+  // root needs the right to write in order to set extended attributes.
+  std::uint32_t interim = stat.mode;
+  if (visible && out.changed) interim &= plan.mode;
+  if (shown->xattrs != wanted.xattrs && !plan.owner) interim |= 0200;
+  Status done;
+  if (std::exchange(stat.mode, interim) != interim) done = file.set_attributes(interim, {});
+  if (done && !is_owned) done = file.set_owner(owner.uid, owner.gid);
+
+  // Attributes that were too large to be published exist only here.
+  const bool is_unpublished = visible && encode_metadata(*shown).size() > limits::metadata_bytes;
+  if (done)
+    done = put_acl(file, kAclXattr, shown->acl, wanted.acl, with_mode_entries(wanted.acl, interim));
+  if (done)
+    done =
+        put_acl(file, kDefaultAclXattr, shown->default_acl, wanted.default_acl, wanted.default_acl);
+  if (done && !is_unpublished) done = put_xattrs(file, shown->xattrs, wanted.xattrs);
+  if (!done) return tl::unexpected(done.error());
+  if (shown->acl != wanted.acl) out.local.mode = mode_without_acl(plan.mode, wanted.acl);
+  set_digests(out.local, *shown);
+  return out;
+}
+
+}  // namespace syncline

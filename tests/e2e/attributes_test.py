@@ -1,0 +1,206 @@
+"""Owners, ACLs, extended attributes, holes and links, judged by rsync and getfacl."""
+import grp
+import os
+import pwd
+import subprocess
+
+import e2e_case
+import needs
+
+# user.syncline is the node's own mark. A filter rule makes rsync compare system.* as well.
+COMPARE = ["rsync", "-aAXnic", "--delete", "--exclude=/.syncline/",
+           "--filter=-x user.syncline", "--filter=-x system.*"]
+
+TREE = """
+mkdir -p shared/inner closed plain
+echo a > shared/inner/before-the-default
+setfacl -m g:mail:rx,d:u:nobody:rwx,d:g:mail:r shared
+echo b > shared/inherits
+echo c > closed/private; chmod 600 closed/private; chown -R daemon:mail closed; chmod 2750 closed
+echo d > granted; chmod 600 granted; setfacl -m u:www-data:rw,u:4321:r,g:adm:- granted
+echo e > numbered; chown 4321:8765 numbered
+echo f > read-only; chmod 444 read-only
+: > empty; chown www-data: empty
+ln -s granted link; chown -h nobody:adm link
+echo head > sparse; truncate -s 24M sparse; echo middle >> sparse; truncate -s 32M sparse
+truncate -s 200K small-hole
+for i in $(seq 100); do echo $i > plain/$i; done; chown -R www-data: plain; chown www-data: .
+"""
+
+
+def shell(script, directory):
+    return subprocess.check_output(["sh", "-ec", script], cwd=directory, text=True)
+
+
+def rights(path):
+    stat = path.lstat()
+    return pwd.getpwuid(stat.st_uid).pw_name, grp.getgrgid(stat.st_gid).gr_name, stat.st_mode & 0o777
+
+
+class Attributes(e2e_case.ClusterTest):
+    nodes = 2
+
+    def setUp(self):
+        needs.root()
+        needs.program("setfacl")
+        super().setUp()
+        self.a, self.b = self.farm.nodes
+
+    def wait_for(self, expected, find):
+        def is_so():
+            try:
+                return find() == expected
+            except (OSError, subprocess.CalledProcessError):  # a file is on its way
+                return False
+        try:
+            e2e_case.wait_until(is_so, "", self.deadline(30), interval=0.1)
+        except AssertionError:
+            self.assertEqual(expected, find())
+
+    def wait_like(self, source, *options):
+        for node in self.farm.nodes:
+            command = [*COMPARE, *options, f"{source}/", f"{node.folder}/"]
+            self.wait_for("", lambda: subprocess.check_output(command, text=True))
+
+    def spread(self, node, path):
+        node.command("wait", path, "--nodes", "2")
+
+    def restart(self, node, settings="", prefix=()):
+        node.stop()
+        with open(node.home / "config.toml", "a") as config:
+            config.write(f'\n[attributes.folders."{node.folder.name}"]\n{settings}\n')
+        with open(node.log, "ab") as log:
+            command = [*prefix, self.farm.binaries / "syncline", "run", "--home", node.home]
+            node.process = node.host.popen(command, stdout=log, stderr=log)
+        node.wait_ready(self.deadline(30))
+        self.farm.wait_linked(self.deadline(30))
+
+    def test_a_tree_written_by_rsync_is_equal_everywhere(self):
+        source = self.farm.directory / "source"
+        source.mkdir()
+        shell(TREE, source)
+        for path in ("read-only", "shared", "sparse"):
+            os.setxattr(source / path, "user.origin", b"\0binary\xff" * 100)
+        os.setxattr(source / "empty", "user.empty", b"")
+        copy = ["rsync", "-aAXS", f"{source}/"]
+        subprocess.run([*copy, self.a.folder], check=True)
+        late = self.farm.new_node()
+        late.join(self.a.invite())
+        late.start()
+        self.wait_like(source)
+        for node in (self.b, late):
+            for name in ("sparse", "small-hole"):
+                self.assertLess((node.folder / name).stat().st_blocks * 512, 64 << 10)
+
+        self.say("only attributes change, from another server")
+        shell("setfacl -b granted; setfacl -k shared; setfacl -m u:bin:r plain plain/1; "
+              "chown -h bin:bin link closed numbered", source)
+        os.removexattr(source / "shared", "user.origin")
+        os.setxattr(source / "read-only", "user.origin", b"new")
+        subprocess.run([*copy, self.b.folder], check=True)
+        self.wait_like(source, "--omit-dir-times")
+
+        self.say("changes while the node is down; a copy and an edit keep their holes")
+        self.a.stop()
+        for folder in (source, self.a.folder):
+            shell("setfacl -m d:u:bin:r closed; chgrp adm plain plain/2; cp -a sparse copy", folder)
+        self.a.start()
+        self.wait_like(source, "--omit-dir-times")
+        shell("echo tail >> sparse", self.a.folder)
+        self.spread(self.a, "sparse")
+        self.wait_like(self.a.folder, "--omit-dir-times")
+        for name in ("sparse", "copy"):
+            self.assertLess((self.b.folder / name).stat().st_blocks * 512, 64 << 10)
+        self.assertEqual([], self.a.conflicts())
+
+    def with_other_accounts(self):
+        """A prefix for a command that knows no `mail`, and `daemon` by the number 4001."""
+        needs.mounts()
+        shell("for f in passwd group; do "
+              "sed '/^mail:/d; s/^daemon:x:1:/daemon:x:4001:/' /etc/$f > $f; done",
+              self.farm.directory)
+        script = f'for f in passwd group; do mount --bind {self.farm.directory}/$f /etc/$f; done'
+        return ["unshare", "--mount", "sh", "-ec", script + '; exec "$@"', "sh"]
+
+    def test_owners_travel_by_name_and_an_unknown_one_is_not_fought_over(self):
+        self.restart(self.b, prefix=self.with_other_accounts())
+        shell("install -d -o www-data -g www-data ../d; mv ../d .", self.a.folder)
+        self.spread(self.a, "d")
+        shell("install -o daemon -g daemon -m 640 /etc/passwd d/known; "
+              "install -o mail -g mail -m 640 /etc/passwd d/unknown", self.a.folder)
+        self.spread(self.a, "d/known")
+        self.spread(self.a, "d/unknown")
+        known = (self.b.folder / "d/known").stat()
+        self.assertEqual((4001, 4001, 0o100640), (known.st_uid, known.st_gid, known.st_mode))
+        self.assertEqual(("www-data", "www-data", 0o600), rights(self.b.folder / "d/unknown"))
+
+        self.b.kill9()
+        self.b.start()  # now it knows the user, which is no reason to publish a chown either
+        self.b.wait_ready(self.deadline(30))
+        shell("echo edit >> d/unknown", self.b.folder)
+        self.spread(self.b, "d/unknown")
+        shell("mv d/unknown d/renamed", self.b.folder)
+        self.wait_for(("mail", "mail", 0o640), lambda: rights(self.a.folder / "d/renamed"))
+        shell("chown bin d/renamed", self.b.folder)
+        self.wait_for(("bin", "mail", 0o640), lambda: rights(self.a.folder / "d/renamed"))
+
+    def test_owners_travel_by_number_on_request(self):
+        self.restart(self.a, 'owners = "number"')
+        self.restart(self.b, 'owners = "number"', self.with_other_accounts())
+        shell("install -o daemon -g mail -m 640 /etc/passwd file", self.a.folder)
+        self.wait_like(self.a.folder, "--omit-dir-times")
+
+    def test_what_is_turned_off_is_neither_applied_nor_removed_elsewhere(self):
+        self.restart(self.b, 'owners = "off"\nacls = false\nxattrs = false\nholes = false')
+        here, there = self.a.folder / "file", self.b.folder / "file"
+        shell("truncate -s 1M file; chmod 600 file; chown bin: file; setfacl -m u:mail:rw file",
+              self.a.folder)
+        os.setxattr(here, "user.kept", b"1")
+        acl = shell("getfacl file", self.a.folder)
+        self.spread(self.a, "file")
+        self.assertEqual(("root", "root", 0o600), rights(there))  # not the mask's 660
+        self.assertEqual(["user.syncline"], os.listxattr(there))
+        self.assertGreaterEqual(there.stat().st_blocks * 512, 1 << 20)
+        shell("echo edit > file", self.b.folder)
+        self.spread(self.b, "file")
+        self.assertEqual(("edit\n", acl, b"1"),
+                         (here.read_text(), shell("getfacl file", self.a.folder),
+                          os.getxattr(here, "user.kept")))
+
+    def test_a_copy_made_by_root_takes_the_owners_of_the_cluster(self):
+        shell("mkdir d; echo x > d/file; chown -R www-data: d", self.a.folder)
+        self.wait_like(self.a.folder)
+        late = self.farm.new_node()
+        subprocess.run(["rsync", "-rtp", self.a.folder / "d", late.folder], check=True)
+        late.join(self.a.invite())
+        late.start()
+        self.wait_like(self.a.folder, "--omit-dir-times")
+        self.assertEqual(["www-data"] * 2, [rights(late.folder / p)[0] for p in ("d", "d/file")])
+        self.assertEqual([], self.a.conflicts())
+
+    def test_all_names_of_a_file_follow_a_change(self):
+        for script in ("mkdir d; echo x > a; ln a d/a; : > empty; ln empty d/empty; echo y > b",
+                       "echo more >> a; echo first > empty",
+                       "chown bin d/a; setfacl -m u:mail:r d/empty",
+                       "ln b d/b; echo through the new name >> d/b"):
+            shell(script, self.a.folder)
+            self.wait_like(self.a.folder, "--omit-dir-times")
+
+    def test_safe_links(self):
+        self.restart(self.b, "safe_links = true")
+        shell("mkdir d; ln -s ../file d/inside; ln -s ../../etc d/outside", self.a.folder)
+        shell("ln -s /etc/passwd local", self.b.folder)
+        self.a.command("wait", "d/inside", "--strict")
+        self.assert_refused(self.a.cli("wait", "d/outside"), 1, "never there", self.b.name)
+        self.assertEqual(409, self.a.http("/v1/wait", {"path": "d/outside"})[0])
+        self.wait_for(2, lambda: self.b.cli("status").stdout.count("leads out of the folder"))
+        self.assertEqual(["inside"], os.listdir(self.b.folder / "d"))
+        self.assertFalse((self.a.folder / "local").is_symlink())
+        self.assertTrue(self.b.ready())
+        (self.a.folder / "d/outside").unlink()
+        (self.b.folder / "local").unlink()
+        self.wait_for(False, lambda: "leads out" in self.b.cli("status").stdout)
+
+
+if __name__ == "__main__":
+    e2e_case.main()
