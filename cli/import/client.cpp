@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <iterator>
 
 #include "cli/import/tables.h"
@@ -34,6 +35,28 @@ std::string without_user(std::string_view text) {
   if (at == text.npos || at < start) return std::string(text);
   if (scheme == text.npos && end == text.npos) return std::string(text);  // a local name with an @
   return std::string(text.substr(0, start)) + std::string(text.substr(at + 1));
+}
+
+// The options that a key of [attributes] stands for, with its values for --OPTION and --no-OPTION.
+struct AttributeSwitch {
+  std::string_view option;
+  const char *key, *on, *off;  // null: the default
+};
+constexpr AttributeSwitch kAttributeSwitches[] = {
+    {"owner", "owners", nullptr, "\"off\""},          {"group", "owners", nullptr, "\"off\""},
+    {"numeric-ids", "owners", "\"number\"", nullptr}, {"acls", "acls", nullptr, "false"},
+    {"xattrs", "xattrs", nullptr, "false"},           {"sparse", "holes", nullptr, "false"},
+    {"safe-links", "safe_links", "true", nullptr}};
+
+void add_settings(std::string_view option, std::string_view value, ImportSettings& settings) {
+  for (const AttributeSwitch& s : kAttributeSwitches)
+    if (s.option == option && s.on) settings["attributes"].emplace(s.key, s.on);
+  if (option != "max-delete") return;
+  int files = 0;
+  std::from_chars(value.data(), value.data() + value.size(), files);
+  settings["history"] = {{"brake", "\"hold\""},
+                         {"brake_files", std::to_string(std::clamp(files, 1, 1'000'000))},
+                         {"brake_percent", "0"}};
 }
 
 class Reader {
@@ -99,6 +122,7 @@ class Reader {
 
   void answer(const RsyncOption& option, const std::string& shown, std::string_view value) {
     if (std::string_view(option.name) == "fsync") out_.fsync = true;
+    add_settings(option.name, value, out_.settings);
     ImportRules said = rules_of_option(option.name, value);
     std::ranges::move(said.rules, std::back_inserter(out_.rules));
     const bool taken = said.problem.empty();
@@ -133,6 +157,12 @@ class Reader {
 
   // "--no-perms": takes back what another option (-a) asked for.
   void read_no(std::string_view name, const RsyncOption& option) {
+    for (const AttributeSwitch& s : kAttributeSwitches) {
+      if (s.option != option.name) continue;
+      if (s.off) out_.settings["attributes"][s.key] = s.off;
+      return say(fmt::format("--{}", name), "", Verdict::taken,
+                 s.off ? fmt::format("[attributes] {} = {}", s.key, s.off) : "off by default");
+    }
     const bool taken = option.verdict == Verdict::taken;
     say(fmt::format("--{}", name), "", taken ? Verdict::unsupported : Verdict::not_needed,
         taken ? fmt::format("cannot be turned off: {}", option.text)

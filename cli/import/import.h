@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,9 @@ struct ImportAnswer {
   std::string text;
 };
 
+// Values of config.toml that differ from the defaults, by section and key.
+using ImportSettings = std::map<std::string, std::map<std::string, std::string>>;
+
 // A folder that was synced: a module of the daemon, or the local side of a client.
 struct ImportFolder {
   std::string name;
@@ -31,6 +35,7 @@ struct ImportFolder {
   bool windows = false;              // one of its paths is a Windows path
   std::string other;                 // its path on the servers that have copies; empty: the same
   std::vector<std::string> rules{};  // lines of its .synclineignore
+  ImportSettings settings{};
 };
 
 struct ImportResult {

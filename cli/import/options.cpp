@@ -11,9 +11,17 @@ constexpr const char* kRuleFile =
     "its lines are rules of .synclineignore as they are: append them. The file was not read";
 constexpr const char* kNoSizes = "no rules by size: .synclineignore knows names";
 constexpr const char* kOwner =
-    "owner and group are not synced: a replaced file keeps its owner, a new one takes its "
-    "directory's";
-constexpr const char* kSymlinks = "a symlink travels as a symlink, whatever it points to";
+    "[attributes] owners = \"name\", the default; an unknown name becomes the directory's owner";
+constexpr const char* kOtherOwner =
+    "no mapping; with [attributes] owners = \"off\" a new file takes its directory's owner";
+constexpr const char* kHistory =
+    "[history] days = 7, the default: syncline history, restore and rewind bring old versions back";
+constexpr const char* kDevices =
+    "refused: the node runs as root, so a device would let the site reach beyond the folder; "
+    "syncline status names them";
+constexpr const char* kSymlinks =
+    "refused: the node runs as root, so following a link would let the site reach beyond the "
+    "folder";
 constexpr const char* kOutput =
     "output for people: syncline status and journalctl -u synclined tell what happens";
 constexpr const char* kDeletes =
@@ -23,7 +31,7 @@ constexpr const char* kDeletes =
     "deletes nothing";
 constexpr const char* kDelta = "deltas are made where they are worth it; nothing to choose";
 constexpr const char* kCompression =
-    "deltas are compressed by themselves where it pays (zstd); whole files travel as they are";
+    "small files and deltas are compressed where it pays (zstd); large files travel as they are";
 constexpr const char* kResume =
     "always: parts wait in FOLDER/.syncline and transfers go on where they were";
 constexpr const char* kCompare =
@@ -57,7 +65,8 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"msgs2stderr", 0, false, false, kNot, kOutput},
     {"outbuf", 0, true, true, kNot, kOutput},
     {"archive", 'a', false, false, kTaken,
-     "directories, symlinks, modes and times travel; owner, group, devices (-o -g -D) do not"},
+     "directories, symlinks, modes, times and owners travel; devices (-D) and set-ID bits of files "
+     "do not"},
     {"recursive", 'r', false, false, kTaken, "the whole folder is synced"},
     {"dirs", 'd', false, false, kTaken,
      "directories travel, empty ones too; always with what is in them"},
@@ -75,14 +84,9 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
      "the later write wins by logical clock; the earlier of two that did not know each other is "
      "kept: "
      "syncline conflicts"},
-    {"backup", 'b', false, false, kNo,
-     "an overwritten version is not kept; only one that lost to a concurrent write is (syncline "
-     "conflicts): "
-     "go on making backups"},
-    {"backup-dir", 0, true, true, kNo,
-     "no backups of overwritten versions; losers of concurrent writes are in syncline conflicts"},
-    {"suffix", 0, true, true, kNo,
-     "no backups of overwritten versions; losers of concurrent writes are in syncline conflicts"},
+    {"backup", 'b', false, false, kTaken, kHistory},
+    {"backup-dir", 0, true, true, kTaken, kHistory},
+    {"suffix", 0, true, true, kNot, kHistory},
     {"inplace", 0, false, false, kNot,
      "a file is replaced as a whole, so that no reader sees half of one"},
     {"append", 0, false, false, kNot, kDelta},
@@ -91,34 +95,37 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"links", 'l', false, false, kTaken, "symlinks travel as symlinks"},
     {"copy-links", 'L', false, false, kNo, kSymlinks},
     {"copy-unsafe-links", 0, false, false, kNo, kSymlinks},
-    {"safe-links", 0, false, false, kNo, kSymlinks},
-    {"munge-links", 0, false, false, kNo, kSymlinks},
+    {"safe-links", 0, false, false, kTaken, "[attributes] safe_links = true"},
+    {"munge-links", 0, false, false, kNo,
+     "targets are never changed; [attributes] safe_links = true leaves dangerous links out"},
     {"copy-dirlinks", 'k', false, false, kNo, kSymlinks},
-    {"keep-dirlinks", 'K', false, false, kNo,
-     "a directory of the cluster takes the place of a symlink to one"},
-    {"hard-links", 'H', false, false, kNo, "each name becomes a file of its own"},
+    {"keep-dirlinks", 'K', false, false, kNo, kSymlinks},
+    {"hard-links", 'H', false, false, kTaken,
+     "always: all names of a file follow a change; on the other servers they are separate files"},
     {"perms", 'p', false, false, kTaken, "modes travel"},
     {"executability", 'E', false, false, kTaken, "the whole mode travels, the x bits with it"},
     {"chmod", 0, true, true, kNo,
      "modes travel as they are: set the umask of the application instead"},
-    {"acls", 'A', false, false, kNo, "ACLs are not synced"},
-    {"xattrs", 'X', false, false, kNo, "extended attributes are not synced"},
-    {"owner", 'o', false, false, kNo, kOwner},
-    {"group", 'g', false, false, kNo, kOwner},
-    {"chown", 0, true, true, kNo, kOwner},
-    {"usermap", 0, true, true, kNo, kOwner},
-    {"groupmap", 0, true, true, kNo, kOwner},
-    {"numeric-ids", 0, false, false, kNot, kOwner},
-    {"copy-as", 0, true, true, kNo, kOwner},
-    {"fake-super", 0, false, false, kNot, kOwner},
-    {"super", 0, false, false, kNot, kOwner},
-    {"devices", 0, false, false, kNo, "devices are named in syncline status and left alone"},
+    {"acls", 'A', false, false, kTaken, "[attributes] acls = true, the default"},
+    {"xattrs", 'X', false, false, kTaken,
+     "[attributes] xattrs = true, the default; only user.*, because others can grant privileges"},
+    {"owner", 'o', false, false, kTaken, kOwner},
+    {"group", 'g', false, false, kTaken, kOwner},
+    {"chown", 0, true, true, kNo, kOtherOwner},
+    {"usermap", 0, true, true, kNo, kOtherOwner},
+    {"groupmap", 0, true, true, kNo, kOtherOwner},
+    {"numeric-ids", 0, false, false, kTaken, "[attributes] owners = \"number\""},
+    {"copy-as", 0, true, true, kNo, kOtherOwner},
+    {"fake-super", 0, false, false, kNot,
+     "a node that runs as root sets owners; any other passes them on unchanged"},
+    {"super", 0, false, false, kNot,
+     "a node that runs as root sets owners; any other passes them on unchanged"},
+    {"devices", 0, false, false, kNo, kDevices},
     {"specials", 0, false, false, kNo,
      "sockets and FIFOs are named in syncline status and left alone"},
-    {"D", 'D', false, false, kNo,
-     "devices, sockets and FIFOs are named in syncline status and left alone"},
-    {"copy-devices", 0, false, false, kNo, "devices are named in syncline status and left alone"},
-    {"write-devices", 0, false, false, kNo, "devices are named in syncline status and left alone"},
+    {"D", 'D', false, false, kNo, kDevices},
+    {"copy-devices", 0, false, false, kNo, kDevices},
+    {"write-devices", 0, false, false, kNo, kDevices},
     {"times", 't', false, false, kTaken, "modification times travel, to the nanosecond"},
     {"atimes", 'U', false, false, kNo, "access times are not synced"},
     {"open-noatime", 0, false, false, kNot, "a file is read once, when it changes"},
@@ -126,24 +133,25 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"omit-dir-times", 'O', false, false, kNo,
      "directories' times travel; they cannot be left out"},
     {"omit-link-times", 'J', false, false, kNo, "symlinks' times travel; they cannot be left out"},
-    {"sparse", 'S', false, false, kNo,
-     "holes are written out: a sparse file takes its full size on the other servers"},
-    {"preallocate", 0, false, false, kNot, "nothing to choose"},
-    {"dry-run", 'n', false, false, kNot,
-     "nothing is copied by import; compare the folders with rsync -anic before the switch"},
+    {"sparse", 'S', false, false, kTaken, "[attributes] holes = true, the default"},
+    {"preallocate", 0, false, false, kNot,
+     "with [attributes] holes = false every block of a file is allocated"},
+    {"dry-run", 'n', false, false, kTaken,
+     "--dry-run of syncline cluster join, folder add, restore and rewind"},
     {"whole-file", 'W', false, false, kNot, kDelta},
     {"block-size", 'B', true, true, kNot, kDelta},
     {"fuzzy", 'y', false, false, kNot, kReference},
     {"compare-dest", 0, true, true, kNot, kReference},
     {"copy-dest", 0, true, true, kNot, kReference},
-    {"link-dest", 0, true, true, kNo, "no snapshots: go on making backups"},
-    {"one-file-system", 'x', false, false, kNo,
-     "the folder has to be one file system: keep mounts out of it"},
+    {"link-dest", 0, true, true, kNo,
+     "no snapshot directories; syncline rewind goes back in time, but go on making backups"},
+    {"one-file-system", 'x', false, false, kTaken,
+     "always: mounts inside the folder are left alone"},
     {"rsh", 'e', true, false, kNot, "encrypted links of its own; no ssh, no keys to hand out"},
     {"rsync-path", 0, true, false, kNot, "both sides run a node"},
     {"remote-option", 'M', true, false, kNot, "both sides run a node"},
     {"blocking-io", 0, false, false, kNot, kLinks},
-    {"protocol", 0, true, true, kNot, "the members of a cluster run the same version"},
+    {"protocol", 0, true, true, kNot, "the members agree on a version by themselves"},
     {"cvs-exclude", 'C', false, false, kTaken, kRules},
     {"exclude", 0, true, true, kTaken, kRules},
     {"exclude-from", 0, true, true, kTaken, kRuleFile},
@@ -161,8 +169,10 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"min-size", 0, true, true, kNo, kNoSizes},
     {"max-alloc", 0, true, true, kNot, "memory is bounded"},
     {"prune-empty-dirs", 'm', false, false, kNo, "empty directories travel, too"},
-    {"existing", 0, false, false, kNo, "new files always travel"},
-    {"ignore-existing", 0, false, false, kNo, "changes always travel"},
+    {"existing", 0, false, false, kNo,
+     "refused: all servers have equal trees, so new files always travel"},
+    {"ignore-existing", 0, false, false, kNo,
+     "refused: all servers have equal trees, so changes always travel"},
     {"remove-source-files", 0, false, false, kNo,
      "the folders are kept equal; moving files out is no sync"},
     {"delete", 0, false, false, kTaken, kDeletes},
@@ -171,14 +181,15 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"delete-during", 0, false, false, kTaken, kDeletes},
     {"delete-delay", 0, false, false, kTaken, kDeletes},
     {"delete-after", 0, false, false, kTaken, kDeletes},
-    {"delete-excluded", 0, false, false, kNo, "what is ignored stays where it is on each server"},
+    {"delete-excluded", 0, false, false, kNo,
+     "refused: an ignore rule must be harmless, so what is ignored stays on each server"},
     {"delete-missing-args", 0, false, false, kNot, kDeletes},
     {"ignore-missing-args", 0, false, false, kNot, kDeletes},
     {"ignore-errors", 0, false, false, kNot,
      "an error reading a file never deletes it anywhere; it is a line in syncline status"},
-    {"max-delete", 0, true, true, kNo,
-     "there is no count; an emptied or unmounted folder stops its node, and nothing is deleted "
-     "elsewhere"},
+    {"max-delete", 0, true, true, kTaken,
+     "[history] brake = \"hold\" with brake_files: further mass changes wait for syncline approve "
+     "or reject"},
     {"force", 0, false, false, kNot, "a directory gives way only when nothing in it is live"},
     {"partial", 0, false, false, kNot, kResume},
     {"partial-dir", 0, true, true, kNot, kResume},

@@ -129,6 +129,22 @@ void add_folder(const ImportResult& result, const ImportFolder& folder, const st
   out.push_back("syncline folder add " + shell_word(other) + options);
 }
 
+// The first folder is named after its path, and the others by `folder add --name`.
+std::string settings_text(const ImportResult& result) {
+  std::string out;
+  for (const ImportFolder& folder : result.folders) {
+    const std::string path = linux_path(folder, folder.path);
+    const std::string name = &folder == &result.folders.front()
+                                 ? path.substr(path.find_last_of("/\\") + 1)
+                                 : plain_name(folder.name);
+    for (const auto& [section, values] : folder.settings) {
+      out += fmt::format("\n[{}.folders.{}]\n", section, toml(name));
+      for (const auto& [key, value] : values) out += fmt::format("{} = {}\n", key, value);
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string import_config(const ImportResult& result) {
@@ -140,9 +156,9 @@ std::string import_config(const ImportResult& result) {
       "\n"
       "[folder]\n"
       "path = {}\n"
-      "durability = \"{}\"\n",
+      "durability = \"{}\"\n{}",
       toml(listen_of(folder)), kHttpPort, toml(linux_path(folder, folder.path)),
-      result.strict ? "strict" : "group");
+      result.strict ? "strict" : "group", settings_text(result));
 }
 
 std::string import_ignore(const ImportResult& result, std::size_t i) {

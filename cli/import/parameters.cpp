@@ -15,7 +15,7 @@ constexpr const char* kMembers =
     "only members get an answer, and a newcomer needs a token (syncline cluster invite)";
 constexpr const char* kModes = "modes travel as they are: set the umask of the application instead";
 constexpr const char* kScripts =
-    "nothing is run for a change; syncline wait tells an application when every server has a file";
+    "nothing is run before a change; [hook] in config.toml runs a program after it";
 constexpr const char* kOwnLinks = "UDP links of its own";
 
 // name, shows its value, verdict, effect, text
@@ -52,17 +52,18 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"use chroot", true, kNot, none, kUnit},
     {"daemon chroot", true, kNot, none, kUnit},
     {"uid", true, kNo, none,
-     "the node runs as root with few capabilities; a new file takes the owner of its directory"},
+     "owners travel; with [attributes] owners = \"off\" a new file takes its directory's"},
     {"gid", true, kNo, none,
-     "the node runs as root with few capabilities; a new file takes the group of its directory"},
+     "owners travel; with [attributes] owners = \"off\" a new file takes its directory's"},
     {"daemon uid", true, kNot, none, kUnit},
     {"daemon gid", true, kNot, none, kUnit},
-    {"fake super", true, kNot, none, "owner and group are not synced"},
-    {"numeric ids", true, kNot, none, "owner and group are not synced"},
-    {"name converter", false, kNot, none, "owner and group are not synced"},
+    {"fake super", true, kNot, none, "the node runs as root, and sets owners itself"},
+    {"numeric ids", true, kTaken, none, "for yes, set [attributes] owners = \"number\""},
+    {"name converter", false, kNot, none, "names are looked up as the system does"},
     {"incoming chmod", true, kNo, none, kModes},
     {"outgoing chmod", true, kNo, none, kModes},
-    {"munge symlinks", true, kNo, none, "a symlink travels as a symlink, whatever it points to"},
+    {"munge symlinks", true, kNo, none,
+     "targets are never changed; [attributes] safe_links = true leaves dangerous links out"},
     {"charset", true, kNo, none, "names are bytes and travel as they are"},
     {"ignore errors", true, kNot, none,
      "an error reading a file never deletes it anywhere; it is a line in syncline status"},
@@ -71,8 +72,7 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"temp dir", true, kNot, none,
      "files on their way wait in FOLDER/.syncline, on the same file system"},
     {"open noatime", true, kNot, none, "a file is read once, when it changes"},
-    {"dont compress", true, kNot, none,
-     "whole files travel as they are; deltas are compressed where it pays"},
+    {"dont compress", true, kNot, none, "small files and deltas are compressed where it pays"},
     {"refuse options", true, kNot, none, "members ask for nothing but files of the folder"},
     {"max verbosity", true, kNot, none, kJournal},
     {"log file", true, kNot, none, kJournal},
@@ -90,7 +90,8 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"haproxy protocol", true, kNot, none, kOwnLinks},
     {"early exec", false, kNo, none, kScripts},
     {"pre-xfer exec", false, kNo, none, kScripts},
-    {"post-xfer exec", false, kNo, none, kScripts},
+    {"post-xfer exec", false, kTaken, none,
+     "set [hook] command in config.toml; it runs for each event"},
 });
 
 std::string squeezed(std::string_view name) {

@@ -48,6 +48,7 @@ struct ImportClient {
   std::vector<std::string> sources;  // positional, without user names and passwords
   std::string destination;
   std::vector<std::string> rules;  // of .synclineignore
+  ImportSettings settings;
   bool fsync = false;
 };
 ImportClient read_client(std::string_view line, const std::string& where);

@@ -178,12 +178,37 @@ TEST(Import, what_is_not_known_gets_an_honest_line) {
 
 TEST(Import, what_is_taken_cannot_be_turned_off_and_the_rest_need_not_be) {
   EXPECT_EQ(verdict(client("rsync -a --no-perms a b"), "--no-perms"), Verdict::unsupported);
-  EXPECT_EQ(verdict(client("rsync -a --no-owner a b"), "--no-owner"), Verdict::not_needed);
-  EXPECT_EQ(verdict(client("rsync -a --no-o a b"), "--no-o"), Verdict::not_needed);
+  EXPECT_EQ(verdict(client("rsync -a --no-owner a b"), "--no-owner"), Verdict::taken);
+  EXPECT_EQ(verdict(client("rsync -a --no-D a b"), "--no-D"), Verdict::not_needed);
   EXPECT_EQ(verdict(import_rsync("[m]\nread only = no\n", "f", {}), "read only"),
             Verdict::not_needed);
   EXPECT_EQ(verdict(import_rsync("[m]\nread only = yes\n", "f", {}), "read only"),
             Verdict::unsupported);
+}
+
+TEST(Import, options_about_attributes_become_settings_of_their_folder) {
+  const ImportResult result =
+      import_rsync("", "f",
+                   {"rsync -aHx --numeric-ids --safe-links --no-X /srv/up/ h::one",
+                    "rsync -a --no-o /srv/media/ h::two"});
+  for (const ImportAnswer& a : result.answers) EXPECT_EQ(a.verdict, Verdict::taken) << a.option;
+  const auto config = parse_config(import_config(result), "f");
+  ASSERT_TRUE(config) << config.error().message;
+  EXPECT_EQ(config->attributes.of("up"),
+            (AttributeOptions{.owners = Owners::number, .xattrs = false, .safe_links = true}));
+  EXPECT_EQ(config->attributes.of("two"), AttributeOptions{.owners = Owners::off});
+  EXPECT_EQ(parse_config(config_text(*config), "f").value(), *config);
+  EXPECT_THAT(import_config(client("rsync --max-delete=50 /a/ h::m")),
+              HasSubstr("brake = \"hold\"\nbrake_files = 50\n"));
+}
+
+TEST(Import, a_refusal_gives_its_reason) {
+  for (const std::string option :
+       {"-D", "-L", "--copy-unsafe-links", "--existing", "--delete-excluded"}) {
+    const ImportResult result = client("rsync " + option + " a b");
+    ASSERT_EQ(verdict(result, option), Verdict::unsupported);
+    EXPECT_THAT(answer(result, option)->text, HasSubstr("refused: "));
+  }
 }
 
 TEST(Import, no_secret_is_printed) {
