@@ -9,6 +9,7 @@
 
 #include "cli/ask.h"
 #include "cli/diff.h"
+#include "cli/history.h"
 #include "cli/lb/lb.h"
 #include "cli/render.h"
 #include "cli/setup.h"
@@ -72,6 +73,16 @@ int run(const Command& command, const ShowFolders&) {
   if (!status) return failed(status.error());
   print(command.json ? folders_json(*status) + "\n" : render_folders(*status));
   return kDone;
+}
+
+int run(const Command& command, const RunRewind& rewind) {
+  const Status done = run_rewind(command, rewind);
+  return done ? kDone : failed(done.error());
+}
+
+int run(const Command& command, const RunPurge& purge) {
+  const Status done = run_purge(command, purge);
+  return done ? kDone : failed(done.error());
 }
 
 int run(const Command& command, const ShowDiff& show) {

@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "cli/complete.h"
+#include "cli/options_history.h"
 #include "cli/options_lb.h"
 #include "cli/options_monitoring.h"
 #include "cli/suggest.h"
@@ -31,6 +32,7 @@ struct Values {
   bool verbose = false;
   std::optional<decltype(Command::what)> monitoring;
   LbCommands lb;
+  HistoryOptions history;
 };
 
 // The node may have another working directory.
@@ -122,7 +124,7 @@ void add_conflicts(CLI::App& app, Values& v, Commands& c) {
   c.diff = with_id("diff", "show how the loser differs from the live file");
   c.restore = with_id("restore", "replace the live file with the loser, on all nodes");
   c.restore->add_option("--as", v.as, "restore to this path instead, relative to the folder");
-  c.drop = with_id("drop", "delete the loser, on all nodes");
+  c.drop = with_id("drop", "close the conflict; the loser expires with the history");
 }
 
 void add_folders(CLI::App& app, Values& v, Commands& c) {
@@ -197,6 +199,7 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.status->add_flag("--verbose", v.verbose, "also show versions, ports and the traffic of links");
   add_monitoring_commands(app, v.monitoring, v.json);
   add_conflicts(app, v, c);
+  v.history.add_to(app, v.json);
   c.wait = add_command(app, "wait", "wait until other nodes have this version of a file", v);
   c.wait->add_option("PATH", v.path, "absolute, or relative to the folder")->required();
   c.wait->add_option("--nodes", v.nodes, "how many; `all` means all that are in service")
@@ -243,7 +246,7 @@ SetUpNode setup_of(bool joins, const Values& v) {
 
 Command command_of(const Commands& c, const Values& v) {
   Command out{{}, v.home, v.json, v.strict};
-  if (take_lb_command(v.lb, out)) return out;
+  if (take_lb_command(v.lb, out) || v.history.take(out)) return out;
   if (c.init->parsed()) {
     out.what = setup_of(/*joins=*/false, v);
   } else if (c.run->parsed()) {

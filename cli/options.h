@@ -32,6 +32,14 @@ struct ShowStatus {
 struct RunVerify {
   bool repair = false;
 };
+struct RunRewind {
+  RewindRequest request;
+  bool asks = false;  // shows a dry run first, and asks for a confirmation
+};
+struct RunPurge {
+  PurgeRequest request;
+  bool asks = false;
+};
 struct ShowFolders {};
 struct ShowDiff {
   std::string id;
@@ -54,7 +62,7 @@ using Ask = ControlRequest;  // everything else is one request and its answer
 
 struct Command {
   std::variant<StartNode, SetUpNode, AddFolder, ShowStatus, ShowEvents, PrintMonitoring, RunVerify,
-               ShowFolders, ShowDiff, PrintLb, CheckLb, ImportRsync, Ask>
+               RunRewind, RunPurge, ShowFolders, ShowDiff, PrintLb, CheckLb, ImportRsync, Ask>
       what;
   std::string home;  // the node's home directory
   bool json = false;

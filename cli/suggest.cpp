@@ -60,7 +60,7 @@ std::optional<std::string> explain_wrong_command(const CLI::App& app,
   for (std::size_t at = next_command_word(words, 0);; at = next_command_word(words, at + 1)) {
     std::vector<std::string> names;
     for (const CLI::App* command : group->get_subcommands({})) names.push_back(command->get_name());
-    if (names.empty()) return std::nullopt;
+    if (names.empty() || group->get_option_no_throw("PATH")) return std::nullopt;
     if (at == words.size()) {
       if (group->get_require_subcommand_min() == 0) return std::nullopt;
       return fmt::format("name a command: {}", fmt::join(names, ", "));

@@ -92,6 +92,11 @@ inline constexpr std::uint64_t lookup_timeout_ms = 2'000;
 inline constexpr std::uint64_t find_timeout_ms = 8'000;
 inline constexpr std::uint64_t find_patience_ms = find_timeout_ms + 1'000;
 
+// The history.
+inline constexpr std::size_t history_page = 512;  // versions in one HistoryPage
+inline constexpr std::size_t history_position_bytes = 494;
+inline constexpr std::size_t history_listed = 1000;  // versions or paths in a reply
+
 // `syncline import` and `syncline lb check`.
 inline constexpr std::size_t import_file_bytes = 1024 * 1024;  // an rsyncd.conf
 inline constexpr std::size_t import_clients = 64;              // rsync command lines

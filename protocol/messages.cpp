@@ -221,10 +221,37 @@ void get(Reader& r, Settle& m) {
 void put(Writer& w, const Settled& m) { w.varint(m.id); }
 void get(Reader& r, Settled& m) { m.id = r.varint(); }
 
-constexpr const char* kNames[] = {"Hello",       "Announce",     "Digest",      "AskVector",
-                                  "Need",        "Entries",      "Want",        "Piece",
-                                  "Unavailable", "Probe",        "ProbeAnswer", "ClockRefusal",
-                                  "Lookup",      "LookupAnswer", "Settle",      "Settled"};
+void put(Writer& w, const HistoryQuery& m) {
+  w.varint(m.id), w.varint(m.folder), w.bytes(m.path), w.u8(m.subtree);
+  w.varint(m.period.first_ms), w.varint(m.period.last_ms), w.bytes(m.after);
+}
+void get(Reader& r, HistoryQuery& m) {
+  m.id = r.varint();
+  m.folder = static_cast<FolderId>(r.count(UINT32_MAX));
+  m.path = r.bytes(limits::path_bytes);
+  m.subtree = r.u8() != 0;
+  m.period = {r.varint(), r.varint()};
+  m.after = r.bytes(limits::history_position_bytes);
+  if (!m.path.empty() && !is_canonical_path(m.path)) r.fail();
+}
+
+void put(Writer& w, const HistoryPage& m) {
+  w.varint(m.id), w.varint(m.since_ms), w.varint(m.versions.size());
+  for (const PastVersion& version : m.versions) write(w, version);
+  w.bytes(m.upto);
+}
+void get(Reader& r, HistoryPage& m) {
+  m.id = r.varint();
+  m.since_ms = r.varint();
+  for (std::size_t n = r.count(limits::history_page); n > 0 && r.ok(); --n)
+    m.versions.push_back(read_past_version(r));
+  m.upto = r.bytes(limits::history_position_bytes);
+}
+
+constexpr const char* kNames[] = {
+    "Hello",  "Announce",     "Digest",      "AskVector", "Need",         "Entries",
+    "Want",   "Piece",        "Unavailable", "Probe",     "ProbeAnswer",  "ClockRefusal",
+    "Lookup", "LookupAnswer", "Settle",      "Settled",   "HistoryQuery", "HistoryPage"};
 static_assert(std::size(kNames) == std::variant_size_v<Message>);
 
 template <std::size_t... I>

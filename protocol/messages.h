@@ -8,6 +8,7 @@
 #include "protocol/error.h"
 #include "protocol/log_head.h"
 #include "protocol/negotiation.h"
+#include "protocol/past_version.h"
 #include "protocol/record.h"
 
 // The messages between linked members (PROTOCOL.md, "Messages"). All functions are thread-safe.
@@ -169,9 +170,27 @@ struct Settled {
   bool operator==(const Settled&) const = default;
 };
 
-using Message =
-    std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece, Unavailable, Probe,
-                 ProbeAnswer, ClockRefusal, Lookup, LookupAnswer, Settle, Settled>;
+// Asks for a page of the receiver's history. Positions order it: see PROTOCOL.md, "History".
+struct HistoryQuery {
+  std::uint64_t id = 0;  // chosen by the sender
+  FolderId folder = 0;
+  std::string path{};    // "" is the root
+  bool subtree = false;  // also the paths below `path`
+  Period period{};
+  Bytes after{};  // a position; empty for the first page
+  bool operator==(const HistoryQuery&) const = default;
+};
+struct HistoryPage {
+  std::uint64_t id = 0;        // of the HistoryQuery
+  std::uint64_t since_ms = 0;  // the start of the sender's history; 0 if it keeps none
+  std::vector<PastVersion> versions{};
+  Bytes upto{};  // the `after` of the next query; empty at the end
+  bool operator==(const HistoryPage&) const = default;
+};
+
+using Message = std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece,
+                             Unavailable, Probe, ProbeAnswer, ClockRefusal, Lookup, LookupAnswer,
+                             Settle, Settled, HistoryQuery, HistoryPage>;
 
 Bytes encode(const Message& message);
 // Like encode(), but shares large contents instead of copying them.

@@ -1,8 +1,10 @@
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/alarms.h"
 #include "node/daemon/availability.h"
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
+#include "node/daemon/history_commands.h"
 #include "node/daemon/hook.h"
 #include "node/daemon/previews.h"
 #include "node/daemon/run.h"
@@ -68,6 +70,8 @@ class Daemon final : private ControlHandler {
   ClientRequests clients_{home_, loop_, driver_, members_, folders_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
   ConflictCommands conflicts_{driver_, members_, folders_};
+  HistoryCommands history_{driver_, members_, folders_};
+  Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_, activity_};
   ServerWatch watch_{driver_, folders_, links_, activity_, events_};
@@ -161,6 +165,7 @@ void Daemon::turn() {
   if (driver_.stalled()) return links_.keep_alive();
   jobs_.outcomes_taken();
   folders_.poll();
+  history_.poll(), alarms_.poll();
   availability_.poll();
   verifier_.poll();
   watch_.poll([this] { return status(false); });
@@ -241,6 +246,10 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
                           [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },
                           [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
                           [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
+                          [&](const HistoryRequest& r) { history_.list(r, answer); },
+                          [&](const RewindRequest& r) { history_.rewind(r, answer); },
+                          [&](const PurgeRequest& r) { history_.purge(r, answer); },
+                          [&](const ApproveRequest& r) { history_.approve(r, answer); },
                           [&](const WaitRequest& r) { clients_.wait(r, answer); },
                           [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
                           [&](const FolderAddRequest& r) { answer(folders_.add(r)); },

@@ -45,6 +45,10 @@ static ReplicaOptions replica_options(const Home& home) {
     replica.folders.push_back(folder.id);
     replica.modes[folder.id] = folder.config.mode;
   }
+  replica.history = home.config.history;
+  for (const auto& [name, policy] : home.config.folder_history)
+    replica.folder_history[name == home.folders.front().name ? kFirstFolder : folder_id_of(name)] =
+        policy;
   randombytes_buf(&replica.random_seed, sizeof replica.random_seed);
   constexpr std::uint64_t rough_ms = 2'000;  // the hardware clock counts only whole seconds
   const std::uint64_t up_ms = machine_up_ms();

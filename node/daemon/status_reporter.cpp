@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "node/daemon/alarms.h"
 #include "node/home/folder_owner.h"
 #include "protocol/limits.h"
 
@@ -37,6 +38,8 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
         s.totals.pending += f.pending;
     if (f.state == FolderState::stopped || f.state == FolderState::paused)
       s.problems.push_back({f.name, "", f.reason, s.now});
+    for (const AlarmStatus& alarm : f.alarms)
+      s.problems.push_back({f.name, "", alarm_text(alarm), alarm.since});
   }
   s.progress = activity_.progress();
   activity_.add_to(s);
@@ -57,6 +60,7 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
   f.conflicts = c.open_conflicts;
   f.mode = mode_name(local.home.config.mode);
   f.rules = local.runner->rules();
+  add_history(f, driver_.replica().history_summary(id), members_);
   f.unpublished = c.unpublished, f.unapplied = c.unapplied;
   if (thorough) {
     for (HeldView& held : driver_.replica().held(id, limits::status_held))

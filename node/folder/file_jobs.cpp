@@ -1,5 +1,7 @@
 #include "node/folder/file_jobs.h"
 
+#include "storage/folder/history_files.h"
+
 namespace syncline {
 namespace {
 
@@ -74,11 +76,34 @@ struct Runner {
   }
 
   FileOutcome operator()(const HasVersionJob& job) {
-    return folder.has_version(job.hash, job.verify);
+    return folder.has_version(job.hash, job.verify) ||
+           (job.from_history && folder.history().give_to_versions(job.hash));
   }
 
   FileOutcome operator()(const DropVersionJob& job) {
-    return folder.drop_version(job.hash).map([] { return Staged{}; });
+    const Status gone = job.to_history ? folder.history().take_from_versions(job.hash)
+                                       : folder.drop_version(job.hash);
+    return gone.map([] { return Staged{}; });
+  }
+
+  FileOutcome operator()(const TrimHistoryJob& job) {
+    for (const Hash128& content : job.contents) folder.history().drop(content);
+    FileSystem& disk = folder.file_system();
+    return disk.total_bytes().and_then([&](std::uint64_t total) {
+      return disk.free_bytes().map([&](std::uint64_t free) { return DiskUsage{total, free}; });
+    });
+  }
+
+  FileOutcome operator()(const FindKeptJob& job) {
+    std::vector<Hash128> found;
+    for (const auto& [content, size] : job.sizes) {
+      if (folder.history().has(content, size)) found.push_back(content);
+    }
+    return found;
+  }
+
+  FileOutcome operator()(const ListHistoryJob& job) {
+    return folder.history().list_from(job.first_byte);
   }
 
   FileOutcome operator()(const RestoreTimeJob& job) {

@@ -26,6 +26,15 @@ struct Unavailable {
   FileOutcome operator()(const SpaceProbeJob&) const {
     return Result<std::uint64_t>(fail(Error::Code::io, kWhy));
   }
+  FileOutcome operator()(const TrimHistoryJob&) const {
+    return Result<DiskUsage>(fail(Error::Code::io, kWhy));
+  }
+  FileOutcome operator()(const FindKeptJob& job) const {  // believes the index
+    std::vector<Hash128> all;
+    for (const auto& [content, size] : job.sizes) all.push_back(content);
+    return all;
+  }
+  FileOutcome operator()(const ListHistoryJob&) const { return std::vector<Hash128>{}; }
   template <class Stage>
   FileOutcome operator()(const Stage&) const {
     return Result<Staged>(fail(Error::Code::io, kWhy));

@@ -5,6 +5,8 @@
 #include <set>
 
 #include "protocol/limits.h"
+#include "storage/folder/history_files.h"
+#include "storage/index/history_table.h"
 
 namespace syncline {
 
@@ -30,11 +32,12 @@ void clean_leftovers(const FolderContext& context, Folder& folder) {
   folder.clean_staging([&](const Hash128& hash) { return wanted.contains(hash); },
                        index.after_power_loss());
   const bool recovering = context.options.recovering();
+  const HistoryTable history(context.index, id);
   KeptFound orphaned{id, {}};
   for (const Hash128& hash : folder.versions().value_or(std::vector<Hash128>{})) {
     if (index.conflict_needs(hash)) continue;
     if (!recovering && is_in_tree(index, id, folder, hash)) {
-      folder.drop_version(hash);
+      history.keeps(hash) ? folder.history().take_from_versions(hash) : folder.drop_version(hash);
     } else if (folder.has_version(hash, recovering)) {
       orphaned.contents.push_back(hash);
       if (auto loser = recovering ? folder.loser(hash) : std::nullopt)

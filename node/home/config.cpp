@@ -27,6 +27,7 @@ constexpr std::array<std::string_view, 4> kLevels{"debug", "info", "warning", "e
 constexpr std::array<std::string_view, 2> kDurabilities{"group", "strict"};
 constexpr std::array<std::string_view, 3> kModes{"send-receive", "receive-only", "send-only"};
 constexpr std::array<std::string_view, 3> kOwners{"name", "number", "off"};
+constexpr std::array<std::string_view, 3> kBrakeModes{"off", "alarm", "hold"};
 constexpr std::int64_t kRescanMin = 10, kRescanMax = 30 * 24 * 3600;
 constexpr std::int64_t kChangesMax = 1'000'000, kBehindMax = 24 * 3600;
 
@@ -191,17 +192,21 @@ Problem section(const toml::node& node) {
   return node.is_table() ? Problem{} : "must be a section";
 }
 
-Status take_attributes(const Loader& loader, const toml::table* table, AttributesConfig& into) {
+// Reads [SECTION] first, because each [SECTION.folders.NAME] begins as a copy of it.
+template <class Settings>
+Status take_per_folder(const Loader& loader, const toml::table& file, const std::string& title,
+                       Keys (*keys_of)(Settings&), Settings& all, auto& folders) {
+  const toml::table* table = file[title].as_table();
   if (!table) return {};
-  Keys keys = attribute_keys(into.all);
+  Keys keys = keys_of(all);
   keys["folders"] = section;
-  Status taken = loader.take(*table, keys, "attributes.");
+  Status taken = loader.take(*table, keys, title + ".");
   if (!taken || !table->contains("folders")) return taken;
   for (const auto& [name, own] : *(*table)["folders"].as_table()) {
-    const std::string prefix = "attributes.folders." + printable(name.str());
+    const std::string prefix = title + ".folders." + printable(name.str());
     if (!own.is_table()) return loader.bad(own.source().begin.line, prefix + ": must be a section");
-    AttributeOptions& options = into.folders[std::string(name.str())] = into.all;
-    if (taken = loader.take(*own.as_table(), attribute_keys(options), prefix + "."); !taken) break;
+    Settings& settings = folders[std::string(name.str())] = all;
+    if (taken = loader.take(*own.as_table(), keys_of(settings), prefix + "."); !taken) break;
   }
   return taken;
 }
@@ -216,6 +221,20 @@ Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) 
     inner = loader.take(*table, keys, name + ".");
     return std::nullopt;
   };
+}
+
+Keys history_keys(HistoryPolicy& policy) {
+  constexpr std::int64_t kMaxDays = 3650, kMaxCount = 100'000'000;
+  const auto within = [](std::int64_t least, std::int64_t most, std::uint64_t& into) -> Take {
+    return [=, &into](const toml::node& n) { return number(n, least, most, into); };
+  };
+  return {{"days", within(0, kMaxDays, policy.days)},
+          {"max_disk_percent", within(0, 100, policy.max_disk_percent)},
+          {"min_free_percent", within(0, 100, policy.min_free_percent)},
+          {"max_versions", within(1, kMaxCount, policy.max_versions)},
+          {"brake", [&policy](const toml::node& n) { return word(n, kBrakeModes, policy.brake); }},
+          {"brake_files", within(1, kMaxCount, policy.brake_files)},
+          {"brake_percent", within(0, 100, policy.brake_percent)}};
 }
 
 }  // namespace
@@ -256,6 +275,7 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
       {"log", [&](Node n) { return word(n, kLevels, c.log); }},
       {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
       {"attributes", section},
+      {"history", section},
       {"folder", table_of(loader, "folder", folder_keys, folder)},
       {"limits", table_of(loader, "limits", limits_keys, bounds)},
       {"balancer", table_of(loader, "balancer", balancer_keys, balancer)},
@@ -264,9 +284,12 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
   Status all = loader.take(parsed.table(), keys, "");
   for (const Status* status : {&all, &folder, &bounds, &balancer, &hook})
     if (!*status) return tl::unexpected(status->error());
-  if (Status taken = take_attributes(loader, parsed.table()["attributes"].as_table(), c.attributes);
-      !taken)
-    return tl::unexpected(taken.error());
+  all = take_per_folder(loader, parsed.table(), "attributes", attribute_keys, c.attributes.all,
+                        c.attributes.folders);
+  if (all)
+    all = take_per_folder(loader, parsed.table(), "history", history_keys, c.history,
+                          c.folder_history);
+  if (!all) return tl::unexpected(all.error());
   if (c.name.empty()) return loader.bad(1, "\"name\" is missing");
   if (c.folder.path.empty()) return loader.bad(1, "[folder] with \"path\" is missing");
   if (!c.hook.command.empty() && c.hook.user.empty())
@@ -308,6 +331,27 @@ static std::string quoted(std::string_view text) {
   return out + '"';
 }
 
+static std::string history_text(std::string_view section, const HistoryPolicy& p) {
+  return fmt::format(R"([{}]
+# How long replaced and deleted files are kept; 0 keeps none. A section [history.folders.NAME] sets
+# other values for one folder.
+days = {}
+# The oldest go sooner if they take more of the disk than this, or leave less of it free.
+max_disk_percent = {}
+min_free_percent = {}
+max_versions = {}
+# What to do if another server destroys so many files, and this share of the folder's bytes, within
+# ten minutes: off, alarm, or hold (also apply no more of it until `syncline approve` or `reject`).
+brake = "{}"
+brake_files = {}
+brake_percent = {}
+
+)",
+                     section, p.days, p.max_disk_percent, p.min_free_percent, p.max_versions,
+                     kBrakeModes[static_cast<std::size_t>(p.brake)], p.brake_files,
+                     p.brake_percent);
+}
+
 static std::string hook_text(const HookConfig& hook) {
   const auto list = [](const std::vector<std::string>& items) {
     std::string out;
@@ -343,6 +387,9 @@ static std::string attributes_text(const AttributesConfig& config) {
 }
 
 std::string config_text(const Config& c) {
+  std::string history = history_text("history", c.history);
+  for (const auto& [name, policy] : c.folder_history)
+    history += history_text("history.folders." + quoted(std::string_view(name)), policy);
   std::string advertise;
   for (const auto& a : c.advertise) advertise += (advertise.empty() ? "" : ", ") + quoted(a);
   std::string periods;
@@ -379,7 +426,7 @@ durability = {}
 mode = {}
 
 {}
-[limits]
+{}[limits]
 # The time between full scans, which find changes that the system did not report.
 rescan_seconds = {}
 # If a scan misses more than this share of the files, the folder stops and nothing is deleted. With
@@ -402,7 +449,7 @@ seconds_behind = {}
       quoted(c.name), quoted(c.listen), example, quoted(c.http),
       quoted(kLevels[static_cast<std::size_t>(c.log)]), c.ready_without_majority,
       quoted(c.folder.path), quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]),
-      quoted(mode_name(c.folder.mode)), attributes_text(c.attributes), c.rescan_seconds,
+      quoted(mode_name(c.folder.mode)), attributes_text(c.attributes), history, c.rescan_seconds,
       c.mass_delete_percent, quoted(c.bandwidth.upload), periods, hook_text(c.hook),
       quoted(c.balancer.agent), c.balancer.changes_behind, c.balancer.seconds_behind);
 }

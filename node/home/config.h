@@ -8,6 +8,7 @@
 
 #include "node/home/bandwidth.h"
 #include "node/replica/api/folder_mode.h"
+#include "node/replica/api/history_policy.h"
 #include "protocol/error.h"
 #include "storage/disk/disk_traits.h"
 
@@ -73,6 +74,8 @@ struct Config {
   bool ready_without_majority = false;     // serve readers while cut off from most members
   std::uint64_t rescan_seconds = 3600;     // between full scans; 10 s to 30 days
   std::uint64_t mass_delete_percent = 50;  // 1 to 100: ScanOptions::missing_percent
+  HistoryPolicy history;
+  std::map<std::string, HistoryPolicy> folder_history;  // by name; instead of `history`
   Bandwidth bandwidth;
   FolderConfig folder;
   AttributesConfig attributes;

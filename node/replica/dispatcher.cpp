@@ -37,6 +37,7 @@ void Replica::Dispatcher::deliver_notes() {
     std::vector<PathKey> changed;
     while (env.has_notes()) {
       core::Note note = env.take_note();
+      histories.deliver(note);
       if (auto* concerned = tree(note.folder)) concerned->deliver(note);
       if (std::holds_alternative<core::LagChanged>(note.body)) health.measure_soon();
       if (std::holds_alternative<core::PathChanged>(note.body) ||
@@ -122,6 +123,8 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       },
       [&](Settle& m) { drain.on(peer, std::move(m)); },
       [&](Settled& m) { drain.on(peer, m); },
+      [&](HistoryQuery& m) { histories.on_query(peer.node, m); },
+      [&](HistoryPage& m) { histories.on_page(peer.node, m); },
   };
   std::visit(handlers, message);
 }
@@ -131,6 +134,7 @@ void Replica::Dispatcher::on_greeted(Peer& peer) {
   for (auto& [id, each] : trees) each.on_link_up();
   waits.ask_again(peer.node);
   finds.on_link_up(peer.node);
+  histories.on_link_up(peer.node);
   drain.on_link_up(peer);
   health.on_link_up(peer);
 }
@@ -185,6 +189,8 @@ void Replica::Dispatcher::tick() {
   finds.tick();
   for (auto& [id, each] : trees) each.tick();
   deliver_notes();
+  histories.tick(gossip.clock.problem().empty());
+  deliver_notes();
   recover_from_power_loss();
   waits.tick();
   drain.tick();
@@ -203,13 +209,14 @@ void Replica::Dispatcher::recover_from_power_loss() {
 std::uint64_t Replica::Dispatcher::next_tick_ms() const {
   std::uint64_t due = env.ticked_ms + (judging_leftovers_ ? kLeftoverTickMs : kIdleTickMs);
   due = std::min({due, gossip.next_tick_ms(), health.next_tick_ms(), waits.next_tick_ms(),
-                  finds.next_tick_ms(), drain.next_tick_ms()});
+                  finds.next_tick_ms(), drain.next_tick_ms(), histories.next_tick_ms()});
   for (const auto& [id, each] : trees) due = std::min(due, each.next_tick_ms());
   return std::max(due, env.ticked_ms + 1);
 }
 
 void Replica::Dispatcher::add_folder(FolderId folder, FolderMode mode) {
   trees.try_emplace(folder, env, ledger, gossip.peers, shared, folder, mode);
+  histories.add_folder(trees.at(folder));
   spread_clock_state();
   health.measure_soon();
 }
@@ -217,6 +224,7 @@ void Replica::Dispatcher::add_folder(FolderId folder, FolderMode mode) {
 void Replica::Dispatcher::remove_folder(FolderId folder) {
   if (!trees.contains(folder)) return;
   for (const JobId job : trees.at(folder).close()) orphaned_jobs_[job] = folder;
+  histories.remove_folder(folder);
   trees.erase(folder);
   probes.check_all();
   lookups.on_folder_removed(folder);

@@ -2,6 +2,7 @@
 #include <map>
 
 #include "node/replica/health/health.h"
+#include "node/replica/history/histories.h"
 #include "node/replica/queries/drain.h"
 #include "node/replica/queries/finds.h"
 #include "node/replica/queries/waits.h"
@@ -20,6 +21,7 @@ class Replica::Dispatcher {
   core::Gossip gossip{env, ledger};
   core::TreeResources shared{env, ledger.members, gossip.peers};
   core::Trees trees;
+  core::Histories histories{env, gossip.peers};
   core::Health health{env, ledger.members, gossip, trees, shared.power};
   core::UnsyncedFiles unsynced{ledger, trees, shared.durability};
   core::Probes probes{env, trees, shared.durability, unsynced};

@@ -55,13 +55,7 @@ std::string Replica::forget_disk(FolderId folder, const std::string& after) {
 }
 
 void Replica::put_value(const std::string& path, const std::optional<Bytes>& value, Now now) {
-  core::Ledger& ledger = at(now).ledger;
-  const PathEntry entry = ledger.get(kClusterFolder, path);
-  core::Draft draft(kClusterFolder, path);
-  if (value) draft.record.content = {.kind = Kind::value, .target = *value};
-  if (entry.live && entry.live->content == draft.record.content) return;
-  if (entry.live) draft.follow(*entry.live);
-  ledger.write(std::move(draft), entry);
+  at(now).ledger.put_value(path, value);
 }
 
 std::map<std::string, Bytes> Replica::values(const std::string& prefix) const {
@@ -90,6 +84,29 @@ Status Replica::restore_conflict(FolderId folder, const std::string& path, const
 
 void Replica::refetch_kept(FolderId folder, const Hash128& content) {
   if (core::Tree* tree = core_->tree(folder)) tree->contents().kept.recheck(content);
+}
+
+Result<std::uint64_t> Replica::start_history(HistoryOrder order, Now now) {
+  return at(now).histories.start(std::move(order));
+}
+const HistoryView* Replica::history_state(std::uint64_t id) const {
+  return core_->histories.view(id);
+}
+
+Status Replica::purge_history(FolderId folder, const std::string& path, Now now) {
+  core::FolderHistory* history = at(now).histories.find(folder);
+  return history ? history->purges.order(path) : no_such_folder();
+}
+
+// The approved program may still be running.
+void Replica::approve(FolderId folder, Now now) {
+  for (const MassChange& alarm : history_summary(folder).alarms)
+    at(now).histories.find(folder)->brake.close(alarm.writer, core::DamageMeter::kWindowMs);
+}
+
+HistorySummary Replica::history_summary(FolderId folder) const {
+  const core::FolderHistory* history = core_->histories.find(folder);
+  return history ? history->summary() : HistorySummary{};
 }
 
 std::vector<HeldView> Replica::held(FolderId folder, std::size_t limit) const {
@@ -178,7 +195,7 @@ std::string Replica::folder_stopped(FolderId folder) const {
 
 bool Replica::idle() const {
   return !core_->env.has_notes() && !core_->shared.power.recovering() &&
-         core_->gossip.receiver.idle() &&
+         core_->gossip.receiver.idle() && core_->histories.idle() &&
          !any_tree(core_->trees, [](const core::Tree& tree) { return !tree.idle(); });
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "node/replica/api/events.h"
+#include "node/replica/api/history.h"
 #include "node/replica/api/options.h"
 #include "node/replica/api/views.h"
 #include "protocol/error.h"
@@ -65,6 +66,18 @@ class Replica {
                           const std::string& as, Now now);
   // Fetches a conflict's bytes again, which were found missing or damaged.
   void refetch_kept(FolderId folder, const Hash128& content);
+
+  // Lists or restores past versions, with the help of all members. Returns an id. An order that
+  // writes goes on after a restart. Error::busy: another one is writing. Error::refused: the folder
+  // is stopped, or only receives. Error::full: too many are running.
+  Result<std::uint64_t> start_history(HistoryOrder order, Now now);
+  // Valid until the next call. Null once later orders have pushed out a finished one.
+  const HistoryView* history_state(std::uint64_t id) const;
+  // Erases the past versions and conflicts at and below `path` ("": everywhere) on all members.
+  Status purge_history(FolderId folder, const std::string& path, Now now);
+  // Ends the folder's alarms on all members, which then apply what they have held.
+  void approve(FolderId folder, Now now);
+  HistorySummary history_summary(FolderId folder) const;
 
   // Returns at most `limit` held paths, in preorder.
   std::vector<HeldView> held(FolderId folder, std::size_t limit) const;

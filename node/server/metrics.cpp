@@ -102,6 +102,13 @@ void add_folder_metrics(Families& out, const StatusReply& s) {
   using F = const FolderStatus&;
   each(out, s.folders, "syncline_folder_ok", kGauge, "0 while scanning, catching up or stopped.",
        [](F f) { return f.state == FolderState::ok ? 1 : 0; });
+  each(out, s.folders, "syncline_folder_mass_changes", kGauge,
+       "Alarms that wait for approve or reject.", [](F f) { return f.alarms.size(); });
+  each(out, s.folders, "syncline_folder_history_bytes", kGauge,
+       "Size of the past versions kept here.", [](F f) { return f.history.bytes; });
+  each(out, s.folders, "syncline_folder_history_start_seconds", kGauge,
+       "Unix time back to which this node's history reaches; 0 if it is off.",
+       [](F f) { return f.history.since.ms / 1000; });
   each(out, s.folders, "syncline_folder_stopped", kGauge,
        "1 when the node refuses to sync this folder.",
        [](F f) { return f.state == FolderState::stopped ? 1 : 0; });

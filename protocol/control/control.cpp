@@ -12,10 +12,11 @@ namespace syncline {
 
 std::string_view request_name(const ControlRequest& request) {
   static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
-      "status",        "ready",          "members", "invite",     "conflicts",     "show",
-      "restore",       "drop",           "wait",    "revert",     "drain",         "resume",
-      "leave",         "evict",          "verify",  "folder_add", "folder_remove", "folder_pause",
-      "folder_resume", "folder_preview", "events",  "ui"};
+      "status",        "ready",   "members", "invite",     "conflicts",     "show",
+      "restore",       "drop",    "wait",    "revert",     "drain",         "resume",
+      "leave",         "evict",   "verify",  "folder_add", "folder_remove", "folder_pause",
+      "folder_resume", "history", "rewind",  "purge",      "approve",       "folder_preview",
+      "events",        "ui"};
   return words[request.index()];
 }
 
@@ -184,6 +185,9 @@ template Result<DrainReply> decode_reply(std::string_view);
 template Result<EvictReply> decode_reply(std::string_view);
 template Result<VerifyReply> decode_reply(std::string_view);
 template Result<FolderReply> decode_reply(std::string_view);
+template Result<HistoryReply> decode_reply(std::string_view);
+template Result<RewindReply> decode_reply(std::string_view);
+template Result<OrderReply> decode_reply(std::string_view);
 
 std::string json_text(const ControlReply& reply, int indent) {
   Json object = std::visit([](const auto& r) { return json::to_json(r); }, reply);

@@ -300,11 +300,13 @@ using ControlRequest =
                  ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest,
                  RevertRequest, DrainRequest, ResumeRequest, LeaveRequest, EvictRequest,
                  VerifyRequest, FolderAddRequest, FolderRemoveRequest, FolderPauseRequest,
-                 FolderResumeRequest, FolderPreviewRequest, EventsRequest, UiRequest>;
+                 FolderResumeRequest, HistoryRequest, RewindRequest, PurgeRequest, ApproveRequest,
+                 FolderPreviewRequest, EventsRequest, UiRequest>;
 using ControlReply =
     std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply, ConflictsReply,
                  ConflictShowReply, RestoreReply, WaitReply, RevertReply, DrainReply, EvictReply,
-                 VerifyReply, FolderReply, PreviewReply, EventsReply, UiReply>;
+                 VerifyReply, FolderReply, HistoryReply, RewindReply, OrderReply, PreviewReply,
+                 EventsReply, UiReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

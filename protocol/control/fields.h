@@ -2,6 +2,7 @@
 #include <array>
 
 #include "protocol/control/control.h"
+#include "protocol/control/history_fields.h"
 #include "protocol/control/json.h"
 #include "protocol/limits.h"
 
@@ -92,6 +93,7 @@ void fields(Io& io, T& v) {
   io("mode", v.mode), io("rules", v.rules), io("unpublished", v.unpublished),
       io("unapplied", v.unapplied);
   io("held", v.held, limits::status_held);
+  io("history", v.history), io("alarms", v.alarms, limits::members);
 }
 
 template <class Io, json::Is<TransferStatus> T>

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/control/history.h"
 #include "protocol/control/text.h"
 #include "protocol/ids.h"
 
@@ -91,6 +92,8 @@ struct FolderStatus {
   std::uint64_t rules = 0;           // of .synclineignore
   std::uint64_t unpublished = 0, unapplied = 0;  // local and remote changes held by the mode
   std::vector<HeldStatus> held{};                // the first limits::status_held of those changes
+  HistoryStatus history{};
+  std::vector<AlarmStatus> alarms{};
   bool operator==(const FolderStatus&) const = default;
 };
 

@@ -135,6 +135,8 @@ class FileSystem {
   // Makes everything written so far durable.
   virtual Status sync_all() = 0;
   virtual Result<std::uint64_t> free_bytes() = 0;
+  // Returns the size of the disk. Where it is unknown, the free space stands in.
+  virtual Result<std::uint64_t> total_bytes() { return free_bytes(); }
   // Fails with Error::refused if the root was moved, removed or covered by a mount.
   virtual Status check_root() { return {}; }
   // Reads the clock behind mtime and ctime: nanoseconds since the Unix epoch.

@@ -285,6 +285,12 @@ Result<std::uint64_t> MemoryFileSystem::free_bytes() {
   return *state_->capacity > state_->live.bytes() ? *state_->capacity - state_->live.bytes() : 0;
 }
 
+Result<std::uint64_t> MemoryFileSystem::total_bytes() {
+  const auto free = free_bytes();
+  const std::lock_guard lock(state_->mutex);
+  return free && state_->capacity ? *state_->capacity : free;
+}
+
 std::int64_t MemoryFileSystem::now_ns() { return state_->clock(); }
 
 }  // namespace syncline

@@ -125,6 +125,7 @@ class MemoryFileSystem : public FileSystem {
   Status clone(std::string_view from, std::string_view to) override;
   Status sync_all() override;
   Result<std::uint64_t> free_bytes() override;
+  Result<std::uint64_t> total_bytes() override;
   std::int64_t now_ns() override;
   bool can_set_owner() const override;
 

@@ -72,6 +72,7 @@ class PosixFileSystem : public FileSystem {
   Status clone(std::string_view from, std::string_view to) override;
   Status sync_all() override;
   Result<std::uint64_t> free_bytes() override;
+  Result<std::uint64_t> total_bytes() override;
   Status check_root() override;
   void interrupt() override { *interrupted_ = true; }
   void track_writes(std::weak_ptr<WriteTracker> tracker) override {
@@ -412,6 +413,12 @@ Result<std::uint64_t> PosixFileSystem::free_bytes() {
   if (::fstatvfs(paths_.root(), &raw) != 0)
     return os_error(errno, "read the free space of", root_path_);
   return std::uint64_t{raw.f_bavail} * raw.f_frsize;
+}
+
+Result<std::uint64_t> PosixFileSystem::total_bytes() {
+  struct statvfs raw;
+  if (::fstatvfs(paths_.root(), &raw) != 0) return os_error(errno, "read the size of", root_path_);
+  return std::uint64_t{raw.f_blocks - raw.f_bfree + raw.f_bavail} * raw.f_frsize;
 }
 
 Status PosixFileSystem::check_root() {

@@ -108,8 +108,15 @@ void Cleaner::clean_old(const Leftover& leftover) {
       swap.new_inode != 0 && never != never_visible_.end() && !was_taken_away;
   if (leftover.stat.links > 1 || never_replaced) return void(f_.fs.remove_file(leftover.at));
   if (after_power_loss_) return clean_after_power_loss(leftover);
-  f_.retired.add(
-      {leftover.at, swap.path, swap.old_hash, swap.new_hash, {}, swap.keep_old, 0, false});
+  f_.retired.add({leftover.at,
+                  swap.path,
+                  swap.old_hash,
+                  swap.new_hash,
+                  {},
+                  swap.keep_old,
+                  0,
+                  false,
+                  swap.to_history});
 }
 
 // A changed file is either torn or an application's last write. Keep it, but do not publish it.
@@ -120,6 +127,10 @@ void Cleaner::clean_after_power_loss(const Leftover& leftover) {
   const auto hashed = hash_file(**file, leftover.stat.print.size, f_.key);
   if (!hashed) return;
   const bool whole = hashed->hash == swap.old_hash;
+  if (whole && swap.to_history) {
+    f_.history.expect(swap.old_hash, leftover.at);
+    return void(f_.history.take(swap.old_hash, leftover.at, **file, leftover.stat.links));
+  }
   if (whole && !swap.keep_old) return void(f_.fs.remove_file(leftover.at));
   (void)f_.retired.keep_version(leftover.at, hashed->hash, leftover.stat.links);
 }

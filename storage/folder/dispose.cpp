@@ -11,7 +11,9 @@ void Applier::retire(std::string at, const Hash128& known, const Fingerprint& pr
                      bool keep) {
   const Hash128& by = known == r_.content.hash ? r_.expect.content.hash
                                                : r_.content.hash;  // either may be the visible one
-  f_.retired.add({std::move(at), r_.path, known, by, print, keep, 0, unguarded});
+  const bool to_history =
+      r_.to_history && known == r_.expect.content.hash && at.starts_with(names::kStaging);
+  f_.retired.add({std::move(at), r_.path, known, by, print, keep, 0, unguarded, to_history});
 }
 
 void Applier::dispose(const std::string& at, const FileStat& came, bool expected,
@@ -82,6 +84,7 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
     if (const auto copy = f_.fs.open(version)) mark_loser(**copy);
   }
   if (came.links > 1) {  // under its other name it is live: nobody can lose what is written to it
+    if (r_.to_history) (void)f_.history.copy_in(hash, at);
     f_.fs.remove_file(at);
   } else {
     retire(at, hash, came.print, unguarded, unfiled);

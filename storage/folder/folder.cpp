@@ -52,8 +52,11 @@ static Result<SharedBytes> read_own(FileSystem& fs, const std::string& name, std
 
 Result<SharedBytes> Folder::read_version(const Hash128& hash, std::uint64_t offset,
                                          std::size_t size) {
-  auto bytes = read_own(impl_->fs, names::version(hash), offset, size);
-  if (bytes || bytes.error().code != Error::Code::not_found) return bytes;
+  Result<SharedBytes> bytes;
+  for (const std::string& place : impl_->history.places(hash)) {
+    bytes = read_own(impl_->fs, place, offset, size);
+    if (bytes || bytes.error().code != Error::Code::not_found) return bytes;
+  }
   const std::string unfiled = impl_->retired.unfiled(hash);
   return unfiled.empty() ? bytes : read_own(impl_->fs, unfiled, offset, size);
 }
@@ -100,6 +103,8 @@ Result<std::vector<Hash128>> Folder::versions() {
   return found;
 }
 
+HistoryFiles& Folder::history() { return impl_->history; }
+
 StageProgress Folder::stage_progress(const Hash128& hash) { return impl_->staging.progress(hash); }
 
 Status Folder::stage_write(const Hash128& hash, std::uint64_t offset, BytesView piece,
@@ -117,9 +122,15 @@ Status Folder::stage_copy(const Hash128& hash, std::uint64_t size, std::string_v
 }
 
 Status Folder::stage_copy_version(const Hash128& hash) {
-  const Status copied = impl_->staging.copy(hash, std::nullopt, names::version(hash));
-  if (!copied && copied.error().code == Error::Code::invalid)
+  Status copied;
+  for (const std::string& place : impl_->history.places(hash)) {
+    copied = impl_->staging.copy(hash, std::nullopt, place);
+    if (copied || copied.error().code != Error::Code::not_found) break;
+  }
+  if (!copied && copied.error().code == Error::Code::invalid) {
     (void)has_version(hash, true);  // rotten: it would keep the whole one out
+    (void)impl_->history.verify(hash);
+  }
   return copied;
 }
 

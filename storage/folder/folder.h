@@ -12,6 +12,8 @@
 
 namespace syncline {
 
+class HistoryFiles;
+
 // The result of looking at one path.
 struct Observation {
   enum class State : std::uint8_t {
@@ -61,6 +63,7 @@ struct ApplyRequest {
   // Keeps the old file under versions/, because it has lost a conflict.
   bool keep_displaced = false;
   std::optional<Record> loser{};  // stored in that file's mark; see Folder::loser()
+  bool to_history = false;        // keeps the old file under history/; not with `keep_displaced`
   // If an application's write races with the apply, restores that write and returns
   // Outcome::changed. For receive-only folders, which cannot publish a displaced version.
   bool yields = false;
@@ -198,7 +201,7 @@ class Folder {
   // from `expect`.
   Result<SharedBytes> read(std::string_view path, const Fingerprint& expect, std::uint64_t offset,
                            std::size_t size);
-  // Reads from a file in versions/.
+  // Reads from a file in versions/ or history/.
   Result<SharedBytes> read_version(const Hash128& hash, std::uint64_t offset, std::size_t size);
   // Reads from a staging file. The caller must know that the range has arrived.
   Result<SharedBytes> read_staged(const Hash128& hash, std::uint64_t offset, std::size_t size);
@@ -210,6 +213,7 @@ class Folder {
   Status drop_version(const Hash128& hash);
   // Lists versions/. After a crash it may hold files that no conflict refers to.
   Result<std::vector<Hash128>> versions();
+  HistoryFiles& history();
 
   // Returns how much of a content has arrived. A restart rounds it down to limits::range_bytes.
   StageProgress stage_progress(const Hash128& hash);
@@ -221,7 +225,7 @@ class Folder {
   Status stage_finish(const Hash128& hash, std::uint64_t size);
   // Stages a verified copy of the visible file `from`.
   Status stage_copy(const Hash128& hash, std::uint64_t size, std::string_view from);
-  // Stages a verified copy of a file in versions/.
+  // Stages a verified copy of a file in versions/ or history/.
   Status stage_copy_version(const Hash128& hash);
   // Stages the verified result of applying `delta` to the visible file `base_path`.
   Status stage_delta(const Hash128& hash, std::uint64_t size, std::string_view base_path,

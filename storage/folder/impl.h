@@ -12,7 +12,7 @@ namespace syncline {
 // The state that the source files of Folder share.
 struct Folder::Impl {
   Impl(FileSystem& file_system, const HashKey& hash_key, Identity id)
-      : fs(file_system), key(hash_key), identity(id), retired(fs, key), staging(fs, key) {
+      : fs(file_system), key(hash_key), identity(id), retired(fs, key, history), staging(fs, key) {
     attributes.traits = fs.traits().with(kOnlyModesAndTimes);
   }
 
@@ -24,6 +24,7 @@ struct Folder::Impl {
   const Identity identity;
   bool marks = false;   // the file system supports marks
   bool strict = false;  // see sync_before_showing()
+  HistoryFiles history{fs, key};
   RetiredFiles retired;
   Staging staging;
   AttributeMapper attributes;

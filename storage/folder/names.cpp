@@ -14,6 +14,10 @@ std::string progress(const Hash128& hash) {
   return fmt::format("{}/{}.have", kStaging, to_hex(hash));
 }
 std::string version(const Hash128& hash) { return fmt::format("{}/{}", kVersions, to_hex(hash)); }
+// Directories with names of two characters would each hold a descriptor open.
+std::string past(const Hash128& hash) {
+  return fmt::format("{}/{:02x}.d/{}", kHistory, hash.bytes[0], to_hex(hash));
+}
 std::string orphan_note(const Hash128& tag) {
   return fmt::format("{}/{}.late", kStaging, to_hex(tag));
 }
@@ -56,9 +60,9 @@ static std::string unescape(std::string_view text) {
 }
 
 std::string swap(const Swap& swap) {
-  const std::string name =
-      fmt::format("swap-{:x}-{}-{:x}-{}-{}-", swap.n, swap.keep_old ? 'k' : 'd', swap.new_inode,
-                  to_hex(swap.new_hash), to_hex(swap.old_hash));
+  const char fate = swap.keep_old ? 'k' : swap.to_history ? 'h' : 'd';
+  const std::string name = fmt::format("swap-{:x}-{}-{:x}-{}-{}-", swap.n, fate, swap.new_inode,
+                                       to_hex(swap.new_hash), to_hex(swap.old_hash));
   const std::string path = escape(swap.path);
   return fmt::format("{}/{}{}", kStaging, name,
                      name.size() + path.size() <= limits::name_bytes ? path : "");
@@ -104,9 +108,11 @@ std::optional<Found> parse_swap(std::string_view rest) {
   const auto inode = parse_number(next_field(rest));
   const auto new_hash = parse_hash(next_field(rest));
   const auto old_hash = parse_hash(next_field(rest));
-  if (!n || (keep != "k" && keep != "d") || !inode || !new_hash || !old_hash) return std::nullopt;
-  return Found{
-      Found::What::swap, {}, {*n, keep == "k", *inode, *new_hash, *old_hash, unescape(rest)}};
+  if (!n || (keep != "k" && keep != "h" && keep != "d") || !inode || !new_hash || !old_hash)
+    return std::nullopt;
+  return Found{Found::What::swap,
+               {},
+               {*n, keep == "k", *inode, *new_hash, *old_hash, unescape(rest), keep == "h"}};
 }
 
 }  // namespace

@@ -12,6 +12,7 @@ namespace syncline::folder_names {
 inline constexpr std::string_view kMarker = ".syncline/folder";
 inline constexpr std::string_view kStaging = ".syncline/staging";
 inline constexpr std::string_view kVersions = ".syncline/versions";
+inline constexpr std::string_view kHistory = ".syncline/history";
 
 // New entries are built in this many subdirectories of staging/, in turn. That spreads them over an
 // ext4 disk, and keeps workers from waiting for one directory's lock.
@@ -23,6 +24,7 @@ std::string staged(const Hash128& hash);    // complete, and verified by this pr
 std::string part(const Hash128& hash);      // incomplete, or not verified since the start
 std::string progress(const Hash128& hash);  // says how much of a part is contiguous
 std::string version(const Hash128& hash);
+std::string past(const Hash128& hash);        // in history/
 std::string orphan_note(const Hash128& tag);  // describes an orphaned write
 std::string building(std::uint64_t n);        // a new file, symlink or directory
 
@@ -34,6 +36,7 @@ struct Swap {
   std::uint64_t new_inode = 0;  // 0 for a deletion
   Hash128 new_hash, old_hash;   // for a symlink, the hash of its target
   std::string path;             // in the tree; "" if it does not fit into the name
+  bool to_history = false;      // the old content belongs in history/
 };
 std::string swap(const Swap& swap);
 

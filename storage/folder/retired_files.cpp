@@ -13,6 +13,7 @@ namespace syncline {
 
 void RetiredFiles::add(Entry entry) {
   entry.since_ns = fs_.now_ns();
+  if (entry.to_history) history_.expect(entry.known, entry.at);
   // Another write in this clock tick would not change the timestamps, so settle() must hash the
   // file.
   if (entry.print.mtime_ns >= entry.print.ctime_ns &&
@@ -71,7 +72,10 @@ std::vector<OrphanedWrite> RetiredFiles::settle(bool at_once) {
   }
   std::deque<Entry> still_open;
   for (Entry& entry : due) {
-    if (settle_one(entry, orphans) == Verdict::waits) still_open.push_back(std::move(entry));
+    if (settle_one(entry, orphans) == Verdict::waits)
+      still_open.push_back(std::move(entry));
+    else if (entry.to_history)
+      history_.forget(entry.known, entry.at);
   }
   const std::lock_guard lock(mutex_);
   entries_.insert(entries_.begin(), std::make_move_iterator(still_open.begin()),
@@ -95,6 +99,9 @@ RetiredFiles::Verdict RetiredFiles::settle_one(const Entry& entry,
   if (stat->print != entry.print) return settle_changed(entry, **file, *stat, orphans);
   if (entry.keep)
     return keep_version(entry.at, entry.known, stat->links) ? Verdict::done : Verdict::waits;
+  if (entry.to_history)
+    return history_.take(entry.known, entry.at, **file, stat->links) ? Verdict::done
+                                                                     : Verdict::waits;
   if (!entry.at.starts_with(folder_names::kVersions)) fs_.remove_file(entry.at);
   return Verdict::done;
 }

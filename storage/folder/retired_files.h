@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "storage/folder/folder.h"
+#include "storage/folder/history_files.h"
 
 namespace syncline {
 
@@ -28,11 +29,13 @@ class RetiredFiles {
     Fingerprint print;  // at retirement; a partial one makes settle() hash the file
     bool keep = false;  // goes to versions/ even if unchanged
     std::int64_t since_ns = 0;
-    bool unguarded = false;  // the system cannot report this file's writers
+    bool unguarded = false;   // the system cannot report this file's writers
+    bool to_history = false;  // goes to history/ if unchanged
   };
 
-  // `fs` and `key` must outlive this object.
-  RetiredFiles(FileSystem& fs, const HashKey& key) : fs_(fs), key_(key) {}
+  // The arguments must outlive this object.
+  RetiredFiles(FileSystem& fs, const HashKey& key, HistoryFiles& history)
+      : fs_(fs), key_(key), history_(history) {}
 
   void add(Entry entry);
   void report(OrphanedWrite orphan);  // queues the write for the next settle()
@@ -65,6 +68,7 @@ class RetiredFiles {
 
   FileSystem& fs_;
   const HashKey& key_;
+  HistoryFiles& history_;
   mutable std::mutex mutex_;
   std::deque<Entry> entries_;           // oldest first
   std::vector<OrphanedWrite> orphans_;  // not reported yet

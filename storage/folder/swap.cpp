@@ -16,7 +16,7 @@ static Hash128 hash_for_name(const Content& content, const HashKey& key) {
 std::string Applier::swap_name(std::uint64_t new_inode) {
   return names::swap({f_.staging.next_number(), r_.keep_displaced, new_inode,
                       hash_for_name(r_.content, f_.key), hash_for_name(r_.expect.content, f_.key),
-                      r_.path});
+                      r_.path, r_.to_history});
 }
 
 // Returns whether the entry that left the tree is the expected old version. Sets `came` to its

@@ -19,12 +19,16 @@ enum class Table : char {
   content = 'h',        // hash on disk, folder, path
   open_conflict = 'k',  // folder, path, loser's dot -> Conflict
   resolved_conflict = 'K',
-  loser = 'x',      // hash, loser's dot of an open conflict
-  counts = 'c',     // folder -> IndexCounts
-  vector = 'v',     // actor -> seq
-  signature = 'b',  // hash -> Signature
-  meta = 'm',       // name -> value
-  schema = 'i',     // -> u32
+  loser = 'x',         // hash, loser's dot of an open conflict
+  counts = 'c',        // folder -> IndexCounts
+  vector = 'v',        // actor -> seq
+  signature = 'b',     // hash -> Signature
+  meta = 'm',          // name -> value
+  schema = 'i',        // -> u32
+  past = 'y',          // folder, history_position() -> HistoryRow
+  past_by_age = 'a',   // folder, age_position()
+  past_content = 'n',  // folder, hash -> how many rows keep these bytes
+  past_totals = 'u',   // folder -> HistoryTable::Totals
 };
 
 inline constexpr std::size_t kPathKeyBytes = 460;

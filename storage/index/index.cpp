@@ -253,6 +253,12 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
   return index;
 }
 
+IndexView Index::view() const { return impl_->view(); }
+
+void Index::set_raw(const Bytes& key, std::optional<Bytes> value) {
+  value ? impl_->set(key, *std::move(value)) : impl_->drop(key);
+}
+
 void Index::write_schema() {
   Writer w;
   w.u32(schema_version);

@@ -13,6 +13,8 @@
 
 namespace syncline {
 
+class IndexView;
+
 // The version that this node's tree has at a path.
 struct OnDisk {
   DiskState state;
@@ -171,6 +173,9 @@ class Index {
   struct Impl;
   explicit Index(std::unique_ptr<Impl> impl);
   void write_schema();
+  friend class HistoryTable;
+  IndexView view() const;
+  void set_raw(const Bytes& key, std::optional<Bytes> value);  // nullopt erases
   std::unique_ptr<Impl> impl_;
 };
 

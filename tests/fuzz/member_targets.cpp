@@ -66,7 +66,9 @@ Seeds message_seeds() {
       Lookup{1, 1, "d/g"},
       LookupAnswer{1, LookupAnswer::What::live, {kSender, 1}},
       Settle{1, {1}},
-      Settled{1}};
+      Settled{1},
+      HistoryQuery{1, 1, "d", true, {1, kNowMs}, "d"},
+      HistoryPage{1, 1, {{.record = {.folder = 1, .path = "f", .dot = {kSender, 1}}}}, "f"}};
   Seeds seeds;
   for (const Message& message : messages) seeds.push_back(encode(message));
   seeds.push_back(join(pack({encode(Piece{1, 900, Bytes(900, 'x')})})));

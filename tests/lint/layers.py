@@ -30,7 +30,7 @@ MAY_INCLUDE = {
 
 # The parts of node/replica, lowest first. A part may include only the parts before it.
 REPLICA_PARTS = ["api", "base", "ledger", "peers", "contents", "observer", "applier", "tree",
-                 "health", "queries", "dispatcher.h", "replica.h"]
+                 "history", "health", "queries", "dispatcher.h", "replica.h"]
 
 
 def points_up_in_replica(file, included):

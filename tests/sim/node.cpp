@@ -112,6 +112,7 @@ void Node::check_shown(const std::string& path) {
 void Node::feed(const Event& event) {
   Process& p = *process_;
   ++world_.stats.steps;
+  world_.latest_wall_ms = std::max(world_.latest_wall_ms, wall_ms());
   world_.mix(number_ * 16 + event.index());
   if (world_.trace_on) world_.trace(fmt::format("{} <- {}", name_, to_text(event, world_)));
   const bool more = world_.stats.steps % 4 == 0;  // as where events have gathered
@@ -213,6 +214,7 @@ void Node::group_commit() {
   if (!synced) return plan_group(100'000);
   synced_ = disk_->changes();
   kv_->make_durable();
+  note_replaced_synced();
   world_.history.synced(number_, [this](const Write& w) { return is_recorded(w); });
   feed(Durable{applied});
 }

@@ -97,6 +97,8 @@ class Node {
   bool has_heard_of(const std::string& path) const;
   // Returns whether the node keeps these bytes for a conflict.
   bool keeps(const Hash128& content) const { return process_->folder->has_version(content); }
+  // Returns "" if the history has the file, or a power loss or an old image excuses it.
+  std::string why_not_kept(const ReplacedFile& file);
   bool powered() const { return powered_; }
   bool running() const { return process_ != nullptr; }
   bool linkable() const { return process_ != nullptr && process_->scanned; }
@@ -184,6 +186,9 @@ class Node {
   void begin_apply(const ApplyRequest& request);
   void end_apply(const ApplyRequest& request, const ApplyResult& result);
   void end_applies();
+  // rewinds.cpp
+  void note_replaced(const ApplyRequest& request, const ApplyResult& result);
+  void note_replaced_synced();
   // node_watch.cpp
   void open_folder();
   void tell(Event event);

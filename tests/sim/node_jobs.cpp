@@ -57,6 +57,7 @@ void Node::end_apply(const ApplyRequest& request, const ApplyResult& result) {
     world_.trace(
         fmt::format("{}   applies {}: {}", name_, request.path, to_text(FileOutcome(result))));
   if (!halted_) check_shown(request.path);
+  note_replaced(request, result);
   if (has_met_path(result)) world_.history.revert_ended(number_, request.path);
   notice(events_of(request, result));
   const bool was_taken_back = exchanged_ && result.outcome != ApplyResult::Outcome::applied;

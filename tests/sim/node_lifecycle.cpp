@@ -69,6 +69,7 @@ void Node::start() {
   options.actor_certificate = encode_actor({options.actor, options.self, {}});
   options.random_seed = actor.next();
   options.whole_from_paths = 1;
+  if (world_.conditions.history != 0) options.history = {.days = 36'500};  // clocks jump by years
   if (relays_contents(world_.schedule)) options.relay_from_bytes = 0;
   options.modes[1] = mode_;
   options.up_ms = (world_.queue.now_us() - booted_us_) / 1000;

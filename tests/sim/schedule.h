@@ -115,6 +115,8 @@ struct Conditions {
       0;  // 1: the nodes may give files to others, and the folders belong to the site
   std::uint64_t one_near =
       0;  // 1: what others wrote is told at once to the next node only, as among many more
+  std::uint64_t history = 0;      // 1: the nodes keep past versions
+  std::uint64_t rewinds = 0;      // 1: in the end the tree is damaged and rewound
   std::uint64_t signed_logs = 0;  // 1: actors sign their log heads, as the daemon's do
   // Bit n set: node n runs the next release. It is downgraded at its second start, updated again at
   // its third, and so on.
@@ -161,6 +163,8 @@ Schedule make_sweep_schedule(Verb fault, bool exchange);
 // Gives some nodes Windows disks. Adds case twins, names that Windows cannot hold, locked files and
 // changes of owners.
 Schedule with_windows(Schedule schedule);
+// Turns the history on in most schedules, and adds a rewind to some.
+Schedule with_history(Schedule schedule);
 // Removes power losses, and writes that race with an apply.
 Schedule make_fair(Schedule schedule);
 // Returns the text of the ignore file for the operand of Verb::ignore.

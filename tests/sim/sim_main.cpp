@@ -18,10 +18,11 @@ using namespace syncline::sim;
 
 struct Totals {
   std::uint64_t runs = 0, failures = 0, steps = 0, writes = 0, conflicts = 0, crashes = 0,
-                ambushes = 0, renames = 0, messages = 0, losses = 0;
+                ambushes = 0, renames = 0, messages = 0, losses = 0, kept_versions = 0, rewinds = 0;
 
   void add(const Outcome& o) {
     ++runs;
+    kept_versions += o.stats.kept_versions, rewinds += o.stats.rewinds;
     failures += !o.violations.empty();
     losses += o.stats.losses > 0;
     steps += o.stats.steps, writes += o.stats.writes, conflicts += o.stats.conflicts;
@@ -68,6 +69,8 @@ int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double 
       "crashes, {} ambushes, {} directories moved, {} messages\n",
       totals.runs, first, seconds, totals.failures, totals.losses, totals.steps, totals.writes,
       totals.conflicts, totals.crashes, totals.ambushes, totals.renames, totals.messages);
+  if (totals.kept_versions > 0)
+    fmt::print("checked {} kept versions and {} rewinds\n", totals.kept_versions, totals.rewinds);
   return totals.failures == 0 ? 0 : 1;
 }
 
@@ -100,7 +103,7 @@ int main(int argc, char** argv) {
   CLI::App app("Runs simulated clusters and judges them.");
   std::uint64_t seed = 0, first = 1, count = 2000, failures = 10;
   double minutes = 0;
-  bool trace = false, fair = false, mixed = false, strict = false, windows = false;
+  bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
   std::string file;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
   app.add_option("--file", file, "run this schedule");
@@ -113,6 +116,7 @@ int main(int argc, char** argv) {
   for (Choice& profile : profiles) app.add_flag(profile.flag, profile.chosen, profile.what);
   app.add_flag("--mixed", mixed, "each of these profiles, and the common one, in turn");
   app.add_flag("--windows", windows, "with any profile: some nodes have Windows disks");
+  app.add_flag("--history", history, "keep past versions, and rewind; --mixed does so too");
   app.add_option("--from", first, "first seed of many");
   app.add_option("--count", count, "how many seeds");
   app.add_option("--minutes", minutes, "go on for so long instead");
@@ -132,6 +136,7 @@ int main(int argc, char** argv) {
                                    : static_cast<std::size_t>(chosen - profiles.begin());
     Schedule schedule =
         turn < profiles.size() ? profiles[turn].make(number) : make_schedule(number);
+    if (mixed || history) schedule = with_history(std::move(schedule));
     schedule.strict = strict;
     if (windows) schedule = with_windows(std::move(schedule));
     return fair ? make_fair(std::move(schedule)) : schedule;

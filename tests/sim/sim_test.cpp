@@ -56,6 +56,11 @@ TEST_P(HeldSeedTest, EveryInvariantHolds) {
 INSTANTIATE_TEST_SUITE_P(Sim, HeldSeedTest,
                          testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
+TEST(HistorySeedTest, EveryInvariantHolds) {
+  expect_all_hold(
+      1, [](std::uint64_t seed) { return with_history(make_schedule(seed)); }, "--history ");
+}
+
 // Disks that are going bad.
 class BadDiskSeedTest : public testing::TestWithParam<std::uint64_t> {};
 

@@ -6,6 +6,7 @@
 
 #include "protocol/messages.h"
 #include "tests/sim/next_release.h"
+#include "tests/sim/rewinds.h"
 #include "tests/sim/status.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/windows_checkers.h"
@@ -473,6 +474,10 @@ Outcome Simulator::run() {
   if (world_.conditions.one_near != 0 || bytes_gone_)
     world_.queue.run_until(world_.queue.now_us() + kNewsUs);  // one may just have ended
   if (world_.violations.empty()) check_quiet_status(world_, nodes_);
+  if (world_.violations.empty()) check_kept_versions(world_, members());
+  quiescent_ = false;
+  if (world_.violations.empty() && world_.conditions.rewinds != 0)
+    check_rewind(world_, members(), [this] { return converge(world_.queue.now_us()); });
   const std::size_t bound = std::max<std::size_t>(world_.conditions.lane_bytes_max, 16 << 20);
   if (network_.queued_bytes_max() > bound)
     world_.violation("bounded queues", "a lane held more than its bound");

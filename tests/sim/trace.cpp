@@ -115,6 +115,11 @@ struct JobText {
   std::string operator()(const DropVersionJob& j) const {
     return "drop version " + short_hash(j.hash);
   }
+  std::string operator()(const TrimHistoryJob& j) const {
+    return fmt::format("drop {} from the history", j.contents.size());
+  }
+  std::string operator()(const FindKeptJob&) const { return "find kept"; }
+  std::string operator()(const ListHistoryJob&) const { return "list history"; }
   std::string operator()(const MakeDeltaJob& j) const { return "make delta " + j.path; }
   std::string operator()(const RestoreTimeJob& j) const {
     return fmt::format("restore time {} {}", j.path, j.mtime_ns);
@@ -179,6 +184,12 @@ std::string to_text(const FileOutcome& outcome) {
     }
     std::string operator()(const Result<Staged>& r) const {
       return r ? "ok" : error_text(r.error());
+    }
+    std::string operator()(const Result<DiskUsage>& r) const {
+      return r ? fmt::format("{} free", r->free_bytes) : error_text(r.error());
+    }
+    std::string operator()(const std::vector<Hash128>& r) const {
+      return fmt::format("{} contents", r.size());
     }
     std::string operator()(bool r) const { return r ? "yes" : "no"; }
     std::string operator()(const Result<Fingerprint>& r) const {

@@ -54,6 +54,15 @@ struct Violation {
   std::string text;
 };
 
+// A version of a file that an apply has taken out of a node's tree.
+struct ReplacedFile {
+  std::size_t node = 0;
+  std::string path;
+  Content content;
+  std::uint64_t setbacks = 0;  // the node's power losses and disks until then
+  bool synced = false;
+};
+
 struct Stats {
   std::uint64_t messages = 0, bytes = 0;  // delivered
   std::uint64_t gossip = 0;               // of them, digests
@@ -62,6 +71,7 @@ struct Stats {
   std::uint64_t relayed_extensions = 0;  // entries of the next release that an older node sent
   std::uint64_t converged_us = 0;        // from the end of the schedule
   std::uint64_t writes = 0, conflicts = 0;
+  std::uint64_t kept_versions = 0, rewinds = 0;  // that were checked
   // Counts unsynced writes that were lost after a power loss, although the disk had kept them.
   std::uint64_t losses = 0;
 };
@@ -89,6 +99,8 @@ struct World {
   Stats stats;
   std::vector<Violation> violations;
   std::map<ActorId, std::optional<LogSigner>> next_release_actors;
+  std::vector<ReplacedFile> replaced;
+  std::uint64_t latest_wall_ms = 0;  // that any replica has read
   std::set<ActorId> windows_actors;
   std::set<Hash128> rotten;  // contents that nobody wrote
   std::uint64_t trace_hash = 0xcbf29ce484222325;

@@ -1,6 +1,7 @@
 #pragma once
 // What goes into the replica and what comes out. Plain values, so that the daemon and the simulator
 // drive the same core.
+#include <map>
 #include <memory>
 #include <string>
 #include <variant>
@@ -85,10 +86,24 @@ struct SpaceProbeJob {
 struct HasVersionJob {
   Hash128 hash;
   bool verify = false;
+  bool from_history = false;  // if it is missing, moves it there from the history
 };
 // Removes a kept version. Result<Staged>.
 struct DropVersionJob {
   Hash128 hash;
+  bool to_history = false;  // moves it there instead
+};
+// Removes contents from the history, and measures the disk. Result<DiskUsage>.
+struct TrimHistoryJob {
+  std::vector<Hash128> contents;
+};
+// Asks which of these contents are kept. std::vector<Hash128>, ascending.
+struct FindKeptJob {
+  std::map<Hash128, std::uint64_t> sizes;
+};
+// See HistoryFiles::list_from(). std::vector<Hash128>.
+struct ListHistoryJob {
+  unsigned first_byte = 0;
 };
 // Encodes a file as a delta from its former content. Result<SharedBytes>.
 struct MakeDeltaJob {
@@ -117,15 +132,20 @@ struct FileJob {
   bool bulk = false;  // may have to wait for jobs that are not bulk
   std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob,
                StageDeltaJob, StageVersionJob, StageDropJob, SpaceProbeJob, HasVersionJob,
-               DropVersionJob, MakeDeltaJob, RestoreTimeJob>
+               DropVersionJob, MakeDeltaJob, RestoreTimeJob, TrimHistoryJob, FindKeptJob,
+               ListHistoryJob>
       work;
 };
 
 struct Staged {
   std::shared_ptr<const Signature> signature;  // may be null
 };
+struct DiskUsage {
+  std::uint64_t total_bytes = 0, free_bytes = 0;
+};
 using FileOutcome = std::variant<ApplyResult, Result<SharedBytes>, StageProgress, Result<Staged>,
-                                 bool, Result<Fingerprint>, Result<std::uint64_t>>;
+                                 bool, Result<Fingerprint>, Result<std::uint64_t>,
+                                 Result<DiskUsage>, std::vector<Hash128>>;
 
 // Events.
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "node/replica/api/folder_mode.h"
+#include "node/replica/api/history_policy.h"
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
 
@@ -40,6 +41,8 @@ struct ReplicaOptions {
   std::uint64_t up_ms = 0;                 // a lower bound of the machine's uptime
   ReadyLimits limits{};
   GossipLimits gossip{};
+  HistoryPolicy history = kNoHistory;
+  std::map<FolderId, HistoryPolicy> folder_history{};  // default: `history`
   std::uint64_t relay_from_bytes = 4 << 20;  // members pass contents of this size on in a chain
   std::size_t whole_from_paths = 128;  // a renamed directory with this many paths moves as a whole
 };

@@ -182,11 +182,13 @@ void Applier::apply(Task& task) {
     return end(task);
   task.expected = disk_state(entry);
   const Content& old = task.expected.content;
+  const bool loses_bytes = needs_bytes(old) && !same_bytes(old, target.content);
   // After a power loss a member may yet report the old version as a conflict.
-  task.keep_displaced = old.kind == Kind::file && old.size > 0 &&
-                        !same_bytes(old, target.content) &&
-                        (power_.recovering() || folder_.index.conflict_needs(old.hash));
+  task.keep_displaced =
+      loses_bytes && (power_.recovering() || folder_.index.conflict_needs(old.hash));
   if (task.keep_displaced && contents_.kept.is_being_dropped(old.hash)) return retry(task);
+  if (loses_bytes && contents_.history.is_being_dropped(old.hash)) return retry(task);
+  task.to_history = loses_bytes && contents_.history.claim(target.path, *entry.disk);
   task.intent = intents_.begin_apply(target);
   if (!task.intent) return retry(task);
 
@@ -195,6 +197,7 @@ void Applier::apply(Task& task) {
                        .expect = task.expected,
                        .bytes = task.payload.bytes,
                        .keep_displaced = task.keep_displaced,
+                       .to_history = task.to_history && !task.keep_displaced,
                        .yields = folder_.policy.receive_only(),
                        .dot = target.dot,
                        .hlc = target.hlc,
@@ -325,6 +328,7 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   folder_.ledger.replace_signature(folder_.id, path, task.expected.content, target.content.hash,
                                    task.signature.get());
   if (task.keep_displaced) contents_.kept.drop_later(task.expected.content.hash);
+  if (task.to_history) contents_.history.drop_if_unclaimed(task.expected.content.hash);  // purged?
   contents_.kept.unpin(target.content.hash);
   folder_.problems.clear_stuck(path);
   observer_.races.dirty_parent_time(path);

@@ -29,6 +29,11 @@ struct VersionArrived {
   Payload payload;
   std::string renamed_from{};  // of a directory
 };
+// The second version has replaced the first as the live one, or is a new directory.
+struct VersionReplaced {
+  std::shared_ptr<const std::pair<std::optional<Record>, Record>> versions;
+  std::uint64_t folder_bytes = 0;  // before the change
+};
 // This node has removed an entry of the directory, which may be empty now.
 struct ChildRemoved {};
 // The observer is done with the path: the index says what is on disk.
@@ -68,9 +73,9 @@ struct LoserArrived {
 struct LagChanged {};
 
 struct Note {
-  using Body = std::variant<PathChanged, VersionArrived, ChildRemoved, PathInspected, TaskEnded,
-                            LockGranted, RenameEnded, ContentSuperseded, ContentProgressed,
-                            ConflictChanged, LoserArrived, LagChanged>;
+  using Body = std::variant<PathChanged, VersionArrived, VersionReplaced, ChildRemoved,
+                            PathInspected, TaskEnded, LockGranted, RenameEnded, ContentSuperseded,
+                            ContentProgressed, ConflictChanged, LoserArrived, LagChanged>;
   FolderId folder = 0;
   std::string path;
   Body body;

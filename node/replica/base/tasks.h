@@ -66,6 +66,7 @@ struct Task {
   bool applying = false;
   DiskState expected;           // what the job replaces
   bool keep_displaced = false;  // a conflict needs the replaced bytes
+  bool to_history = false;      // the history does
   std::string moved_from;       // the path whose file the job moves here
   bool recreated = false;       // another job has made the directory that this job deletes
   std::optional<unsigned> intent;

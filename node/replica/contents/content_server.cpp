@@ -89,7 +89,7 @@ void ContentServer::on_read_failed(const NodeId& peer, const Want::Item& want,
   if (source.staged) return in_tree ? serve(peer, want, false) : relay(peer, want, false);
   if (!source.path.empty()) {
     folder_.look_at(source.path);
-    if (kept_.is_needed(want.hash)) return start_read(peer, want, {});  // displaced meanwhile
+    if (kept_.may_have(want.hash)) return start_read(peer, want, {});  // displaced meanwhile
   }
   in_tree ? say_not_now(peer, want) : deny(peer, want);
 }

@@ -8,11 +8,13 @@ struct Contents {
   Contents(FolderScope& folder, const Peers& peers, Wants& wants, const DeltaCache& deltas,
            const Tasks& tasks, ContentServer::IsScheduled is_scheduled)
       : fetcher(folder, peers, wants, locks),
-        kept(folder, fetcher, tasks),
+        history(folder),
+        kept(folder, fetcher, history, tasks),
         server(folder, fetcher, locks, kept, deltas, std::move(is_scheduled)) {}
 
   StagingLocks locks;
   Fetcher fetcher;
+  HistoryStore history;
   KeptVersions kept;
   ContentServer server;
 };

@@ -47,7 +47,9 @@ void KeptVersions::tick(bool verify) {
     queue_.push_back(std::move(retries_.extract(retries_.begin()).mapped()));
   for (; !queue_.empty() && running_ < kMaxKeepJobs; queue_.pop_front()) {
     const Record& loser = queue_.front();
-    start_job(loser, false, HasVersionJob{loser.content.hash, verify}, &KeptVersions::on_checked);
+    const Hash128& hash = loser.content.hash;
+    start_job(loser, false, HasVersionJob{hash, verify, history_.table.keeps(hash)},
+              &KeptVersions::on_checked);
   }
   drop_due();
 }
@@ -151,9 +153,12 @@ void KeptVersions::drop_due() {
              (task.applying && task.expected.content.hash == hash);
     });
     drop.second = in_use ? folder_.now_ms() + kMaxRetryMs : kNever;
-    if (!in_use)
-      folder_.jobs.start<FileOutcome>(content_strand(hash), false, DropVersionJob{hash},
-                                      [this, hash](const auto&) { drop_at_ms_.erase(hash); });
+    if (in_use) continue;
+    const DropVersionJob job{hash, history_.table.keeps(hash)};
+    folder_.jobs.start<FileOutcome>(content_strand(hash), false, job, [this, job](const auto&) {
+      drop_at_ms_.erase(job.hash);
+      if (job.to_history) history_.drop_if_unclaimed(job.hash);
+    });
   }
 }
 

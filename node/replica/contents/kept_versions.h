@@ -5,22 +5,25 @@
 
 #include "node/replica/base/tasks.h"
 #include "node/replica/contents/fetcher.h"
+#include "node/replica/contents/history_store.h"
 
 namespace syncline::core {
 
 // Manages .syncline/versions/ of one folder: brings the bytes of every open conflict's loser there,
-// and drops them when nothing needs them any more.
+// and hands them to the history, or drops them, when no conflict needs them any more.
 class KeptVersions {
  public:
-  KeptVersions(FolderScope& folder, Fetcher& fetcher, const Tasks& tasks)
-      : folder_(folder), fetcher_(fetcher), tasks_(tasks) {}
+  KeptVersions(FolderScope& folder, Fetcher& fetcher, HistoryStore& history, const Tasks& tasks)
+      : folder_(folder), fetcher_(fetcher), history_(history), tasks_(tasks) {}
 
   // True if the content should be there.
   bool is_needed(const Hash128& hash) const {
     return pinned_.contains(hash) || folder_.index.conflict_needs(hash);
   }
-  // True also for a content that has not been dropped yet.
-  bool may_have(const Hash128& hash) const { return drop_at_ms_.contains(hash) || is_needed(hash); }
+  // True also for a content that has not been dropped yet, or that the history keeps.
+  bool may_have(const Hash128& hash) const {
+    return drop_at_ms_.contains(hash) || is_needed(hash) || history_.table.keeps(hash);
+  }
   bool is_being_dropped(const Hash128& hash) const;
 
   // Keeps a content that no conflict names, until unpin().
@@ -58,6 +61,7 @@ class KeptVersions {
 
   FolderScope& folder_;
   Fetcher& fetcher_;
+  HistoryStore& history_;
   const Tasks& tasks_;
   std::set<Hash128> pinned_;
   std::deque<Record> queue_;                      // losers to check

@@ -64,6 +64,20 @@ void Ledger::write(Draft draft, PathEntry entry) {
   if (wins) log.append({std::move(record), std::move(draft.attachment)});
 }
 
+void Ledger::put_value(const std::string& path, const std::optional<Bytes>& value) {
+  const PathEntry entry = get(kClusterFolder, path);
+  Draft draft(kClusterFolder, path);
+  if (value) draft.record.content = {.kind = Kind::value, .target = *value};
+  if (entry.live && entry.live->content == draft.record.content) return;
+  if (entry.live) draft.follow(*entry.live);
+  write(std::move(draft), entry);
+}
+
+Bytes Ledger::value(const std::string& path) const {
+  const PathEntry* entry = index_.peek(kClusterFolder, path);
+  return entry && entry->live ? entry->live->content.target : Bytes();
+}
+
 void Ledger::accept(Entries::Item item, const NodeId& sender) {
   if (const auto* record = std::get_if<Record>(&item.entry))
     return accept(*record, std::move(item.attachment), sender);
@@ -116,6 +130,12 @@ bool Ledger::merge_into(PathEntry& entry, const Record& record) {
   if (entry.pending() && live_kind(entry) == Kind::file &&
       entry.live->content.hash != record.content.hash)
     env_.post(record.folder, record.path, ContentSuperseded{entry.live->content.hash});
+  if (record.folder != kClusterFolder && (entry.live || record.content.kind == Kind::directory)) {
+    auto versions =
+        std::make_shared<std::pair<std::optional<Record>, Record>>(std::move(entry.live), record);
+    env_.post(record.folder, record.path,
+              VersionReplaced{std::move(versions), index_.counts(record.folder).bytes});
+  }
   entry.live = record;
   return true;
 }

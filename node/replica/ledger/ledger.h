@@ -4,6 +4,7 @@
 #include "node/replica/ledger/conflicts.h"
 #include "node/replica/ledger/draft.h"
 #include "node/replica/ledger/policy.h"
+#include "storage/index/history_table.h"
 
 namespace syncline::core {
 
@@ -42,6 +43,9 @@ class Ledger {
 
   // Makes a version, merges it into `entry`, and queues it for the peers.
   void write(Draft draft, PathEntry entry);
+  // Set and get a value of the cluster's own folder. Nullopt deletes; a missing value reads as "".
+  void put_value(const std::string& path, const std::optional<Bytes>& value);
+  Bytes value(const std::string& path) const;
   // Returns the time that write() would give to the draft.
   Hlc time_of(const Draft& draft);
   // Merges an entry of a peer's log.
@@ -58,6 +62,8 @@ class Ledger {
   void collect(const Record& live);
   // Writes a new tombstone if this node once held `version` and has collected its path since.
   void delete_if_collected(const Record& version);
+
+  HistoryTable history_table(FolderId folder) { return {index_, folder}; }
 
   // See Index::is_distrusted().
   void distrust(FolderId folder, const std::string& path) { index_.distrust(folder, path); }

@@ -28,6 +28,8 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   if (ignores(path, entry) || (entry.held == Held::ignored && awaits_scan)) return Held::ignored;
   if (is_still_kept(path, entry)) return Held::kept;
   if (!entry.behind()) return Held::no;
+  if (is_braked(entry) || (!braked.empty() && is_below_held_file(path, Held::unapplied)))
+    return Held::unapplied;
   if (receive_only() && index_.counts(folder_).unpublished > 0 &&
       is_below_held_file(path, Held::unpublished))
     return Held::unapplied;
@@ -36,6 +38,13 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   const bool restores =
       members_.is_own(entry.live->dot) && !is_below_held_file(path, Held::unapplied);
   return restores ? Held::no : Held::unapplied;
+}
+
+// New files still arrive, so that uploads to the braked node keep working.
+bool Policy::is_braked(const PathEntry& entry) const {
+  return !braked.empty() && is_on_disk(entry) && entry.live->base != kRestoredBase &&
+         !same_data(entry.disk->state.content, entry.live->content) &&
+         braked.contains(members_.node_of(entry.live->dot.actor));
 }
 
 bool Policy::is_below_held_file(const std::string& path, Held held) const {

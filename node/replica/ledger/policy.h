@@ -16,6 +16,7 @@ class Policy {
   std::shared_ptr<const IgnoreRules> rules;  // null until they have been read
   bool awaits_scan = false;                  // the rules have changed, and no scan has used them
   DiskTraits traits;
+  std::set<NodeId> braked;  // whose changes may replace nothing on this disk
 
   bool receive_only() const;
   bool send_only() const;
@@ -40,6 +41,7 @@ class Policy {
   bool adopt_directory_time(PathEntry& entry) const;
 
  private:
+  bool is_braked(const PathEntry& entry) const;
   bool is_below_held_file(const std::string& path, Held held) const;
 
   const Index& index_;

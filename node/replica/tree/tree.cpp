@@ -54,6 +54,7 @@ void Tree::deliver(Note& note) {
       [&](ConflictChanged& body) { contents_.kept.on(body); },
       [&](LoserArrived& body) { contents_.kept.on(body); },
       [](LagChanged&) {},
+      [](VersionReplaced&) {},
   };
   std::visit(handlers, note.body);
 }

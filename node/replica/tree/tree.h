@@ -28,6 +28,7 @@ class Tree {
   // Call before the folder is given up. Returns the jobs that are still running.
   std::vector<JobId> close();
 
+  FolderScope& folder() { return folder_; }
   const FolderScope& folder() const { return folder_; }
   Contents& contents() { return contents_; }
   const Contents& contents() const { return contents_; }

@@ -36,6 +36,8 @@ Schedule without_leases(std::uint64_t seed) {
 
 Schedule rare(std::uint64_t seed) { return make_fair(make_rare_schedule(seed)); }
 
+Schedule keeping(std::uint64_t seed) { return with_history(fair(seed)); }
+
 Schedule held(std::uint64_t seed) { return make_fair(make_held_schedule(seed)); }
 
 Schedule bad_disk(std::uint64_t seed) { return make_fair(make_bad_disk_schedule(seed)); }
@@ -157,6 +159,8 @@ constexpr Planted kPlanted[] = {
     {"rot_published", Fault::rot_published, "rot is not published", 20, rot_then_read},
     {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
+    {"past_lost_in_crash", Fault::past_lost_in_crash, "replaced files are kept", 300, keeping},
+    {"rewind_forgotten", Fault::rewind_forgotten, "rewind restores the tree", 500, keeping},
     {"owner_forgotten", Fault::owner_forgotten, "files belong to the site", 50, members},
     {"nothing_inherited", Fault::nothing_inherited, "no fight", 50, windows},
     {"twin_forgotten", Fault::twin_forgotten, "liveness", 500, windows},

@@ -39,6 +39,9 @@ enum class Fault : std::uint8_t {
   rot_passed_over,   // a rotten file passes for whole
   repair_forgotten,  // what was found damaged is not brought again
   owner_forgotten,   // what an apply makes stays the node's own
+  // the history
+  past_lost_in_crash,  // the cleanup after a kill removes files on their way to the history
+  rewind_forgotten,    // a rewind does not go on after a kill
   // Windows
   nothing_inherited,   // a look publishes the mode and time that the disk shows
   twin_forgotten,      // a name that was taken is not tried again

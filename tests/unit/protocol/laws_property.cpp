@@ -190,7 +190,8 @@ Message example() {
       Lookup{6, 1, "a/b"}, LookupAnswer{6, LookupAnswer::What::live, r.dot},
       LookupAnswer{6, LookupAnswer::What::none, {}},
       LookupAnswer{6, LookupAnswer::What::unsure, {}}, Settle{7, {1, folder_id_of("media")}},
-      Settled{7});
+      Settled{7}, HistoryQuery{8, 1, "a", true, {3, 4}, "b"},
+      HistoryPage{8, 2, {{r, 3, 5, r.dot.actor, Kind::file, true}}, "c"});
 }
 
 RC_GTEST_PROP(MessageLaws, DecodesWhatItEncodes, ()) {

@@ -23,6 +23,15 @@ TEST(Config, what_is_not_there_has_its_default) {
   EXPECT_EQ(c->http, "127.0.0.1:7441");
 }
 
+TEST(Config, a_folders_history_begins_as_the_common_one) {
+  const auto c = parse(
+      kLeast + std::string("[history.folders.media]\ndays = 1\n[history]\nmax_versions = 9\n"));
+  ASSERT_TRUE(c) << c.error().message;
+  EXPECT_EQ(c->folder_history.at("media"), (HistoryPolicy{.days = 1, .max_versions = 9}));
+  EXPECT_EQ(parse(config_text(*c)).value(), *c);
+  EXPECT_FALSE(parse(kLeast + std::string("[history.folders.media]\nday = 1\n")));
+}
+
 TEST(Config, what_is_written_is_read_back) {
   Config c;
   c.name = "web-1.example_x", c.listen = "[::]:9000", c.http = "127.0.0.1:0",

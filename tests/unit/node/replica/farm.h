@@ -185,8 +185,9 @@ class ReplicaFarm {
   std::vector<Machine> machines;
   std::deque<Packet> packets;
   std::function<bool(const Packet&)> held;
-  bool signed_logs = false;  // for replicas that start from now on
-  std::size_t lookups = 0;   // sent so far
+  bool signed_logs = false;            // for replicas that start from now on
+  HistoryPolicy history = kNoHistory;  // likewise
+  std::size_t lookups = 0;             // sent so far
   std::uint64_t now_ms = 1'000'000, epoch_ms = 1'700'000'000'000;
 
  private:
@@ -200,6 +201,7 @@ class ReplicaFarm {
       options.actor = LogSigner(options.self, *options.actor_secret).actor();
     }
     options.whole_from_paths = 1;
+    options.history = history;
     options.actor_certificate = encode_actor(Actor{options.actor, options.self, {}});
     if (members_) options.members = all_but(machines.size());
     if (modes_.contains(n)) options.modes[1] = modes_.at(n);

@@ -44,6 +44,11 @@ TEST(ControlRequest, every_request_survives_the_wire) {
   round_trip(FolderRemoveRequest{"media"});
   round_trip(FolderPauseRequest{"media"});
   round_trip(FolderResumeRequest{"media", true});
+  round_trip(HistoryRequest{"media", "a"});
+  round_trip(RewindRequest{
+      RewindRequest::Action::restore, "media", "a", {5}, "1f", "b", true, true, 7, 9});
+  round_trip(PurgeRequest{"media", "a"});
+  round_trip(ApproveRequest{"media"});
   round_trip(WaitRequest{"uploads", "a/b.jpg", {WaitFor::What::all, 0}, true, 1});
   round_trip(WaitRequest{"", "/srv/a", {WaitFor::What::majority, 0}, false, 0});
   round_trip(WaitRequest{"", "a\nb\"c", {WaitFor::What::count, 7}, false, 3'600'000});

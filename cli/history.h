@@ -1,0 +1,11 @@
+#pragma once
+#include "cli/options.h"
+
+namespace syncline {
+
+// Carry out the command and print its result. They may ask for a confirmation on standard input,
+// and fail with Error::refused without one. A rewind fails if any path cannot be restored.
+Status run_rewind(const Command& command, const RunRewind& rewind);
+Status run_purge(const Command& command, const RunPurge& purge);
+
+}  // namespace syncline

@@ -1,0 +1,80 @@
+#include <fmt/format.h>
+
+#include "cli/render.h"
+
+namespace syncline {
+
+static std::string without_answer(const std::vector<std::string>& absent) {
+  if (absent.empty()) return "";
+  return printable(fmt::format("no answer from {}, where more versions may be",
+                               fmt::join(absent, ", "))) +
+         '\n';
+}
+
+static std::string fate_of(const VersionEntry& v) {
+  if (v.live) return "live";
+  const std::string what = v.conflict                       ? "lost a conflict"
+                           : v.replaced_by == Kind::deleted ? "deleted"
+                           : v.replaced_by == v.kind
+                               ? "changed"
+                               : fmt::format("became a {}", kind_name(v.replaced_by));
+  return fmt::format("{} {} on {}", what, iso8601(v.replaced), v.replaced_on);
+}
+
+std::string render(const HistoryReply& history) {
+  Table table({{"version"}, {"written"}, {"on"}, {"size", kRight}, {"then"}, {"kept on"}});
+  for (const VersionEntry& v : history.versions)
+    table.row({v.id, iso8601(v.time), v.node,
+               v.kind == Kind::file ? human_size(v.size) : std::string(kind_name(v.kind)),
+               fate_of(v),
+               v.restorable ? fmt::format("{}", fmt::join(v.kept_on, " ")) : "no server"});
+  std::string out =
+      history.versions.empty() ? "no version of " + printable(history.path) + '\n' : table.text();
+  if (history.more) out += "and older ones: syncline restore PATH --at TIME\n";
+  out += history.since.ms == 0 ? "no server keeps a history\n"
+                               : "the history reaches back to " + iso8601(history.since) + '\n';
+  return out + without_answer(history.absent);
+}
+
+static std::string some_paths(const std::vector<RewindReply::Line>& lines, std::uint64_t total) {
+  constexpr std::size_t kShown = 10;
+  std::string out;
+  for (std::size_t i = 0; i < std::min(lines.size(), kShown); ++i)
+    out += fmt::format("  {}: {}\n", printable(lines[i].path), printable(lines[i].what));
+  return total > kShown ? out + fmt::format("  and {} more\n", human_count(total - kShown)) : out;
+}
+
+std::string render(const RewindReply& r) {
+  std::string out =
+      fmt::format("{}: {} file{} back, {} changed back, {} removed",
+                  r.dry_run ? "would do" : "done", human_count(r.restored),
+                  r.restored == 1 ? "" : "s", human_count(r.reverted), human_count(r.removed));
+  if (r.directories > 0)
+    out += fmt::format("; {} director{}", human_count(r.directories),
+                       r.directories == 1 ? "y" : "ies");
+  out += '\n' + some_paths(r.changes, r.restored + r.reverted + r.removed);
+  if (r.kept > 0)
+    out +=
+        fmt::format("newer files that stay: {} (see `rewind --remove-new`)\n", human_count(r.kept));
+  if (r.failed > 0)
+    out += fmt::format("cannot be restored: {}\n{}", human_count(r.failed),
+                       some_paths(r.failures, r.failed));
+  return out + without_answer(r.absent);
+}
+
+std::string render(const OrderReply& order) {
+  if (order.absent.empty()) return "sent to all servers\n";
+  return printable(
+             fmt::format("sent; {} will follow when linked again", fmt::join(order.absent, ", "))) +
+         '\n';
+}
+
+std::string render_history_line(const FolderStatus& folder) {
+  const HistoryStatus& history = folder.history;
+  if (history.since.ms == 0) return fmt::format("  {}: no history\n", printable(folder.name));
+  return fmt::format("  {}: history since {}: {} versions, {} here\n", printable(folder.name),
+                     iso8601(history.since), human_count(history.versions),
+                     human_size(history.bytes));
+}
+
+}  // namespace syncline

@@ -1,0 +1,30 @@
+#pragma once
+#include <set>
+
+#include "node/daemon/event_log.h"
+
+namespace syncline {
+
+// Fills in a folder's `history` and `alarms`.
+void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members);
+// Returns one line: what has happened, and what to type.
+std::string alarm_text(const AlarmStatus& alarm);
+
+// Announces each mass change once per run of the node.
+class Alarms {
+ public:
+  Alarms(const ReplicaDriver& driver, const Members& members, const Folders& folders,
+         EventLog& events)
+      : driver_(driver), members_(members), folders_(folders), events_(events) {}
+
+  void poll();  // call every turn
+
+ private:
+  const ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  EventLog& events_;
+  std::set<std::pair<FolderId, NodeId>> open_;
+};
+
+}  // namespace syncline

@@ -1,0 +1,43 @@
+#pragma once
+#include "node/daemon/folders.h"
+#include "node/daemon/members.h"
+
+namespace syncline {
+
+// Carries out `syncline history`, `restore`, `undelete`, `rewind`, `approve` and `reject`.
+class HistoryCommands {
+ public:
+  HistoryCommands(ReplicaDriver& driver, const Members& members, const Folders& folders)
+      : driver_(driver), members_(members), folders_(folders) {}
+
+  void list(const HistoryRequest& request, ControlAnswer answer);
+  void rewind(const RewindRequest& request, ControlAnswer answer);
+  void purge(const PurgeRequest& request, ControlAnswer answer);
+  void approve(const ApproveRequest& request, ControlAnswer answer);
+  // Answers the clients whose run is over, or who have waited long enough. Call every turn.
+  void poll();
+
+ private:
+  struct Client {
+    std::uint64_t run = 0;
+    HistoryOrder order;
+    Clock::time_point deadline;
+    ControlAnswer answer;
+  };
+  Result<Folders::Location> locate(const std::string& name, const std::string& path) const;
+  Result<Folders::Location> locate(const RewindRequest& request) const;
+  Result<std::vector<FolderId>> alarmed(const std::string& name) const;
+  Result<HistoryOrder> order_of(const RewindRequest& request) const;
+  void after_look(FolderId folder, const std::string& path, std::function<void()> then);
+  void start(Client client);
+  void confirm(ControlAnswer answer);
+  HistoryReply versions_of(const HistoryOrder& order, const HistoryView& view) const;
+  RewindReply progress_of(const Client& client, const HistoryView& view) const;
+
+  ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  std::vector<Client> clients_;
+};
+
+}  // namespace syncline

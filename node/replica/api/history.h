@@ -1,0 +1,71 @@
+#pragma once
+// Requests about a folder's past, and their results. Times are milliseconds since 1970.
+#include <optional>
+#include <vector>
+
+#include "protocol/error.h"
+#include "protocol/past_version.h"
+
+namespace syncline {
+
+struct HistoryOrder {
+  enum class What : std::uint8_t {
+    list,      // the versions of `path`
+    rewind,    // `path` and all below it, to `at_ms`
+    version,   // restores the version of `path` whose id begins with `match`
+    undelete,  // the deleted paths that the ignore pattern `match` selects
+    reject,    // undoes what `writer` has replaced since `at_ms`, and ends its alarm
+  };
+  What what = What::list;
+  FolderId folder = kFirstFolder;
+  std::string path{};  // "": the whole folder
+  std::uint64_t at_ms = 0;
+  std::string match{};
+  std::string as{};  // if not empty, takes the place of `path` in what is written
+  NodeId writer{};
+  bool remove_new = false;  // a rewind also removes what did not exist at `at_ms`
+  bool dry_run = false;
+
+  bool writes() const { return what != What::list && !dry_run; }
+};
+
+// A version, and the members that have its bytes.
+struct FoundVersion : PastVersion {
+  std::vector<NodeId> holders{};
+  bool is_live() const { return until_ms == kStillLive; }
+  bool is_restorable() const { return !needs_bytes(record.content) || !holders.empty(); }
+};
+
+// The progress or the result of a HistoryOrder.
+struct HistoryView {
+  struct Line {
+    std::string path, what;
+  };
+  bool over = false;
+  std::optional<Error> error;
+  std::optional<std::uint64_t> since_ms;  // the earliest start of a member's history
+  std::vector<NodeId> absent;             // members that have not answered
+  std::vector<FoundVersion> versions;     // of a list: the newest limits::history_listed
+  bool more = false;                      // there are older ones
+  // Files and symlinks that came back, were changed back, were removed, or are new and stay.
+  std::uint64_t restored = 0, reverted = 0, removed = 0, kept = 0;
+  std::uint64_t directories = 0, failed = 0;
+  std::vector<Line> changes, failures;  // the first limits::history_listed of each
+};
+
+// A mass change that nobody has approved or rejected yet.
+struct MassChange {
+  NodeId writer{};
+  Period period{};                     // from just before it began until it was noticed
+  std::uint64_t files = 0, bytes = 0;  // destroyed in that period
+};
+
+// What this node keeps of one folder.
+struct HistorySummary {
+  std::optional<std::uint64_t> since_ms{};  // nullopt: the history is off
+  std::uint64_t versions = 0, bytes = 0;
+  std::vector<MassChange> alarms{};
+  bool holds = false;  // this node holds back other nodes' mass changes
+};
+
+}  // namespace syncline

@@ -1,0 +1,23 @@
+#pragma once
+#include <cstdint>
+
+namespace syncline {
+
+// What a node does about another node's mass change.
+enum class BrakeMode : std::uint8_t { off, alarm, hold };
+
+// How much of a folder's past a node keeps, and what it takes for a mass change.
+struct HistoryPolicy {
+  std::uint64_t days = 7;               // 0 turns the history off
+  std::uint64_t max_disk_percent = 10;  // the quota
+  std::uint64_t min_free_percent = 5;   // the floor; it beats every pin
+  std::uint64_t max_versions = 2'000'000;
+  BrakeMode brake = BrakeMode::alarm;
+  // A mass change destroys at least so many files, and this share of the folder's bytes.
+  std::uint64_t brake_files = 200, brake_percent = 30;
+  bool operator==(const HistoryPolicy&) const = default;
+};
+
+inline constexpr HistoryPolicy kNoHistory{.days = 0, .brake = BrakeMode::off};
+
+}  // namespace syncline

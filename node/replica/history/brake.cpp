@@ -1,0 +1,117 @@
+#include "node/replica/history/brake.h"
+
+#include <fmt/format.h>
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxBrakeValues = 16'384;
+
+Brake::Brake(FolderScope& folder, Retention& retention, const HistoryPolicy& policy)
+    : folder_(folder),
+      retention_(retention),
+      policy_(policy),
+      directory_("brake/" + std::to_string(folder.id)) {
+  load();
+}
+
+// Returns zero if the version does not count.
+NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
+  if (policy_.brake == BrakeMode::off || version.base == kRestoredBase) return {};
+  if (last_writer_.first != version.dot.actor || last_writer_.second.is_zero())
+    last_writer_ = {version.dot.actor, folder_.ledger.members.node_of(version.dot.actor)};
+  const NodeId& writer = last_writer_.second;
+  const bool counts = writer != folder_.env.options.self && at_ms > judged_until_ms_[writer] &&
+                      std::ranges::count(alarms_, writer, &MassChange::writer) == 0;
+  return counts ? writer : NodeId{};
+}
+
+void Brake::on_replaced(const PastVersion& past, const Record& successor,
+                        std::uint64_t folder_bytes) {
+  const Content& content = past.record.content;
+  if (!is_destructive(content, successor.content)) return;
+  const NodeId writer = writer_to_watch(successor, past.until_ms);
+  if (writer.is_zero()) return;
+  DamageMeter& meter = meters_[writer];
+  meter.add(past.until_ms, content.size, folder_bytes);
+  const auto change = meter.judge(policy_);
+  if (!change) return;
+  Writer out;
+  out.id(writer), out.varint(change->period.first_ms), out.varint(change->period.last_ms);
+  out.varint(change->files), out.varint(change->bytes);
+  folder_.ledger.put_value(
+      fmt::format("{}/alarms/{}-{}", directory_, to_hex(writer), to_hex(folder_.env.options.self)),
+      out.take());
+  load();  // before the rest of this message is applied
+}
+
+void Brake::on_announced(const std::string& path) {
+  if (policy_.brake == BrakeMode::off) return;
+  const PathEntry& cached = folder_.peek(path);
+  if (!exists(cached) || is_on_disk(cached)) return;
+  if (folder_.path_with(Hash128(cached.live->content.hash)).empty()) return;
+  const PathEntry entry = folder_.get(path);
+  const std::uint64_t at_ms = entry.live->hlc.ms();
+  const NodeId writer = writer_to_watch(*entry.live, at_ms);
+  if (!writer.is_zero()) meters_[writer].add_move(at_ms, entry.live->content.size);
+}
+
+void Brake::on_value(const std::string& name) {
+  if (is_within(name, directory_)) load();
+}
+
+void Brake::close(const NodeId& writer, std::uint64_t grace_ms) {
+  std::uint64_t until_ms = folder_.ledger.clock.tick().ms() + grace_ms;
+  for (const MassChange& alarm : alarms_) {
+    if (alarm.writer == writer) until_ms = std::max(until_ms, alarm.period.last_ms);
+  }
+  Writer out;
+  out.id(writer), out.varint(until_ms);
+  folder_.ledger.put_value(directory_ + "/verdicts/" + to_hex(writer), out.take());
+}
+
+void Brake::load() {
+  const auto for_each_value = [&](const char* kind, const auto& visit) {
+    for (const auto& [name, entry] :
+         folder_.index.below(kClusterFolder, directory_ + kind, "", kMaxBrakeValues)) {
+      Reader in(exists(entry) ? BytesView(entry.live->content.target) : BytesView());
+      visit(in.id<NodeId>(), in);
+    }
+  };
+  for_each_value("/verdicts", [&](const NodeId& writer, Reader& in) {
+    const std::uint64_t until_ms = in.varint();
+    if (std::exchange(judged_until_ms_[writer], until_ms) != until_ms) meters_.erase(writer);
+  });
+  std::map<NodeId, MassChange> open;  // of several members' reports, the earliest
+  for_each_value("/alarms", [&](const NodeId& writer, Reader& in) {
+    const MassChange alarm{writer, {in.varint(), in.varint()}, in.varint(), in.varint()};
+    if (!in.ok() || alarm.period.last_ms <= judged_until_ms_[writer]) return;
+    MassChange& known = open.try_emplace(writer, alarm).first->second;
+    if (alarm.period.first_ms < known.period.first_ms) known = alarm;
+  });
+
+  std::vector<Period> pins;
+  std::set<NodeId> braked;
+  alarms_.clear();
+  for (const auto& [writer, alarm] : open) {
+    if (alarms_.size() == limits::members) break;
+    alarms_.push_back(alarm);
+    pins.push_back(alarm.period);
+    if (policy_.brake == BrakeMode::hold && writer != folder_.env.options.self)
+      braked.insert(writer);
+  }
+  retention_.set_pins(std::move(pins));
+  if (!std::ranges::includes(braked, folder_.policy.braked)) release_after_.emplace();
+  folder_.policy.braked = std::move(braked);
+}
+
+void Brake::tick() {
+  if (!release_after_) return;
+  const auto page = folder_.index.held(folder_.id, *release_after_, kPageEntries);
+  for (const std::string& path : page) {
+    if (folder_.policy.hold_for(path, folder_.get(path)) == Held::no)
+      folder_.release(path, Held::unapplied);
+  }
+  release_after_ = page.empty() ? std::nullopt : std::optional(page.back());
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,119 @@
+#include "node/replica/history/folder_history.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxOpenQueries = 256;
+constexpr std::size_t kPageBytes = 128 << 10;
+
+void FolderHistory::deliver(const Note& note) {
+  if (policy == kNoHistory) return;
+  if (const auto* replaced = std::get_if<VersionReplaced>(&note.body)) on_replaced(*replaced);
+  if (const auto* changed = std::get_if<ConflictChanged>(&note.body))
+    on_conflict(changed->conflict);
+  const auto* arrived = std::get_if<VersionArrived>(&note.body);
+  if (arrived && arrived->kind == Kind::file) brake.on_announced(note.path);
+}
+
+HistoryRow FolderHistory::row_of(const Record& version, const Record& successor) const {
+  const std::uint64_t now_ms = std::min(folder.env.now.wall_ms, Hlc::kMaxMs);
+  HistoryRow row{
+      {version, version.hlc.ms(), successor.hlc.ms(), successor.dot.actor, successor.content.kind},
+      now_ms};
+  // A deletion that a scan has found carries no time of its own: see Draft::kEarliest.
+  if (successor.hlc <= version.hlc.next() && successor.content.kind != Kind::file)
+    row.until_ms = std::max(row.until_ms, now_ms);
+  // So a tombstone's time may be too early. A directory's is that of its last new mtime.
+  if (version.content.kind == Kind::deleted || version.content.kind == Kind::directory) {
+    const auto before = store.table.list(version.path, false, history_position(version), 1);
+    if (version.content.kind == Kind::directory) row.from_ms = 0;
+    if (!before.empty()) row.from_ms = std::max(row.from_ms, before.front().until_ms);
+  }
+  return row;
+}
+
+// Returns false if the version is not to be kept. Otherwise `row` is the stored one afterwards.
+bool FolderHistory::record(HistoryRow& row) {
+  if (policy.days == 0 || row.record.dot.seq == 0 || purges.covers(row)) return false;
+  if (auto known = store.table.get(history_position(row.record)))
+    row = *std::move(known);
+  else
+    store.table.insert(row);
+  return true;
+}
+
+void FolderHistory::on_replaced(const VersionReplaced& note) {
+  const auto& [version, successor] = *note.versions;
+  if (successor.path == kRootPath) return;
+  const bool was_directory = version && version->content.kind == Kind::directory;
+  if (was_directory && same_but_for_mtime(version->content, successor.content)) return;
+  if (version) {
+    HistoryRow row = row_of(*version, successor);
+    brake.on_replaced(row, successor, note.folder_bytes);
+    record(row);
+  }
+  // A directory's own time does not say since when it exists. This tombstone does. It is the oldest
+  // version of its path, so it counts only for moments that no other version covers.
+  if (successor.content.kind == Kind::directory && !was_directory) {
+    HistoryRow absence =
+        row_of({.folder = folder.id, .path = successor.path, .dot = successor.dot}, successor);
+    absence.from_ms = 0;
+    record(absence);
+  }
+}
+
+// Every node keeps a loser's bytes, so they count towards every node's quota.
+void FolderHistory::on_conflict(const Conflict& conflict) {
+  const Record& loser = conflict.loser;
+  if (conflict.resolved) return;
+  HistoryRow row = row_of(loser, folder.get(loser.path).live.value_or(loser));
+  if (purges.covers(row)) folder.ledger.conflicts.resolve(folder.id, loser.path, loser.dot);
+  if (record(row) && needs_bytes(loser.content)) store.table.set_has_bytes(row, true);
+}
+
+HistoryPage FolderHistory::read_page(const HistoryQuery& query) const {
+  HistoryPage page{.id = query.id,
+                   .since_ms = retention.since_ms(query.period.first_ms).value_or(0)};
+  auto rows = store.table.list(query.path, query.subtree, query.after, limits::history_page);
+  if (rows.size() == limits::history_page) page.upto = history_position(rows.back().record);
+  Writer encoded;
+  for (HistoryRow& row : rows) {
+    const bool is_inside = query.path.empty() || is_within(row.record.path, query.path);
+    if (!is_inside || !query.period.overlaps(row) || purges.covers(row)) continue;
+    write(encoded, page.versions.emplace_back(std::move(row)));
+    if (encoded.data().size() < kPageBytes) continue;
+    page.upto = history_position(page.versions.back().record);
+    break;
+  }
+  return page;
+}
+
+void FolderHistory::answer(const HistoryQuery& query, std::function<void(HistoryPage)> done) {
+  if (open_queries_ >= kMaxOpenQueries) return;
+  if (query.period.first_ms == query.period.last_ms)
+    retention.pin_for_rewind(query.period.first_ms);
+  HistoryPage page = read_page(query);
+  FindKeptJob job;
+  for (PastVersion& version : page.versions) {
+    const Content& content = version.record.content;
+    version.has_bytes = needs_bytes(content) && !folder.path_with(content.hash).empty();
+    if (!version.has_bytes && store.table.keeps(content.hash))
+      job.sizes[content.hash] = content.size;
+  }
+  if (job.sizes.empty()) return done(std::move(page));
+  ++open_queries_;
+  const auto finish = [this, page = std::move(page), done](const std::vector<Hash128>& found) {
+    --open_queries_;
+    HistoryPage checked = page;
+    for (PastVersion& version : checked.versions)
+      version.has_bytes |= std::ranges::binary_search(found, version.record.content.hash);
+    done(std::move(checked));
+  };
+  folder.jobs.start<std::vector<Hash128>>("", false, std::move(job), finish);
+}
+
+HistorySummary FolderHistory::summary() const {
+  return {retention.since_ms(), store.table.totals().versions, store.table.totals().bytes,
+          brake.alarms(), policy.brake == BrakeMode::hold};
+}
+
+}  // namespace syncline::core

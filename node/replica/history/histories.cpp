@@ -1,0 +1,143 @@
+#include "node/replica/history/histories.h"
+
+#include <fmt/format.h>
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxRuns = 16;
+constexpr std::string_view kRewindKey = "rewind";
+
+void Histories::add_folder(Tree& tree) {
+  const FolderId id = tree.folder().id;
+  const auto& special = env_.options.folder_history;
+  folders_.try_emplace(id, tree, special.contains(id) ? special.at(id) : env_.options.history);
+}
+
+void Histories::remove_folder(FolderId folder) {
+  if (writing_ != 0 && runs_.at(writing_).order.folder == folder) end_writing();
+  std::erase_if(runs_, [&](const auto& run) { return run.second.order.folder == folder; });
+  folders_.erase(folder);
+}
+
+Result<std::uint64_t> Histories::start(HistoryOrder order) {
+  resume();
+  FolderHistory* history = find(order.folder);
+  if (!history) return fail(Error::Code::not_found, "this node does not have the folder");
+  FolderScope& folder = history->folder;
+  if (order.writes() && folder.policy.receive_only())
+    return fail(Error::Code::refused, "this node only receives: run the command on another one");
+  if (order.writes() && (folder.stopped() || !trusts_clock_))
+    return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
+  if (order.writes() && writing_ != 0)
+    return fail(Error::Code::busy, "this node is still restoring other files; try again later");
+  if (!order.as.empty() && (order.path.empty() || is_within(order.as, order.path)))
+    return fail(Error::Code::invalid, "--as must name a path outside of what is restored");
+  if (runs_.size() >= kMaxRuns) {
+    const auto old = std::ranges::find_if(runs_, [](auto& run) { return run.second.view().over; });
+    if (old == runs_.end()) return fail(Error::Code::full, "too many requests; try again");
+    runs_.erase(old);
+  }
+  const Hlc began = std::max(folder.ledger.clock.last(), folder.ledger.clock.at(env_.now.wall_ms));
+  if (order.writes()) {
+    Writer out;
+    out.u8(static_cast<std::uint8_t>(order.what)), out.u32(order.folder), out.bytes(order.path);
+    out.u64(order.at_ms), out.bytes(order.match), out.bytes(order.as), out.id(order.writer);
+    out.u8(order.remove_new), out.u64(began.value);
+    env_.save(kRewindKey, out.data());
+  }
+  return add_run(std::move(order), began, false);
+}
+
+void Histories::resume() {
+  if (std::exchange(resumed_, true)) return;
+  const Bytes saved = env_.load(kRewindKey);
+  Reader in(saved);
+  const auto text = [&] { return std::string(in.bytes(limits::control_path_bytes)); };
+  HistoryOrder order{static_cast<HistoryOrder::What>(in.u8()),
+                     in.u32(),
+                     text(),
+                     in.u64(),
+                     text(),
+                     text(),
+                     in.id<NodeId>(),
+                     in.u8() != 0};
+  const Hlc began{in.u64()};
+  if (!in.done()) return;
+  const FolderHistory* history = find(order.folder);
+  if (!history || history->folder.policy.receive_only()) return env_.save(kRewindKey, "");
+  env_.info("going on with the rewind that was interrupted");
+  add_run(std::move(order), began, true);
+}
+
+std::uint64_t Histories::add_run(HistoryOrder order, Hlc began, bool resumed) {
+  const auto ask = [this](const NodeId& member, const HistoryQuery& query) {
+    member == env_.options.self ? on_query(member, query) : env_.send(member, Lane::control, query);
+  };
+  last_run_ = std::max(last_run_ + 1, env_.now.wall_ms);  // a client may outlive this process
+  if (order.writes()) writing_ = last_run_;
+  FolderHistory& history = *find(order.folder);
+  runs_.try_emplace(last_run_, history, peers_, ask, std::move(order), began, resumed);
+  return last_run_;
+}
+
+void Histories::end_writing() {
+  const HistoryView& view = runs_.at(std::exchange(writing_, 0)).view();
+  env_.save(kRewindKey, "");
+  if (view.error) return env_.warn("nothing restored: " + view.error->message);
+  env_.info(fmt::format("from the history: {} files back, {} changed back, {} removed, {} failed",
+                        view.restored, view.reverted, view.removed, view.failed));
+}
+
+const HistoryView* Histories::view(std::uint64_t run) const {
+  return runs_.contains(run) ? &runs_.at(run).view() : nullptr;
+}
+
+void Histories::deliver(const Note& note) {
+  if (FolderHistory* history = find(note.folder)) return history->deliver(note);
+  if (note.folder != kClusterFolder) return;
+  for (auto& [id, history] : folders_) {
+    history.purges.on_value(note.path);
+    history.brake.on_value(note.path);
+  }
+}
+
+void Histories::on_query(const NodeId& asker, const HistoryQuery& query) {
+  const auto reply = [this, asker](HistoryPage page) {
+    if (asker == env_.options.self) return on_page(asker, page);
+    if (peers_.greeted(asker)) env_.send(asker, Lane::control, std::move(page));
+  };
+  FolderHistory* history = find(query.folder);
+  history ? history->answer(query, reply) : reply({.id = query.id});
+}
+
+void Histories::on_page(const NodeId& member, const HistoryPage& page) {
+  for (auto& [id, run] : runs_) run.survey.on_page(member, page);
+}
+
+void Histories::on_link_up(const NodeId& peer) {
+  for (auto& [id, run] : runs_) run.survey.on_link_up(peer);
+}
+
+void Histories::tick(bool trusts_clock) {
+  trusts_clock_ = trusts_clock;
+  resume();
+  for (auto& [id, history] : folders_) {
+    history.purges.tick();
+    history.brake.tick();
+    if (trusts_clock) history.retention.tick();
+  }
+  for (auto& [id, run] : runs_) run.tick();
+  if (writing_ != 0 && runs_.at(writing_).view().over) end_writing();
+}
+
+std::uint64_t Histories::next_tick_ms() const {
+  std::uint64_t due = kNever;
+  for (const auto& [id, history] : folders_) {
+    due = std::min({due, history.purges.next_tick_ms(), history.brake.next_tick_ms(),
+                    trusts_clock_ ? history.retention.next_tick_ms() : kNever});
+  }
+  for (const auto& [id, run] : runs_) due = std::min(due, run.next_tick_ms());
+  return due;
+}
+
+}  // namespace syncline::core

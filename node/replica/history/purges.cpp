@@ -1,0 +1,101 @@
+#include "node/replica/history/purges.h"
+
+namespace syncline::core {
+
+Purges::Purges(FolderScope& folder, Contents& contents)
+    : folder_(folder),
+      contents_(contents),
+      directory_("purges/" + std::to_string(folder.id)),
+      any_(folder.index.has_live_child(kClusterFolder, directory_)) {
+  if (any_) search_after_.emplace();
+}
+
+bool Purges::Purge::covers(const PastVersion& version) const {
+  return (path.empty() || is_within(version.record.path, path)) &&
+         (version.record.hlc < written_before || version.until_ms < replaced_before_ms);
+}
+
+std::string Purges::name_of(std::string_view path) const {
+  return directory_ + '/' + to_hex(unkeyed_hash(path));
+}
+
+std::optional<Purges::Purge> Purges::read(const std::string& name) const {
+  const Bytes value = folder_.ledger.value(name);
+  Reader in(value);
+  Purge purge{std::string(in.bytes(limits::path_bytes)), {in.u64()}, in.varint()};
+  return in.ok() ? std::optional(purge) : std::nullopt;
+}
+
+// A member that was down may never learn when a version was replaced. So the time of writing
+// decides, except in a live directory: its live files must stay protected.
+Status Purges::order(const std::string& path) {
+  const PathEntry entry = folder_.get(path.empty() ? kRootPath : path);
+  const Hlc now = folder_.ledger.clock.tick();
+  Hlc written_before = read(name_of(path)).value_or(Purge{}).written_before;
+  if (!path.empty() && live_kind(entry) != Kind::directory)
+    written_before = exists(entry) ? entry.live->hlc : now;
+  Writer out;
+  out.bytes(path), out.u64(written_before.value), out.varint(now.ms() + 1);
+  if (out.data().size() > limits::value_bytes)
+    return fail(Error::Code::invalid, "the path is too long; purge its directory");
+  folder_.ledger.put_value(name_of(path), out.take());
+  return {};
+}
+
+bool Purges::covers(const PastVersion& version) const {
+  if (!any_) return false;
+  for (std::string_view path = version.record.path;; path = parent_path(path)) {
+    if (const auto purge = read(name_of(path)); purge && purge->covers(version)) return true;
+    if (path.empty()) return false;
+  }
+}
+
+void Purges::on_value(const std::string& name) {
+  if (parent_path(name) != directory_) return;
+  any_ = true;
+  if (!queue_.empty() && queue_.front() == name) cursor_.clear();
+  queue_.size() < kPageEntries ? queue_.push_back(name) : void(search_after_.emplace());
+}
+
+// A finished purge is saved under its own name.
+void Purges::find_unfinished() {
+  const auto page = folder_.index.below(kClusterFolder, directory_, *search_after_, kPageEntries);
+  for (const auto& [name, entry] : page) {
+    if (folder_.env.load(name) != folder_.ledger.value(name)) queue_.push_back(name);
+  }
+  search_after_ = page.empty() ? std::nullopt : std::optional(page.back().first);
+}
+
+// Returns false at the end.
+bool Purges::erase_page(const Purge& purge) {
+  const auto rows = contents_.history.table.list(purge.path, true, cursor_, kPageEntries);
+  for (const HistoryRow& row : rows) {
+    if (!purge.covers(row)) continue;
+    contents_.history.erase(row);
+    contents_.kept.unpin(row.record.content.hash);
+  }
+  if (rows.size() == kPageEntries) return cursor_ = history_position(rows.back().record), true;
+  for (const Conflict& conflict : folder_.index.conflicts(folder_.id, false, SIZE_MAX)) {
+    if (purge.covers({.record = conflict.loser, .until_ms = conflict.detected.ms()}))
+      folder_.ledger.conflicts.resolve(conflict);
+  }
+  return false;
+}
+
+void Purges::tick() {
+  if (next_tick_ms() == kNever) return;
+  if (queue_.empty()) return find_unfinished();
+  const std::string& name = queue_.front();
+  if (const auto purge = read(name); purge && name == name_of(purge->path)) {
+    if (erase_page(*purge)) return;
+    folder_.env.save(name, folder_.ledger.value(name));
+  }
+  cursor_.clear();
+  queue_.pop_front();
+}
+
+std::uint64_t Purges::next_tick_ms() const {
+  return (search_after_ || !queue_.empty()) && !contents_.history.needs_flush() ? 0 : kNever;
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,45 @@
+#pragma once
+#include <deque>
+
+#include "node/replica/contents/contents.h"
+
+namespace syncline::core {
+
+// Erases the past of paths in one folder. A purge is a value in the cluster's own folder, so it
+// also reaches a member that is down, and applies to versions that arrive after it.
+class Purges {
+ public:
+  Purges(FolderScope& folder, Contents& contents);
+
+  // See Replica::purge_history().
+  Status order(const std::string& path);
+  // True if the version must not enter the history.
+  bool covers(const PastVersion& version) const;
+  // Call when a value of the cluster's own folder has changed.
+  void on_value(const std::string& name);
+
+  void tick();
+  std::uint64_t next_tick_ms() const;
+
+ private:
+  struct Purge {
+    std::string path;
+    Hlc written_before{};
+    std::uint64_t replaced_before_ms = 0;
+    bool covers(const PastVersion& version) const;
+  };
+  std::string name_of(std::string_view path) const;
+  std::optional<Purge> read(const std::string& name) const;
+  void find_unfinished();
+  bool erase_page(const Purge& purge);
+
+  FolderScope& folder_;
+  Contents& contents_;
+  const std::string directory_;  // of the values
+  bool any_ = false;
+  std::deque<std::string> queue_;            // names of values; at most 2 * kPageEntries
+  std::optional<std::string> search_after_;  // set while the queue may lack some
+  Bytes cursor_;                             // of the first in the queue
+};
+
+}  // namespace syncline::core

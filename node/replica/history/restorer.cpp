@@ -1,0 +1,130 @@
+#include "node/replica/history/restorer.h"
+
+namespace syncline::core {
+
+void Restorer::restore(FoundVersion version) {
+  std::string& path = version.record.path;
+  const Content& content = version.record.content;
+  if (!order_.as.empty()) {
+    if (content.kind == Kind::deleted) return;
+    path = order_.as + path.substr(order_.path.size());
+  }
+  if (!is_canonical_path(path) || path == kRootPath || is_own_path(path))
+    return report_failure(path.substr(0, limits::path_bytes), "not a path inside the folder");
+  leave_directories(path);
+  const Content live = folder_.get(path).live.value_or(Record{}).content;
+  const bool is_directory = live.kind == Kind::directory;
+  if (is_directory ? same_but_for_mtime(live, content) : live == content) return;
+  if (content.kind == Kind::deleted && !order_.remove_new)
+    view_.kept += !is_directory;
+  else if (is_directory && content.kind != Kind::directory)
+    deferred_.push_back(std::move(version));
+  else
+    carry_out(version);
+}
+
+void Restorer::finish() { leave_directories(""); }
+
+void Restorer::leave_directories(const std::string& next) {
+  for (; !deferred_.empty() && !is_within(next, deferred_.back().record.path); deferred_.pop_back())
+    carry_out(deferred_.back());
+}
+
+void Restorer::carry_out(const FoundVersion& version) {
+  const Record& record = version.record;
+  const PathEntry entry = folder_.get(record.path);
+  if (std::string why = find_obstacle(version, entry); !why.empty()) {
+    if (record.content.kind != Kind::deleted) return report_failure(record.path, std::move(why));
+    view_.kept += live_kind(entry) != Kind::directory;
+    return;
+  }
+  count(record, entry);
+  if (order_.dry_run) {
+    if (record.content.kind == Kind::directory && exists(entry)) planned_directory_ = record.path;
+    return;
+  }
+  if (record.content.kind != Kind::deleted) restore_parents(record.path);
+  write(record);
+}
+
+std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry& entry) const {
+  const std::string& path = version.record.path;
+  const Content& content = version.record.content;
+  if (folder_.policy.ignores(path, content.kind) || folder_.policy.ignores(path, entry))
+    return "it is ignored by " + std::string(kIgnoreFile);
+  if (!order_.as.empty() && exists(entry)) return "it is there already; choose another path";
+  if (entry.live && entry.live->hlc > began_ && live_kind(entry) != Kind::directory)
+    return "it has changed again meanwhile";
+  if (!version.is_restorable() && folder_.path_with(content.hash).empty())
+    return "no server that answered has its bytes";
+  if (content.kind != Kind::directory && !(order_.dry_run && order_.remove_new) &&
+      live_kind(entry) == Kind::directory && folder_.policy.has_synced_child(path))
+    return "a directory with newer files is in its place";
+  for (auto above = parent_of(path); !above.empty(); above = parent_of(above)) {
+    const Kind kind = live_kind(folder_.peek(above));
+    if (kind == Kind::directory || above == planned_directory_) break;
+    if (kind != Kind::deleted) return "a file is in the place of its directory";
+  }
+  return {};
+}
+
+// A private directory must not come back with the default mode.
+void Restorer::restore_parents(const std::string& path) {
+  constexpr std::size_t kRowsSearched = 16;
+  std::vector<Record> missing;
+  for (auto above = parent_of(path); !above.empty() && !exists(folder_.peek(above));
+       above = parent_of(above)) {
+    Record& parent = missing.emplace_back(Record{.path = above, .content = implicit_directory()});
+    parent.content.mtime_ns = static_cast<std::int64_t>(began_.ms()) * 1'000'000;
+    for (const HistoryRow& row : history_.store.table.list(above, false, "", kRowsSearched)) {
+      if (row.record.content.kind != Kind::directory) continue;
+      parent = row.record;
+      break;
+    }
+  }
+  for (; !missing.empty(); missing.pop_back()) write(missing.back());
+}
+
+void Restorer::write(const Record& version) {
+  const PathEntry entry = folder_.get(version.path);
+  Draft draft(folder_.id, version.path, version.content);
+  draft.record.extensions = version.extensions;
+  draft.record.base = kRestoredBase;
+  if (entry.live) draft.follow(*entry.live);
+  if (shows_version(entry)) draft.follow(*entry.disk);
+  folder_.ledger.write(std::move(draft), entry);
+  if (order_.what == HistoryOrder::What::version)
+    folder_.ledger.conflicts.resolve(folder_.id, order_.path, version.dot);
+  unapplied_.push_back(version.path);
+}
+
+void Restorer::count(const Record& version, const PathEntry& entry) {
+  const auto add = [&](std::uint64_t& counter, const char* what) {
+    ++counter;
+    if (view_.changes.size() < limits::history_listed)
+      view_.changes.push_back({version.path, what});
+  };
+  const bool removes = version.content.kind == Kind::deleted;
+  if ((removes ? live_kind(entry) : version.content.kind) == Kind::directory)
+    ++view_.directories;
+  else if (removes)
+    add(view_.removed, "removed");
+  else
+    exists(entry) ? add(view_.reverted, "changed back") : add(view_.restored, "back");
+}
+
+void Restorer::report_failure(const std::string& path, std::string why) {
+  if (++view_.failed <= limits::history_listed) view_.failures.push_back({path, std::move(why)});
+}
+
+std::size_t Restorer::poll_unapplied() {
+  for (; !unapplied_.empty(); unapplied_.pop_front()) {
+    const std::string& path = unapplied_.front();
+    if (!folder_.peek(path).pending()) continue;
+    if (!folder_.problems.is_stuck(path)) break;
+    report_failure(path, "it has not arrived yet; see: syncline status");
+  }
+  return unapplied_.size();
+}
+
+}  // namespace syncline::core

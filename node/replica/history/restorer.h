@@ -1,0 +1,39 @@
+#pragma once
+#include "node/replica/history/folder_history.h"
+
+namespace syncline::core {
+
+// Makes past versions live again by writing ordinary new versions, and counts them in a
+// HistoryView. The appliers of all nodes then find the bytes as for any version.
+class Restorer {
+ public:
+  // Paths that change after `began` are left alone.
+  Restorer(FolderHistory& history, const HistoryOrder& order, Hlc began, HistoryView& view)
+      : history_(history), folder_(history.folder), order_(order), began_(began), view_(view) {}
+
+  // Brings the version's path back to it. Call in preorder, and finish() at the end.
+  void restore(FoundVersion version);
+  void finish();
+  // Returns how many of the written versions may not be on this disk yet.
+  std::size_t poll_unapplied();
+
+ private:
+  void leave_directories(const std::string& next);
+  void carry_out(const FoundVersion& version);
+  std::string find_obstacle(const FoundVersion& version, const PathEntry& entry) const;
+  void restore_parents(const std::string& path);
+  void write(const Record& version);
+  void count(const Record& version, const PathEntry& entry);
+  void report_failure(const std::string& path, std::string why);
+
+  FolderHistory& history_;
+  FolderScope& folder_;
+  const HistoryOrder& order_;
+  const Hlc began_;
+  HistoryView& view_;
+  std::vector<FoundVersion> deferred_;  // they replace directories, which must be emptied first
+  std::string planned_directory_;       // in a dry run: a file that would be a directory by now
+  std::deque<std::string> unapplied_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,42 @@
+#pragma once
+#include "node/replica/history/restorer.h"
+#include "node/replica/history/survey.h"
+
+namespace syncline::core {
+
+// Carries out one HistoryOrder, a slice per tick: reads the Survey, chooses one version of each
+// path, and hands it to the Restorer. A run can be repeated, so after a crash it starts over.
+class Run {
+ public:
+  // `resumed`: the node has just started, and its links are still to come.
+  Run(FolderHistory& history, const Peers& peers, Survey::Ask ask, HistoryOrder what, Hlc began,
+      bool resumed);
+
+  const HistoryOrder order;
+  Survey survey;
+
+  const HistoryView& view() const { return view_; }
+  void tick();
+  std::uint64_t next_tick_ms() const { return has_more_ ? 0 : kNever; }
+
+ private:
+  bool may_go_on();
+  bool check_reach();
+  void list(FoundVersion version);
+  void consider(FoundVersion version);
+  bool prefers(const FoundVersion& version);
+  void restore_choice();
+  void end_survey();
+  void end(std::optional<Error> error = std::nullopt);
+
+  FolderHistory& history_;
+  HistoryView view_;
+  Restorer restorer_;
+  const IgnoreRules pattern_;
+  VersionVector awaited_;  // what the peers had at the start
+  const std::uint64_t await_until_ms_;
+  std::optional<FoundVersion> choice_;  // for the path that is being read
+  bool checked_reach_ = false, found_any_ = false, surveyed_ = false, has_more_ = true;
+};
+
+}  // namespace syncline::core

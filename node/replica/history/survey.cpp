@@ -1,0 +1,114 @@
+#include "node/replica/history/survey.h"
+
+#include "storage/index/history_table.h"
+
+namespace syncline::core {
+
+Survey::Survey(const FolderScope& folder, const Peers& peers, HistoryQuery query, Ask ask,
+               std::uint64_t patience_ms, bool awaits_all)
+    : folder_(folder),
+      peers_(peers),
+      query_(std::move(query)),
+      ask_(std::move(ask)),
+      patience_ms_(patience_ms) {
+  members_[folder.env.options.self];
+  for (const NodeId& member : folder.ledger.members.ids()) {
+    if (awaits_all || peers.greeted(member)) members_[member];
+    if (!members_.contains(member)) absent_.push_back(member);
+  }
+}
+
+// The id is random, because a page for this node's last run may still arrive.
+void Survey::ask(const NodeId& member, Source& source) {
+  HistoryQuery query = query_;
+  query.id = source.query = folder_.env.random() | 1;
+  query.after = source.after;
+  source.deadline_ms = folder_.now_ms() + patience_ms_;
+  if (member == folder_.env.options.self || peers_.greeted(member)) ask_(member, query);
+}
+
+void Survey::on_link_up(const NodeId& member) {
+  if (members_.contains(member)) members_[member].query = 0;
+}
+
+void Survey::on_page(const NodeId& member, const HistoryPage& page) {
+  const auto found = members_.find(member);
+  if (found == members_.end() || found->second.query != page.id || !found->second.is_starved())
+    return;
+  Source& source = found->second;
+  source.query = 0;
+  source.ended = page.upto <= source.after;
+  if (page.since_ms > 0) since_ms_ = std::min(since_ms_.value_or(kNever), page.since_ms);
+  for (const PastVersion& version : page.versions) {
+    const Record& record = version.record;
+    Bytes position = history_position(record);
+    const bool was_asked_for =
+        record.path == query_.path ||
+        (query_.subtree && (query_.path.empty() || is_within(record.path, query_.path)));
+    if (!was_asked_for || record.folder != query_.folder || position <= source.after) continue;
+    source.after = position;
+    source.page.emplace_back(std::move(position), version);
+  }
+  source.after = std::max(source.after, page.upto);
+}
+
+void Survey::read_live() {
+  const auto add = [&](const PathEntry& entry) {
+    if (!exists(entry) || entry.live->path == kRootPath) return;
+    live_.page.emplace_back(
+        history_position(entry.live->path),
+        PastVersion{*entry.live, entry.live->hlc.ms(), PastVersion::kStillLive});
+  };
+  if (live_.after.empty() && !query_.path.empty()) add(folder_.get(query_.path));
+  const auto page =
+      folder_.index.below(folder_.id, query_.path, live_.after, query_.subtree ? kPageEntries : 0);
+  for (const auto& [path, entry] : page) add(entry);
+  live_.ended = page.size() < kPageEntries;
+  if (!live_.ended) live_.after = page.back().first;
+}
+
+bool Survey::fill() {
+  if (live_.is_starved()) read_live();
+  bool is_full = !live_.is_starved();
+  for (auto& [member, source] : members_) {
+    if (source.is_starved() && source.query == 0) ask(member, source);
+    if (source.is_starved() && folder_.now_ms() >= source.deadline_ms) {
+      source.ended = true;
+      absent_.push_back(member);
+    }
+    is_full &= !source.is_starved();
+  }
+  return is_full;
+}
+
+bool Survey::has_local_work() const {
+  return live_.is_starved() || std::ranges::any_of(members_, [](const auto& member) {
+           return member.second.is_starved() && member.second.query == 0;
+         });
+}
+
+std::optional<FoundVersion> Survey::next() {
+  Source* first = live_.page.empty() ? nullptr : &live_;
+  for (auto& [member, source] : members_) {
+    if (!source.page.empty() && (!first || source.page.front().first < first->page.front().first))
+      first = &source;
+  }
+  if (!first) return std::nullopt;
+  const Bytes position = first->page.front().first;
+  FoundVersion found{first->page.front().second};
+  if (first == &live_) {
+    found.holders.push_back(folder_.env.options.self);
+    live_.page.pop_front();
+  }
+  for (auto& [member, source] : members_) {
+    if (source.page.empty() || source.page.front().first != position) continue;
+    const PastVersion& version = source.page.front().second;
+    if (version.has_bytes) found.holders.push_back(member);
+    // A member that was away may have missed the true successor.
+    if (version.until_ms < found.until_ms) static_cast<PastVersion&>(found) = version;
+    source.page.pop_front();
+  }
+  return found;
+}
+
+}  // namespace syncline::core

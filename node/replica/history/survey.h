@@ -1,0 +1,59 @@
+#pragma once
+#include <deque>
+
+#include "node/replica/api/history.h"
+#include "node/replica/ledger/folder_scope.h"
+#include "node/replica/peers/peers.h"
+
+namespace syncline::core {
+
+// Merges the histories of all members and this node's live versions into one stream: paths in
+// preorder, and of each path the live version first, then the past ones from the newest on. Holds
+// one page per member.
+class Survey {
+ public:
+  // Sends a query to a member, or to this node.
+  using Ask = std::function<void(const NodeId&, const HistoryQuery&)>;
+
+  // A member that is silent for `patience_ms` counts as absent. So does a member that is not linked
+  // now, unless `awaits_all`.
+  Survey(const FolderScope& folder, const Peers& peers, HistoryQuery query, Ask ask,
+         std::uint64_t patience_ms, bool awaits_all);
+
+  void on_page(const NodeId& member, const HistoryPage& page);
+  void on_link_up(const NodeId& member);
+
+  // Asks for the pages that are missing. Returns whether next() may be called.
+  bool fill();
+  // Returns nullopt at the end.
+  std::optional<FoundVersion> next();
+
+  // The earliest start of a member's history, once fill() has returned true.
+  std::optional<std::uint64_t> since_ms() const { return since_ms_; }
+  const std::vector<NodeId>& absent() const { return absent_; }
+  // True if fill() returned false only to keep its step short.
+  bool has_local_work() const;
+
+ private:
+  struct Source {
+    std::deque<std::pair<Bytes, PastVersion>> page;  // with their positions
+    Bytes after;
+    bool ended = false;
+    std::uint64_t query = 0, deadline_ms = 0;  // of the open query; 0: none
+    bool is_starved() const { return page.empty() && !ended; }
+  };
+  void ask(const NodeId& member, Source& source);
+  void read_live();
+
+  const FolderScope& folder_;
+  const Peers& peers_;
+  const HistoryQuery query_;
+  const Ask ask_;
+  const std::uint64_t patience_ms_;
+  std::map<NodeId, Source> members_;
+  Source live_;  // its `after` is a path
+  std::optional<std::uint64_t> since_ms_;
+  std::vector<NodeId> absent_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,112 @@
+#pragma once
+#include <string>
+#include <vector>
+
+#include "protocol/control/text.h"
+#include "protocol/record.h"
+
+// The requests about past versions and mass changes. `folder` is a name, and may be left out.
+// `path` is absolute, or relative to the folder.
+namespace syncline {
+
+struct VersionEntry {
+  std::string id;    // conflict_id(), the same on every node
+  std::string node;  // the writer's name
+  WallTime time;
+  Kind kind = Kind::deleted;
+  std::uint64_t size = 0;
+  bool live = false;
+  bool conflict = false;  // it is the loser of an open conflict
+  bool restorable = false;
+  // When, where and by what it was replaced, unless it is live.
+  WallTime replaced{};
+  std::string replaced_on{};
+  Kind replaced_by = Kind::deleted;
+  std::vector<std::string> kept_on{};  // the members that have the bytes of a past file
+  bool operator==(const VersionEntry&) const = default;
+};
+struct HistoryReply {
+  std::string folder, path;
+  WallTime since;                        // how far back the longest history reaches
+  std::vector<std::string> absent;       // members that did not answer
+  bool more = false;                     // there are older versions
+  std::vector<VersionEntry> versions{};  // the newest first; at most limits::history_listed
+  bool operator==(const HistoryReply&) const = default;
+};
+// Lists the versions of one path that any member knows.
+struct HistoryRequest {
+  using Reply = HistoryReply;
+  std::string folder, path;
+  bool operator==(const HistoryRequest&) const = default;
+};
+
+// The progress or the result of a RewindRequest. A dry run says what would happen.
+struct RewindReply {
+  struct Line {
+    std::string path, what;
+    bool operator==(const Line&) const = default;
+  };
+  std::uint64_t run = 0;
+  bool done = false, dry_run = false;
+  // Files and symlinks that came back, were changed back, were removed, or are new and stay.
+  std::uint64_t restored = 0, reverted = 0, removed = 0, kept = 0;
+  std::uint64_t directories = 0, failed = 0;
+  std::vector<std::string> absent{};        // members that did not answer
+  std::vector<Line> changes{}, failures{};  // the first limits::history_listed of each
+  bool operator==(const RewindReply&) const = default;
+};
+// Makes past versions live again. Repeat the request with `run` until the reply says `done`.
+struct RewindRequest {
+  using Reply = RewindReply;
+  enum class Action : std::uint8_t {
+    rewind,    // `path`, which may begin with a folder's name, to the time `to`
+    restore,   // `path` to the time `to`, or to `version`
+    undelete,  // `path` is a pattern, as in .synclineignore
+    reject,    // the mass change of the first open alarm
+  };
+  Action action = Action::rewind;
+  std::string folder{}, path{};
+  WallTime to{};
+  std::string version{};  // an id, or an unambiguous start of one
+  std::string as{};       // restores to this path instead
+  bool remove_new = false, dry_run = false;
+  std::uint64_t run = 0;              // from an earlier reply; 0 starts a run
+  std::uint64_t timeout_ms = 10'000;  // until a progress reply; at most limits::wait_timeout_ms
+  bool operator==(const RewindRequest&) const = default;
+};
+
+// The reply to an order that all members carry out by themselves.
+struct OrderReply {
+  std::vector<std::string> absent;  // members that get the order when they are linked again
+  bool operator==(const OrderReply&) const = default;
+};
+// Erases the past of `path` and of all below it.
+struct PurgeRequest {
+  using Reply = OrderReply;
+  std::string folder, path;
+  bool operator==(const PurgeRequest&) const = default;
+};
+// Accepts the mass changes in one folder, or in all. Fails with Error::not_found if there is none.
+struct ApproveRequest {
+  using Reply = OrderReply;
+  std::string folder;
+  bool operator==(const ApproveRequest&) const = default;
+};
+
+// What a node keeps of a folder's past.
+struct HistoryStatus {
+  WallTime since;  // unknown if the history is off
+  std::uint64_t versions = 0, bytes = 0;
+  bool operator==(const HistoryStatus&) const = default;
+};
+
+// A mass change that nobody has approved or rejected yet.
+struct AlarmStatus {
+  std::string node;                    // where it was made
+  WallTime since;                      // the last moment before it
+  std::uint64_t files = 0, bytes = 0;  // destroyed when the alarm was raised
+  bool holding = false;                // this node leaves further changes unapplied
+  bool operator==(const AlarmStatus&) const = default;
+};
+
+}  // namespace syncline

@@ -1,0 +1,75 @@
+#pragma once
+#include <array>
+
+#include "protocol/control/history.h"
+#include "protocol/control/json.h"
+#include "protocol/limits.h"
+
+// The JSON names of the fields of history.h. Private to protocol/control/.
+namespace syncline {
+
+inline const auto& names(RewindRequest::Action) {
+  static constexpr std::array<std::string_view, 4> words{"rewind", "restore", "undelete", "reject"};
+  return words;
+}
+
+template <class Io, json::Is<VersionEntry> T>
+void fields(Io& io, T& v) {
+  io("id", v.id), io("node", v.node), io("time", v.time), io("kind", v.kind), io("size", v.size);
+  io("live", v.live), io("conflict", v.conflict), io("restorable", v.restorable);
+  io("replaced", v.replaced), io("replaced_on", v.replaced_on), io("replaced_by", v.replaced_by);
+  io("kept_on", v.kept_on, limits::members);
+}
+template <class Io, json::Is<HistoryReply> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder), io("path", v.path, limits::path_bytes), io("since", v.since);
+  io("absent", v.absent, limits::members), io("more", v.more);
+  io("versions", v.versions, limits::history_listed);
+}
+template <class Io, class T>
+requires json::Is<T, HistoryRequest> || json::Is<T, PurgeRequest>
+void fields(Io& io, T& v) {
+  io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
+}
+
+template <class Io, json::Is<RewindReply::Line> T>
+void fields(Io& io, T& v) {
+  io("path", v.path, limits::path_bytes), io("what", v.what);
+}
+template <class Io, json::Is<RewindReply> T>
+void fields(Io& io, T& v) {
+  io("run", v.run), io("done", v.done), io("dry_run", v.dry_run), io("restored", v.restored);
+  io("reverted", v.reverted), io("removed", v.removed), io("kept", v.kept);
+  io("directories", v.directories), io("failed", v.failed), io("absent", v.absent, limits::members);
+  io("changes", v.changes, limits::history_listed);
+  io("failures", v.failures, limits::history_listed);
+}
+template <class Io, json::Is<RewindRequest> T>
+void fields(Io& io, T& v) {
+  io("action", v.action), io("folder", v.folder, limits::name_bytes);
+  io("path", v.path, limits::control_path_bytes), io("to", v.to);
+  io("version", v.version, limits::name_bytes), io("as", v.as, limits::control_path_bytes);
+  io("remove_new", v.remove_new), io("dry_run", v.dry_run), io("run", v.run);
+  io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
+}
+
+template <class Io, json::Is<OrderReply> T>
+void fields(Io& io, T& v) {
+  io("absent", v.absent, limits::members);
+}
+template <class Io, json::Is<ApproveRequest> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder, limits::name_bytes);
+}
+
+template <class Io, json::Is<HistoryStatus> T>
+void fields(Io& io, T& v) {
+  io("since", v.since), io("versions", v.versions), io("bytes", v.bytes);
+}
+template <class Io, json::Is<AlarmStatus> T>
+void fields(Io& io, T& v) {
+  io("node", v.node), io("since", v.since), io("files", v.files), io("bytes", v.bytes);
+  io("holding", v.holding);
+}
+
+}  // namespace syncline

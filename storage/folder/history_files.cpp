@@ -1,0 +1,126 @@
+#include "storage/folder/history_files.h"
+
+#include <algorithm>
+
+#include "storage/folder/hash.h"
+#include "storage/folder/names.h"
+
+namespace syncline {
+
+void HistoryFiles::expect(const Hash128& hash, const std::string& at) {
+  const std::lock_guard lock(mutex_);
+  expected_.emplace(hash, at);
+}
+
+bool HistoryFiles::forget(const Hash128& hash, const std::string& at) {
+  const std::lock_guard lock(mutex_);
+  for (auto [it, end] = expected_.equal_range(hash); it != end; ++it) {
+    if (it->second == at) return expected_.erase(it), true;
+  }
+  return false;
+}
+
+// The application may hold a descriptor for reading. As the owner it could reopen that for writing.
+void HistoryFiles::seal(File& file) {
+  if (fs_.can_set_owner()) (void)file.set_owner(0, 0);
+  (void)file.set_attributes(0600, std::nullopt);
+}
+
+Status HistoryFiles::take(const Hash128& hash, const std::string& at, File& file,
+                          std::uint32_t links) {
+  const std::vector<std::string> wanted = places(hash);
+  if (std::ranges::find(wanted, at) == wanted.end()) return fs_.remove_file(at);
+  if (links <= 1) seal(file);
+  const Status kept = links <= 1 ? move_in(hash, at) : copy_in(hash, at);
+  if (!kept && kept.error().code != Error::Code::full) return kept;
+  if (!kept || links > 1) (void)fs_.remove_file(at);
+  if (!forget(hash, at)) (void)fs_.remove_file(folder_names::past(hash));
+  return {};
+}
+
+Status HistoryFiles::copy_in(const Hash128& hash, const std::string& from) {
+  if (verify(hash)) return {};
+  const std::string to = folder_names::past(hash);
+  (void)fs_.make_directory(folder_names::kHistory, 0700);
+  (void)fs_.make_directory(parent_path(to), 0700);
+  return fs_.clone(from, to);
+}
+
+// Prefers the file that is here already: the new one may not have been synced yet.
+Status HistoryFiles::move_in(const Hash128& hash, const std::string& from) {
+  const std::string to = folder_names::past(hash);
+  const Status moved = fs_.rename_new(from, to);
+  if (moved) return moved;
+  if (moved.error().code == Error::Code::exists)
+    return verify(hash) ? fs_.remove_file(from) : fs_.replace(from, to);
+  for (const std::string_view directory : {folder_names::kHistory, parent_path(to)}) {
+    const Status made = fs_.make_directory(directory, 0700);
+    if (!made && made.error().code != Error::Code::exists) return made;
+  }
+  return fs_.rename_new(from, to);
+}
+
+Status HistoryFiles::take_from_versions(const Hash128& hash) {
+  const std::string from = folder_names::version(hash);
+  const auto file = fs_.open(from);
+  if (!file) return tl::unexpected(file.error());
+  if (const auto stat = (*file)->stat(); stat && stat->links <= 1) seal(**file);
+  return move_in(hash, from);
+}
+
+bool HistoryFiles::give_to_versions(const Hash128& hash) {
+  return verify(hash) && fs_.replace(folder_names::past(hash), folder_names::version(hash));
+}
+
+std::vector<std::string> HistoryFiles::places(const Hash128& hash) const {
+  std::vector<std::string> paths{folder_names::version(hash)};
+  const std::lock_guard lock(mutex_);
+  for (auto [it, end] = expected_.equal_range(hash); it != end; ++it) paths.push_back(it->second);
+  paths.push_back(folder_names::past(hash));
+  return paths;
+}
+
+bool HistoryFiles::has(const Hash128& hash, std::uint64_t size) const {
+  return std::ranges::any_of(places(hash), [&](const std::string& path) {
+    const auto stat = fs_.stat(path);
+    return stat && stat->print.size == size;
+  });
+}
+
+bool HistoryFiles::verify(const Hash128& hash) {
+  const std::string path = folder_names::past(hash);
+  const auto file = fs_.open(path);
+  if (!file) return false;
+  const auto hashed = (*file)->stat().and_then(
+      [&](const FileStat& stat) { return hash_file(**file, stat.print.size, key_); });
+  if (hashed && hashed->hash != hash) (void)fs_.remove_file(path);
+  return hashed && hashed->hash == hash;
+}
+
+void HistoryFiles::drop(const Hash128& hash) {
+  {
+    const std::lock_guard lock(mutex_);
+    expected_.erase(hash);
+  }
+  (void)fs_.remove_file(folder_names::past(hash));
+}
+
+std::vector<Hash128> HistoryFiles::list_from(unsigned first_byte) const {
+  const std::vector<DirectoryItem> none;
+  auto directories = fs_.list(folder_names::kHistory).value_or(none);
+  std::ranges::sort(directories, {}, &DirectoryItem::name);
+  std::vector<Hash128> found;
+  for (const DirectoryItem& directory : directories) {
+    const Bytes byte = from_hex(directory.name.substr(0, 2)).value_or("");
+    if (byte.size() != 1 || static_cast<std::uint8_t>(byte[0]) < first_byte) continue;
+    const std::string path = std::string(folder_names::kHistory) + '/' + directory.name;
+    for (const DirectoryItem& item : fs_.list(path).value_or(none)) {
+      const auto hash = folder_names::parse_hash(item.name);
+      if (hash && hash->view().starts_with(byte)) found.push_back(*hash);
+    }
+    if (!found.empty()) break;
+  }
+  return found;
+}
+
+}  // namespace syncline

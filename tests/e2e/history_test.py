@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""history, restore, undelete, rewind, purge and the brake, on real nodes."""
+import datetime
+import os
+import shutil
+import sys
+
+import e2e_case
+from e2e_case import tree, wait_until
+
+sys.path.insert(0, str(e2e_case.ROOT / "tests" / "bench"))
+import history_drills as drills  # noqa: E402  (the path is set above)
+from history_drills import alarms, configure, mark  # noqa: E402
+
+
+def kept_files(node):
+    return list((node.folder / ".syncline" / "history").glob("*/*"))
+
+
+class HistoryTest(e2e_case.ClusterTest):
+    many_files = True
+
+    def write(self, node, files):
+        for path, text in files.items():
+            (node.folder / path).parent.mkdir(parents=True, exist_ok=True)
+            (node.folder / path).write_text(text)
+        self.wait_equal()
+
+    def expect(self, files):
+        wanted = {path: tree.digest(text.encode()) for path, text in files.items()}
+        self.wait_equal(also=lambda: tree.contents(self.farm.nodes[0].folder) == wanted)
+
+    def until(self, condition, what):
+        wait_until(condition, what, self.deadline(30))
+
+    def test_one_file_comes_back_and_is_purged(self):
+        one, two, three = self.farm.nodes
+        (one.folder / "private").mkdir(0o700)
+        self.write(one, {"private/a.txt": "first", "b.jpg": "image"})
+        then = mark()
+        self.write(two, {"private/a.txt": "second"})
+        shutil.rmtree(one.folder / "private")
+        (one.folder / "b.jpg").unlink()
+        self.expect({})
+        second, first = one.json("history", "private/a.txt")["versions"]
+        facts = ("node", "size", "replaced_on", "replaced_by", "kept_on")
+        self.assertEqual(["web1", 5, "web2", "file", ["web1", "web3"]], [first[f] for f in facts])
+        self.assertEqual(["web2", 6, "web1", "deleted", ["web2", "web3"]],
+                         [second[f] for f in facts])
+        self.assertIn(first["id"], three.command("history", three.folder / "private/a.txt"))
+        self.assertIn("history since", one.command("status"))
+        self.until(lambda: len(kept_files(three)) == 3, "the files are in history/")
+        self.assertEqual({0o100600}, {path.stat().st_mode for path in kept_files(three)})
+
+        self.assertIn("would do: 2 files back", one.command("undelete", "*", "--dry-run"))
+        one.command("undelete", "*.txt")
+        self.expect({"private/a.txt": "second"})
+        self.assertEqual(0o40700, (two.folder / "private").stat().st_mode)
+        two.command("restore", "private/a.txt", "--at", then, "--as", "old/a.txt")
+        three.command("restore", "private/a.txt", "--version", first["id"][:8])
+        self.expect({"private/a.txt": "first", "old/a.txt": "first"})
+        self.assert_refused(one.cli("restore", "b.jpg", "--version", "zz"), 1, "syncline history")
+        self.assert_refused(one.cli("restore", "b.jpg"), 2, "--at")
+        self.assert_refused(one.cli("history"), 2, "PATH")
+
+        three.stop()
+        shutil.rmtree(one.folder / "private")
+        self.until(lambda: not (two.folder / "private").exists(), "the deletion has arrived")
+        self.assert_refused(one.cli("history", "purge", "private"), 1, "--yes")
+        one.command("history", "purge", "private", "--yes")
+        three.start()
+        self.expect({"old/a.txt": "first"})
+        self.until(lambda: [len(kept_files(node)) for node in self.farm.nodes] == [0, 1, 1],
+                   "only b.jpg is kept")
+        self.assertEqual([], three.json("history", "private/a.txt")["versions"])
+
+    def test_rewind_asks_keeps_uploads_and_can_be_rewound(self):
+        one, two, _ = self.farm.nodes
+        good = {"a": "a", "d/b": "b", "d/c": "c"}
+        self.write(one, good)
+        then = mark()
+        shutil.rmtree(one.folder / "d")
+        bad = {"a": "encrypted", "new": "upload"}
+        self.write(one, bad)
+        later = mark()
+        self.assert_refused(one.cli("rewind", "uploads", "--to", "1d ago"), 1, "earliest")
+        self.assert_refused(one.cli("rewind", "uploads", "--to", "noon"), 2, "10m ago")
+        unconfirmed = one.cli("rewind", "uploads", "--to", then)
+        self.assert_refused(unconfirmed, 1, "--yes")
+        self.assertIn("2 files back, 1 changed back, 0 removed", unconfirmed.stdout)
+        self.expect(bad)
+
+        # A time of today, in a zone where it is about noon.
+        utc = datetime.datetime.fromisoformat(then)
+        one.command("rewind", "uploads/d", "--to", utc.strftime("12:%M:%S.%f"), input="y\n",
+                    env={**os.environ, "TZ": f"ZONE{utc.hour - 12}"})
+        self.expect({**good, **bad})
+        newcomer = self.farm.new_node()  # has no history of its own
+        newcomer.join(one.invite())
+        newcomer.start()
+        self.farm.wait_linked()
+        self.assertEqual(1, newcomer.json("rewind", newcomer.folder, "--to", then, "--yes")["kept"])
+        self.expect({**good, "new": "upload"})
+        two.command("rewind", "uploads", "--to", later, "--remove-new", "--yes")
+        self.expect(bad)
+        self.assertEqual([], one.conflicts())
+
+    def test_rewind_survives_kill_9_of_two_nodes(self):
+        self.say(drills.rewind(self.farm, files=2500, size=500, kill=True))
+
+    def test_the_brake_holds_until_a_verdict(self):
+        one, two, three = self.farm.nodes
+        configure(self.farm, brake='"hold"', brake_files=10)
+        files = {f"d/{n}": f"file {n:03}" * 20 for n in range(60)}
+        self.write(one, files)
+
+        def delete_all():
+            shutil.rmtree(one.folder / "d")
+            self.until(lambda: all(map(alarms, self.farm.nodes)), "every node shows the alarm")
+            self.until(lambda: all(drills.folder(n)["files"] == 0 for n in self.farm.nodes),
+                       "every node knows of all deletions")
+
+        self.assert_refused(two.cli("approve"), 1, "no mass change")
+        delete_all()
+        self.assertIn("mass change: web1", two.command("status"))
+        self.assertIn('syncline_folder_mass_changes{folder="uploads"} 1', two.http("/metrics")[1])
+        self.until(lambda: "mass change: web1" in two.log.read_text(), "the alarm is logged")
+        self.until(lambda: "brake" in two.command("events"), "the alarm is an event")
+        two.kill9()
+        two.start()
+        self.farm.wait_linked()
+        self.assertGreater(len(tree.contents(two.folder)), 40)
+        self.assertEqual(60, one.json("reject", "--yes")["restored"])
+        self.expect(files)
+        self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
+
+        delete_all()
+        three.command("approve")
+        self.expect({})
+
+
+if __name__ == "__main__":
+    e2e_case.main()

@@ -1,0 +1,186 @@
+#include "tests/sim/rewinds.h"
+
+#include <fmt/format.h>
+
+#include "storage/index/history_table.h"
+#include "tests/sim/schedule_parts.h"
+
+namespace syncline::sim {
+
+Schedule with_history(Schedule schedule) {
+  Random random(schedule.seed, 60);
+  schedule.conditions.history = random.chance(900);
+  schedule.conditions.rewinds = schedule.conditions.history != 0 && random.chance(250);
+  return schedule;
+}
+
+void Node::note_replaced(const ApplyRequest& request, const ApplyResult& result) {
+  const Content& old = request.expect.content;
+  if (world_.conditions.history == 0 || result.outcome != ApplyResult::Outcome::applied ||
+      !needs_bytes(old) || old.hash == request.content.hash)
+    return;
+  const auto entry = process_->index->get(1, request.path);
+  if (!entry || !entry->disk || entry->disk->dot.seq == 0) return;  // the file was no version
+  world_.replaced.push_back({number_, request.path, old, power_losses_ + disks_});
+}
+
+void Node::note_replaced_synced() {
+  for (ReplacedFile& file : world_.replaced)
+    file.synced |= file.node == number_ && file.setbacks == power_losses_ + disks_;
+}
+
+std::string Node::why_not_kept(const ReplacedFile& file) {
+  if (file.setbacks != power_losses_ + disks_ && (!file.synced || images() > 0)) return {};
+  const auto rows = HistoryTable(*process_->index, 1).list(file.path, false, "", SIZE_MAX);
+  if (std::ranges::none_of(rows, [&](const HistoryRow& row) {
+        return row.has_bytes && row.record.content.hash == file.content.hash;
+      }))
+    return "is not listed";
+  Bytes bytes;
+  while (bytes.size() < file.content.size) {
+    const auto piece = process_->folder->read_version(
+        file.content.hash, bytes.size(), std::min<std::size_t>(file.content.size, 1 << 20));
+    if (!piece || piece->empty()) return "has lost its bytes";
+    bytes += *piece;
+  }
+  return world_.hash_key.hash(bytes) == file.content.hash ? "" : "has other bytes";
+}
+
+namespace {
+
+bool has_step(const World& world, Verb verb, std::optional<std::size_t> node = std::nullopt) {
+  return std::ranges::any_of(world.schedule.steps, [&](const Step& step) {
+    return step.verb == verb && node.value_or(step.node) == step.node;
+  });
+}
+
+// An application has destroyed the bytes on this very node, unknown to the apply.
+bool was_overwritten_in_place(World& world, const ReplacedFile& file) {
+  if (world.conditions.no_leases != 0 &&
+      (has_step(world, Verb::hold, file.node) || has_step(world, Verb::linger, file.node)))
+    return true;
+  return std::ranges::any_of(world.history.writes(), [&](const Write& w) {
+    return w.node == file.node && w.racing && w.path == file.path;
+  });
+}
+
+class RewindDrill {
+ public:
+  RewindDrill(World& world, const std::vector<Node*>& members)
+      : world_(world), members_(members), random_(world.schedule.seed, 61) {}
+
+  // Returns a time after all changes so far, and waits until every clock has passed it.
+  std::optional<std::uint64_t> mark_time() {
+    constexpr std::uint64_t kMaxWaitMs = 60'000;
+    const std::uint64_t mark_ms = world_.latest_wall_ms + 1;
+    std::uint64_t slowest_ms = mark_ms;
+    for (const Node* node : members_) slowest_ms = std::min(slowest_ms, node->wall_ms());
+    if (mark_ms - slowest_ms > kMaxWaitMs) return std::nullopt;
+    run_for((mark_ms - slowest_ms) * 1010 + 10'000);  // clocks drift by less than 1 %
+    return mark_ms;
+  }
+
+  // The damage is an application's, or a rewind into the midst of the schedule.
+  void damage() {
+    static const std::vector<Verb> verbs{Verb::write,  Verb::save,   Verb::patch,   Verb::remove,
+                                         Verb::remove, Verb::rename, Verb::to_file, Verb::to_dir,
+                                         Verb::chmod,  Verb::symlink};
+    Node& node = *random_.pick(members_);
+    if (random_.chance(400) && !world_.schedule.steps.empty()) {
+      const std::uint64_t start_ms = node.wall_ms() - world_.queue.now_us() / 1000;
+      return rewind(node, start_ms + random_.pick(world_.schedule.steps).at_ms);
+    }
+    for (std::uint64_t n = random_.between(1, 8); n > 0; --n) {
+      const Step step{
+          0, node.number(), random_.pick(verbs), random_.pick(kPaths), random_.pick(kPaths), 0750};
+      world_.trace("==== " + to_text(step));
+      node.run_application(step);
+      run_for(random_.below(kSecondUs / 10));
+    }
+  }
+
+  void rewind_with_kills(std::uint64_t to_ms) {
+    rewind(*random_.pick(members_), to_ms);
+    const Conditions& conditions = world_.conditions;
+    for (std::uint64_t kills = random_.below(3); kills > 0; --kills) {
+      run_for(random_.below(3 * (conditions.latency_us_max + conditions.job_us_max)));
+      random_.pick(members_)->crash(false, random_.below(12));
+    }
+    run_for(kSecondUs / 10);
+    for (Node* node : members_) node->start();
+  }
+
+  void compare(const Tree& before) {
+    for (Node* node : members_) {
+      const Tree after = node->tree();
+      Tree both = after;
+      both.insert(before.begin(), before.end());
+      for (const auto& [path, shown] : both) {
+        if (describe(before, path) == describe(after, path)) continue;
+        world_.violation("rewind restores the tree",
+                         fmt::format("{}: {} was {}, and is {}", node->name(), path,
+                                     describe(before, path), describe(after, path)));
+      }
+    }
+  }
+
+ private:
+  void run_for(std::uint64_t us) { world_.queue.run_until(world_.queue.now_us() + us); }
+
+  void rewind(Node& node, std::uint64_t to_ms) {
+    world_.trace(fmt::format("==== {} rewinds to {}", node.name(), to_ms));
+    const auto started = node.replica().start_history(
+        {.what = HistoryOrder::What::rewind, .at_ms = to_ms, .remove_new = true}, node.now());
+    if (!started) world_.violation("rewind restores the tree", started.error().message);
+    node.feed(Tick{});
+  }
+
+  std::string describe(const Tree& tree, const std::string& path) const {
+    if (!tree.contains(path)) return "nothing";
+    const Shown& shown = tree.at(path);
+    return fmt::format("{} of {}", world_.history.describe(shown.state),
+                       shown.state.type == FileType::file ? shown.mtime_ns : 0);
+  }
+
+  World& world_;
+  const std::vector<Node*>& members_;
+  Random random_;
+};
+
+}  // namespace
+
+void check_kept_versions(World& world, const std::vector<Node*>& members) {
+  for (Node* node : members) {
+    // A full disk is below the floor, and a rotten file is kept as it is.
+    if (has_step(world, Verb::full, node->number()) || has_step(world, Verb::rot, node->number()))
+      continue;
+    for (const ReplacedFile& file : world.replaced) {
+      if (file.node != node->number() || was_overwritten_in_place(world, file)) continue;
+      ++world.stats.kept_versions;
+      if (const std::string why = node->why_not_kept(file); !why.empty())
+        world.violation("replaced files are kept",
+                        fmt::format("{}: {:.8} of {} {}", node->name(), to_hex(file.content.hash),
+                                    file.path, why));
+    }
+  }
+}
+
+void check_rewind(World& world, const std::vector<Node*>& members,
+                  const std::function<bool()>& converge) {
+  const auto is_one_way = [](const Node* node) { return node->mode() != FolderMode::send_receive; };
+  if (members.size() < 2 || world.conditions.windows != 0 || has_step(world, Verb::ignore) ||
+      std::ranges::any_of(members, is_one_way))
+    return;  // the trees need not be equal
+  world.conditions.ambush_per_mille = 0;
+  RewindDrill drill(world, members);
+  const auto mark_ms = drill.mark_time();
+  if (!mark_ms) return;
+  const Tree before = members.front()->tree();
+  drill.damage();
+  if (!converge()) return;
+  drill.rewind_with_kills(*mark_ms);
+  if (converge()) drill.compare(before);
+  ++world.stats.rewinds;
+}
+
+}  // namespace syncline::sim

@@ -1,0 +1,197 @@
+// The history's policy and the brake. tests/e2e/history_test.py has the commands.
+#include <gmock/gmock.h>
+
+#include "protocol/control/control.h"
+#include "storage/folder/names.h"
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::history_cases {
+namespace {
+
+using What = HistoryOrder::What;
+constexpr std::uint64_t kHourMs = 3'600'000;
+constexpr std::size_t kFileBytes = 40'960;
+
+// Node 0 writes, and node 1 keeps.
+class HistoryTest : public ::testing::Test {
+ protected:
+  void start(const HistoryPolicy& policy = {}) {
+    farm.history = policy;
+    restart(0), restart(1);
+    pass(kHourMs - farm.now().wall_ms % kHourMs + 1000);
+  }
+  void restart(std::size_t n) {
+    farm.restart(n);
+    farm.feed(n, ScanFinished{1});
+    farm.link_all();
+  }
+  void pass(std::uint64_t ms) {
+    farm.advance(ms);
+    for (int second = 0; second < 3; ++second) {
+      for (auto& machine : farm.machines) machine.folder->settle_retired();
+      farm.advance(1000);
+    }
+  }
+  static std::string bytes(char letter) { return std::string(kFileBytes, letter); }
+  static std::string kept_path(char letter) {
+    return folder_names::past(HashKey(Key32{}).hash(bytes(letter)));
+  }
+  void write(const std::string& path, char letter) {
+    farm.upload(0, path, bytes(letter)), pass(10);
+  }
+  void remove(const std::string& path) {
+    farm.machines[0].disk->app_remove(path);
+    farm.observe(0, path), pass(10);
+  }
+  // Returns the letters whose bytes node 1 keeps.
+  std::string kept() {
+    std::string letters;
+    for (char letter = 'a'; letter <= 'z'; ++letter) {
+      if (disk().app_stat(kept_path(letter))) letters += letter;
+    }
+    return letters;
+  }
+  HistoryView run(const HistoryOrder& order) {
+    Replica& replica = *farm.machines[0].replica;
+    const std::uint64_t id = replica.start_history(order, farm.now()).value();
+    for (int n = 0; n < 100 && !replica.history_state(id)->over; ++n) pass(10);
+    EXPECT_TRUE(replica.history_state(id)->over);
+    return *replica.history_state(id);
+  }
+  std::uint64_t mark() { return pass(10), farm.now().wall_ms - 1; }
+  MemoryFileSystem& disk() { return *farm.machines[1].disk; }
+  HistorySummary summary() { return farm.machines[1].replica->history_summary(1); }
+  void set_quota(std::size_t files) { disk().space_left((files * kFileBytes + 1000) * 10); }
+
+  testing::ReplicaFarm farm{2, true};
+};
+
+TEST_F(HistoryTest, SharedBytesAreStoredOnceAndExpireWithTheirLastVersion) {
+  start();
+  write("p", 'a'), write("q", 'a');
+  const std::uint64_t before = mark();
+  remove("p"), pass(48 * kHourMs), remove("q");
+  EXPECT_EQ(summary().bytes, kFileBytes);
+  pass(6 * 24 * kHourMs);
+  EXPECT_EQ(summary().versions, 1u);
+  EXPECT_EQ(kept(), "a");
+  const HistoryView refused = run({.what = What::rewind, .at_ms = before});
+  EXPECT_THAT(refused.error.value().message, ::testing::HasSubstr("earliest time"));
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = *refused.since_ms, .dry_run = true}).restored, 1u);
+  pass(48 * kHourMs);
+  EXPECT_EQ(kept(), "");
+}
+
+TEST_F(HistoryTest, TheQuotaTakesTheOldestFirst) {
+  set_quota(2), start();
+  for (const char letter : {'a', 'b', 'c', 'd', 'e'}) write("p", letter);
+  EXPECT_EQ(kept(), "cd");
+}
+
+TEST_F(HistoryTest, ThinningTakesOldIntermediateVersionsBeforeTheOldest) {
+  set_quota(3), start();
+  for (const char letter : {'a', 'b', 'c', 'd'}) write("p", letter);
+  pass(2 * kHourMs);
+  EXPECT_EQ(kept(), "abc");
+  write("p", 'e'), write("p", 'f');
+  EXPECT_EQ(kept(), "ade");
+}
+
+TEST_F(HistoryTest, AnAlarmPinsAgainstTheQuotaButNotAgainstTheFloor) {
+  set_quota(2), start({.brake_files = 2});
+  write("p", 'a'), write("q", 'b'), write("r", 'c');
+  remove("p"), remove("q"), remove("r");
+  restart(1);
+  ASSERT_EQ(summary().alarms.size(), 1u);
+  for (const char letter : {'x', 'y', 'z'}) write("churn", letter);
+  pass(30 * 24 * kHourMs);
+  EXPECT_EQ(kept(), "abc");
+  disk().space_left(0), pass(60'000);
+  EXPECT_EQ(kept(), "bc");
+  farm.machines[0].replica->approve(1, farm.now()), pass(10);
+  EXPECT_EQ(kept(), "");
+}
+
+TEST_F(HistoryTest, CatchingUpOnDaysIsNoMassChange) {
+  start({.brake_files = 2});
+  write("p", 'a'), write("q", 'b');
+  farm.cut(0, 1);
+  remove("p"), pass(24 * kHourMs), remove("q");
+  farm.link_all(), pass(10);
+  EXPECT_EQ(kept(), "ab");
+  EXPECT_TRUE(summary().alarms.empty());
+}
+
+TEST_F(HistoryTest, DamagedBytesAreNeverRestored) {
+  start();
+  write("p", 'a');
+  const std::uint64_t before = mark();
+  write("p", 'b');
+  disk().app_write(kept_path('a'), bytes('x'));
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = before}).failed, 1u);
+  for (std::size_t n : {0, 1}) EXPECT_EQ(farm.shown(n, "p"), bytes('b'));
+}
+
+TEST_F(HistoryTest, AHardLinkCannotChangeWhatIsKeptEvenWithoutExchange) {
+  disk().without_exchange(), start();
+  write("p", 'a');
+  disk().app_link("p", "second"), farm.observe(1, "p");
+  write("p", 'b');
+  disk().app_write("second", "evil");
+  EXPECT_EQ(disk().app_read(kept_path('a')), bytes('a'));
+}
+
+TEST_F(HistoryTest, AStartRemovesFilesThatNoVersionClaims) {
+  start();
+  write("p", 'a'), write("p", 'b');
+  disk().app_make_directory(parent_path(kept_path('z')));
+  disk().app_write(kept_path('z'), bytes('z'));
+  restart(1), pass(10);
+  EXPECT_EQ(kept(), "a");
+}
+
+TEST_F(HistoryTest, AConflictCountsButNeverExpiresAndIsRestoredLikeAnyVersion) {
+  start();
+  farm.cut(0, 1);
+  write("p", 'a');
+  farm.upload(1, "p", bytes('b'));
+  farm.link_all(), pass(10), pass(30 * 24 * kHourMs);
+  EXPECT_EQ(summary().bytes, kFileBytes);
+  const HistoryView listed = run({.path = "p"});
+  ASSERT_EQ(listed.versions.size(), 2u);
+  EXPECT_EQ(listed.versions[1].holders.size(), 2u);
+  run({.what = What::version, .path = "p", .match = conflict_id(listed.versions[1].record)});
+  EXPECT_EQ(farm.shown(1, "p"), bytes('a'));
+  EXPECT_EQ(farm.machines[1].index->counts(1).open_conflicts, 0u);
+}
+
+TEST_F(HistoryTest, APurgeErasesConflictsAndSparesTheLiveVersion) {
+  start();
+  farm.cut(0, 1);
+  write("p", 'a');
+  farm.upload(1, "p", bytes('b'));
+  farm.link_all(), pass(10);
+  ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "p", farm.now()));
+  pass(10), remove("p"), pass(10'000);
+  EXPECT_EQ(kept(), "b");
+  for (auto& machine : farm.machines) EXPECT_TRUE(machine.folder->versions()->empty());
+}
+
+TEST_F(HistoryTest, ARewindGoesOnAfterARestartAndSparesLaterWrites) {
+  start();
+  write("p", 'a'), write("q", 'b');
+  const std::uint64_t before = mark();
+  remove("p"), remove("q");
+  farm.held = [](const auto& packet) { return packet.template is<HistoryPage>(); };
+  ASSERT_TRUE(
+      farm.machines[0].replica->start_history({.what = What::rewind, .at_ms = before}, farm.now()));
+  pass(10), write("q", 'c');
+  ASSERT_EQ(farm.shown(1, "p"), "(nothing)");
+  farm.held = nullptr;
+  restart(0), pass(10);
+  EXPECT_EQ(farm.shown(1, "p"), bytes('a'));
+  EXPECT_EQ(farm.shown(1, "q"), bytes('c'));
+}
+
+}  // namespace
+}  // namespace syncline::history_cases
