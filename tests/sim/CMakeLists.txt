@@ -5,6 +5,11 @@ syncline_unity(syncline_sim)
 target_link_libraries(syncline_sim PUBLIC syncline_node fmt::fmt spdlog::spdlog)
 target_include_directories(syncline_sim PUBLIC ${CMAKE_SOURCE_DIR})
 
+# See cheap_signatures.cpp.
+foreach(call crypto_sign_seed_keypair crypto_sign_detached crypto_sign_verify_detached)
+  target_link_options(syncline_sim INTERFACE LINKER:--wrap=${call},--undefined=__wrap_${call})
+endforeach()
+
 add_executable(syncline-sim sim_main.cpp)
 target_link_libraries(syncline-sim PRIVATE syncline_sim CLI11::CLI11)
 

@@ -35,12 +35,9 @@ std::string Application::fresh_bytes(std::size_t size) {
     for (Random common(1); out.size() < size;)
       out += indent + fmt::format("{:016x}{:016x}", common.next(), common.next());
   }
-  while (out.size() < size) {
-    std::uint64_t word = filler.next();
-    std::array<char, 8> bytes{};
-    for (char& byte : bytes) byte = static_cast<char>(word & 0xff), word >>= 8;
-    out.append(bytes.data(), bytes.size());
-  }
+  std::vector<std::uint64_t> words((size - std::min(size, out.size()) + 7) / 8);
+  for (std::uint64_t& word : words) word = filler.next();
+  out.append(reinterpret_cast<const char*>(words.data()), 8 * words.size());
   return out;
 }
 
