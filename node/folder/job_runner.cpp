@@ -5,7 +5,7 @@ namespace syncline {
 namespace {
 
 // The outcome of each kind of job while the folder is not open.
-struct Unavailable {
+struct ClosedFolder {
   static constexpr const char* kWhy = "the folder is not available";
   FileOutcome operator()(const ApplyJob&) const {
     ApplyResult result;
@@ -57,7 +57,7 @@ JobRunner::JobRunner(Scheduler& scheduler, FindFolder find, std::function<void(E
 void JobRunner::start(FileJob job) {
   ChangeDetector* const detector = find_(job.folder);
   const auto folder = detector ? detector->open() : nullptr;
-  if (!folder) return tell_(FileDone{job.id, std::visit(Unavailable{}, job.work)});
+  if (!folder) return tell_(FileDone{job.id, std::visit(ClosedFolder{}, job.work)});
   std::optional<std::string> directory_strand;
   if (const auto* apply = std::get_if<ApplyJob>(&job.work)) {
     const ApplyRequest& request = apply->request;
