@@ -2,14 +2,19 @@
 
 #include <sodium.h>
 
+#include <cassert>
+
+#include "protocol/content_hash.h"
+#include "protocol/limits.h"
+
 namespace syncline {
 namespace {
 
 // The ending of an actor's id says what the actor signs, so a relay cannot strip signatures.
 constexpr BytesView kSignsHeads = "SLg1", kSignsRecords = "SLg2";
-constexpr BytesView kSignatureField = "\x01\x40";  // tag 1, then 64 bytes
+constexpr std::uint8_t kProofTag = 1;  // in Record::extensions
 // Unknown fields that a new version takes over from an old one must leave room for known fields.
-constexpr std::size_t kMaxInheritedBytes = 96;
+constexpr std::size_t kMaxInheritedBytes = 64;
 
 ChainLink blake2b_128(BytesView bytes) {
   ChainLink out;
@@ -36,20 +41,35 @@ Bytes chain_statement(std::uint64_t number, const ChainLink& end) {
   return w.take();
 }
 
-// Removes the signature from the record. Returns zero if there is none.
-Signature64 take_signature(Record& record) {
+// Removes the signature and its Merkle path from the record. Returns "" if there is none.
+Bytes take_proof(Record& record) {
   Reader in(record.extensions);
-  if (in.raw(kSignatureField.size()) != kSignatureField) return {};
-  const auto signature = in.id<Signature64>();
-  record.extensions.erase(0, kSignatureField.size() + Signature64::size);
-  return signature;
+  if (in.u8() != kProofTag) return {};
+  Bytes proof(in.bytes(limits::extension_bytes));
+  record.extensions = in.ok() ? Bytes(in.raw(in.left())) : Bytes();
+  return proof;
 }
 
-Bytes record_statement(const Record& record) {
-  Writer w;
-  w.raw("syncline record"), write(w, record);
-  return w.take();
+Hash128 public_hash(const Writer& text) {
+  static const HashKey key(make_hash_key({}));
+  return key.hash(text.data());
 }
+
+Hash128 merkle_leaf(const Record& record) {
+  Writer w;
+  w.reserve(sizeof record);
+  w.u8(0), write(w, record);
+  return public_hash(w);
+}
+
+// The children are sorted, so that a path need not say left or right.
+Hash128 merkle_parent(const Hash128& a, const Hash128& b) {
+  Writer w;
+  w.u8(1), w.id(std::min(a, b)), w.id(std::max(a, b));
+  return public_hash(w);
+}
+
+Bytes root_statement(const Hash128& root) { return Bytes("syncline records").append(root.view()); }
 
 }  // namespace
 
@@ -65,13 +85,26 @@ bool signs_its_log(const ActorId& actor) {
   return actor.view().ends_with(kSignsHeads) || actor.view().ends_with(kSignsRecords);
 }
 
-bool is_authentic(const Record& record, const LogHead& head) {
+bool RecordVerifier::is_authentic(const Record& record, const LogHead& head) {
   if (!record.dot.actor.view().ends_with(kSignsRecords)) return true;
   Record bare = record;
-  const Signature64 signature = take_signature(bare);
-  const Bytes text = record_statement(bare);
-  return crypto_sign_verify_detached(signature.bytes.data(), raw(text), text.size(),
-                                     head.key.bytes.data()) == 0;
+  const Bytes proof = take_proof(bare);
+  Reader in(proof);
+  const auto signature = in.id<Signature64>();
+  Hash128 root = merkle_leaf(bare);
+  while (in.left() >= Hash128::size) root = merkle_parent(root, in.id<Hash128>());
+  if (!in.done()) return false;
+
+  Writer claim;
+  claim.id(head.key), claim.id(signature), claim.id(root);
+  const Hash128 name = public_hash(claim);
+  if (verified_.contains(name)) return true;
+  const Bytes text = root_statement(root);
+  if (crypto_sign_verify_detached(signature.bytes.data(), raw(text), text.size(),
+                                  head.key.bytes.data()) != 0)
+    return false;
+  if (verified_.size() >= capacity_) verified_.clear();
+  return verified_.insert(name).second;
 }
 
 bool verify(const LogHead& head, const ActorId& actor, const LogHead* earlier) {
@@ -93,14 +126,30 @@ LogSigner::LogSigner(const NodeId& node, const Key32& secret) {
 
 ActorId LogSigner::actor() const { return actor_of(head_, kSignsRecords); }
 
-void LogSigner::sign(Record& record) const {
-  take_signature(record);
-  if (record.extensions.size() > kMaxInheritedBytes) record.extensions.clear();
-  const Bytes text = record_statement(record);
+void LogSigner::sign(Record& record) const { sign(std::array{&record}); }
+
+void LogSigner::sign(std::span<Record* const> records) const {
+  assert(!records.empty() && records.size() <= kRecordsPerSignature);
+  // The root is at 1, and the children of i are at 2i and 2i + 1.
+  std::array<Hash128, 2 * kRecordsPerSignature> tree;
+  const std::size_t count = records.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    take_proof(*records[i]);
+    if (records[i]->extensions.size() > kMaxInheritedBytes) records[i]->extensions.clear();
+    tree[count + i] = merkle_leaf(*records[i]);
+  }
+  for (std::size_t i = count - 1; i > 0; --i) tree[i] = merkle_parent(tree[2 * i], tree[2 * i + 1]);
+  const Bytes text = root_statement(tree[1]);
   Signature64 signature;
   crypto_sign_detached(signature.bytes.data(), nullptr, raw(text), text.size(),
                        signing_.bytes.data());
-  record.extensions.insert(0, Bytes(kSignatureField).append(signature.view()));
+  for (std::size_t i = 0; i < count; ++i) {
+    Writer proof, field;
+    proof.id(signature);
+    for (std::size_t at = count + i; at > 1; at /= 2) proof.id(tree[at ^ 1]);
+    field.u8(kProofTag), field.bytes(proof.data()), field.raw(records[i]->extensions);
+    records[i]->extensions = field.take();
+  }
 }
 
 const LogHead& LogSigner::head_at(std::uint64_t seq) {

@@ -1,4 +1,6 @@
 #pragma once
+#include <set>
+#include <span>
 #include <vector>
 
 #include "protocol/codec.h"
@@ -37,9 +39,25 @@ bool signs_its_log(const ActorId& actor);
 // one chain the check then costs one hash per entry in between; else it costs about 0.1 ms.
 bool verify(const LogHead& head, const ActorId& actor, const LogHead* earlier = nullptr);
 
-// True if the record bears the signature of its actor, whose verified head is `head`. Also true if
-// the actor dates from before protocol 3, and signs no records. Costs about 0.06 ms.
-bool is_authentic(const Record& record, const LogHead& head);
+// Records that share one signature, as the leaves of a Merkle tree. With a signature each, 10,000
+// small files took a quarter longer.
+inline constexpr std::size_t kRecordsPerSignature = 8;
+
+// Checks the signatures of records. Not thread-safe.
+class RecordVerifier {
+ public:
+  // Remembers up to `capacity` good signatures.
+  explicit RecordVerifier(std::size_t capacity) : capacity_(capacity) {}
+
+  // True if the record bears the signature of its actor, whose verified head is `head`. Also true
+  // if the actor dates from before protocol 3, and signs no records. Costs 0.06 ms, unless the
+  // signature was checked recently.
+  bool is_authentic(const Record& record, const LogHead& head);
+
+ private:
+  std::size_t capacity_;
+  std::set<Hash128> verified_;  // hashes of key, signature and root
+};
 
 // Makes the heads and signs the records of one actor. Deterministic; not thread-safe.
 class LogSigner {
@@ -52,6 +70,8 @@ class LogSigner {
   const LogHead& head_at(std::uint64_t seq);
   // Puts the signature into the record's extensions, in place of an older one. About 0.02 ms.
   void sign(Record& record) const;
+  // Does the same for 1 to kRecordsPerSignature records, at the cost of one.
+  void sign(std::span<Record* const> records) const;
 
  private:
   void start_chain(std::uint64_t number);

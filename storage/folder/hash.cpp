@@ -64,8 +64,10 @@ Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
     auto content = read_small(file, size);
     if (!content) return tl::unexpected(content.error());
     out.content = *content;
-    out.hash = key.hash(*out.content);
-    if (!wants_signature) return out;
+    if (!wants_signature) {
+      out.hash = key.hash(*out.content);
+      return out;
+    }
   }
   SignatureBuilder builder(key);
   builder.expect(size);
@@ -76,8 +78,8 @@ Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
     const auto read =
         read_large(file, size, hashing, between).and_then([&] { return hashing.end(); });
     if (!read) return tl::unexpected(read.error());
-    out.hash = builder.file_hash();
   }
+  out.hash = builder.file_hash();
   // No signature (a file beyond its limit) only means that the next version travels whole.
   if (auto signature = builder.finish())
     out.signature = std::make_shared<const Signature>(*std::move(signature));

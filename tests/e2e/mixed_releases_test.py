@@ -63,8 +63,8 @@ class MixedReleases(e2e_case.ClusterTest):
         self.arrives(last, "link")
         last.stop()
         index = b"".join(path.read_bytes() for path in (last.home / "index").iterdir())
-        stored = index.split(b"\x03\x0athe-target")[1:]  # kind symlink, then its target
-        self.assertTrue(any(NEW_FIELD in entry[:166] for entry in stored), "the link's new field")
+        stored = index.split(b"\x83\x0athe-target")[1:]  # symlink with metadata, then its target
+        self.assertTrue(any(NEW_FIELD in entry[:300] for entry in stored), "the link's new field")
 
 
 if __name__ == "__main__":

@@ -26,7 +26,9 @@ void Conflicts::open(const Record& loser, const Dot& winner) {
   for (const Conflict& known : index_.conflicts_of(loser.folder, loser.path)) {
     if (known.loser.dot == loser.dot || overwrites(known.loser, loser)) return;
   }
-  publish({.loser = loser, .winner = winner, .detected = Hlc::at_ms(env_.now.wall_ms)});
+  Conflict conflict{.loser = loser, .winner = winner, .detected = Hlc::at_ms(env_.now.wall_ms)};
+  log_.sign(conflict.loser);  // its signature may have been deferred
+  publish(std::move(conflict));
 }
 
 void Conflicts::resolve(Conflict conflict) {

@@ -49,7 +49,7 @@ void Ledger::write(Draft draft, PathEntry entry) {
   clock.observe(record.hlc);
   record.dot = log.next_dot();
   prune_context(record.context);
-  guard.sign(record);
+  if (!draft.on_disk) log.sign(record);  // the applier is about to copy it
   const bool wins = merge_into(entry, record);
   if (shows_version(entry) && !record.base.is_zero() &&
       record.base == entry.disk->state.content.hash)
@@ -61,6 +61,7 @@ void Ledger::write(Draft draft, PathEntry entry) {
   store(record, entry);
   repair_tree(record.folder, record.path);
   env_.post(record.folder, record.path, PathChanged{});
+  if (wins && draft.on_disk) log.defer_signature(record.dot);
   if (wins) log.append({std::move(record), std::move(draft.attachment)});
 }
 

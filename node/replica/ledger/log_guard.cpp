@@ -39,14 +39,7 @@ std::optional<LogHead> LogGuard::head(const ActorId& actor) const {
 }
 
 bool LogGuard::is_authentic(const Record& record) const {
-  static const HashKey key(make_hash_key({}));
-  Writer encoded;
-  write(encoded, record);
-  const Hash128 hash = key.hash(encoded.data());
-  if (authentic_.contains(hash)) return true;
-  if (!syncline::is_authentic(record, head(record.dot.actor).value_or(LogHead{}))) return false;
-  if (authentic_.size() >= 2 * limits::conflicts_listed) authentic_.clear();
-  return authentic_.insert(hash).second;
+  return listed_.is_authentic(record, head(record.dot.actor).value_or(LogHead{}));
 }
 
 Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
@@ -65,9 +58,10 @@ Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
   }
   std::erase_if(entries.items, [this](const Entries::Item& item) { return !is_allowed(item); });
   if (log.head.node == sender) return 0;  // the link vouches for the sender's own records
+  RecordVerifier verifier(kRecordsPerSignature);
   return std::erase_if(entries.items, [&](const Entries::Item& item) {
     const Record* record = std::get_if<Record>(&item.entry);
-    return record && !syncline::is_authentic(*record, log.head);
+    return record && !verifier.is_authentic(*record, log.head);
   });
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/replica/api/options.h"
+#include "protocol/limits.h"
 #include "protocol/messages.h"
 #include "storage/index/index.h"
 
@@ -32,9 +33,9 @@ class LogGuard {
 
   // Notes that this node's actor has written entry `seq`. Call it before the index commits.
   void wrote(std::uint64_t seq);
-  // Signs a finished record of this node's actor.
-  void sign(Record& record) const {
-    if (signer_) signer_->sign(record);
+  // Signs 1 to kRecordsPerSignature finished records of this node's actor.
+  void sign(std::span<Record* const> records) const {
+    if (signer_) signer_->sign(records);
   }
   // True if the record's actor has written it. For records that did not come in their own log, such
   // as the loser of a conflict. Remembers its recent verdicts.
@@ -83,7 +84,7 @@ class LogGuard {
   std::map<ActorId, Log> logs_;  // of every known actor
   std::map<NodeId, Unconfirmed> unconfirmed_;
   std::map<NodeId, std::size_t> reserve_used_;  // new actors taken beyond limits::actors
-  mutable std::set<Hash128> authentic_;         // hashes of records
+  mutable RecordVerifier listed_{2 * limits::conflicts_listed};  // for is_authentic()
 };
 
 }  // namespace syncline

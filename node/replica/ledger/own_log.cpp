@@ -15,7 +15,7 @@ Dot OwnLog::next_dot() {
                        .content = {.kind = Kind::value, .target = env_.options.actor_certificate},
                        .dot = {actor, ++last_seq_},
                        .hlc = clock_.tick()};
-    guard_.sign(certificate);
+    sign(certificate);
     index_.put(kClusterFolder, certificate.path, {.live = certificate});
     append({certificate, std::nullopt});
   }
@@ -30,7 +30,28 @@ void OwnLog::append(Entries::Item item) {
   unpushed_.insert(place, std::move(item));
 }
 
+void OwnLog::sign(Record& record) const {
+  if (record.dot.actor == env_.options.actor) guard_.sign(std::array{&record});
+}
+
+void OwnLog::sign_deferred() {
+  std::vector<Record*> records;
+  for (const std::uint64_t seq : std::exchange(unsigned_, {}))
+    records.push_back(
+        &std::get<Record>(std::ranges::lower_bound(unpushed_, seq, {}, seq_of)->entry));
+  for (std::size_t at = 0; at < records.size(); at += kRecordsPerSignature)
+    guard_.sign(
+        std::span(records).subspan(at, std::min(kRecordsPerSignature, records.size() - at)));
+  for (const Record* record : records) {
+    auto entry = index_.get(record->folder, record->path);
+    if (!entry || !entry->live || entry->live->dot != record->dot) continue;
+    entry->live->extensions = record->extensions;
+    index_.put(record->folder, record->path, *entry);
+  }
+}
+
 std::vector<Entries::Item> OwnLog::take_unpushed() {
+  sign_deferred();
   pushed_seq_ = last_seq_;
   return std::exchange(unpushed_, {});
 }

@@ -18,6 +18,13 @@ class OwnLog {
 
   Dot next_dot();
   void append(Entries::Item item);
+  // Signs the record, if this actor has written it.
+  void sign(Record& record) const;
+  // Leaves the signing of an appended record to sign_deferred(), which is much cheaper.
+  void defer_signature(const Dot& dot) { unsigned_.push_back(dot.seq); }
+  // Signs those records, in the index too. Call it before the log is sent or the index commits, and
+  // while nobody holds a PathEntry to write back.
+  void sign_deferred();
 
   std::uint64_t last_seq() const { return last_seq_; }
   std::uint64_t pushed_seq() const { return pushed_seq_; }
@@ -33,6 +40,7 @@ class OwnLog {
   LogGuard& guard_;
   std::uint64_t last_seq_ = 0, pushed_seq_ = 0;
   std::vector<Entries::Item> unpushed_;
+  std::vector<std::uint64_t> unsigned_;  // seqs of records in unpushed_
 };
 
 }  // namespace syncline::core

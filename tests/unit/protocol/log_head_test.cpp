@@ -5,6 +5,26 @@
 namespace syncline::log_head_cases {
 namespace {
 
+TEST(RecordSignature, HoldsForEachRecordOfABatchAndForNoOther) {
+  LogSigner signer({{1}}, {{2}}), stranger({{1}}, {{3}});
+  RecordVerifier verifier(100);
+  for (std::size_t count = 1; count <= kRecordsPerSignature; ++count) {
+    std::vector<Record> records(count, {.folder = 1, .path = "a"});
+    std::vector<Record*> batch;
+    for (Record& record : records) {
+      batch.push_back(&record);
+      record.dot = {signer.actor(), batch.size()};
+    }
+    signer.sign(batch);
+    for (Record& record : records) {
+      EXPECT_TRUE(verifier.is_authentic(record, signer.head_at(1)));
+      EXPECT_FALSE(verifier.is_authentic(record, stranger.head_at(1)));
+      ++record.dot.seq;
+      EXPECT_FALSE(verifier.is_authentic(record, signer.head_at(1)));
+    }
+  }
+}
+
 TEST(LogHead, ProvesItsOwnPositionAndNoLaterOne) {
   LogSigner signer({{1}}, {{2}});
   ASSERT_TRUE(signs_its_log(signer.actor()));

@@ -95,6 +95,20 @@ TEST_F(HostileMember, CanRelayARecordAsItIs) {
   EXPECT_EQ(farm_.shown(kVictim, "real"), "real");
 }
 
+TEST_F(HostileMember, FindsEveryRecordOfABurstSignedInTheIndex) {
+  auto& writer = farm_.machines[kWriter];
+  for (int i = 0; i < 20; ++i) {
+    const std::string path = std::to_string(i % 15);
+    writer.disk->app_write(path, std::to_string(i));
+    writer.replica->step(Observed{1, writer.folder->observe(path, {}, true), UINT64_MAX},
+                         farm_.now(), true);
+  }
+  farm_.advance(1);
+  for (int i = 0; i < 15; ++i)
+    EXPECT_EQ(victim().writer_of(*writer.index->get(1, std::to_string(i))->live),
+              Farm::node(kWriter));
+}
+
 TEST_F(HostileMember, CannotInventALoserUnderTheNameOfAnother) {
   Record loser = std::get<Record>(pushed_.items.back().entry);
   EXPECT_EQ(victim().writer_of(loser), Farm::node(kWriter));
