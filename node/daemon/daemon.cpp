@@ -182,7 +182,6 @@ void Daemon::process_events() {
     driver_.step();
     if (!commit()) return;
   }
-  jobs_.leave_unread(links_.has_undelivered());
 }
 
 // Commits and carries out the effects. After a failure, datagrams no longer wake the loop.

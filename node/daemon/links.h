@@ -27,7 +27,6 @@ class Links final : private TransportHandler {
   void keep_alive();
   // Posts a few messages from the inbox, unless the replica is full.
   void deliver();
-  bool has_undelivered() const { return !inbox_.empty(); }
   void report_round_trips();  // posts LinkPath events, at most once a second
   // Queues a message in order. Posts SendRefused if the queue is full.
   void send(Send& message);

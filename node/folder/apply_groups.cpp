@@ -1,7 +1,6 @@
 #include "node/folder/apply_groups.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace syncline {
@@ -61,7 +60,7 @@ bool ApplyGroups::is_due(Waiting& waiting, Clock::time_point now) const {
   const std::size_t jobs = waiting.group.jobs.size();
   if (is_full(waiting)) return true;
   if (waiting.jobs_seen == 0) waiting.latest = now + kLongest;
-  if (std::exchange(waiting.jobs_seen, jobs) != jobs || more_)
+  if (std::exchange(waiting.jobs_seen, jobs) != jobs)
     waiting.due = std::min(now + kQuiet, waiting.latest);
   return waiting.due <= now;
 }
@@ -76,19 +75,6 @@ void ApplyGroups::begin_due() {
     return !waiting->gathers;
   });
   scheduler_.set_timer(due_, next);
-}
-
-void ApplyGroups::leave_unread(bool more) {
-  more_ = more;
-  if (!more) return;
-  auto latest = gathering_.end();
-  for (std::size_t jobs = 0, bytes = 0; latest != gathering_.begin(); --latest) {
-    const Waiting& waiting = **std::prev(latest);
-    if ((jobs += waiting.group.jobs.size()) > kJobsMax || (bytes += waiting.bytes) > kBytesMax)
-      break;
-  }
-  std::for_each(gathering_.begin(), latest, [this](const auto& waiting) { begin(waiting); });
-  gathering_.erase(gathering_.begin(), latest);
 }
 
 void ApplyGroups::begin(const std::shared_ptr<Waiting>& waiting) {

@@ -36,9 +36,6 @@ class ApplyGroups {
   void add(std::shared_ptr<OpenFolder> folder, PathKey directory, FileJob job);
   // Starts the groups that have waited long enough. Call it after each batch of jobs.
   void begin_due();
-  // Says whether back-pressure leaves messages unread. If so, starts all groups but the latest,
-  // which those messages probably continue. The latest hold no more than one full group together.
-  void leave_unread(bool more);
   // Returns the strand for a single job at `path` if a directory above it is being made, and starts
   // that directory's group.
   std::optional<std::string> strand_for(const PathKey& path);
@@ -74,7 +71,6 @@ class ApplyGroups {
   NewDirectories new_directories_;
   std::map<PathKey, std::shared_ptr<Waiting>> latest_;  // by directory
   std::vector<std::shared_ptr<Waiting>> gathering_;     // may include groups that have started
-  bool more_ = false;                                   // see leave_unread()
 };
 
 }  // namespace syncline

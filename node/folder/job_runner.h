@@ -19,7 +19,6 @@ class JobRunner {
   void start(FileJob job);
   // See ApplyGroups.
   void begin_due() { groups_.begin_due(); }
-  void leave_unread(bool more) { groups_.leave_unread(more); }
   // To be called when the replica has taken all queued events.
   void outcomes_taken();
 

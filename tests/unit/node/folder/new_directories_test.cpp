@@ -84,10 +84,8 @@ class ApplyGroupsTest : public ::testing::Test {
           EXPECT_TRUE(result.made_parents.empty()) << "made for another's sake";
           done_.back().push_back(std::get<ApplyJob>(group.jobs[i].work).request.path);
         }
-        if (next_) std::exchange(next_, nullptr)();
         if ((waited_for_ -= group.jobs.size()) == 0) loop_.stop();
       }};
-  std::function<void()> next_;  // once the first group has ended
 };
 
 TEST_F(ApplyGroupsTest, AWorkerTakesAllThatHasGathered) {
@@ -115,36 +113,6 @@ TEST_F(ApplyGroupsTest, ANewDirectoryWaitsForWhatComesRightAfterIt) {
   }
   loop_.run();
   EXPECT_EQ(done_, (std::vector<std::vector<std::string>>{{"d", "d/a", "d/b"}}));
-}
-
-TEST_F(ApplyGroupsTest, TheLatestWaitForWhatIsUnread) {
-  constexpr int kTimes = 20;
-  int whole = 0;
-  for (int i = 0; i < kTimes; ++i) {
-    std::vector<std::vector<std::string>> expected;
-    for (const auto& [name, files] :
-         {std::pair{"a", 20},
-          {"b", 120},
-          {"c", 120},
-          {"d", 3}}) {  // all of them are more than a group, all but the first are not
-      const std::string directory = name + std::to_string(i);
-      add(expected.emplace_back().emplace_back(directory), Kind::directory);
-      for (int file = files; file > 0; --file)
-        add(expected.back().emplace_back(directory + '/' + std::to_string(file)));
-    }
-    groups_.begin_due();
-    groups_.leave_unread(true);
-    next_ = [&] {  // the first one has ended
-      for (std::size_t n = 1; n < expected.size(); ++n)
-        add(expected[n].emplace_back(expected[n][0] + "/late"));
-      groups_.leave_unread(false);
-    };
-    done_.clear();
-    loop_.run();
-    std::ranges::sort(done_);
-    whole += done_ == expected;
-  }
-  EXPECT_GT(whole, kTimes / 2) << "they do not wait for ever: a busy machine may be too late";
 }
 
 TEST_F(ApplyGroupsTest, NothingIsMadeInADirectoryThatIsNotThereYet) {
