@@ -26,7 +26,7 @@ struct Values {
   std::string home, folder, token, name, listen, http, id, as, path, folder_name, mode, durability,
       ttl = "1h", nodes = "all", timeout = "5s", drain_timeout = "1m";
   std::uint32_t uses = 1;
-  bool dry_run = false;
+  bool dry_run = false, refill = false;
   bool json = false, repair = false, watch = false, durable = false, strict = false,
        accept_deletions = false;
   bool verbose = false;
@@ -160,6 +160,10 @@ void add_folders(CLI::App& app, Values& v, Commands& c) {
   c.folder_resume = with_name("resume", "continue with a paused or stopped folder", false);
   c.folder_resume->add_flag("--accept-deletions", v.accept_deletions,
                             "the missing files were deleted on purpose: delete them on all nodes");
+  c.folder_resume
+      ->add_flag("--refill", v.refill,
+                 "the disk is new: fetch the missing files from the other nodes")
+      ->excludes("--accept-deletions");
   c.folder_remove = with_name("remove", "stop syncing a folder on this node; its files stay", true);
 }
 
@@ -272,7 +276,7 @@ Command command_of(const Commands& c, const Values& v) {
   } else if (c.folder_pause->parsed()) {
     out.what = Ask(FolderPauseRequest{v.folder_name});
   } else if (c.folder_resume->parsed()) {
-    out.what = Ask(FolderResumeRequest{v.folder_name, v.accept_deletions});
+    out.what = Ask(FolderResumeRequest{v.folder_name, v.accept_deletions, v.refill});
   } else if (c.folder_remove->parsed()) {
     out.what = Ask(FolderRemoveRequest{v.folder_name});
   } else if (c.revert->parsed()) {

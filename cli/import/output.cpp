@@ -105,16 +105,12 @@ void set_up(const ImportResult& result, const std::string& path, const std::stri
             std::vector<std::string>& out) {
   const std::string listen = listen_of(result.folders.front());
   const std::string options = listen == "0.0.0.0:7440" ? "" : " --listen " + listen;
-  const std::string name = printable(result.folders.front().name),
-                    run = "systemctl enable --now synclined";
+  const std::string name = printable(result.folders.front().name);
   out.push_back(fmt::format("# {}: on the server that has the files", name));
   out.push_back("syncline init " + shell_word(path) + options);
-  out.push_back(run);
-  out.push_back("syncline cluster invite --uses 10   # prints a secret token");
   out.push_back(fmt::format(
       "# {}: on each of the others; its folder may hold the copy that rsync made", name));
   out.push_back("syncline cluster join - " + shell_word(other) + options + "   # paste the token");
-  out.push_back(run);
 }
 
 void add_folder(const ImportResult& result, const ImportFolder& folder, const std::string& path,

@@ -247,12 +247,17 @@ Result<ControlReply> Folders::pause(const FolderPauseRequest& request) {
 Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   const auto f = set_paused(request.name, false);
   if (!f) return tl::unexpected(f.error());
-  const auto restored =
-      restore_marker((*f)->path(), {home_.cluster.cluster, (*f)->id()}, driver_.index());
+  // The application may have replaced the folder by a symlink to any directory.
+  const Status safe = request.refill ? check_writable_directory((*f)->path()) : Status{};
+  const auto restored = safe.and_then([&] {
+    return restore_marker((*f)->path(), {home_.cluster.cluster, (*f)->id()}, driver_.index(),
+                          request.refill);
+  });
   if (restored.value_or(false)) (*f)->runner->pause();  // it may not have noticed the loss yet
   (*f)->runner->resume(request.accept_deletions && restored);
   if (!restored) return tl::unexpected(restored.error());
-  return FolderReply{(*f)->home.name, (*f)->path(), false, *restored ? kMarkerRestored : ""};
+  const char* note = request.refill ? kRefilling : kMarkerRestored;
+  return FolderReply{(*f)->home.name, (*f)->path(), false, *restored ? note : ""};
 }
 
 void Folders::remove(const FolderRemoveRequest& request, ControlAnswer answer) {

@@ -31,21 +31,19 @@ bool index_recognises(FileSystem& fs, const Index& index, FolderId folder) {
   return fs.stat(kOwnDirectory).has_value();  // an empty directory could be any directory
 }
 
-Result<bool> restore_marker_in(FileSystem& fs, const Folder::Identity& identity,
-                               const Index& index) {
+Result<bool> restore_marker_in(FileSystem& fs, const Folder::Identity& identity, const Index& index,
+                               bool refill) {
   const auto marker = fs.stat(folder_names::kMarker);
   if (!marker && marker.error().code != Error::Code::not_found)
     return tl::unexpected(marker.error());
-  if (!marker && !index_recognises(fs, index, identity.folder)) {
-    const char* afresh = identity.folder == kFirstFolder
-                             ? "`syncline cluster leave` and join again with an empty home"
-                             : "`syncline folder remove` and `syncline folder add`";
-    return fail(
-        Error::Code::refused,
-        fmt::format("its marker is missing and the index does not recognise its files: mount its "
-                    "file system, or restore it with its .syncline/; to start afresh, run {}",
-                    afresh));
-  }
+  if (marker && refill)
+    return fail(Error::Code::refused,
+                "--refill is for a folder without a marker; to refill this one, remove its "
+                ".syncline/folder first");
+  if (!marker && !refill && !index_recognises(fs, index, identity.folder))
+    return fail(Error::Code::refused,
+                "its marker is missing and the index does not recognise its files: mount its file "
+                "system; or, if this is a new disk or a backup, add --refill");
   const Status ours = Folder::create_marker(fs, identity);
   if (!ours) return tl::unexpected(ours.error());
   // Setting the marker's time shows whether the folder can be written. A new marker may get the
@@ -61,10 +59,10 @@ Result<bool> restore_marker_in(FileSystem& fs, const Folder::Identity& identity,
 }  // namespace
 
 Result<bool> restore_marker(const std::string& path, const Folder::Identity& identity,
-                            const Index& index) {
+                            const Index& index, bool refill) {
   const auto fs = open_file_system(path);
   if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
-  const auto restored = restore_marker_in(**fs, identity, index);
+  const auto restored = restore_marker_in(**fs, identity, index, refill);
   if (restored) return restored;
   return fail(Error::Code::refused, fmt::format("folder {} stays stopped: {}", printable(path),
                                                 restored.error().message));

@@ -26,8 +26,10 @@ TreeOrigin tree_origin(const Index& index, FolderId id, Folder& folder) {
   const auto found = folder.marker_print();
   if (!known || !found) return TreeOrigin::known;
   if (known->inode == 0) return TreeOrigin::unsynced;
-  // A loss of power may have taken the marker's latest mtime.
-  const bool is_older = found->mtime_ns < known->mtime_ns && !index.after_power_loss();
+  // A loss of power may have taken the marker's latest mtime. But 0 is restore_marker()'s: on a new
+  // disk, the new marker may well have the inode number of the old one.
+  const bool is_older =
+      found->mtime_ns < known->mtime_ns && (found->mtime_ns == 0 || !index.after_power_loss());
   return found->inode != known->inode || is_older ? TreeOrigin::replaced : TreeOrigin::known;
 }
 

@@ -162,6 +162,10 @@ Result<Home> load_home(const std::string& path) {
                     path));
   const auto identity = read("identity"), config = read("config.toml");
   const auto members = read_private(path + "/members", limits::members_file_bytes);
+  if (!identity && identity.error().code == Error::Code::not_found)
+    return fail(Error::Code::refused,
+                identity.error().message +
+                    "; restore it, or see \"The keys are lost\" in the manual's bad-days.md");
   for (const auto* file : {&cluster, &identity, &config, &members})
     if (!*file) return tl::unexpected(file->error());
 

@@ -292,6 +292,7 @@ struct FolderResumeRequest {
   using Reply = FolderReply;
   std::string name;
   bool accept_deletions = false;  // lift the mass-delete guard for the next scan
+  bool refill = false;            // accept a directory without a marker, such as a new disk
   bool operator==(const FolderResumeRequest&) const = default;
 };
 

@@ -290,6 +290,7 @@ void fields(Io& io, T& v) { io("name", v.name, limits::name_bytes); }
 template <class Io, json::Is<FolderResumeRequest> T>
 void fields(Io& io, T& v) {
   io("name", v.name, limits::name_bytes), io("accept_deletions", v.accept_deletions);
+  io("refill", v.refill);
 }
 template <class Io, json::Is<FolderReply> T>
 void fields(Io& io, T& v) {

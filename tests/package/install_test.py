@@ -1,5 +1,6 @@
 """The life of the packages on fresh servers, and the node in the sandbox of its systemd unit."""
 import json
+import re
 import time
 
 import containers
@@ -13,6 +14,12 @@ NODE_PID = "systemctl show -p MainPID synclined"
 REPACK_AS_NEWER = ("dpkg-deb -R syncline_*.deb next; rm syncline_*.deb; "
                    "sed -i '/^Version/s/$/.1/' next/DEBIAN/control; dpkg-deb -Znone -b next .; "
                    "rm -r next")
+HOOK = """
+[hook]
+command = ["/usr/bin/touch", "/srv/hook/called"]
+user = "nobody"
+events = ["arrived"]
+"""
 UPLOADER = """i=0
 until [ -e /root/stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep .02; done
 echo $i > /root/count"""
@@ -111,6 +118,27 @@ class Install(containers.ServerTest):
                 web2.run(f"mv /var/{name}{{,.old}}; cp -a /var/{name}{{.old,}}; {mount}; "
                          f"syncline folder resume {name}")
                 self.assert_syncs(web1, web2, folder)
+
+    def test_a_lost_folder_is_refilled(self):
+        web1, web2 = self.pair()
+        for server in (web1, web2):
+            server.run("mkdir /opt/media; syncline folder add /opt/media")
+        self.assert_syncs(web1, web2, "/opt/media")
+        web2.run("mv /opt/media /opt/lost; mkdir /opt/media")
+        self.assertIn("restart the service", web2.run("! syncline folder resume media --refill"))
+        web2.run("systemctl restart synclined; syncline folder resume media --refill")
+        web2.wait_for("grep hello /opt/media/*")
+
+    def test_hook_owners_and_history_work_in_the_sandbox(self):
+        web1, web2 = self.pair()
+        config = "/var/lib/syncline/config.toml"
+        web2.write(config, re.sub(r"(?ms)^\[hook\].*?(?=^\[|\Z)", "", web2.run(f"cat {config}")) + HOOK)
+        web2.run("install -d -o nobody /srv/hook; systemctl restart synclined")
+        web1.run("install -o mail -g adm -m 640 /etc/passwd /srv/uploads/a; rm /srv/uploads/7.jpg")
+        web2.wait_for("test $(stat -c %U /srv/hook/called) = nobody; test ! -e /srv/uploads/7.jpg; "
+                      "test $(stat -c %U:%G:%a /srv/uploads/a) = mail:adm:640")
+        web1.run("syncline undelete 7.jpg")
+        web1.wait_for("grep 7 /srv/uploads/7.jpg")
 
     def test_a_service_that_cannot_start_is_reported(self):
         (web1,) = self.fresh("web1")

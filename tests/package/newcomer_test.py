@@ -18,10 +18,16 @@ move_uploaded_file($file['tmp_name'], "/srv/uploads/$file[name]") or http_respon
 
 # Types a line into an interactive shell on a terminal, and waits for a text on the screen.
 TYPIST = r"""zmodload zsh/zpty
-zpty shell TERM=xterm $1
-zpty -r shell screen '*\#*'
+await() {
+  local screen= piece
+  until [[ $screen == *$1* ]]; do
+    if zpty -r -t shell piece; then screen+=$piece; print -r -- ${(V)piece}; else sleep .05; fi
+  done
+}
+zpty -b -e shell TERM=xterm $1
+await '#'
 zpty -w -n shell $2
-zpty -r shell screen "*$3*"
+await $3
 """
 
 
@@ -54,7 +60,7 @@ class Newcomer(web_farm.WebFarmTest):
 
 class Shells(containers.ServerTest):
     def test_tab_completes_commands_options_and_files(self):
-        (server,) = self.servers(images.web_server(), "web1")
+        (server,) = self.servers(images.web_server(), "web1", prepare=web_farm.prepare)
         server.install()
         server.write("/root/typist", TYPIST)
         server.write("/root/.zshrc", "autoload compinit; compinit\n")

@@ -35,7 +35,7 @@ class Recipes(web_farm.WebFarmTest):
         self.browser.text("/wp-admin/install.php?step=2", weblog_title="Farm", user_name="admin",
                           admin_password=PASSWORD, admin_password2=PASSWORD,
                           admin_email="admin@example.org")
-        self.browser.text("/wp-login.php", log="admin", pwd=PASSWORD, redirect_to=f"{SITE}/")
+        self.browser.text("/wp-login.php", log="admin", pwd=PASSWORD, redirect_to="/wp-admin/upload.php")
         nonce = self.browser.text("/wp-admin/admin-ajax.php?action=rest-nonce")
 
         def media(route="", **form):

@@ -56,7 +56,7 @@ class Browser:
         return body.decode()
 
 
-def _prepare(server):
+def prepare(server):
     with open(server.path("/etc/hosts"), "a") as hosts:
         hosts.writelines(f"\n10.23.0.{n} {name}" for n, name in enumerate(NAMES, 1))
     unused = ("nginx", "php*") if server.name == "balancer" else ("haproxy",)
@@ -67,7 +67,7 @@ def _prepare(server):
 
 class WebFarmTest(containers.ServerTest):
     def setUp(self):
-        *self.web, self.balancer = self.servers(images.web_server(), *NAMES, prepare=_prepare)
+        *self.web, self.balancer = self.servers(images.web_server(), *NAMES, prepare=prepare)
         self.reader = pages.Reader([*self.web, self.balancer])
         self.browser = Browser()
 

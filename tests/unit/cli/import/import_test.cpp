@@ -256,11 +256,9 @@ TEST(Import, modules_become_folders_and_the_configuration_is_one_that_the_node_r
           "# hosts allow *.example.org: put its address into a rule like these",
           "# uploads: on the server that has the files",
           "syncline init '/srv/up loads' --listen 192.0.2.7:7440",
-          "systemctl enable --now synclined",
-          "syncline cluster invite --uses 10   # prints a secret token",
           "# uploads: on each of the others; its folder may hold the copy that rsync made",
           "syncline cluster join - '/srv/up loads' --listen 192.0.2.7:7440   # paste the token",
-          "systemctl enable --now synclined", "# media: on the server that has the files",
+          "# media: on the server that has the files",
           "syncline folder add '/srv/media\"x' --name media",
           "# media: on each of the others; its folder may hold the copy that rsync made",
           "syncline folder add '/srv/media\"x' --name media"));

@@ -1,0 +1,37 @@
+"""Reads the commands of the README and the manual, so that tests can follow them literally.
+
+In a code block, "web1# COMMAND" runs on that server, and "each# COMMAND" on every web server. The
+lines below a command are parts of its output.
+"""
+import pathlib
+import re
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+TOKEN = "syncline-AeppP7sH..."  # stands for the token that an earlier command has printed
+REAL_TOKEN = re.compile(r"syncline-[\w-]{100,}")
+
+
+def blocks(page, heading):
+    section = (ROOT / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"^```\w*\n(.*?)^```", section, re.M | re.S)
+
+
+def steps(page, heading):
+    """Returns a list of (server's name, command, expected lines)."""
+    found = []
+    for line in "".join(blocks(page, heading)).splitlines():
+        if command := re.fullmatch(r"(\w+)# (.+)", line):
+            found.append((command[1], command[2], []))
+        elif line:
+            found[-1][2].append(line)
+    assert found, f"no commands in {page}, {heading}"
+    return found
+
+
+def _comparable(text):
+    """Evens out tokens, durations and the widths of columns."""
+    return " ".join(re.sub(r"\b(\d+[ms]\s+)+", "TIME ", REAL_TOKEN.sub(TOKEN, text)).split())
+
+
+def shows(output, lines):
+    return all(_comparable(line) in _comparable(output) for line in lines)
