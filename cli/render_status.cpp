@@ -62,7 +62,7 @@ std::vector<PeerStatus> all_servers(const StatusReply& s) {
   PeerStatus& self = servers.emplace_back();
   self.name = s.node, self.id = s.id, self.address = s.address, self.ready = s.ready;
   self.state = state_name(s.state), self.reason = s.reason, self.since_seconds = s.uptime_seconds;
-  self.pending = s.progress.left, self.progress = s.progress;
+  self.pending = std::max(s.progress.left, s.totals.pending), self.progress = s.progress;
   self.problem_count = s.totals.problems, self.problems = s.problems;
   std::ranges::sort(servers, {}, &PeerStatus::name);
   return servers;

@@ -67,3 +67,10 @@ groups:
         annotations:
           summary: "{{ $labels.folder }} has {{ $value }} open conflicts."
           description: "Decide them with `syncline ui` or `syncline conflicts`."
+
+      - alert: SynclineMassChange
+        expr: max by (folder) (syncline_folder_mass_changes) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "One server has deleted or rewritten much of {{ $labels.folder }}."
+          description: "See `syncline status`, then `syncline approve` or `syncline reject`."

@@ -84,7 +84,7 @@ void Activity::add_latency(std::uint64_t us) {
 std::uint64_t Activity::changes_left() const {
   const Readiness& readiness = driver_.replica().readiness();
   std::uint64_t left = readiness.missing;
-  for (const FolderLag& lag : readiness.folders) left += driver_.index().counts(lag.folder).pending;
+  for (const FolderLag& lag : readiness.folders) left += lag.changes;  // not the stuck ones
   return left;
 }
 

@@ -21,7 +21,8 @@ std::string summary_of(const StatusReply& s) {
   const auto counted = [](std::uint64_t n, const char* noun) {
     return fmt::format("{} {}{}", n, noun, n == 1 ? "" : "s");
   };
-  std::uint64_t ready = s.ready, lacks = s.progress.left, problems = s.totals.problems;
+  std::uint64_t ready = s.ready, problems = s.totals.problems;
+  std::uint64_t lacks = std::max(s.progress.left, s.totals.pending);
   bool unknown = false;
   for (const PeerStatus& peer : s.peers) {
     ready += peer.ready, problems += peer.problem_count;

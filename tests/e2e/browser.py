@@ -25,8 +25,9 @@ class Browser:
         self.timeout, self.unread, self.events, self.last_id, self.session = timeout, b"", [], 0, {}
         target = self.call("Target.createTarget", url="about:blank")
         self.session = self.call("Target.attachToTarget", flatten=True, **target)
-        for domain in ("Runtime", "Log", "Network"):
+        for domain in ("Page", "Runtime", "Log", "Network"):
             self.call(f"{domain}.enable")
+        self.call("Page.setLifecycleEventsEnabled", enabled=True)
         self.call("Emulation.setFocusEmulationEnabled", enabled=True)
 
     def close(self):
@@ -56,7 +57,10 @@ class Browser:
         return [event["params"] for event in self.events if event["method"] == method]
 
     def open(self, url):
-        self.call("Page.navigate", url=url)
+        """Returns once the document is loaded."""
+        loader = self.call("Page.navigate", url=url)["loaderId"]
+        while not any((e["name"], e["loaderId"]) == ("load", loader) for e in self.reported("Page.lifecycleEvent")):
+            self.events.append(self._receive())
 
     def value(self, expression):
         reply = self.call("Runtime.evaluate", expression=expression, returnByValue=True, awaitPromise=True)

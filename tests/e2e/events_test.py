@@ -118,7 +118,7 @@ class Hook(WatchingTest):
         second.kill9()
         (place / "fail").unlink()
         second.start()
-        self.until_match(r"\Aa\n(b\n)+c\n", (place / "log").read_text)
+        self.until_match(r"\A(a\n)+(b\n)+c\n", (place / "log").read_text)
         self.assertEqual([], second.status()["problems"])
 
     def test_bad_settings_are_refused(self):

@@ -56,6 +56,7 @@ class Status(WatchingTest):
         for n in range(1000):
             (first.folder / str(n)).write_bytes(os.urandom(20_000))
         first.start()
+        self.says(first, r"uploads +ok +1,000 ")
         second.start()
         for node in (second, first):
             self.says(node, r"\[[#.]{20}\] +[1-9]\d? % +1,0\d\d +\d+[sm].* changes for web2")

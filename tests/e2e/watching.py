@@ -2,6 +2,7 @@
 import http.client
 import json
 import re
+import time
 
 import e2e_case
 
@@ -62,6 +63,8 @@ class WatchingTest(e2e_case.ClusterTest):
         second.stop()
         for path, (loser, _) in versions.items():
             (second.folder / path).write_bytes(loser)
+        written = time.time()  # within one millisecond, chance would pick the winner
+        self.until(lambda: time.time() > written + 0.02, "the clock has moved on")
         for path, (_, winner) in versions.items():
             self.upload(first, path, winner, nodes=1)
         second.start()

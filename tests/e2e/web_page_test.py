@@ -61,7 +61,6 @@ class Page(WatchingTest):
 
     def open(self, url):
         self.browser.open("about:blank")
-        self.browser.value("0")
         self.browser.events.clear()
         self.browser.open(url.strip())
         self.shows("#servers", "web3")
@@ -124,6 +123,37 @@ class Page(WatchingTest):
             self.assertRegex(sent["request"]["url"], rf"^(data:|http://127.0.0.1:{first.http_port}/)")
         first.kill9()
         self.shows("#verdict", "does not answer")
+
+    def test_history_and_the_brake(self):
+        first, second, _ = self.farm.nodes
+        self.upload(second, "terms.txt", b"the good text")
+        self.upload(second, "terms.txt", b"a mistake")
+        self.open(first.command("ui"))
+        self.browser.tab_to("Path in the folder")
+        self.browser.call("Input.insertText", text="terms.txt")
+        self.browser.press("Enter")
+        self.shows("#versions", "(?s)9 B.*now.*13 B.*replaced on web2.*Restore")
+        self.confirm("Restore")
+        self.until_everywhere("terms.txt", b"the good text")
+
+        self.restart(first, brake_files=10)
+        for n in range(20):
+            self.upload(second, f"{n}.jpg", b"picture %d" % n)
+        self.open(first.command("ui"))
+        for n in range(20):
+            (second.folder / f"{n}.jpg").unlink()
+        self.shows("#alarms", "web2 has deleted or rewritten")
+        self.shows("#problems", "(?s)3 servers.*mass change")
+        self.wait_equal()
+        self.shows("#events", "deleted")
+        self.browser.choose(".jpg")
+        self.shows("#versions", "deleted on web2")
+        self.browser.screenshot(SCREENSHOTS / "brake.png", 1280)
+        self.confirm("Bring the files back")
+        for n in range(20):
+            self.until_everywhere(f"{n}.jpg", b"picture %d" % n)
+        self.shows("#verdict", "All is well")
+        self.assert_no_errors()
 
     def test_names_and_uploads_never_run(self):
         first = self.farm.nodes[0]

@@ -76,14 +76,15 @@ async function showEvents(folders) {
   show("events", events.reverse().map(eventRow));
 }
 
-function alarmCard({name: folder}, {node, since, files, bytes, holding}) {
+// `reject` takes the first alarm of a folder, so only that one has buttons.
+function alarmCard({name: folder}, {node, since, files, bytes, holding}, isFirst) {
   return el("article.card.stack.alarm.bad",
     el("div",
-      el("h3", `${node} has deleted or rewritten ${counted(files, "file")} in ${folder}`),
+      el("h3", `${node} has deleted or rewritten ${number(files)} or more files in ${folder}`),
       el("p", `${size(bytes)} since ${moment(since)}. `,
          holding ? "This server holds the changes back until you decide."
                  : "The old versions are kept until you decide.")),
-    el("div.buttons.private",
+    isFirst && el("div.buttons.private",
       action("button", "Approve the changes", {
         question: `Were the changes in ${folder} meant?`,
         consequence: "They take effect on all servers, and the alarm ends.",
@@ -97,4 +98,4 @@ function alarmCard({name: folder}, {node, since, files, bytes, holding}) {
 }
 
 const showAlarms = (folders) =>
-  show("alarms", folders.flatMap((f) => (f.alarms ?? []).map((alarm) => alarmCard(f, alarm))));
+  show("alarms", folders.flatMap((f) => f.alarms.map((alarm, i) => alarmCard(f, alarm, i === 0))));

@@ -6,12 +6,14 @@ const MOODS = new Map([
   ["down", "bad"], ["stopped", "bad"], ["cut off", "bad"],
 ]);
 const moodOf = (state) => MOODS.get(state) ?? "warn";
+const withCommands = (text) => text.split("`").map((part, i) => (i % 2 ? el("code", part) : part));
 const fileName = (path) => (hasToken() ? el("code", path) : el("span.quiet", "a file"));
 
 // Returns this server and its peers in one form, by name.
 function serversOf(status) {
   const self = {
-    ...status, self: true, name: status.node, lacks: status.progress.left,
+    ...status, self: true, name: status.node,
+    lacks: Math.max(status.progress.left, status.totals.pending),
     since_seconds: status.uptime_seconds, problem_count: status.totals.problems,
   };
   const peers =
@@ -20,7 +22,7 @@ function serversOf(status) {
 }
 
 function judge(status, servers) {
-  if (status.folders.some((f) => f.alarms?.length)) return ["bad", "Many files changed at once"];
+  if (status.folders.some((f) => f.alarms.length)) return ["bad", "Many files changed at once"];
   for (const mood of ["bad", "warn", "calm"]) {
     const [first, ...more] = servers.filter((server) => moodOf(server.state) === mood);
     if (more.length) return [mood, `${more.length + 1} servers need a look`];
@@ -57,19 +59,26 @@ function serverCard(server) {
       [server.state === "down" ? "Down" : "Up"]: duration(server.since_seconds),
       Ping: server.linked && latency(server.rtt_us),
     }),
-    server.reason && el("p.note", server.reason));
+    server.reason && el("p.note", withCommands(server.reason)));
 }
 
-function problemRows(server) {
-  const listed = hasToken() ? server.problems.slice(0, MAX_ROWS) : [];
-  const row = (...content) => el("li.line", pill("warn", server.name), el("div.grow", content));
-  const rest = server.problem_count - listed.length;
-  return [
-    ...listed.map((p) =>
-      row(p.path && el("code", `${p.folder && p.folder + "/"}${p.path}`), el("p", p.problem))),
-    rest > 0 && row(`${counted(rest, listed.length ? "more problem" : "problem")}: see `,
-                    el("code", "syncline status"), " there"),
-  ];
+// A problem that several servers have gets one row.
+function problemRows(servers) {
+  const rows = new Map();
+  const add = (name, place, text) => {
+    const key = JSON.stringify([place, text]);
+    if (!rows.has(key)) rows.set(key, {names: [], place, text});
+    rows.get(key).names.push(name);
+  };
+  for (const {name, problems, problem_count} of servers) {
+    const listed = hasToken() ? problems.slice(0, MAX_ROWS) : [];
+    for (const p of listed) add(name, [p.folder, p.path].filter(Boolean).join("/"), p.problem);
+    const rest = problem_count - listed.length;
+    if (rest > 0) add(name, "", `${counted(rest, "problem")} not shown: see \`syncline status\``);
+  }
+  return [...rows.values()].map(({names, place, text}) =>
+    el("li.line", pill("warn", names.length > 2 ? `${names.length} servers` : names.join(", ")),
+       el("div.grow", {title: names.join(", ")}, el("b", place), el("p", withCommands(text)))));
 }
 
 function progressRow(title, done, total, detail, seconds) {
@@ -153,7 +162,7 @@ function folderRow(folder) {
     facts({
       Files: number(folder.files),
       Size: size(folder.bytes),
-      "History since": folder.history?.since && moment(folder.history.since),
+      "History since": folder.history.since && moment(folder.history.since),
     }));
 }
 
@@ -162,7 +171,7 @@ function showOverview(status) {
   $("about").textContent = `on ${status.node} · version ${status.version}`;
   showVerdict(...judge(status, servers), status.summary);
   show("servers", servers.map(serverCard));
-  show("problems", servers.flatMap(problemRows));
+  show("problems", problemRows(servers));
   show("transfers", transferRows(status, servers));
   show("charts", charts(status));
   show("folders", status.folders.map(folderRow));

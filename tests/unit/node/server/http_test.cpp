@@ -197,7 +197,7 @@ TEST_F(HttpServerTest, wait_answers_as_the_design_says) {
 
 TEST_F(HttpServerTest, what_is_not_offered_is_not_found) {
   start();
-  EXPECT_EQ(client().Get("/")->status, 404);
+  EXPECT_EQ(client().Get("/nothing")->status, 404);
   EXPECT_EQ(client().Get("/v1/wait")->status, 404);
   EXPECT_EQ(client().Get("/v1/file/a")->status, 404);
   EXPECT_EQ(client().Post("/v1/status", "", "text/plain")->status, 404);
