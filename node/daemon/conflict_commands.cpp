@@ -30,12 +30,13 @@ ConflictEntry ConflictCommands::entry_of(const Conflict& conflict) const {
 
 Result<ControlReply> ConflictCommands::list(const ConflictsRequest& request) const {
   if (const auto f = folders_.named(request.folder); !f) return tl::unexpected(f.error());
+  const std::size_t limit = request.limit > 0 ? request.limit : limits::conflicts_listed;
   ConflictsReply reply;
   for (const auto& f : folders_.all()) {
     if (!request.folder.empty() && f->home.name != request.folder) continue;
     reply.total += driver_.index().counts(f->id()).open_conflicts;
-    for (const Conflict& c : driver_.index().conflicts(
-             f->id(), false, limits::conflicts_listed - reply.conflicts.size()))
+    for (const Conflict& c :
+         driver_.index().conflicts(f->id(), false, limit - reply.conflicts.size()))
       reply.conflicts.push_back(entry_of(c));
   }
   return reply;

@@ -48,20 +48,23 @@ void EventLog::on_new_conflict(const Conflict& conflict) {
                      .size = loser.content.size,
                      .text = conflict_id(loser)},
                     loser.folder,
-                    loser.dot.actor});
+                    loser.dot.actor,
+                    std::make_unique<Record>(loser)});
 }
 
 void EventLog::before_commit() {
-  std::map<ActorId, std::string> writers;
+  const NodeId& self = home_.identity.node;
+  std::map<ActorId, NodeId> nodes;
   const std::uint64_t wall_ms = noted_.empty() ? 0 : current_time().wall_ms;
-  for (auto& [event, folder, writer] : std::exchange(noted_, {})) {
-    std::string& name = writers[writer];
-    if (name.empty())
-      name = writer.is_zero() || writer == driver_.actor()
-                 ? home_.config.name
-                 : members_.name_of(driver_.replica().node_of(writer));
-    if (event.type == "arrived" && name == home_.config.name) event.type = "written";
-    event.server = name, event.folder = folders_.name_of(folder);
+  for (auto& [event, folder, writer, loser] : std::exchange(noted_, {})) {
+    NodeId& node = nodes[writer];
+    if (node.is_zero())
+      node =
+          writer.is_zero() || writer == driver_.actor() ? self : driver_.replica().node_of(writer);
+    if (event.type == "arrived" && node == self) event.type = "written";
+    event.server = node == self ? home_.config.name : members_.name_of(node);
+    if (loser) event.server = members_.writer_name(*loser);
+    event.folder = folders_.name_of(folder);
     if (!event.folder.empty()) append(event, wall_ms);
   }
   journal_->flush();

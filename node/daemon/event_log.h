@@ -31,7 +31,8 @@ class EventLog final : private IndexListener {
   struct Noted {
     NodeEvent event;
     FolderId folder = 0;
-    ActorId writer;  // zero: this node
+    ActorId writer;                   // zero: this node
+    std::unique_ptr<Record> loser{};  // anybody can invent one, so its signature names the writer
   };
   struct Follower {
     std::uint64_t since = 0;

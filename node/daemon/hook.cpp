@@ -5,6 +5,7 @@
 namespace syncline {
 
 constexpr std::string_view kHookCursor = "hook";
+constexpr unsigned kMaxHookTimeouts = 3;
 constexpr std::chrono::seconds kMinHookPause{1}, kMaxHookPause{60};
 
 Hook::Hook(const HookConfig& config, Loop& loop, ReplicaDriver& driver, const Folders& folders,
@@ -28,13 +29,14 @@ void Hook::open() {
 
 void Hook::save(std::uint64_t cursor) {
   Writer w;
-  w.u64(cursor);
+  w.u64(saved_ = cursor);
   driver_.index().put_meta(kHookCursor, w.data());
   driver_.post(Tick{});
 }
 
 bool Hook::wants(const NodeEvent& event) const {
-  return config_.events.empty() || std::ranges::count(config_.events, event.type) > 0;
+  return config_.events.empty() || event.type == "lost" ||
+         std::ranges::count(config_.events, event.type) > 0;
 }
 
 void Hook::poll() {
@@ -47,7 +49,9 @@ void Hook::poll() {
     read_upto_ = page.cursor;
     for (NodeEvent& event : page.events)
       if (wants(event)) queue_.push_back(std::move(event));
-    if (queue_.empty()) return save(read_upto_);
+    // Unwanted events are cheaper to read again after a restart than to commit one by one.
+    if (queue_.empty() && read_upto_ - saved_ >= limits::events_listed) save(read_upto_);
+    if (queue_.empty()) return;
   }
   call(queue_.front());
 }
@@ -64,24 +68,34 @@ void Hook::call(const NodeEvent& event) {
   set("FILE", folder && !event.path.empty() ? (*folder)->path() + "/" + event.path : "");
   set("SERVER", event.server), set("TEXT", printable(event.text));
   timed_out_ = false;
-  auto child = ChildProcess::start(loop_, std::move(options), [this](Status s) { on_ended(s); });
+  auto child = ChildProcess::start(loop_, std::move(options),
+                                   [this](Status s, std::string errors) { on_ended(s, errors); });
   if (!child) return on_ended(tl::unexpected(child.error()));
   child_ = std::move(*child);
   alarm_.set(Clock::now() + std::chrono::seconds(config_.timeout_seconds));
 }
 
-void Hook::on_ended(const Status& outcome) {
+// The program's `errors` may hold secrets. They go to the log only: everybody can read the status.
+void Hook::on_ended(const Status& outcome, const std::string& errors) {
   child_.reset();
-  if (outcome) {
-    save(queue_.size() == 1 ? read_upto_ : queue_.front().cursor);
+  const NodeEvent& event = queue_.front();
+  const bool gives_up =
+      !outcome && timed_out_ && !event.path.empty() && ++timeouts_ == kMaxHookTimeouts;
+  if (gives_up) {
+    given_up_ = fmt::format("the hook kept timing out, so event {} was skipped", event.cursor);
+    spdlog::warn("{}: {} {}", given_up_, event.type, event.path);
+  }
+  if (outcome || gives_up) {
+    save(queue_.size() == 1 ? read_upto_ : event.cursor);
     queue_.pop_front();
-    problem_.clear(), pause_ = {};
+    problem_.clear(), pause_ = {}, timeouts_ = 0;
     return;
   }
   const std::string problem =
-      fmt::format("the hook fails at event {}, and later events wait: {}", queue_.front().cursor,
+      fmt::format("the hook fails at event {}, and later events wait: {}", event.cursor,
                   timed_out_ ? "it took longer than timeout_seconds" : outcome.error().message);
-  if (std::exchange(problem_, problem) != problem) spdlog::warn("{}", problem);
+  if (std::exchange(problem_, problem) != problem)
+    spdlog::warn("{}{}{}", problem, errors.empty() ? "" : ": ", errors);
   pause_ = std::clamp(2 * pause_, kMinHookPause, kMaxHookPause);
   pausing_ = true;
   alarm_.set(Clock::now() + pause_);

@@ -26,11 +26,11 @@ struct ChildProcess::State {
 
   void exited(std::int64_t status, int signal) {
     const Ended tell = std::exchange(ended, {});
-    if (status == 0 && signal == 0) return tell({});
     error_text.erase(error_text.find_last_not_of("\r\n") + 1);
-    tell(fail(Error::Code::io,
-              fmt::format("{} {}{}{}", signal ? "signal" : "exit status", signal ? signal : status,
-                          error_text.empty() ? "" : ": ", error_text)));
+    if (status == 0 && signal == 0) return tell({}, error_text);
+    const std::string how =
+        signal ? fmt::format("signal {}", signal) : fmt::format("exit status {}", status);
+    tell(fail(Error::Code::io, how), error_text);
   }
 
   uv_process_t process{};

@@ -15,9 +15,9 @@ class ChildProcess {
     std::vector<std::string> environment;  // NAME=VALUE; PATH and the user's home are added
     std::string user;
   };
-  // Gets success for exit status 0, else an error with the end of the program's standard error.
+  // Gets success for exit status 0, and the end of the program's standard error.
   // It may destroy the ChildProcess.
-  using Ended = std::function<void(Status)>;
+  using Ended = std::function<void(Status, std::string errors)>;
 
   // Fails if the user is unknown or the program cannot be started; then `ended` is not called.
   static Result<std::unique_ptr<ChildProcess>> start(Loop& loop, Options options, Ended ended);

@@ -14,10 +14,19 @@ constexpr std::chrono::hours kTokenLifetime{12};
 constexpr std::chrono::seconds kPagePatience{30};
 constexpr std::size_t kMaxTokens = 64, kMaxPageRequests = 16, kMaxShownBytes = 16 << 20;
 
-// A token must not lead to more: `invite` or `folder_add` would give away the whole machine.
+// A token allows only what the page does. `invite` or `folder_add` would give away the machine, and
+// restoring a picture "as" a script would give away the site.
 bool page_may_ask(const ControlRequest& request) {
-  static constexpr std::string_view kAllowed[] = {"status", "events",  "conflicts", "restore",
-                                                  "drop",   "history", "rewind",    "approve"};
+  if (const auto* restore = std::get_if<ConflictRestoreRequest>(&request))
+    return restore->as.empty();
+  if (const auto* rewind = std::get_if<RewindRequest>(&request)) {
+    using Action = RewindRequest::Action;
+    const bool one_version = rewind->action == Action::restore && !rewind->version.empty();
+    return (one_version || rewind->action == Action::reject) && rewind->as.empty() &&
+           !rewind->remove_new;
+  }
+  static constexpr std::string_view kAllowed[] = {"status", "events",  "conflicts",
+                                                  "drop",   "history", "approve"};
   return std::ranges::count(kAllowed, request_name(request)) > 0;
 }
 

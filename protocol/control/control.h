@@ -108,7 +108,8 @@ struct ConflictsReply {
 };
 struct ConflictsRequest {
   using Reply = ConflictsReply;
-  std::string folder;  // name; empty: all
+  std::string folder;       // name; empty: all
+  std::uint64_t limit = 0;  // how many to list; 0: limits::conflicts_listed
   bool operator==(const ConflictsRequest&) const = default;
 };
 

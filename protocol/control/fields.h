@@ -252,7 +252,7 @@ void fields(Io& io, T& v) {
 }
 template <class Io, json::Is<ConflictsRequest> T>
 void fields(Io& io, T& v) {
-  io("folder", v.folder, limits::name_bytes);
+  io("folder", v.folder, limits::name_bytes), io("limit", v.limit, limits::conflicts_listed);
 }
 template <class Io, class T>
 requires json::Is<T, ConflictShowRequest> || json::Is<T, ConflictDropRequest>

@@ -37,7 +37,7 @@ class Events(WatchingTest):
 
         self.make_conflicts({"c": (b"1", b"2")})
         for node in self.farm.nodes:
-            self.until_event(node, type="conflict", path="c", text=first.conflicts()[0]["id"])
+            self.until_event(node, type="conflict", path="c", server="web2", text=first.conflicts()[0]["id"])
         second.kill9()
         self.until_match("unwell +web2 +down", lambda: first.command("events"))
         second.start()
@@ -102,19 +102,18 @@ class Hook(WatchingTest):
         self.assertNotIn("SYNCLINE_BIN", (place / "environment").read_text())
         self.assertFalse((place / "hacked").exists())
 
-    def test_it_is_repeated_until_it_succeeds_also_across_kill9(self):
+    def test_a_failure_is_repeated_across_kill9_and_a_hang_is_given_up(self):
         first, second = self.farm.nodes
-        place = self.install('test -e hang && sleep 600\ntest -e fail && echo CDN is away >&2 && exit 7\n'
+        place = self.install('test "$SYNCLINE_PATH" = hang && sleep 600\ntest -e fail && echo CDN is away >&2 && exit 7\n'
                              'echo "$SYNCLINE_PATH" >> log', timeout_seconds=int(self.deadline(1)))
         self.upload(first, "a")
         self.until((place / "log").exists, "the hook has run")
         (place / "fail").touch()
-        (place / "hang").touch()
+        self.upload(first, "hang")
         self.upload(first, "b")
         self.upload(first, "c")
-        self.until_match("longer than timeout_seconds", lambda: second.command("status"))
-        (place / "hang").unlink()
-        self.until_match("on web2: the hook fails.*exit status 7: CDN is away", lambda: first.command("status"))
+        self.until_match("on web2: the hook fails.*exit status 7\n", lambda: first.command("status"))
+        self.until_match("(?s)was skipped: arrived hang.*CDN is away", second.log.read_text)
         second.kill9()
         (place / "fail").unlink()
         second.start()

@@ -36,7 +36,8 @@ class Access(WatchingTest):
                 self.assertEqual(401, request(node, path, wrong)[0])
             self.assertEqual(401, request(node, "/ui/ask", wrong, {"request": "drop", "id": conflict})[0])
         self.assertEqual((200, "loser"), request(node, side, token))
-        for more in ({"request": "invite"}, {"request": "ui"}, {"request": "folder_add", "path": "/nowhere"}):
+        for more in ({"request": "invite"}, {"request": "ui"}, {"request": "folder_add", "path": "/nowhere"},
+                     {"request": "restore", "id": conflict, "as": "x.php"}, {"request": "rewind", "path": "uploads"}):
             self.assertIn("use the command line", request(node, "/ui/ask", token, more)[1])
         for path in ("/", side, "/v1/status", "/v1/file/secret", "/metrics"):
             self.assertEqual(403, request(node, path, token, Host="127.0.0.1.evil.example")[0], path)

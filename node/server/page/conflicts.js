@@ -73,13 +73,10 @@ function conflictCard(conflict) {
        versions, conflictButtons(conflict)));
 }
 
-let listedConflicts = 0;
 async function showConflicts(count) {
-  if (count > MAX_ROWS && count === listedConflicts) return;  // a long list is costly for the node
-  const {conflicts, total} = count ? await ask("conflicts") : {conflicts: [], total: 0};
-  listedConflicts = total;
+  const {conflicts = [], total = 0} = count ? await ask("conflicts", {limit: MAX_ROWS}) : {};
   show("conflicts", [
-    ...conflicts.slice(0, MAX_ROWS).map(conflictCard),
+    ...conflicts.map(conflictCard),
     total > MAX_ROWS &&
       el("p.quiet", `${number(total - MAX_ROWS)} more: see `, el("code", "syncline conflicts")),
   ]);

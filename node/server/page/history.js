@@ -76,26 +76,33 @@ async function showEvents(folders) {
   show("events", events.reverse().map(eventRow));
 }
 
-// `reject` takes the first alarm of a folder, so only that one has buttons.
-function alarmCard({name: folder}, {node, since, files, bytes, holding}, isFirst) {
+// `approve` concerns all alarms of a folder, and `reject` the first. So a folder gets one card, and
+// nothing is decided if another alarm has come while the question was open.
+function alarmCard({name: folder, alarms}) {
+  const names = (list) => list.map((alarm) => alarm.node).join(" and ");
+  const ifUnchanged = (act) => async () => {
+    const now = (await ask("status")).folders.find(({name}) => name === folder).alarms;
+    if (names(now) !== names(alarms)) throw new Error("The alarms have changed. Look again.");
+    return act();
+  };
   return el("article.card.stack.alarm.bad",
-    el("div",
+    alarms.map(({node, since, files, bytes, holding}) => el("div",
       el("h3", `${node} has deleted or rewritten ${number(files)} or more files in ${folder}`),
       el("p", `${size(bytes)} since ${moment(since)}. `,
          holding ? "This server holds the changes back until you decide."
-                 : "The old versions are kept until you decide.")),
-    isFirst && el("div.buttons.private",
+                 : "The old versions are kept until you decide."))),
+    el("div.buttons.private",
       action("button", "Approve the changes", {
-        question: `Were the changes in ${folder} meant?`,
+        question: `Were the changes of ${names(alarms)} in ${folder} meant?`,
         consequence: "They take effect on all servers, and the alarm ends.",
-        act: () => ask("approve", {folder}).then(() => "Approved"),
+        act: ifUnchanged(() => ask("approve", {folder}).then(() => "Approved")),
       }),
       action("button.primary", "Bring the files back", {
-        question: `Undo the changes in ${folder}?`,
-        consequence: `The files come back on all servers. First stop the cause on ${node}.`,
-        act: () => rewind({action: "reject", folder}).then(() => "The files are back"),
+        question: `Undo the changes of ${alarms[0].node} in ${folder}?`,
+        consequence: "The files come back on all servers. Stop the cause first.",
+        act: ifUnchanged(() => rewind({action: "reject", folder}).then(() => "The files are back")),
       })));
 }
 
 const showAlarms = (folders) =>
-  show("alarms", folders.flatMap((f) => f.alarms.map((alarm, i) => alarmCard(f, alarm, i === 0))));
+  show("alarms", folders.filter((folder) => folder.alarms.length).map(alarmCard));
