@@ -243,9 +243,8 @@ SetUpNode setup_of(bool joins, const Values& v) {
   add("--name", v.name), add("--listen", v.listen), add("--http", v.http);
   if (v.dry_run) words.push_back("--dry-run");
   words.push_back("--");  // the rest are no options, whatever they look like
-  if (joins) words.push_back(v.token);
   words.push_back(v.folder);
-  return {std::move(words), absolute_path(v.folder), joins, v.token == "-", v.dry_run};
+  return {std::move(words), absolute_path(v.folder), joins, v.token, v.dry_run};
 }
 
 Command command_of(const Commands& c, const Values& v) {
@@ -361,6 +360,8 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
     fmt::print(stderr, "syncline: no home directory is known: name one with --home DIR\n");
     return 2;
   }
+  for (int i = 1; i < argc; ++i)  // other users can read our arguments for as long as we run
+    if (argv[i] == v.token) std::fill_n(argv[i], v.token.size(), '*');
   return command_of(commands, v);
 }
 

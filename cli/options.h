@@ -18,7 +18,7 @@ struct SetUpNode {                     // init and join
   std::vector<std::string> arguments;  // for synclined
   std::string folder{};                // absolute
   bool joins = false;
-  bool reads_token = false;  // from standard input
+  std::string token{};  // "-": read it from standard input
   bool dry_run = false;
 };
 struct AddFolder {

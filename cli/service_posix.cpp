@@ -57,9 +57,11 @@ Status allow_service_folders(const std::string& home, const std::vector<std::str
     return {};
   }
   std::filesystem::create_directory(std::filesystem::path(kDropIn).parent_path(), ignored);
-  std::ofstream file(kDropIn);
+  const std::string fresh = std::string(kDropIn) + ".new";
+  std::ofstream file(fresh);
   file << "# Syncline rewrites this file. For your own settings: systemctl edit synclined\n";
-  if (file << "[Service]\n" << settings << std::flush) return {};
+  file << "[Service]\n" << settings << std::flush;
+  if (file && std::rename(fresh.c_str(), kDropIn) == 0) return {};
   return fail(Error::Code::io,
               fmt::format("cannot write {}; add the folder to the service's ReadWritePaths= with: "
                           "systemctl edit synclined",

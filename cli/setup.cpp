@@ -1,6 +1,7 @@
 #include "cli/setup.h"
 
 #include <fmt/format.h>
+#include <uv.h>
 
 #include <chrono>
 #include <filesystem>
@@ -56,6 +57,7 @@ Status print_founded(const SetupReport& node, const StatusReply& status) {
   if (!invite) return tl::unexpected(invite.error());
   fmt::print("On each further server, within the hour:\n  syncline join {} {}\n",
              printable(invite->token), shell_word(folder));
+  fmt::print("Other users can read a command line. With - for the token, join asks for it.\n");
   return {};
 }
 
@@ -105,13 +107,15 @@ void warn_of_rsync_jobs(const std::string& folder) {
 
 Result<int> set_up_node(const Command& command, const SetUpNode& setup) {
   if (setup.joins) warn_of_rsync_jobs(setup.folder);
-  if (setup.reads_token) {
+  if (setup.token == "-") {
     const Status asked = prompt_for_secret_input("Token from `syncline invite` (not shown): ");
     if (!asked) return tl::unexpected(asked.error());
   }
   std::vector<std::string> words = setup.arguments;
   words.insert(words.begin(), synclined_program());
+  if (setup.joins) uv_os_setenv("SYNCLINE_JOIN_TOKEN", setup.token.c_str());
   const auto made = run_process(std::move(words));
+  uv_os_unsetenv("SYNCLINE_JOIN_TOKEN");
   if (!made) return tl::unexpected(made.error());
   if (made->status != 0) return made->status;  // synclined has said why
   if (setup.dry_run) {
@@ -142,6 +146,7 @@ Result<FolderReply> add_folder_to_node(const std::string& home, const FolderAddR
   reply = widened.and_then([&] { return ask(home, request); });
   folders.pop_back();
   if (!reply) (void)allow_service_folders(home, folders).and_then(start_service);
+  (void)await_first_sync(home);  // a script may go on to restart the next server
   return reply;
 }
 

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 #include <sodium.h>
+#include <uv.h>
 
 #include <CLI/CLI.hpp>
 #include <csignal>
@@ -14,6 +15,7 @@
 #include "node/link/transport.h"
 #include "node/loop/allocator.h"
 #include "protocol/control/text.h"
+#include "protocol/limits.h"
 
 namespace {
 
@@ -38,16 +40,18 @@ int report(const Home& home) {
   return kDone;
 }
 
-// "-": the first line of standard input, so that the token shows in no list of processes.
-std::string read_token(const std::string& argument) {
-  std::string line = argument;
-  if (argument == "-") std::getline(std::cin, line);
+// Only this user can read the environment. "-" stands for the first line of standard input.
+std::string read_token() {
+  std::string line(limits::token_bytes + 1, '\0');
+  std::size_t size = line.size();
+  line.resize(uv_os_getenv("SYNCLINE_JOIN_TOKEN", line.data(), &size) == 0 ? size : 0);
+  if (line == "-") std::getline(std::cin, line);
   return line;
 }
 
 struct Arguments {
   SetupOptions setup;
-  std::string home, token;
+  std::string home;
   bool dry_run = false;
 };
 
@@ -66,14 +70,14 @@ int run_command(const CLI::App& app, Arguments& a) {
   a.setup.home = *home;
   if (app.got_subcommand("run")) return run_node({*home});
   if (a.dry_run) {
-    const auto preview = preview_join(read_token(a.token), a.setup, &Transport::create);
+    const auto preview = preview_join(read_token(), a.setup, &Transport::create);
     if (!preview) return failed(preview.error());
     fmt::print("{}\n", encode_reply(*preview));
     return kDone;
   }
   const bool founding = app.got_subcommand("init");
-  const auto made = founding ? init_home(a.setup)
-                             : join_cluster(read_token(a.token), a.setup, &Transport::create);
+  const auto made =
+      founding ? init_home(a.setup) : join_cluster(read_token(), a.setup, &Transport::create);
   if (!made) return failed(made.error());
   const std::string warning = folder_owner_warning(made->path, made->folders.front());
   if (!warning.empty()) fmt::print(stderr, "syncline: {}\n", warning);
@@ -94,10 +98,7 @@ int main(int argc, char** argv) {
   app.add_option("--home", a.home,
                  "where this node keeps its keys and its index (or SYNCLINE_HOME)");
   add_setup_options(*app.add_subcommand("init", "found a cluster with this folder"), a);
-  auto* join = app.add_subcommand("join", "join a cluster with this folder");
-  join->add_option("TOKEN", a.token,
-                   "what `syncline cluster invite` printed; - reads it from standard input")
-      ->required();
+  auto* join = app.add_subcommand("join", "join a cluster, with the token in SYNCLINE_JOIN_TOKEN");
   add_setup_options(*join, a);
   join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
   app.add_subcommand("run", "run the node in the foreground");

@@ -1,6 +1,8 @@
 #include "cli/import/rsync_jobs.h"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <set>
@@ -97,10 +99,10 @@ std::vector<std::string> find_rsync_jobs(const std::string& folder, const fs::pa
     if (fs::read_symlink(process / "exe", error).filename() != "rsync") continue;
     const auto arguments = rsync_arguments(split_at(text_of(process / "cmdline"), '\0'));
     note_rsync_client("rsync", "process " + process.filename().string(), arguments, folder, jobs);
-    // Any user can name any file there. One without a size, like /proc/kmsg, could block us.
-    const fs::path config =
-        fs::read_symlink(process / "cwd", error) / rsync_daemon_config(arguments);
-    if (fs::file_size(config, error) > 0 && !error) configs.insert(config);
+    // Another user could name a file that blocks its reader.
+    struct stat owner {};
+    if (::stat(process.c_str(), &owner) == 0 && (owner.st_uid == 0 || owner.st_uid == ::geteuid()))
+      configs.insert(fs::read_symlink(process / "cwd", error) / rsync_daemon_config(arguments));
   }
   for (const fs::path& config : configs)
     for (const ImportFolder& module : read_conf(text_of(config), config).folders)

@@ -62,7 +62,7 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
     return fail(
         Error::Code::refused,
         fmt::format("{} already belongs to a node. For one more folder: syncline folder add PATH. "
-                    "To start anew, stop the node and remove that directory",
+                    "To start anew, stop the node and move that directory away",
                     setup.home_));
   if (cluster.error().code != Error::Code::not_found) return tl::unexpected(cluster.error());
   setup.written_.push_back(setup.home_ + "/lock");
@@ -166,7 +166,7 @@ HomeSetup::~HomeSetup() {
   }
   for (auto file = written_.rbegin(); file != written_.rend(); ++file) fs::remove(*file, ignored);
   for (auto directory = made_.rbegin(); directory != made_.rend(); ++directory)
-    fs::remove(*directory, ignored);
+    fs::remove(*directory + '/', ignored);  // never a file, even if a parent is a symlink by now
 }
 
 Result<Home> init_home(const SetupOptions& options) {

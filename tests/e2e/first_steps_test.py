@@ -1,8 +1,11 @@
 """The command line sends a new user the right way."""
 import os
+import pathlib
 import pty
 import select
 import shutil
+import signal
+import socket
 import subprocess
 
 import e2e_case
@@ -81,6 +84,23 @@ class FirstSteps(e2e_case.ClusterTest):
         self.assertIn(f"syncline run --home {second.home}\n", said)
         self.assertEqual(0o755, folder.parent.stat().st_mode & 0o777)
         self.assertTrue((folder / ".syncline").is_dir())
+
+    def test_a_waiting_join_shows_its_token_in_no_command_line(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        token = first.invite()
+        first.stop()
+        with socket.socket(type=socket.SOCK_DGRAM) as inviter:
+            inviter.bind(("127.0.0.1", first.port))
+            inviter.settimeout(self.deadline(20))
+            join = second.host.popen([e2e_case.BINARIES / "syncline", "join", token, second.folder,
+                                      "--home", second.home, *second._addresses()])
+            self.addCleanup(join.wait)
+            self.addCleanup(os.killpg, join.pid, signal.SIGKILL)
+            inviter.recv(1)
+        for pid in (join.pid, int((second.home / "lock").read_text())):
+            words = pathlib.Path(f"/proc/{pid}/cmdline").read_text()
+            self.assertIn("join", words)
+            self.assertNotIn(token, words)
 
     def test_a_user_is_sent_to_the_node_of_root(self):
         needs.mounts()

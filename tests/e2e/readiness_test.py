@@ -177,7 +177,7 @@ class Health(e2e_case.ClusterTest):
 
         def remount(how):
             subprocess.run(["nsenter", "--target", str(second.process.pid), "--user", "--mount", "--preserve-credentials",
-                            "mount", "-o", f"remount,{how}", second.folder], check=True)
+                            "mount", "--options-mode=ignore", "-o", f"remount,{how}", second.folder], check=True)
         remount("ro")
         (first.folder / "upload").write_bytes(os.urandom(1000))
         e2e_case.wait_until(lambda: self.unhealthy(second, "Read-only file system"),

@@ -1,6 +1,7 @@
 """Refusal beats disaster: a root that vanished or lost its marker stops that folder on that node, and deletes nothing anywhere."""
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -99,6 +100,9 @@ class Refusal(e2e_case.ClusterTest):
         self.wait_equal(30)
         before = tree.contents(first.folder)
         second.stop()
+        if os.geteuid() != 0:  # in the namespace, all files would seem to have been given to root
+            config = second.home / "config.toml"
+            config.write_text(re.sub(r"(?m)^owners = .*", 'owners = "off"', config.read_text()))
         covered = f"mount -t tmpfs tmpfs {second.folder}/disk && touch {second.folder}/disk/theirs"
         with open(second.log, "ab") as log:
             second.process = second.host.popen(

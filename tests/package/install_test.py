@@ -81,6 +81,9 @@ class Install(containers.ServerTest):
         self.assert_syncs(web1, web2)
         web2.run("cp -r /etc/apt /var/lib/syncline/odd; syncline folder add /var/lib/syncline/odd; "
                  "mkdir /data; syncline folder add /data; systemctl stop synclined")
+        web2.run("dpkg -i syncline_*.deb; ! systemctl is-active synclined")
+        web2.run("flock /var/lib/syncline/lock dpkg -P syncline; test -s /var/lib/syncline/identity; "
+                 "dpkg -i syncline_*.deb")
         listing = "find /srv/uploads /data /var/lib/syncline/odd -printf '%p %i %C@\\n' | sort"
         before = web2.run(listing)
         for server in (web1, web2):
