@@ -7,24 +7,26 @@
 namespace syncline {
 
 // Remembers the answers of one function of accounts.h for a few seconds. Each of its calls reads
-// /etc/passwd or asks a directory service. Thread-safe.
+// /etc/passwd or asks a directory service. Errors are not remembered. Thread-safe.
 template <class Key, auto look_up>
 class AccountCache {
  public:
-  using Value = decltype(look_up(Key{}));
+  using Value = decltype(look_up(Key{}, false));
 
-  Value operator()(const Key& key) {
+  Value operator()(const Key& key, bool is_group) {
     const auto now = std::chrono::steady_clock::now();
     std::unique_lock lock(mutex_);
     if (now >= expires_ || answers_.size() >= kMaxAnswers) {
       answers_.clear();
       expires_ = now + kLifetime;
     }
-    if (const auto known = answers_.find(key); known != answers_.end()) return known->second;
+    if (const auto known = answers_.find({key, is_group}); known != answers_.end())
+      return known->second;
     lock.unlock();
-    const Value value = look_up(key);
+    const Value value = look_up(key, is_group);
     lock.lock();
-    return answers_[key] = value;
+    if (value) answers_[{key, is_group}] = value;
+    return value;
   }
 
  private:
@@ -32,7 +34,7 @@ class AccountCache {
   static constexpr std::chrono::seconds kLifetime{5};
 
   std::mutex mutex_;
-  std::map<Key, Value> answers_;
+  std::map<std::pair<Key, bool>, Value> answers_;
   std::chrono::steady_clock::time_point expires_{};
 };
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "protocol/codec.h"
 #include "protocol/content_hash.h"
@@ -26,6 +25,11 @@ void set_digests(LocalAttributes& local, const Metadata& extended) {
 
 // Leaves the group of a file that not everybody may read with no more rights than everybody.
 void close_to_group(AttributePlan& plan) {
+  Acl& defaults = plan.extended.default_acl;  // sorted, so `other` is last
+  for (AclEntry& entry : defaults) {
+    if (entry.tag == AclEntry::Tag::owning_group && (defaults.back().rights & Account::kRead) == 0)
+      entry.rights &= defaults.back().rights;
+  }
   const auto others = static_cast<std::uint8_t>(plan.mode & 7);
   if ((others & Account::kRead) != 0) return;
   if (plan.extended.acl.empty()) plan.mode &= ~070u | std::uint32_t{others} << 3;
@@ -67,67 +71,74 @@ Status put_xattrs(File& file, Xattrs& shown, const Xattrs& wanted) {
 
 }  // namespace
 
-std::string AttributeMapper::name_of(std::uint32_t id, bool is_group) {
+std::string AttributeMapper::name_of(std::uint32_t id, bool is_group, Status& lookups) {
   if (traits.owners == Owners::number) return std::to_string(id);
-  std::string name = is_group ? group_names_(id) : user_names_(id);
-  return name.empty() || name.size() > limits::name_bytes ? std::to_string(id) : name;
+  const auto name = names_(id, is_group);
+  if (!name) lookups = tl::unexpected(name.error());
+  return !name || name->empty() || name->size() > limits::name_bytes ? std::to_string(id) : *name;
 }
 
-std::optional<std::uint32_t> AttributeMapper::id_of(const std::string& name, bool is_group) {
+std::optional<std::uint32_t> AttributeMapper::id_of(const std::string& name, bool is_group,
+                                                    Status& lookups) {
   if (name.empty()) return std::nullopt;
-  std::optional<std::uint32_t> id = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), *id);
-  if (error != std::errc{} || end != name.data() + name.size())
-    id = is_group ? group_ids_(name) : user_ids_(name);
-  return id == UINT32_MAX ? std::nullopt : id;  // to chown(), that number means "stay root's"
+  const auto id = ids_(name, is_group);
+  if (!id) lookups = tl::unexpected(id.error());
+  return !id || *id == UINT32_MAX ? std::nullopt : *id;  // to chown(), that number means "as it is"
 }
 
-Acl AttributeMapper::with_names(Acl acl) {
+Acl AttributeMapper::with_names(Acl acl, Status& lookups) {
   for (AclEntry& entry : acl) {
     if (!entry.is_named()) continue;
     const auto id = static_cast<std::uint32_t>(std::stoul(entry.name));
-    entry.name = name_of(id, entry.tag == AclEntry::Tag::group);
+    entry.name = name_of(id, entry.tag == AclEntry::Tag::group, lookups);
   }
   std::ranges::sort(acl);
   return acl;
 }
 
 // Leaves out the users and groups that do not exist here.
-Acl AttributeMapper::with_numbers(const Acl& acl) {
+Acl AttributeMapper::with_numbers(const Acl& acl, Status& lookups) {
   Acl out;
   for (const AclEntry& entry : acl) {
     if (!entry.is_named())
       out.push_back(entry);
-    else if (const auto id = id_of(entry.name, entry.tag == AclEntry::Tag::group))
+    else if (const auto id = id_of(entry.name, entry.tag == AclEntry::Tag::group, lookups))
       out.push_back({entry.tag, std::to_string(*id), entry.rights});
   }
   std::ranges::sort(out);
   return out;
 }
 
-Result<Metadata> AttributeMapper::read_extended(File& file) const {
+Metadata AttributeMapper::synced_of(const Xattrs& all) const {
   Metadata out;
-  auto all = traits.has_extended() ? file.extended_attributes() : Xattrs{};
-  if (!all) return tl::unexpected(all.error());
-  for (auto& [name, value] : *all) {
+  for (const auto& [name, value] : all) {
     if (traits.acls && name == kAclXattr) out.acl = without_mode_entries(decode_posix_acl(value));
     if (traits.acls && name == kDefaultAclXattr) out.default_acl = decode_posix_acl(value);
-    if (traits.xattrs && is_synced_xattr(name)) out.xattrs[name] = std::move(value);
+    if (traits.xattrs && is_synced_xattr(name)) out.xattrs[name] = value;
   }
   return out;
 }
 
 Result<DiskState> AttributeMapper::read(const FileStat& stat, File* file, std::string& problem) {
   DiskState state{content_of(stat), stat.print, local_attributes(stat)};
-  auto metadata = file ? read_extended(*file) : Metadata{};
-  if (!metadata) return tl::unexpected(metadata.error());
-  set_digests(*state.local, *metadata);
-  metadata->acl = with_names(std::move(metadata->acl));
-  metadata->default_acl = with_names(std::move(metadata->default_acl));
-  metadata->mode_assumed = !traits.modes;
-  if (traits.owners != Owners::off)
-    metadata->user = name_of(stat.uid, false), metadata->group = name_of(stat.gid, true);
-  if (!set_metadata(state.content, *std::move(metadata)))
+  const auto all = file ? file->extended_attributes() : Xattrs{};
+  if (!all) return tl::unexpected(all.error());
+  if (!traits.acls && !all->empty() && all->contains(kAclXattr)) {
+    const Acl unsynced = without_mode_entries(decode_posix_acl(all->at(kAclXattr)));
+    state.content.mode = mode_without_acl(state.content.mode, unsynced);
+  }
+  Metadata metadata = synced_of(*all);
+  set_digests(*state.local, metadata);
+  Status lookups;
+  metadata.acl = with_names(std::move(metadata.acl), lookups);
+  metadata.default_acl = with_names(std::move(metadata.default_acl), lookups);
+  metadata.mode_assumed = !traits.modes;
+  if (traits.owners != Owners::off) {
+    metadata.user = name_of(stat.uid, false, lookups);
+    metadata.group = name_of(stat.gid, true, lookups);
+  }
+  if (!lookups) return tl::unexpected(lookups.error());
+  if (!set_metadata(state.content, std::move(metadata)))
     problem = fmt::format(
         "its extended attributes and ACL exceed {} bytes, so it is synced without them; remove "
         "some",
@@ -135,23 +146,27 @@ Result<DiskState> AttributeMapper::read(const FileStat& stat, File* file, std::s
   return state;
 }
 
-AttributePlan AttributeMapper::plan(const Content& content,
-                                    const std::optional<FileOwner>& fallback, bool chosen) {
-  if (!traits.modes) return {fallback, default_mode(content.kind)};
+Result<AttributePlan> AttributeMapper::plan(const Content& content,
+                                            const std::optional<FileOwner>& fallback, bool chosen) {
+  if (!traits.modes) return AttributePlan{fallback, default_mode(content.kind)};
   AttributePlan plan{fallback, content.mode};
   Metadata wanted = metadata_of(content);
+  Status lookups;
   if (traits.xattrs) plan.extended.xattrs = std::move(wanted.xattrs);
   if (traits.acls) {
-    plan.extended.acl = with_numbers(without_mode_entries(std::move(wanted.acl)));
+    plan.extended.acl = with_numbers(without_mode_entries(std::move(wanted.acl)), lookups);
     if (content.kind == Kind::directory)
-      plan.extended.default_acl = with_numbers(wanted.default_acl);
+      plan.extended.default_acl = with_numbers(wanted.default_acl, lookups);
   } else {
     plan.mode = mode_without_acl(plan.mode, wanted.acl);
   }
-  if (traits.owners == Owners::off || !fallback) return plan;
-  const auto gid = id_of(wanted.group, true);
-  plan.owner = {id_of(wanted.user, false).value_or(fallback->uid), gid.value_or(fallback->gid)};
-  if (!gid && !wanted.group.empty() && !chosen) close_to_group(plan);
+  if (traits.owners != Owners::off) {
+    if (!fallback) return fail(Error::Code::io, "cannot look at its directory");
+    const auto uid = id_of(wanted.user, false, lookups), gid = id_of(wanted.group, true, lookups);
+    plan.owner = {uid.value_or(fallback->uid), gid.value_or(fallback->gid)};
+    if (!gid && !wanted.group.empty() && !chosen) close_to_group(plan);
+  }
+  if (!lookups) return tl::unexpected(lookups.error());
   return plan;
 }
 
@@ -159,8 +174,10 @@ AttributePlan AttributeMapper::plan(const Content& content,
 Result<AttributeMapper::Written> AttributeMapper::write(File& file, FileStat& stat,
                                                         const AttributePlan& plan,
                                                         bool visible) const {
-  auto shown = read_extended(file);
+  auto shown = file.extended_attributes().map([&](const Xattrs& all) { return synced_of(all); });
   if (!shown) return tl::unexpected(shown.error());
+  if (plan.keeps_acls) shown->acl.clear(), shown->default_acl.clear();
+  if (plan.keeps_xattrs) shown->xattrs.clear();
   const Metadata& wanted = plan.extended;
   const FileOwner owner = plan.owner.value_or(FileOwner{stat.uid, stat.gid});
   const bool is_owned = stat.uid == owner.uid && stat.gid == owner.gid;
@@ -175,14 +192,12 @@ Result<AttributeMapper::Written> AttributeMapper::write(File& file, FileStat& st
   if (std::exchange(stat.mode, interim) != interim) done = file.set_attributes(interim, {});
   if (done && !is_owned) done = file.set_owner(owner.uid, owner.gid);
 
-  // Attributes that were too large to be published exist only here.
-  const bool is_unpublished = visible && encode_metadata(*shown).size() > limits::metadata_bytes;
   if (done)
     done = put_acl(file, kAclXattr, shown->acl, wanted.acl, with_mode_entries(wanted.acl, interim));
   if (done)
     done =
         put_acl(file, kDefaultAclXattr, shown->default_acl, wanted.default_acl, wanted.default_acl);
-  if (done && !is_unpublished) done = put_xattrs(file, shown->xattrs, wanted.xattrs);
+  if (done) done = put_xattrs(file, shown->xattrs, wanted.xattrs);
   if (!done) return tl::unexpected(done.error());
   if (shown->acl != wanted.acl) out.local.mode = mode_without_acl(plan.mode, wanted.acl);
   set_digests(out.local, *shown);

@@ -14,11 +14,13 @@ struct AttributePlan {
   std::optional<FileOwner> owner{};  // nullopt: stays as it is
   std::uint32_t mode = 0;
   Metadata extended{};  // ACLs with this machine's numbers, and extended attributes
+  // The entry keeps those that it has. They may exist only here, too large to be published.
+  bool keeps_acls = false, keeps_xattrs = false;
 };
 
 // Translates between the attributes of a version and those on one disk. What the disk cannot show
 // is left out in a way that opens no private file to more users. Thread-safe once `traits` is set.
-// Calls may wait for a directory service, and pass on the errors of File.
+// Calls may wait for a directory service, and pass on the errors of File and accounts.h.
 class AttributeMapper {
  public:
   DiskTraits traits;
@@ -29,8 +31,8 @@ class AttributeMapper {
 
   // `fallback` stands in for an owner that is unknown here, or not synced. Its group gets no rights
   // to a private file of an unknown group, unless an administrator has `chosen` it.
-  AttributePlan plan(const Content& content, const std::optional<FileOwner>& fallback,
-                     bool chosen = false);
+  Result<AttributePlan> plan(const Content& content, const std::optional<FileOwner>& fallback,
+                             bool chosen = false);
 
   struct Written {
     LocalAttributes local;  // once the caller has set local.mode
@@ -41,16 +43,15 @@ class AttributeMapper {
   Result<Written> write(File& file, FileStat& stat, const AttributePlan& plan, bool visible) const;
 
  private:
-  Result<Metadata> read_extended(File& file) const;
-  std::string name_of(std::uint32_t id, bool is_group);
-  std::optional<std::uint32_t> id_of(const std::string& name, bool is_group);
-  Acl with_names(Acl acl);
-  Acl with_numbers(const Acl& acl);
+  Metadata synced_of(const Xattrs& all) const;
+  // A lookup that fails sets `lookups`, which makes the result void.
+  std::string name_of(std::uint32_t id, bool is_group, Status& lookups);
+  std::optional<std::uint32_t> id_of(const std::string& name, bool is_group, Status& lookups);
+  Acl with_names(Acl acl, Status& lookups);
+  Acl with_numbers(const Acl& acl, Status& lookups);
 
-  AccountCache<std::uint32_t, user_name> user_names_;
-  AccountCache<std::uint32_t, group_name> group_names_;
-  AccountCache<std::string, user_id> user_ids_;
-  AccountCache<std::string, group_id> group_ids_;
+  AccountCache<std::uint32_t, find_account_name> names_;
+  AccountCache<std::string, find_account_id> ids_;
 };
 
 }  // namespace syncline

@@ -255,22 +255,34 @@ static bool is_as_set(const FileStat& after, const DiskState& set) {
   return less_ns >= 0 && less_ns < coarse_ns && has_attributes(after, set);
 }
 
-AttributePlan Applier::plan_in_place(const FileStat& current) {
-  return f_.attributes.plan(r_.content, fallback_owner(current), r_.path == kRootPath);
+Result<AttributePlan> Applier::plan_in_place(const FileStat& current) {
+  auto plan = f_.attributes.plan(r_.content, fallback_owner(current), r_.path == kRootPath);
+  if (!plan) return plan;
+  const Metadata before = metadata_of(r_.expect.content), after = metadata_of(r_.content);
+  const auto has_acls = [](const Metadata& m) { return !m.acl.empty() || !m.default_acl.empty(); };
+  plan->keeps_acls = !has_acls(before) && !has_acls(after);
+  plan->keeps_xattrs = before.xattrs.empty() && after.xattrs.empty();
+  return plan;
 }
 
 // The next two functions change all but mode and mtime of the visible entry.
 Result<LocalAttributes> Applier::change_metadata(File& file, FileStat stat) {
   if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
-  return f_.attributes.write(file, stat, plan_in_place(stat), true).map([](const auto& written) {
-    return written.local;
-  });
+  const auto plan = plan_in_place(stat);
+  auto written = plan ? f_.attributes.write(file, stat, *plan, true) : tl::unexpected(plan.error());
+  if (!written) return tl::unexpected(written.error());
+  const LocalAttributes before = r_.expect.local.value_or(LocalAttributes{});
+  if (plan->keeps_acls) written->local.acls = before.acls;
+  if (plan->keeps_xattrs) written->local.xattrs = before.xattrs;
+  return written->local;
 }
 
 Result<LocalAttributes> Applier::change_directory_metadata(const FileStat& stat) {
   if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
   if (!f_.attributes.traits.has_metadata())
-    return LocalAttributes{plan_in_place(stat).mode, stat.uid, stat.gid};
+    return plan_in_place(stat).map([&](const AttributePlan& plan) {
+      return LocalAttributes{plan.mode, stat.uid, stat.gid};
+    });
   const auto directory = f_.fs.open_directory(r_.path);
   const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
   if (!opened) return tl::unexpected(opened.error());

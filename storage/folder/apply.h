@@ -67,7 +67,7 @@ class Applier {
   Result<LocalAttributes> change_directory_metadata(const FileStat& stat);
   Result<LocalAttributes> change_metadata(File& file, FileStat stat);
   std::optional<FileOwner> fallback_owner(const FileStat& current);
-  AttributePlan plan_in_place(const FileStat& current);
+  Result<AttributePlan> plan_in_place(const FileStat& current);
   void change_file_attributes();
   bool may_have_other_names(const FileStat& stat) const;
   void replace(Current& current);

@@ -21,8 +21,9 @@ void Applier::build_in_place() {
 bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
                        const Folder::BeforeShowing& before_showing,
                        std::vector<ApplyResult>& results) {
-  const AttributePlan plan = f_.attributes.plan(r_.content, f_.owner_in(parent_path(r_.path)));
-  const Within here{names::building(f_.staging.next_number()), plan.owner};
+  const auto plan = f_.attributes.plan(r_.content, f_.owner_in(parent_path(r_.path)));
+  if (!plan) return false;
+  const Within here{names::building(f_.staging.next_number()), plan->owner};
   Built built;
   built.at = here.at;
   if (!f_.fs.make_directory(here.at, r_.content.mode | 0700)) return false;
@@ -32,7 +33,7 @@ bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
       results.push_back(Applier(f_, *requests[i], hold_, &here).run());
     std::ranges::copy(next(), std::back_inserter(requests));
   }
-  const bool is_complete = finish_other(built, plan);
+  const bool is_complete = finish_other(built, *plan);
   hold_.renew();  // that may have taken its time
   if (is_complete && before_showing) before_showing(here.at, r_.path);
   if (is_complete) create(built);

@@ -36,17 +36,18 @@ std::string Applier::next_place() const {
 }
 
 bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
-  const AttributePlan plan = f_.attributes.plan(r_.content, owner);
+  const auto plan = f_.attributes.plan(r_.content, owner);
+  if (!plan) return fail_with(plan.error()), false;
   bool done = false;
   if (r_.content.kind == Kind::file) {
-    done = build_file(built) && finish_file(built, plan);
+    done = build_file(built) && finish_file(built, *plan);
   } else {
     built.at = next_place();
     const auto made = r_.content.kind == Kind::directory
                           ? f_.fs.make_directory(built.at, r_.content.mode | 0700)
                           : f_.fs.make_symlink(built.at, r_.content.target);
     if (!made) return fail_with(made.error()), false;
-    done = finish_other(built, plan);
+    done = finish_other(built, *plan);
   }
   if (!done) discard(built);
   return done;

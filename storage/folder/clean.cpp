@@ -188,7 +188,7 @@ void Cleaner::keep_displaced(const std::string& at, const std::string& path) {
   const auto hashed =
       file ? hash_file(**file, stat->print.size, f_.key) : tl::unexpected(file.error());
   if (!hashed) return;
-  const OrphanedWrite orphan{path, {}, {}, {content_of(*stat, hashed->hash), {}}};
+  const OrphanedWrite orphan{path, {}, {}, f_.retired.describe(**file, *stat, hashed->hash)};
   if (f_.retired.keep_orphan(at, orphan, stat->links)) f_.retired.report(orphan);
 }
 

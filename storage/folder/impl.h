@@ -12,7 +12,11 @@ namespace syncline {
 // The state that the source files of Folder share.
 struct Folder::Impl {
   Impl(FileSystem& file_system, const HashKey& hash_key, Identity id)
-      : fs(file_system), key(hash_key), identity(id), retired(fs, key, history), staging(fs, key) {
+      : fs(file_system),
+        key(hash_key),
+        identity(id),
+        retired(fs, attributes, key, history),
+        staging(fs, key) {
     attributes.traits = fs.traits().with(kOnlyModesAndTimes);
   }
 
@@ -25,9 +29,9 @@ struct Folder::Impl {
   bool marks = false;   // the file system supports marks
   bool strict = false;  // see sync_before_showing()
   HistoryFiles history{fs, key};
+  AttributeMapper attributes;
   RetiredFiles retired;
   Staging staging;
-  AttributeMapper attributes;
 
   using Owner = FileOwner;
   // Returns the owner to give new entries of `directory`; nullopt unless we run as root. The answer

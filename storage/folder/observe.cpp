@@ -34,7 +34,8 @@ class Observer {
   void look_at_file(File& file);
   void look_at_symlink(const FileStat& stat);
   bool take(const FileStat& stat, File* file = nullptr);
-  void take_directory(const FileStat& stat, const DiskState& known);
+  bool take_attributes(const FileStat& stat, const DiskState& known);
+  bool take_directory(const FileStat& stat, const DiskState& known);
   void read_mark(File& file);
   Observation& refuse(const Error& error);
   Observation& busy(std::string why);
@@ -69,6 +70,11 @@ bool Observer::is_racy(const FileStat& stat, std::int64_t now_ns) const {
   return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns();
 }
 
+bool has_same_bytes(const FileStat& stat, const DiskState& known) {
+  return stat.type == FileType::file && stat.print.inode == known.print.inode &&
+         stat.print.size == known.print.size && stat.print.mtime_ns == known.print.mtime_ns;
+}
+
 // Returns false if the attributes of `file` cannot be read.
 bool Observer::take(const FileStat& stat, File* file) {
   auto state = attributes_.read(stat, file, out_.problem);
@@ -80,14 +86,31 @@ bool Observer::take(const FileStat& stat, File* file) {
   return true;
 }
 
-void Observer::take_directory(const FileStat& stat, const DiskState& known) {
-  if (!attributes_.traits.has_extended()) return void(take(stat));
+// In the next two functions all attributes come from one descriptor. Otherwise an application that
+// swaps names could have its own ACL published for root's file.
+bool Observer::take_directory(const FileStat& stat, const DiskState& known) {
+  if (!fs_.traits().has_extended()) return take(stat);
   const auto directory = fs_.open_directory(out_.path);
-  if (directory) return void(take(stat, directory->get()));
+  const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
+  if (opened && opened->print.inode == stat.print.inode) return take(*opened, directory->get());
+  if (opened || opened.error().code == Error::Code::not_found)
+    return busy("changed while it was looked at"), false;
+  if (fs_.can_set_owner()) return refuse(opened.error()), false;
   // Its mode may lock out a node that is not root. That removes no ACL.
-  take(stat);
+  if (!take(stat)) return false;
   if (known.local)
     out_.disk.local->acls = known.local->acls, out_.disk.local->xattrs = known.local->xattrs;
+  return true;
+}
+
+// For a file that has the bytes of `known`. Returns false if it has to be read after all.
+bool Observer::take_attributes(const FileStat& stat, const DiskState& known) {
+  const auto file = fs_.traits().has_extended() ? fs_.open(out_.path) : std::unique_ptr<File>();
+  if (!file) return false;
+  const auto opened = *file ? (*file)->stat() : stat;
+  if (!opened || !has_same_bytes(*opened, known)) return false;
+  if (take(*opened, file->get())) out_.disk.content.hash = known.content.hash;
+  return true;
 }
 
 bool shows(const FileStat& stat, const DiskState& known) {
@@ -112,9 +135,13 @@ Observation Observer::look(const DiskState& known, bool force, bool is_file) {
   const auto stat = fs_.stat(out_.path);
   if (!stat) return refuse(stat.error());
   // A directory's fingerprint is never racy, so it can miss a new ACL in the same clock tick.
-  if (stat->type == FileType::directory) take_directory(*stat, known);
+  if (stat->type == FileType::directory && !take_directory(*stat, known)) return out_;
   const bool has_news = out_.disk.local && known.local && out_.disk.local != known.local;
-  if (!force && !has_news && shows(*stat, known)) {
+  const bool is_known = !force && !has_news && shows(*stat, known);
+  // An index of an earlier release has no local attributes.
+  const bool is_incomplete = !known.local && attributes_.traits.has_extended();
+  if (is_known && is_incomplete && take_attributes(*stat, known)) return out_;
+  if (is_known && !is_incomplete) {
     out_.state = State::unchanged;
     out_.disk = known;
     return out_;
@@ -152,22 +179,16 @@ std::optional<Observation> Observer::look_at_new() {
 
 std::optional<Observation> Observer::look_at_directory() {
   const auto stat = fs_.stat(out_.path);
-  if (!stat || stat->type != FileType::directory) return std::nullopt;
-  take_directory(*stat, {});
+  if (!stat || stat->type != FileType::directory || !take_directory(*stat, {})) return std::nullopt;
   return std::move(out_);
 }
 
 Observation Observer::look_at_attributes(const DiskState& known) {
   now_ns_ = fs_.now_ns();
   const auto stat = fs_.stat(out_.path);
-  const bool same_bytes =
-      stat && stat->type == FileType::file && stat->print.inode == known.print.inode &&
-      stat->print.size == known.print.size && stat->print.mtime_ns == known.print.mtime_ns;
-  if (!same_bytes || shows(*stat, known)) return look(known, false, false);
-  const auto file =
-      attributes_.traits.has_extended() ? fs_.open(out_.path) : std::unique_ptr<File>();
-  if (!file) return look(known, false, false);
-  if (take(*stat, file->get())) out_.disk.content.hash = known.content.hash;
+  if (!stat || !has_same_bytes(*stat, known) || shows(*stat, known) ||
+      !take_attributes(*stat, known))
+    return look(known, false, false);
   return std::move(out_);
 }
 

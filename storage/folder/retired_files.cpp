@@ -11,6 +11,16 @@
 
 namespace syncline {
 
+// The bytes must be saved even if the metadata cannot be read.
+DiskState RetiredFiles::describe(File& file, const FileStat& stat, const Hash128& hash) {
+  std::string problem;
+  DiskState state =
+      attributes_.read(stat, &file, problem).value_or(DiskState{content_of(stat), {}});
+  state.content.hash = hash;
+  state.print = {};
+  return state;
+}
+
 void RetiredFiles::add(Entry entry) {
   entry.since_ns = fs_.now_ns();
   if (entry.to_history) history_.expect(entry.known, entry.at);
@@ -117,8 +127,7 @@ RetiredFiles::Verdict RetiredFiles::settle_changed(const Entry& entry, File& fil
     same.print = stat.print;
     return settle_one(same, orphans);
   }
-  Content content = content_of(stat, hashed->hash);
-  OrphanedWrite found{entry.path, entry.known, entry.by, {std::move(content), {}}};
+  OrphanedWrite found{entry.path, entry.known, entry.by, describe(file, stat, hashed->hash)};
   if (!keep_orphan(entry.at, found, stat.links)) return Verdict::waits;
   orphans.push_back(std::move(found));
   return Verdict::done;
@@ -183,7 +192,7 @@ void RetiredFiles::recall(const std::string& note) {
   if (!whole)
     return void(fs_.remove_file(
         note));  // the bytes are where they were, and say so themselves, or the power took them
-  content = content_of(*stat, content.hash);
+  orphan.disk = describe(**kept, *stat, content.hash);
   const std::lock_guard lock(mutex_);
   notes_.push_back({note, fs_.now_ns()});
   orphans_.push_back(std::move(orphan));

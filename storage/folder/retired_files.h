@@ -3,6 +3,7 @@
 #include <mutex>
 #include <vector>
 
+#include "storage/disk/attribute_mapper.h"
 #include "storage/folder/folder.h"
 #include "storage/folder/history_files.h"
 
@@ -34,9 +35,12 @@ class RetiredFiles {
   };
 
   // The arguments must outlive this object.
-  RetiredFiles(FileSystem& fs, const HashKey& key, HistoryFiles& history)
-      : fs_(fs), key_(key), history_(history) {}
+  RetiredFiles(FileSystem& fs, AttributeMapper& attributes, const HashKey& key,
+               HistoryFiles& history)
+      : fs_(fs), attributes_(attributes), key_(key), history_(history) {}
 
+  // Returns OrphanedWrite::disk for an open file.
+  DiskState describe(File& file, const FileStat& stat, const Hash128& hash);
   void add(Entry entry);
   void report(OrphanedWrite orphan);  // queues the write for the next settle()
   // Checks the files whose grace period is over, or all with `at_once`. Removes the unchanged ones
@@ -67,6 +71,7 @@ class RetiredFiles {
   void drop_notes(std::int64_t now_ns);
 
   FileSystem& fs_;
+  AttributeMapper& attributes_;
   const HashKey& key_;
   HistoryFiles& history_;
   mutable std::mutex mutex_;

@@ -34,11 +34,10 @@ bool same_print(const Fingerprint& known, const Fingerprint& found) {
 bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& traits) {
   if (known == nullptr || !is_present(*known)) return true;
   const DiskState& state = known->disk->state;
-  if (!has_attributes(found, state)) return true;
+  if (!has_attributes(found, state) || (traits.has_extended() && !state.local)) return true;
   if (found.type != FileType::directory) return !same_print(state.print, found.print);
   // Only the ctime shows a new ACL or extended attribute.
-  if (traits.has_extended() && state.local && state.print.ctime_ns != found.print.ctime_ns)
-    return true;
+  if (traits.has_extended() && state.print.ctime_ns != found.print.ctime_ns) return true;
   return traits.rounded(state.content.mtime_ns) != found.print.mtime_ns;
 }
 

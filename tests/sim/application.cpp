@@ -274,6 +274,8 @@ bool Application::can_name(const std::string& path) {
 }
 
 bool Application::can_do(const Step& step) {
+  // Windows would keep the old file, and go by other rules than the rest (KNOWN.md).
+  if (!history_.with_modes && step.verb == Verb::symlink && step.path == kIgnoreFile) return false;
   if (!disk_.traits().windows_names) return true;
   if (step.verb == Verb::symlink || step.verb == Verb::chmod || step.verb == Verb::chown)
     return false;

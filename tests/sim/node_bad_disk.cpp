@@ -66,8 +66,9 @@ void Node::follow_rot(const std::string& from, const std::string& to) {
 
 bool Node::has_rot() {
   const auto rotten = rotten_;
-  return std::any_of(rotten.begin(), rotten.end(),
-                     [this](const auto& r) { return is_rotten(r.first); });
+  return std::any_of(rotten.begin(), rotten.end(), [this](const auto& r) {
+    return is_rotten(r.first) && !unholdable().contains(r.first);
+  });
 }
 
 // Whoever reads a rotten file, or moves it, spreads what nobody can tell from his own work: no
@@ -91,6 +92,8 @@ void Node::verify() {
   };
   for (const auto& [path, entry] : process_->index->below(1, "", "", SIZE_MAX)) {
     if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;
+    if (is_windows() && entry.live && entry.live->content.kind == Kind::symlink)
+      continue;  // the others have no such file any more
     on_strand(path, [this, path = path, known = entry.disk->state] {
       const bool rotten = is_rotten(path);
       const Observation seen = process_->folder->observe(path, known, true);

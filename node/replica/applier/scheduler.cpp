@@ -57,7 +57,8 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     return true;
   }
   if (observer_.is_publishing(path) || folder_.hold_back(path, entry)) return false;
-  if (auto why = folder_.policy.traits.refusal(path, live.content); !why.empty()) {
+  if (auto why = folder_.policy.traits.refusal(path, live.content);
+      !why.empty() && !same_data(disk_state(entry).content, live.content)) {
     folder_.problems.report_unholdable(live, std::move(why));
     applier_.retries.erase(path);
     parked_.erase(path);
@@ -79,7 +80,9 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
   const bool has_bytes = same_bytes(disk_state(entry).content, live.content);
   const bool bulk = live.content.size > limits::range_bytes && !payload.has_data() && !has_bytes;
   if (!has_capacity(path, bulk, payload.size())) return applier_.backlog.defer(bulk), false;
-  if (!has_bytes && !applier_.space.reserve(path, live.content)) return true;
+  if (!has_bytes && !folder_.problems.is_unholdable(path) &&
+      !applier_.space.reserve(path, live.content))
+    return true;
   const auto queued_ms =
       payload.sender.is_zero() ? applier_.backlog.overloaded_since_ms() : std::nullopt;
   applier_.begin(live, std::move(payload), bulk,

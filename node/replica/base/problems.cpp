@@ -56,6 +56,7 @@ void Problems::report_stuck(const std::string& path, std::string why, bool lacks
   report(path, std::move(why));
   if (stuck_.empty()) env_.post(folder_, {}, LagChanged{});  // only once: measuring is O(stuck)
   if (stuck_.size() < kMaxStuck || is_stuck(path)) stuck_[path] = lacks_space;
+  if (lacks_space) unholdable_.erase(path);  // the backlog has to offer it again
 }
 
 void Problems::report_unholdable(const Record& version, std::string why) {

@@ -1,5 +1,7 @@
 #include "node/replica/observer/displaced_writes.h"
 
+#include "storage/disk/attributes.h"
+
 namespace syncline::core {
 
 namespace {
@@ -60,11 +62,13 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWr
         ".syncline/versions/" + to_hex(written.hash),
         "an application wrote these bytes into a replaced file whose name is not known any more");
   }
-  const auto live = folder.get(path).live;
-  if (live && live->content.kind == Kind::file && written.kind == Kind::file) {
-    written.metadata = live->content.metadata;  // Folder reports only mode and mtime
-    if (!folder.policy.traits.modes) written.mode = live->content.mode;
-  }
+  const PathEntry entry = folder.get(path);
+  const auto& live = entry.live;
+  const auto opened = folder.conflict_with(path, write.replaced);
+  DiskState before = disk_state(entry);
+  if (opened && !same_attributes(opened->loser.content, before.content))
+    before = {opened->loser.content, {}};
+  written = inherit_attributes(write.disk, before, folder.policy.traits);
   if (!is_first_report(folder, path, written) ||
       (live && !worth_a_conflict(live->content, written)))
     return;
@@ -73,7 +77,7 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWr
   }
   Draft draft(folder.id, path, written);
   draft.record.base = write.replaced;
-  if (const auto opened = folder.conflict_with(path, write.replaced)) draft.follow(opened->loser);
+  if (opened) draft.follow(opened->loser);
   if (live) draft.date_after(live->hlc);
   write_from_kept(folder, kept, std::move(draft));
 }

@@ -183,7 +183,9 @@ void Observer::on_present(Finding& finding) {
   if (replaces_directory && !is_directory_gone(finding)) return;
   races.close_question(path);
   if (!remove_files_above(finding) || (is_on_disk(entry) && is_no_news(finding))) return;
-  if (auto why = folder_.policy.traits.refusal(path, finding.content()); !why.empty()) {
+  // A link that was synced before safe_links was turned on stays synced.
+  if (auto why = folder_.policy.traits.refusal(path, finding.content());
+      !why.empty() && !same_data(disk_state(entry).content, finding.content())) {
     if (is_on_disk(entry)) publisher.remove_tree(finding);
     return folder_.problems.report_unreadable(path, std::move(why), false);
   }

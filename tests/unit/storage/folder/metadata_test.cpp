@@ -1,6 +1,8 @@
 // Owners, ACLs and extended attributes on the real disk, as a hostile member might send them.
 #include <unistd.h>
 
+#include <thread>
+
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/disk/acl.h"
@@ -95,6 +97,42 @@ TEST_F(MetadataTest, TooLargeAttributesAreReportedAndStay) {
   EXPECT_NE(seen.problem, "");
   apply("a", 0600, metadata_of(seen.disk.content), known("a"));
   EXPECT_EQ(xattrs("a").size(), 1u);
+}
+
+Bytes acl_for_user_7() {
+  return encode_posix_acl(
+      with_mode_entries({{Tag::user, "7", 6}, {Tag::owning_group, "", 0}}, 0660));
+}
+
+TEST_F(MetadataTest, WithAclsOffTheMaskIsNotPublished) {
+  folder->sync_attributes(kOnlyModesAndTimes);
+  world->write("a", "x");
+  ASSERT_TRUE((*world->fs().open("a"))->set_extended_attribute(kAclXattr, acl_for_user_7()));
+  EXPECT_EQ(known("a").content.mode, 0600u);
+}
+
+TEST_F(MetadataTest, AnAclThatAnOlderIndexLacksIsFoundAndNotRemoved) {
+  world->make_directory("d");
+  ASSERT_TRUE((*world->fs().open("d"))->set_extended_attribute(kDefaultAclXattr, acl_for_user_7()));
+  DiskState old = known("d");
+  old.local.reset(), old.content.metadata.clear();
+  EXPECT_FALSE(metadata_of(folder->observe("d", old).disk.content).default_acl.empty());
+  EXPECT_EQ(put("d", directory(0750), old).outcome, ApplyResult::Outcome::applied);
+  EXPECT_EQ(xattrs("d").size(), 1u);
+}
+
+TEST_F(MetadataTest, SwappingNamesPutsNoAclOnRootsDirectory) {
+  FileSystem& fs = world->fs();
+  world->make_directory("secret"), world->make_directory("decoy");
+  ASSERT_TRUE(fs.set_owner("decoy", 33, 33));
+  ASSERT_TRUE((*fs.open("decoy"))->set_extended_attribute(kAclXattr, acl_for_user_7()));
+  const std::jthread attacker([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) (void)fs.exchange("secret", "decoy");
+  });
+  for (int round = 0; round < 20'000; ++round) {
+    const Metadata seen = metadata_of(folder->observe("secret", {}).disk.content);
+    ASSERT_TRUE(seen.user != "root" || seen.acl.empty()) << round;
+  }
 }
 
 TEST(MetadataCodec, ARecordKeepsItsOtherExtensions) {
