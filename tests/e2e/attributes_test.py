@@ -193,7 +193,9 @@ class Attributes(e2e_case.ClusterTest):
         self.a.command("wait", "d/inside", "--strict")
         self.assert_refused(self.a.cli("wait", "d/outside"), 1, "never there", self.b.name)
         self.assertEqual(409, self.a.http("/v1/wait", {"path": "d/outside"})[0])
-        self.wait_for(2, lambda: self.b.cli("status").stdout.count("leads out of the folder"))
+        for node in self.farm.nodes:
+            self.wait_for(True, lambda: all(words in node.cli("status").stdout for words in
+                                            ("d/outside", "local", "leads out of the folder")))
         self.assertEqual(["inside"], os.listdir(self.b.folder / "d"))
         self.assertFalse((self.a.folder / "local").is_symlink())
         self.assertTrue(self.b.ready())

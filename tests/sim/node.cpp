@@ -68,7 +68,9 @@ void Node::before_operation(const MemoryFileSystem::Access& access) {
   if (!in_call_ || in_hook_ || halted_) return;
   in_hook_ = true;
   if (!applying_.empty()) check_shown(applying_);
-  exchanged_ |= !applying_.empty() && access.operation == "exchange";
+  exchanged_ |=
+      !applying_.empty() && (access.operation == "exchange" ||
+                             (access.operation == "rename_new" && access.path == applying_));
   if (glitch_in_ > 0 && --glitch_in_ == 0) {
     world_.trace(fmt::format("{}   {} {} fails", name_, access.operation, access.path));
     disk_->fail_at(access.index);

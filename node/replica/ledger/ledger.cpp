@@ -222,6 +222,8 @@ bool Ledger::undo_needless_repair(const Record& repair, const PathEntry& entry) 
   if (!is_repair || policy_of(repair.folder).receive_only() ||
       index_.has_live_child(repair.folder, repair.path))
     return false;
+  // A send-only folder applies its own versions, so it must not adopt a removal that it holds back.
+  if (entry.behind() && policy_of(repair.folder).send_only()) return false;
   // Only its writer renews a file or link, so that there is one new version and its bytes exist.
   if (exists(entry) && (entry.behind() || !members.is_own(replaced.dot))) return false;
   // After a power loss a forgotten apply may have replaced it on the disk already.
