@@ -95,6 +95,8 @@ const HistoryView* Replica::history_state(std::uint64_t id) const {
 
 Status Replica::purge_history(FolderId folder, const std::string& path, Now now) {
   core::FolderHistory* history = at(now).histories.find(folder);
+  if (const auto wrong = core_->gossip.clock.problem(); !wrong.empty())
+    return fail(Error::Code::refused, std::string(wrong));
   return history ? history->purges.order(path) : no_such_folder();
 }
 

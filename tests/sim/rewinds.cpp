@@ -21,6 +21,9 @@ void Node::note_replaced(const ApplyRequest& request, const ApplyResult& result)
     return;
   const auto entry = process_->index->get(1, request.path);
   if (!entry || !entry->disk || entry->disk->dot.seq == 0) return;  // the file was no version
+  // After a power loss a node may know a version only by its file's mark: see KNOWN.md.
+  const Bytes position = history_position(request.path, entry->disk->hlc, entry->disk->dot);
+  if (power_losses_ + images() > 0 && !HistoryTable(*process_->index, 1).get(position)) return;
   world_.replaced.push_back({number_, request.path, old, power_losses_ + disks_});
 }
 

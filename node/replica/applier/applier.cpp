@@ -74,7 +74,7 @@ void Applier::find_content(Task& task) {
     return task.local_copies->pop_back();
   }
   if (contents_.kept.may_have(content.hash) && !std::exchange(task.tried_kept, true))
-    return stage(task, StageCopyJob{content.hash, content.size, ""});
+    return take_kept(task);
   const bool has_base =
       !task.target.base.is_zero() && old.kind == Kind::file && old.hash == task.target.base;
   if (!task.payload.delta || !has_base) return fetch(task, has_base);
@@ -89,6 +89,22 @@ void Applier::stage(Task& task, Jobs::Work job) {
   folder_.jobs.start<Result<Staged>>(
       content_strand(task.target.content.hash), task.bulk, std::move(job),
       [this, &task](const auto& result) { on_staged(task, result); });
+}
+
+// A small file is cheaper through memory, where the apply verifies it. If that fails, the retry
+// makes a staged copy, which removes a damaged source.
+void Applier::take_kept(Task& task) {
+  const Content& content = task.target.content;
+  if (content.size > limits::range_bytes || retries.failures(task.target.path) > 0 ||
+      budget_.payload_bytes + content.size > Budget::kMaxPayloadBytes / 2 ||
+      !contents_.history.table.keeps(content.hash))
+    return stage(task, StageCopyJob{content.hash, content.size, ""});
+  task.payload_bytes.set(task.payload.size() + content.size);
+  const ReadJob job{.version = content.hash, .size = static_cast<std::uint32_t>(content.size)};
+  folder_.jobs.start<Result<SharedBytes>>("", false, job, [this, &task](const auto& bytes) {
+    if (bytes) task.payload.bytes = *bytes;
+    find_content(task);
+  });
 }
 
 void Applier::on_staged(Task& task, const Result<Staged>& result) {

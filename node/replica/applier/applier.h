@@ -30,6 +30,7 @@ class Applier {
   void check_name(Task& task);
   void find_content(Task& task);
   void stage(Task& task, Jobs::Work job);
+  void take_kept(Task& task);
   void on_staged(Task& task, const Result<Staged>& result);
   void fetch(Task& task, bool has_base);
   void on_fetched(Task& task, const FetchResult& result);

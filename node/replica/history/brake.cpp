@@ -55,9 +55,7 @@ void Brake::on_announced(const std::string& path) {
   if (!writer.is_zero()) meters_[writer].add_move(at_ms, entry.live->content.size);
 }
 
-void Brake::on_value(const std::string& name) {
-  if (is_within(name, directory_)) load();
-}
+void Brake::on_value(const std::string& name) { stale_ |= is_within(name, directory_); }
 
 void Brake::close(const NodeId& writer, std::uint64_t grace_ms) {
   std::uint64_t until_ms = folder_.ledger.clock.tick().ms() + grace_ms;
@@ -74,16 +72,18 @@ void Brake::load() {
     for (const auto& [name, entry] :
          folder_.index.below(kClusterFolder, directory_ + kind, "", kMaxBrakeValues)) {
       Reader in(exists(entry) ? BytesView(entry.live->content.target) : BytesView());
-      visit(in.id<NodeId>(), in);
+      if (exists(entry)) visit(in.id<NodeId>(), in, entry.live->hlc.ms() + limits::clock_ahead_ms);
     }
   };
-  for_each_value("/verdicts", [&](const NodeId& writer, Reader& in) {
-    const std::uint64_t until_ms = in.varint();
-    if (std::exchange(judged_until_ms_[writer], until_ms) != until_ms) meters_.erase(writer);
+  auto before = std::exchange(judged_until_ms_, {});
+  for_each_value("/verdicts", [&](const NodeId& writer, Reader& in, std::uint64_t latest_ms) {
+    judged_until_ms_[writer] = std::min(in.varint(), latest_ms + DamageMeter::kWindowMs);
+    if (judged_until_ms_[writer] != before[writer]) meters_.erase(writer);
   });
   std::map<NodeId, MassChange> open;  // of several members' reports, the earliest
-  for_each_value("/alarms", [&](const NodeId& writer, Reader& in) {
-    const MassChange alarm{writer, {in.varint(), in.varint()}, in.varint(), in.varint()};
+  for_each_value("/alarms", [&](const NodeId& writer, Reader& in, std::uint64_t latest_ms) {
+    const MassChange alarm{
+        writer, {in.varint(), std::min(in.varint(), latest_ms)}, in.varint(), in.varint()};
     if (!in.ok() || alarm.period.last_ms <= judged_until_ms_[writer]) return;
     MassChange& known = open.try_emplace(writer, alarm).first->second;
     if (alarm.period.first_ms < known.period.first_ms) known = alarm;
@@ -105,6 +105,7 @@ void Brake::load() {
 }
 
 void Brake::tick() {
+  if (std::exchange(stale_, false)) load();
   if (!release_after_) return;
   const auto page = folder_.index.held(folder_.id, *release_after_, kPageEntries);
   for (const std::string& path : page) {

@@ -25,7 +25,7 @@ class Brake {
   void close(const NodeId& writer, std::uint64_t grace_ms);
 
   void tick();
-  std::uint64_t next_tick_ms() const { return release_after_ ? 0 : kNever; }
+  std::uint64_t next_tick_ms() const { return stale_ || release_after_ ? 0 : kNever; }
 
  private:
   NodeId writer_to_watch(const Record& version, std::uint64_t at_ms);
@@ -39,6 +39,7 @@ class Brake {
   std::map<NodeId, std::uint64_t> judged_until_ms_;  // wall clock
   std::vector<MassChange> alarms_;                   // one per writer
   std::pair<ActorId, NodeId> last_writer_;           // a cache
+  bool stale_ = false;                               // a value has changed
   std::optional<std::string> release_after_;         // set while held paths are being released
 };
 

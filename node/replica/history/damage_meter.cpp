@@ -25,19 +25,18 @@ void DamageMeter::add(std::uint64_t at_ms, std::uint64_t bytes, std::uint64_t fo
 }
 
 void DamageMeter::add_move(std::uint64_t at_ms, std::uint64_t bytes) {
-  Slot& slot = slot_at(at_ms);
-  ++slot.moved_files, slot.moved_bytes += bytes;
+  slot_at(at_ms).moved_bytes += bytes;
 }
 
 std::optional<MassChange> DamageMeter::judge(const HistoryPolicy& policy) const {
   Slot sum;
   for (const auto& [start, slot] : slots_) {
     sum.files += slot.files, sum.bytes += slot.bytes;
-    sum.moved_files += slot.moved_files, sum.moved_bytes += slot.moved_bytes;
+    sum.moved_bytes += slot.moved_bytes;
     sum.folder_bytes = std::max(sum.folder_bytes, slot.folder_bytes);
   }
   MassChange change{.period = sum.period,
-                    .files = sum.files - std::min(sum.files, sum.moved_files),
+                    .files = sum.files,
                     .bytes = sum.bytes - std::min(sum.bytes, sum.moved_bytes)};
   if (change.files < policy.brake_files ||
       change.bytes < sum.folder_bytes / 100 * policy.brake_percent)

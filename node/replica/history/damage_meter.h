@@ -18,7 +18,7 @@ class DamageMeter {
 
   // Counts a destroyed file. `folder_bytes` is the size of the folder with that file.
   void add(std::uint64_t at_ms, std::uint64_t bytes, std::uint64_t folder_bytes);
-  // Counts a file that has got a new name, which makes up for the deletion of its old name.
+  // Counts a file that has got a new name, whose bytes survive the deletion of its old name.
   void add_move(std::uint64_t at_ms, std::uint64_t bytes);
   // Returns the mass change, without its writer, if the window has one.
   std::optional<MassChange> judge(const HistoryPolicy& policy) const;
@@ -26,7 +26,7 @@ class DamageMeter {
  private:
   struct Slot {
     Period period{UINT64_MAX, 0};
-    std::uint64_t files = 0, bytes = 0, moved_files = 0, moved_bytes = 0, folder_bytes = 0;
+    std::uint64_t files = 0, bytes = 0, moved_bytes = 0, folder_bytes = 0;
   };
   Slot& slot_at(std::uint64_t ms);
 

@@ -115,14 +115,14 @@ void Histories::on_page(const NodeId& member, const HistoryPage& page) {
 }
 
 void Histories::on_link_up(const NodeId& peer) {
-  for (auto& [id, run] : runs_) run.survey.on_link_up(peer);
+  for (auto& [id, run] : runs_) run.on_link_up(*peers_.greeted(peer));
 }
 
 void Histories::tick(bool trusts_clock) {
   trusts_clock_ = trusts_clock;
   resume();
   for (auto& [id, history] : folders_) {
-    history.purges.tick();
+    history.purges.tick(peers_);
     history.brake.tick();
     if (trusts_clock) history.retention.tick();
   }

@@ -22,8 +22,12 @@ std::string Purges::name_of(std::string_view path) const {
 std::optional<Purges::Purge> Purges::read(const std::string& name) const {
   const Bytes value = folder_.ledger.value(name);
   Reader in(value);
-  Purge purge{std::string(in.bytes(limits::path_bytes)), {in.u64()}, in.varint()};
-  return in.ok() ? std::optional(purge) : std::nullopt;
+  Purge purge{std::string(in.bytes(limits::path_bytes)), {in.u64()}, in.varint(), in.u8() != 0};
+  if (!in.ok()) return std::nullopt;
+  const Hlc ordered = folder_.ledger.get(kClusterFolder, name).live->hlc;  // none erases the future
+  purge.written_before = std::min(purge.written_before, ordered);
+  purge.replaced_before_ms = std::min(purge.replaced_before_ms, ordered.ms() + 1);
+  return purge;
 }
 
 // A member that was down may never learn when a version was replaced. So the time of writing
@@ -32,10 +36,10 @@ Status Purges::order(const std::string& path) {
   const PathEntry entry = folder_.get(path.empty() ? kRootPath : path);
   const Hlc now = folder_.ledger.clock.tick();
   Hlc written_before = read(name_of(path)).value_or(Purge{}).written_before;
-  if (!path.empty() && live_kind(entry) != Kind::directory)
-    written_before = exists(entry) ? entry.live->hlc : now;
+  const bool is_directory = path.empty() || live_kind(entry) == Kind::directory;
+  if (!is_directory) written_before = exists(entry) ? entry.live->hlc : now;
   Writer out;
-  out.bytes(path), out.u64(written_before.value), out.varint(now.ms() + 1);
+  out.bytes(path), out.u64(written_before.value), out.varint(now.ms() + 1), out.u8(is_directory);
   if (out.data().size() > limits::value_bytes)
     return fail(Error::Code::invalid, "the path is too long; purge its directory");
   folder_.ledger.put_value(name_of(path), out.take());
@@ -66,8 +70,10 @@ void Purges::find_unfinished() {
   search_after_ = page.empty() ? std::nullopt : std::optional(page.back().first);
 }
 
-// Returns false at the end.
-bool Purges::erase_page(const Purge& purge) {
+// Returns false at the end. In a directory, erases all older versions that are past by now.
+bool Purges::erase_page(Purge purge) {
+  if (purge.is_directory)
+    purge.written_before = folder_.ledger.get(kClusterFolder, name_of(purge.path)).live->hlc;
   const auto rows = contents_.history.table.list(purge.path, true, cursor_, kPageEntries);
   for (const HistoryRow& row : rows) {
     if (!purge.covers(row)) continue;
@@ -82,13 +88,18 @@ bool Purges::erase_page(const Purge& purge) {
   return false;
 }
 
-void Purges::tick() {
+void Purges::tick(const Peers& peers) {
+  if (!repeats_ && next_tick_ms() == kNever) return;
+  const bool caught_up = !peers.any(
+      [&](const Peer& peer) { return !peer.greeted || !peers.has_caught_up_with(peer); });
+  if (caught_up && queue_.empty() && std::exchange(repeats_, false)) search_after_.emplace();
   if (next_tick_ms() == kNever) return;
   if (queue_.empty()) return find_unfinished();
   const std::string& name = queue_.front();
   if (const auto purge = read(name); purge && name == name_of(purge->path)) {
+    repeats_ |= !caught_up;
     if (erase_page(*purge)) return;
-    folder_.env.save(name, folder_.ledger.value(name));
+    if (!repeats_) folder_.env.save(name, folder_.ledger.value(name));
   }
   cursor_.clear();
   queue_.pop_front();

@@ -18,7 +18,7 @@ class Purges {
   // Call when a value of the cluster's own folder has changed.
   void on_value(const std::string& name);
 
-  void tick();
+  void tick(const Peers& peers);
   std::uint64_t next_tick_ms() const;
 
  private:
@@ -26,17 +26,19 @@ class Purges {
     std::string path;
     Hlc written_before{};
     std::uint64_t replaced_before_ms = 0;
+    bool is_directory = false;
     bool covers(const PastVersion& version) const;
   };
   std::string name_of(std::string_view path) const;
   std::optional<Purge> read(const std::string& name) const;
   void find_unfinished();
-  bool erase_page(const Purge& purge);
+  bool erase_page(Purge purge);
 
   FolderScope& folder_;
   Contents& contents_;
   const std::string directory_;  // of the values
   bool any_ = false;
+  bool repeats_ = false;                     // a purge has run before this node had caught up
   std::deque<std::string> queue_;            // names of values; at most 2 * kPageEntries
   std::optional<std::string> search_after_;  // set while the queue may lack some
   Bytes cursor_;                             // of the first in the queue

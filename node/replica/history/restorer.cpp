@@ -38,13 +38,12 @@ void Restorer::carry_out(const FoundVersion& version) {
     view_.kept += live_kind(entry) != Kind::directory;
     return;
   }
+  if (!order_.dry_run && record.content.kind != Kind::deleted && !restore_parents(record.path))
+    return report_failure(record.path,
+                          "this server never saw its directory; use another one, or --as");
   count(record, entry);
-  if (order_.dry_run) {
-    if (record.content.kind == Kind::directory && exists(entry)) planned_directory_ = record.path;
-    return;
-  }
-  if (record.content.kind != Kind::deleted) restore_parents(record.path);
-  write(record);
+  if (!order_.dry_run) return write(record);
+  if (record.content.kind == Kind::directory && exists(entry)) planned_directory_ = record.path;
 }
 
 std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry& entry) const {
@@ -68,8 +67,8 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
   return {};
 }
 
-// A private directory must not come back with the default mode.
-void Restorer::restore_parents(const std::string& path) {
+// A private directory must not come back with the default mode. Returns false if it might.
+bool Restorer::restore_parents(const std::string& path) {
   constexpr std::size_t kRowsSearched = 16;
   std::vector<Record> missing;
   for (auto above = parent_of(path); !above.empty() && !exists(folder_.peek(above));
@@ -81,8 +80,11 @@ void Restorer::restore_parents(const std::string& path) {
       parent = row.record;
       break;
     }
+    if (parent.dot.seq == 0 && order_.as.empty() && has_tombstone(folder_.peek(above)))
+      return false;
   }
   for (; !missing.empty(); missing.pop_back()) write(missing.back());
+  return true;
 }
 
 void Restorer::write(const Record& version) {
@@ -90,6 +92,8 @@ void Restorer::write(const Record& version) {
   Draft draft(folder_.id, version.path, version.content);
   draft.record.extensions = version.extensions;
   draft.record.base = kRestoredBase;
+  // A later write wins even if this node has not heard of it. A directory's new mtime must not.
+  if (live_kind(entry) != Kind::directory) draft.written_ms = began_.ms();
   if (entry.live) draft.follow(*entry.live);
   if (shows_version(entry)) draft.follow(*entry.disk);
   folder_.ledger.write(std::move(draft), entry);

@@ -14,6 +14,7 @@ class Restorer {
   // Brings the version's path back to it. Call in preorder, and finish() at the end.
   void restore(FoundVersion version);
   void finish();
+  void report_failure(const std::string& path, std::string why);
   // Returns how many of the written versions may not be on this disk yet.
   std::size_t poll_unapplied();
 
@@ -21,10 +22,9 @@ class Restorer {
   void leave_directories(const std::string& next);
   void carry_out(const FoundVersion& version);
   std::string find_obstacle(const FoundVersion& version, const PathEntry& entry) const;
-  void restore_parents(const std::string& path);
+  bool restore_parents(const std::string& path);
   void write(const Record& version);
   void count(const Record& version, const PathEntry& entry);
-  void report_failure(const std::string& path, std::string why);
 
   FolderHistory& history_;
   FolderScope& folder_;

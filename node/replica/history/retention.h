@@ -7,8 +7,9 @@ namespace syncline::core {
 
 // Keeps one folder's history within its HistoryPolicy, a page of rows at a time.
 //
-// Over the quota, short-lived intermediate versions lose their bytes first (thinning). Then the
-// oldest rows go. Pinned rows and open conflicts stay; only the floor takes a pinned row's bytes.
+// Over the quota, files that alone exceed it lose their bytes first, then short-lived intermediate
+// versions (thinning). Then the oldest rows go, except open conflicts. Pinned rows do not count
+// towards the quota; only the floor takes their bytes.
 class Retention {
  public:
   Retention(FolderScope& folder, HistoryStore& store, const HistoryPolicy& policy);
@@ -29,10 +30,11 @@ class Retention {
   bool can_work() const { return folder_.scanned && !store_.is_flushing(); }
   bool is_pinned(const HistoryRow& row) const;
   bool is_conflict(const HistoryRow& row) const;
-  bool exceeds(std::uint64_t bytes) const { return store_.table.totals().bytes > bytes; }
+  bool is_too_large() const;
   std::uint64_t age_ms(const HistoryRow& row) const;
-  // These four return true if they have stopped at the end of a page.
+  // These five return true if they have stopped at the end of a page.
   bool walk(Bytes& cursor, const std::function<bool(HistoryRow&)>& visit);
+  bool weigh();
   bool thin(std::size_t tier);
   bool evict();
   bool yield_to_floor();
@@ -43,17 +45,19 @@ class Retention {
   FolderScope& folder_;
   HistoryStore& store_;
   const HistoryPolicy& policy_;
-  std::uint64_t since_ms_ = 0;                         // wall clock; 0: not begun
-  std::uint64_t rewind_ms_ = 0, rewind_until_ms_ = 0;  // wall clock
+  std::uint64_t since_ms_ = 0;  // wall clock; 0: not begun
   std::vector<Period> pins_;
-  // How many bytes the history may have: all in all, and by the floor alone.
-  std::uint64_t allowed_ = UINT64_MAX, allowed_by_floor_ = UINT64_MAX;
+  std::uint64_t pinned_since_ms_ = 0;  // since_ms_ when the first of these pins was set
+  std::map<std::uint64_t, std::uint64_t> rewinds_;  // pinned moment -> until when; wall clock
+  std::uint64_t quota_bytes_ = UINT64_MAX;
+  std::uint64_t deficit_bytes_ = 0;  // what must go to get back to the floor
   std::uint64_t measured_bytes_ = 0, measure_ms_ = 0, due_ms_ = 0, restart_ms_ = 0;
   struct Cursors {
     std::array<Bytes, 2> thinned;
-    Bytes evicted, yielded;
+    Bytes weighed, evicted, yielded;
+    std::uint64_t pinned_bytes = 0;  // up to `weighed`
   } cursors_;
-  bool has_more_ = false;
+  bool has_more_ = false, flush_failed_ = false;
   std::optional<unsigned> sweep_from_;  // nullopt while its job runs, and at the end
 };
 

@@ -8,8 +8,8 @@ namespace {
 
 using Action = HistoryOrder::What;
 
-constexpr std::size_t kVersionsPerTick = 512;
-constexpr std::size_t kMaxUnapplied = Budget::kMaxTasks / 4;  // leaves room for uploads
+constexpr std::size_t kVersionsPerTick = 256;
+constexpr std::size_t kMaxUnapplied = 512;  // an upload may have to wait behind these
 // A run that writes waits long enough for a member to restart.
 constexpr std::uint64_t kReadPatienceMs = kRequestTimeoutMs, kWritePatienceMs = 60'000;
 
@@ -37,6 +37,12 @@ Run::Run(FolderHistory& history, const Peers& peers, Survey::Ask ask, HistoryOrd
     end(Error{Error::Code::invalid, "bad pattern: " + pattern_.problems().front().text});
 }
 
+void Run::on_link_up(const Peer& peer) {
+  survey.on_link_up(peer.node);
+  awaited_.merge(peer.vector);
+  await_until_ms_ = history_.folder.now_ms() + kWritePatienceMs;
+}
+
 // A change that this node has not heard of yet would look as if it needed no undoing.
 bool Run::may_go_on() {
   const FolderScope& folder = history_.folder;
@@ -58,7 +64,11 @@ void Run::tick() {
       end_survey();
   }
   has_more_ = !surveyed_;
-  if (surveyed_ && !view_.over && restorer_.poll_unapplied() == 0) end();
+  if (!surveyed_ || view_.over || restorer_.poll_unapplied() > 0) return;
+  // The verdict ends the pin and the hold, so everything must be back first.
+  if (order.what == Action::reject && order.writes() && view_.failed == 0)
+    history_.brake.close(order.writer, 0);
+  end();
 }
 
 bool Run::check_reach() {
@@ -97,6 +107,7 @@ bool Run::prefers(const FoundVersion& version) {
   const Record& record = version.record;
   const FolderScope& folder = history_.folder;
   if (order.what == Action::rewind) return !choice_ || choice_->is_live();
+  if (order.what == Action::reject) return !version.is_live() && rejects_successor(version);
   if (record.content.kind == Kind::deleted) return false;
   if (order.what == Action::version) {
     if (!conflict_id(record).starts_with(order.match)) return false;
@@ -104,22 +115,41 @@ bool Run::prefers(const FoundVersion& version) {
       end(Error{Error::Code::invalid, "several versions have such an id; give more digits"});
     return true;
   }
-  if (version.is_live()) return false;
-  const PathEntry entry = folder.get(record.path);
-  if (order.what == Action::undelete)
-    return !exists(entry) && (!choice_ || !choice_->is_restorable()) &&
-           pattern_.ignores(record.path, record.content.kind == Kind::directory);
-  const Members& members = folder.ledger.members;
-  return members.node_of(version.replaced_on) == order.writer &&
-         (!exists(entry) || members.node_of(entry.live->dot.actor) == order.writer) &&
-         (!entry.live || entry.live->base != kRestoredBase) &&
-         (!choice_ || version.is_restorable());
+  return !exists(folder.peek(record.path)) && (!choice_ || !choice_->is_restorable()) &&
+         pattern_.ignores(record.path, record.content.kind == Kind::directory);
+}
+
+// Goes back through the writer's changes, but not past a change of somebody else's.
+bool Run::rejects_successor(const FoundVersion& version) {
+  const Record& record = version.record;
+  const auto is_writer = [&](const ActorId& actor) {
+    return history_.folder.ledger.members.node_of(actor) == order.writer;
+  };
+  const auto live = history_.folder.get(record.path).live;
+  if (!is_writer(version.replaced_on) ||
+      (live && (!is_writer(live->dot.actor) || live->base == kRestoredBase)))
+    spared_ = record.path;
+  if (spared_ == record.path || record.content.kind == Kind::deleted) return false;
+  if (record.base == kRestoredBase) spared_ = record.path;
+  // An upload of that time may have begun as an empty file, or never have reached a peer.
+  const bool is_upload = version.from_ms > order.at_ms && is_writer(record.dot.actor) &&
+                         record.content.kind == Kind::file;
+  return !is_upload || (record.content.size > 0 && version.is_restorable());
+}
+
+// True if a version of that time may have existed although nobody lists one.
+bool Run::may_have_gap(const std::string& path) const {
+  return survey.since_ms().value_or(kNever) > order.at_ms ||
+         history_.purges.covers(
+             {.record = {.path = path, .hlc = {UINT64_MAX}}, .until_ms = order.at_ms});
 }
 
 void Run::restore_choice() {
   FoundVersion version = *std::exchange(choice_, std::nullopt);
   const bool existed = version.record.content.kind != Kind::deleted;
   found_any_ = true;
+  if (version.is_live() && !existed && may_have_gap(version.record.path))
+    return restorer_.report_failure(version.record.path, "its past is purged, or out of reach");
   if (!version.is_live() || !existed || !order.as.empty()) restorer_.restore(std::move(version));
 }
 
@@ -127,7 +157,6 @@ void Run::end_survey() {
   surveyed_ = true;
   if (choice_) restore_choice();
   restorer_.finish();
-  if (order.what == Action::reject && order.writes()) history_.brake.close(order.writer, 0);
   if (found_any_ || order.what == Action::list) return;
   if (order.what == Action::undelete)
     end(Error{Error::Code::not_found, "no deleted path in the history matches " + order.match});

@@ -16,6 +16,7 @@ class Run {
   Survey survey;
 
   const HistoryView& view() const { return view_; }
+  void on_link_up(const Peer& peer);
   void tick();
   std::uint64_t next_tick_ms() const { return has_more_ ? 0 : kNever; }
 
@@ -25,6 +26,8 @@ class Run {
   void list(FoundVersion version);
   void consider(FoundVersion version);
   bool prefers(const FoundVersion& version);
+  bool rejects_successor(const FoundVersion& version);
+  bool may_have_gap(const std::string& path) const;
   void restore_choice();
   void end_survey();
   void end(std::optional<Error> error = std::nullopt);
@@ -33,8 +36,9 @@ class Run {
   HistoryView view_;
   Restorer restorer_;
   const IgnoreRules pattern_;
-  VersionVector awaited_;  // what the peers had at the start
-  const std::uint64_t await_until_ms_;
+  VersionVector awaited_;  // what the peers had at the start, or when they linked
+  std::uint64_t await_until_ms_;
+  std::string spared_;                  // a reject goes no further back at this path
   std::optional<FoundVersion> choice_;  // for the path that is being read
   bool checked_reach_ = false, found_any_ = false, surveyed_ = false, has_more_ = true;
 };

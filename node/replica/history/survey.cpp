@@ -38,7 +38,7 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
   Source& source = found->second;
   source.query = 0;
   source.ended = page.upto <= source.after;
-  if (page.since_ms > 0) since_ms_ = std::min(since_ms_.value_or(kNever), page.since_ms);
+  source.since_ms = page.since_ms;
   for (const PastVersion& version : page.versions) {
     const Record& record = version.record;
     Bytes position = history_position(record);
@@ -74,11 +74,20 @@ bool Survey::fill() {
     if (source.is_starved() && source.query == 0) ask(member, source);
     if (source.is_starved() && folder_.now_ms() >= source.deadline_ms) {
       source.ended = true;
+      source.since_ms = 0;
       absent_.push_back(member);
     }
     is_full &= !source.is_starved();
   }
   return is_full;
+}
+
+std::optional<std::uint64_t> Survey::since_ms() const {
+  std::optional<std::uint64_t> since;
+  for (const auto& [member, source] : members_) {
+    if (source.since_ms > 0) since = std::min(since.value_or(kNever), source.since_ms);
+  }
+  return since;
 }
 
 bool Survey::has_local_work() const {

@@ -28,8 +28,8 @@ class Survey {
   // Returns nullopt at the end.
   std::optional<FoundVersion> next();
 
-  // The earliest start of a member's history, once fill() has returned true.
-  std::optional<std::uint64_t> since_ms() const { return since_ms_; }
+  // The earliest start of the history of a member that still answers.
+  std::optional<std::uint64_t> since_ms() const;
   const std::vector<NodeId>& absent() const { return absent_; }
   // True if fill() returned false only to keep its step short.
   bool has_local_work() const;
@@ -39,6 +39,7 @@ class Survey {
     std::deque<std::pair<Bytes, PastVersion>> page;  // with their positions
     Bytes after;
     bool ended = false;
+    std::uint64_t since_ms = 0;                // see HistoryPage
     std::uint64_t query = 0, deadline_ms = 0;  // of the open query; 0: none
     bool is_starved() const { return page.empty() && !ended; }
   };
@@ -52,7 +53,6 @@ class Survey {
   const std::uint64_t patience_ms_;
   std::map<NodeId, Source> members_;
   Source live_;  // its `after` is a path
-  std::optional<std::uint64_t> since_ms_;
   std::vector<NodeId> absent_;
 };
 

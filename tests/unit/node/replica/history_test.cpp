@@ -112,6 +112,60 @@ TEST_F(HistoryTest, AnAlarmPinsAgainstTheQuotaButNotAgainstTheFloor) {
   EXPECT_EQ(kept(), "");
 }
 
+TEST_F(HistoryTest, AFileAboveTheQuotaPushesNothingOut) {
+  set_quota(2), start();
+  write("p", 'a'), remove("p");
+  farm.upload(0, "huge", std::string(3 * kFileBytes, 'h')), pass(10), remove("huge");
+  EXPECT_EQ(kept(), "a");
+  EXPECT_EQ(summary().bytes, kFileBytes);
+}
+
+TEST_F(HistoryTest, DeletionsBringNoDiskNearerToItsFloor) {
+  start({.max_disk_percent = 100});
+  write("p", 'a'), write("q", 'b');
+  disk().space_left(kFileBytes / 2);
+  remove("p"), remove("q");
+  EXPECT_EQ(kept(), "ab");
+}
+
+TEST_F(HistoryTest, APinCoversFilesThatAreRenamedOrTouchedFirst) {
+  start({.max_disk_percent = 0, .brake_files = 1});
+  write("p", 'a'), write("q", 'b'), write("r", 'c'), remove("p");
+  farm.machines[0].disk->app_chmod("q", 0600), farm.observe(0, "q");
+  farm.machines[0].disk->app_rename("r", "r.locked");
+  const DiskState known = farm.machines[0].index->get(1, "r")->disk->state;
+  farm.feed(0, Observed{1, farm.machines[0].folder->observe_moved("r.locked", "r", known)});
+  pass(10), write("q", 'x'), write("q", 'y'), write("r.locked", 'z');
+  pass(30 * 24 * kHourMs);
+  EXPECT_EQ(kept(), "abc");
+}
+
+TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
+  start({.brake_files = 1});
+  write("p", 'a'), write("q", 'b'), write("p", 'x'), write("q", 'y'), write("q", 'z');
+  farm.upload(1, "p", bytes('c')), pass(10), write("p", 'x');
+  disk().app_remove(kept_path('b'));
+  const MassChange alarm = summary().alarms.at(0);
+  EXPECT_EQ(
+      run({.what = What::reject, .at_ms = alarm.period.first_ms, .writer = alarm.writer}).failed,
+      1u);
+  EXPECT_EQ(farm.shown(1, "p"), bytes('c'));
+  EXPECT_EQ(summary().alarms.at(0).writer, farm.node(0));
+}
+
+TEST_F(HistoryTest, APurgeReachesAMemberThatWasAwayAndMakesNoFileLookNew) {
+  start();
+  write("d/p", 'a');
+  const std::uint64_t before = mark();
+  farm.cut(0, 1), write("d/p", 'b');
+  ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "d", farm.now()));
+  pass(10), write("d/p", 'c');
+  farm.link_all(), pass(10);
+  EXPECT_EQ(kept(), "");
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = before, .remove_new = true}).failed, 1u);
+  EXPECT_EQ(farm.shown(1, "d/p"), bytes('c'));
+}
+
 TEST_F(HistoryTest, CatchingUpOnDaysIsNoMassChange) {
   start({.brake_files = 2});
   write("p", 'a'), write("q", 'b');
