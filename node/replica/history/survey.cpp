@@ -31,6 +31,15 @@ void Survey::on_link_up(const NodeId& member) {
   if (members_.contains(member)) members_[member].query = 0;
 }
 
+// A restore would put this node's signature under a forged record. Nobody signs the tombstone that
+// stands for the time before a directory.
+static bool is_genuine(const FolderScope& folder, const std::optional<HistoryRow>& own,
+                       const Record& record) {
+  if (own) return own->record.content == record.content;
+  return (record.content.kind == Kind::deleted && record.hlc == Hlc{}) ||
+         folder.ledger.guard.is_authentic(record);
+}
+
 void Survey::on_page(const NodeId& member, const HistoryPage& page) {
   const auto found = members_.find(member);
   if (found == members_.end() || found->second.query != page.id || !found->second.is_starved())
@@ -39,6 +48,7 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
   source.query = 0;
   source.ended = page.upto <= source.after;
   source.since_ms = page.since_ms;
+  const HistoryTable own = folder_.ledger.history_table(folder_.id);
   for (const PastVersion& version : page.versions) {
     const Record& record = version.record;
     Bytes position = history_position(record);
@@ -47,6 +57,8 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
         (query_.subtree && (query_.path.empty() || is_within(record.path, query_.path)));
     if (!was_asked_for || record.folder != query_.folder || position <= source.after) continue;
     source.after = position;
+    if (member != folder_.env.options.self && !is_genuine(folder_, own.get(position), record))
+      continue;
     source.page.emplace_back(std::move(position), version);
   }
   source.after = std::max(source.after, page.upto);
@@ -114,7 +126,9 @@ std::optional<FoundVersion> Survey::next() {
     const PastVersion& version = source.page.front().second;
     if (version.has_bytes) found.holders.push_back(member);
     // A member that was away may have missed the true successor.
-    if (version.until_ms < found.until_ms) static_cast<PastVersion&>(found) = version;
+    const std::uint64_t until_ms = std::min(version.until_ms, found.until_ms);
+    if (member == folder_.env.options.self) static_cast<PastVersion&>(found) = version;
+    found.until_ms = until_ms;
     source.page.pop_front();
   }
   return found;

@@ -3,6 +3,7 @@
 
 #include "protocol/control/control.h"
 #include "storage/folder/names.h"
+#include "storage/index/history_table.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::history_cases {
@@ -155,6 +156,7 @@ TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
 
 TEST_F(HistoryTest, APurgeReachesAMemberThatWasAwayAndMakesNoFileLookNew) {
   start();
+  farm.machines[0].disk->app_make_directory("d");
   write("d/p", 'a');
   const std::uint64_t before = mark();
   farm.cut(0, 1), write("d/p", 'b');
@@ -164,6 +166,16 @@ TEST_F(HistoryTest, APurgeReachesAMemberThatWasAwayAndMakesNoFileLookNew) {
   EXPECT_EQ(kept(), "");
   EXPECT_EQ(run({.what = What::rewind, .at_ms = before, .remove_new = true}).failed, 1u);
   EXPECT_EQ(farm.shown(1, "d/p"), bytes('c'));
+}
+
+TEST_F(HistoryTest, AForgedPastVersionIsNotListed) {
+  farm.signed_logs = true, start();
+  write("p", 'a'), write("p", 'b');
+  HistoryTable table(*farm.machines[1].index, 1);
+  HistoryRow forged = table.list("p", false, "", 1).at(0);
+  forged.has_bytes = false, forged.record.hlc = forged.record.hlc.next();
+  table.insert(forged);
+  EXPECT_EQ(run({.path = "p"}).versions.size(), 2u);
 }
 
 TEST_F(HistoryTest, CatchingUpOnDaysIsNoMassChange) {
