@@ -163,16 +163,18 @@ def versions(farm, files=1_000_000, size=100, rounds=50):
     one, two, _ = farm.nodes
     paths = [f"{n // 500}/{n}" for n in range(files // rounds)]
 
+    def memory():
+        time.sleep(15)  # after 10 s an idle node gives back its free memory, except 32 MiB
+        return usage.resident_bytes([two.process.pid]) >> 20
+
     def rewrite(times):
         for _ in range(times):
             for path in paths:
                 write(one.folder / path, size)
             settle(farm)
-        time.sleep(15)  # an idle node gives memory back after 10 s
-        status = pathlib.Path(f"/proc/{two.process.pid}/status").read_text()
-        own, mapped = (int(re.search(key + r":\s*(\d+)", status)[1]) / 1024
-                       for key in ("RssAnon", "RssFile"))
-        return f"{folder(two)['history']['versions']} versions: {own:.0f} + {mapped:.0f} MiB"
+        used = memory()
+        configure(farm)
+        return f"{folder(two)['history']['versions']} versions: {used} MiB, restarted {memory()} MiB"
 
     few, many, times = rewrite(2), rewrite(rounds - 1), []
     for path in random.choices(paths, k=21):
@@ -180,7 +182,7 @@ def versions(farm, files=1_000_000, size=100, rounds=50):
         listed = one.json("history", path)["versions"]
         times.append((time.perf_counter() - start) * 1e3)
         assert sum(version["restorable"] for version in listed) > rounds, listed
-    return (f"memory of a node (own + mapped) with {few}; with {many}\n"
+    return (f"memory of a node with {few}; with {many}\n"
             f"history PATH: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms")
 
 
