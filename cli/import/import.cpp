@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 
@@ -93,9 +94,7 @@ ImportResult import_rsync(std::string_view conf, const std::string& file,
         "them may differ");
   if (std::ranges::any_of(result.folders, &ImportFolder::windows))
     result.notes.push_back(
-        "Syncline runs on Linux only in this version: a Windows server cannot be a member yet, and "
-        "its path "
-        "below is a placeholder");
+        "run the installer on each Windows server first; cli/manual/from-cwrsync.md has the steps");
   if (result.folders.empty())
     result.notes.push_back(
         "no module and no client line with a source and a destination: there is no folder to "
@@ -105,7 +104,7 @@ ImportResult import_rsync(std::string_view conf, const std::string& file,
 
 Result<std::string> read_import_file(const std::string& name) {
   std::ifstream file;
-  if (name != "-") file.open(name, std::ios::binary);
+  if (name != "-") file.open(std::filesystem::path(name), std::ios::binary);
   std::istream& in = name == "-" ? std::cin : file;
   if (name != "-" && !file.is_open())
     return fail(Error::Code::io, fmt::format("{}: {}", printable(name), std::strerror(errno)));

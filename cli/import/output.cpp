@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "cli/import/batch.h"
 #include "cli/import/tables.h"
 #include "cli/render.h"
 #include "protocol/address.h"
+#include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -34,9 +36,18 @@ std::string plain_name(const std::string& name) {
   return out.empty() ? "uploads" : out;
 }
 
-// A Linux path for the folder.
-std::string linux_path(const ImportFolder& folder, const std::string& path) {
-  return path.starts_with('/') ? path : "/srv/" + plain_name(folder.name);
+// Returns `path`, or an example if it is not known.
+std::string usable_path(const ImportFolder& folder, const std::string& path) {
+  if (path.starts_with('/') || has_drive(path)) return path;
+  return (folder.windows ? "C:\\inetpub\\" : "/srv/") + plain_name(folder.name);
+}
+
+// A server's system shows in its path. Windows gets commands for cmd.exe.
+std::string path_word(const std::string& path) {
+  return has_drive(path) ? cmd_word(path) : shell_word(path);
+}
+std::string comment(const std::string& path, const std::string& text) {
+  return (has_drive(path) ? "rem " : "# ") + printable(text);
 }
 
 std::string listen_of(const ImportFolder& folder) {
@@ -100,36 +111,75 @@ void firewall(const ImportResult& result, std::vector<std::string>& out) {
   if (allow.empty()) out.push_back(fmt::format("# open UDP port {} between the servers", kUdpPort));
 }
 
+// Narrows the rule that the installer has made.
+void windows_firewall(const ImportResult& result, std::vector<std::string>& out) {
+  std::vector<std::string> networks;
+  for (const std::string& item : allowed(result)) {
+    if (item == "*") return;
+    if (const auto network = nft_network(item))
+      networks.push_back(*network);
+    else
+      out.push_back("rem hosts allow " + printable(item) +
+                    ": add its address to the rule Syncline");
+  }
+  if (!networks.empty())
+    out.push_back(fmt::format("netsh advfirewall firewall set rule name=Syncline new remoteip={}",
+                              fmt::join(networks, ",")));
+}
+
+void write_ignore_file(const ImportFolder& folder, const std::string& path,
+                       std::vector<std::string>& out) {
+  if (folder.rules.empty()) return;
+  if (has_drive(path)) return cmd_write_lines(path + "\\.synclineignore", folder.rules, out);
+  std::string write = "printf '%s\\n'";
+  for (const std::string& rule : folder.rules) write += " " + shell_word(rule);
+  out.push_back(write + " > " + shell_word(path + "/.synclineignore"));
+}
+
+// What every server of the system of `path` needs before it gets the folder.
+void prepare_servers(const ImportResult& result, const ImportFolder& folder,
+                     const std::string& path, std::vector<std::string>& out) {
+  const bool first = &folder == &result.folders.front();
+  const char* const servers = has_drive(path)
+                                  ? ": on every Windows server, in cmd.exe as administrator"
+                              : folder.windows ? ": on every Linux server"
+                                               : ": on every server";
+  if (first || !folder.rules.empty()) out.push_back(comment(path, folder.name + servers));
+  if (first) has_drive(path) ? windows_firewall(result, out) : firewall(result, out);
+  write_ignore_file(folder, path, out);
+}
+
+constexpr const char* kOnSource = ": on the server that has the files";
+constexpr const char* kOnCopies =
+    ": on each of the others; its folder may hold the copy that rsync made";
+
 // The node is made with the first folder; the others are added to it.
 void set_up(const ImportResult& result, const std::string& path, const std::string& other,
             std::vector<std::string>& out) {
-  const std::string listen = listen_of(result.folders.front());
+  const std::string listen = listen_of(result.folders.front()), name = result.folders.front().name;
   const std::string options = listen == "0.0.0.0:7440" ? "" : " --listen " + listen;
-  const std::string name = printable(result.folders.front().name);
-  out.push_back(fmt::format("# {}: on the server that has the files", name));
-  out.push_back("syncline init " + shell_word(path) + options);
-  out.push_back(fmt::format(
-      "# {}: on each of the others; its folder may hold the copy that rsync made", name));
-  out.push_back("syncline cluster join - " + shell_word(other) + options + "   # paste the token");
+  out.push_back(comment(path, name + kOnSource));
+  out.push_back("syncline init " + path_word(path) + options);
+  out.push_back(comment(other, name + kOnCopies));
+  out.push_back("syncline cluster join - " + path_word(other) + options +
+                (has_drive(other) ? "   & " : "   ") + comment(other, "paste the token"));
 }
 
 void add_folder(const ImportResult& result, const ImportFolder& folder, const std::string& path,
                 const std::string& other, std::vector<std::string>& out) {
   const std::string options =
       " --name " + plain_name(folder.name) + (result.strict ? " --durability strict" : "");
-  out.push_back(fmt::format("# {}: on the server that has the files", printable(folder.name)));
-  out.push_back("syncline folder add " + shell_word(path) + options);
-  out.push_back(
-      fmt::format("# {}: on each of the others; its folder may hold the copy that rsync made",
-                  printable(folder.name)));
-  out.push_back("syncline folder add " + shell_word(other) + options);
+  out.push_back(comment(path, folder.name + kOnSource));
+  out.push_back("syncline folder add " + path_word(path) + options);
+  out.push_back(comment(other, folder.name + kOnCopies));
+  out.push_back("syncline folder add " + path_word(other) + options);
 }
 
 // The first folder is named after its path, and the others by `folder add --name`.
 std::string settings_text(const ImportResult& result) {
   std::string out;
   for (const ImportFolder& folder : result.folders) {
-    const std::string path = linux_path(folder, folder.path);
+    const std::string path = usable_path(folder, folder.path);
     const std::string name = &folder == &result.folders.front()
                                  ? path.substr(path.find_last_of("/\\") + 1)
                                  : plain_name(folder.name);
@@ -153,7 +203,7 @@ std::string import_config(const ImportResult& result) {
       "[folder]\n"
       "path = {}\n"
       "durability = \"{}\"\n{}",
-      toml(listen_of(folder)), kHttpPort, toml(linux_path(folder, folder.path)),
+      toml(listen_of(folder)), kHttpPort, toml(usable_path(folder, folder.path)),
       result.strict ? "strict" : "group", settings_text(result));
 }
 
@@ -167,18 +217,15 @@ std::vector<std::string> import_commands(const ImportResult& result) {
   std::vector<std::string> out;
   for (const ImportFolder& folder : result.folders) {
     const bool first = &folder == &result.folders.front();
-    const std::string path = linux_path(folder, folder.path);
-    const std::string other = linux_path(folder, folder.other.empty() ? folder.path : folder.other);
-    if (first || !folder.rules.empty())
-      out.push_back(fmt::format("# {}: on every server", printable(folder.name)));
-    if (first) firewall(result, out);
-    if (!folder.rules.empty()) {
-      std::string write = "printf '%s\\n'";
-      for (const std::string& rule : folder.rules) write += " " + shell_word(rule);
-      out.push_back(write + " > " + shell_word(path + "/.synclineignore"));
-      if (other != path)
-        out.push_back("# there and, where the folder is " + shell_word(other) + ", in that one");
-    }
+    const std::string path = usable_path(folder, folder.path);
+    const std::string other =
+        usable_path(folder, folder.other.empty() ? folder.path : folder.other);
+    prepare_servers(result, folder, path, out);
+    if (has_drive(other) != has_drive(path))
+      prepare_servers(result, folder, other, out);
+    else if (other != path && !folder.rules.empty())
+      out.push_back(
+          comment(other, "there and, where the folder is " + path_word(other) + ", in that one"));
     if (first)
       set_up(result, path, other, out);
     else
@@ -196,12 +243,13 @@ std::string render(const ImportResult& result) {
   for (const std::string& note : result.notes) out += "Note: " + printable(note) + ".\n";
   if (!result.folders.empty())
     out += fmt::format(
-        "\n== {}/config.toml (init and join write it; change it where it says more)\n{}", kHome,
+        "\n== {}/config.toml (init and join write it; change it where it says more)\n{}",
+        has_drive(result.folders.front().path) ? "C:/ProgramData/Syncline" : kHome,
         import_config(result));
   for (std::size_t i = 0; i < result.folders.size(); ++i)
     if (!result.folders[i].rules.empty())
       out += fmt::format("\n== {}/.synclineignore\n{}",
-                         printable(linux_path(result.folders[i], result.folders[i].path)),
+                         printable(usable_path(result.folders[i], result.folders[i].path)),
                          import_ignore(result, i));
   if (!result.folders.empty()) out += "\n== Commands\n";
   for (const std::string& line : import_commands(result)) out += line + "\n";

@@ -310,15 +310,15 @@ TEST(Import, who_has_the_files_founds_the_cluster) {
               HasSubstr("durability = \"strict\""));
 }
 
-TEST(Import, windows_paths_are_known_and_said_to_be_no_members_yet) {
+TEST(Import, windows_paths_get_windows_commands) {
   for (const char* path : {"/cygdrive/c/inetpub/uploads/", "\"/cygdrive/C/inetpub/uploads\"",
                            "C:\\inetpub\\uploads", "c:/inetpub/uploads"}) {
     const ImportResult result = client(std::string("rsync.exe -a ") + path + " app2::uploads");
     ASSERT_EQ(result.folders.size(), 1u) << path;
     EXPECT_EQ(result.folders[0].path, "C:\\inetpub\\uploads") << path;
     EXPECT_TRUE(result.folders[0].windows);
-    EXPECT_THAT(render(result), HasSubstr("Linux only"));
-    EXPECT_TRUE(parse_config(import_config(result), "c")) << "a placeholder, but one that parses";
+    EXPECT_THAT(render(result), HasSubstr("syncline init \"C:\\inetpub\\uploads\"\n"));
+    EXPECT_THAT(import_config(result), HasSubstr(R"(path = "C:\\inetpub\\uploads")"));
   }
   EXPECT_EQ(place_of("/cygdrive/cd/x").windows, false);
   EXPECT_EQ(place_of("host:/x").remote, true);
