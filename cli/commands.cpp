@@ -10,6 +10,7 @@
 #include "cli/ask.h"
 #include "cli/diff.h"
 #include "cli/history.h"
+#include "cli/import/batch.h"
 #include "cli/lb/lb.h"
 #include "cli/render.h"
 #include "cli/setup.h"
@@ -32,8 +33,8 @@ bool print(std::string_view text) {
          std::fflush(stdout) == 0;
 }
 
-int run(const Command& command, const StartNode&) {
-  return failed(become_synclined({"run", "--home=" + command.home}));
+int run(const Command&, const StartNode& start) {
+  return failed(become_synclined(start.arguments));
 }
 
 int run(const Command& command, const SetUpNode& setup) {
@@ -149,8 +150,10 @@ int run(const Command& command, const CheckLb& check) {
 int run(const Command& command, const ImportRsync& import) {
   const auto text = read_import_file(import.file);
   if (!text) return failed(text.error());
+  const auto clients = expand_batch_files(import.clients);
+  if (!clients) return failed(clients.error());
   const ImportResult result =
-      import_rsync(*text, import.file == "-" ? "standard input" : import.file, import.clients);
+      import_rsync(*text, import.file == "-" ? "standard input" : import.file, *clients);
   print(command.json ? import_json(result) + "\n" : render(result));
   return kDone;
 }

@@ -17,7 +17,7 @@ namespace {
 constexpr std::uint64_t kTextBytes = 16 * 1024 * 1024;  // larger files are compared, not shown
 
 Result<Bytes> read_file(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
+  std::ifstream file(std::filesystem::path(path), std::ios::binary);
   Bytes bytes{std::istreambuf_iterator<char>(file), {}};
   if (!file.is_open() || file.bad())
     return fail(Error::Code::io, fmt::format("{}: {}", path, std::strerror(errno)));

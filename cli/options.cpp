@@ -39,7 +39,7 @@ struct Values {
 std::string absolute_path(const std::string& path) {
   std::error_code error;
   const auto absolute = std::filesystem::absolute(path, error);
-  return error ? path : absolute.lexically_normal().string();
+  return error ? path : absolute.lexically_normal().generic_string();
 }
 
 CLI::Validator duration(std::uint64_t most_ms) {
@@ -106,7 +106,7 @@ CLI::App* add_command(CLI::App& above, const char* name, const char* help, Value
 struct Commands {
   CLI::App *init, *run, *cluster, *invite, *join, *members, *status, *conflicts, *show, *diff,
       *restore, *leave, *evict, *verify, *drop, *wait, *drain, *resume, *folder, *folders, *revert,
-      *folder_add, *folder_pause, *folder_resume, *folder_remove;
+      *folder_add, *folder_pause, *folder_resume, *folder_remove, *check;
 };
 
 void add_conflicts(CLI::App& app, Values& v, Commands& c) {
@@ -218,6 +218,8 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.wait->add_option("--folder", v.folder_name, "the folder of this name");
   c.verify = add_command(app, "verify", "hash everything again, compare with the cluster", v);
   c.verify->add_flag("--repair", v.repair, "fetch what is damaged from another node");
+  c.check = add_command(app, "check", "try what a disk and this system can do; needs no node", v);
+  c.check->add_option("FOLDER", v.folder, "a folder on that disk")->required();
   add_folders(app, v, c);
   c.revert = add_command(*c.folder, "revert", "undo local changes in a receive-only folder", v);
   c.revert->add_option("PATH", v.path,
@@ -253,7 +255,9 @@ Command command_of(const Commands& c, const Values& v) {
   if (c.init->parsed()) {
     out.what = setup_of(/*joins=*/false, v);
   } else if (c.run->parsed()) {
-    out.what = StartNode{};
+    out.what = StartNode{{"run", "--home=" + v.home}};
+  } else if (c.check->parsed()) {
+    out.what = StartNode{{"check", fmt::format("--json={}", v.json), absolute_path(v.folder)}};
   } else if (c.join->parsed()) {
     out.what = setup_of(/*joins=*/true, v);
   } else if (c.invite->parsed()) {

@@ -13,7 +13,9 @@
 namespace syncline {
 
 // One struct for each command that is more than a single request to the node.
-struct StartNode {};                   // run
+struct StartNode {  // run and check, which synclined carries out
+  std::vector<std::string> arguments;
+};
 struct SetUpNode {                     // init and join
   std::vector<std::string> arguments;  // for synclined
   std::string folder{};                // absolute

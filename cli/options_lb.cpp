@@ -112,7 +112,7 @@ void add_lb_commands(CLI::App& app, LbCommands& lb, bool& json) {
       ->required();
   lb.import
       ->add_option("--client", lb.imported.clients,
-                   "an rsync command line, quoted; may be repeated")
+                   "an rsync command line, quoted, or a .bat or .cmd file; may be repeated")
       ->expected(1)
       ->take_all();
   for (auto* command : lb.programs) command->fallthrough()->add_flag("--json", json, "print JSON");

@@ -8,14 +8,17 @@
 #include <iostream>
 #include <string>
 
+#include "node/check/disk_check.h"
 #include "node/daemon/run.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_setup.h"
 #include "node/home/join.h"
 #include "node/link/transport.h"
 #include "node/loop/allocator.h"
+#include "node/loop/service_manager.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "storage/win32/process.h"
 
 namespace {
 
@@ -52,7 +55,7 @@ std::string read_token() {
 struct Arguments {
   SetupOptions setup;
   std::string home;
-  bool dry_run = false;
+  bool dry_run = false, json = false;
 };
 
 void add_setup_options(CLI::App& command, Arguments& a) {
@@ -64,7 +67,21 @@ void add_setup_options(CLI::App& command, Arguments& a) {
                      fmt::format("TCP HOST:PORT ({})", Config::kDefaultHttp));
 }
 
+int run_check(const Arguments& a) {
+  const auto findings = check_disk(a.setup.folder);
+  if (!findings) return failed(findings.error());
+  fmt::print("{}", render(*findings, a.json));
+  if (std::ranges::count(*findings, CheckFinding::Grade::bad, &CheckFinding::grade) == 0)
+    return kDone;
+  std::fflush(stdout);
+  return failed(
+      {Error::Code::unsupported, "this folder cannot be synced; see the lines marked bad"});
+}
+
+int run_home(const char* home) { return run_node({home}); }
+
 int run_command(const CLI::App& app, Arguments& a) {
+  if (app.got_subcommand("check")) return run_check(a);
   const auto home = resolve_home(a.home);
   if (!home) return failed(home.error());
   a.setup.home = *home;
@@ -87,11 +104,13 @@ int run_command(const CLI::App& app, Arguments& a) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  prepare_process(argc, argv);
   tune_allocator();
 #ifdef SIGPIPE
   std::signal(SIGPIPE, SIG_IGN);  // a client that hangs up is no reason to die
 #endif
   if (sodium_init() < 0) return failed({Error::Code::io, "the system gives no random numbers"});
+  if (const auto status = run_service_command(argc, argv, run_home)) return *status;
   CLI::App app("The Syncline node. Administrators use `syncline`, which starts this.", "synclined");
   Arguments a;
   app.require_subcommand(1)->fallthrough();
@@ -102,6 +121,9 @@ int main(int argc, char** argv) {
   add_setup_options(*join, a);
   join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
   app.add_subcommand("run", "run the node in the foreground");
+  auto* check = app.add_subcommand("check", "try what a disk and this system can do");
+  check->add_option("FOLDER", a.setup.folder, "a folder on that disk")->required();
+  check->add_flag("--json", a.json, "print JSON");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -268,7 +268,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
 
 int run_node(const RunOptions& options) {
   const auto refuse = [](const Error& e) {
-    fmt::print(stderr, "synclined: {}\n", e.message);
+    notify_failure(e.message);
     return 1;
   };
   auto home = load_home(options.home);

@@ -2,11 +2,10 @@
 
 #include <spdlog/spdlog.h>
 
-#include <filesystem>
-
 #include "node/folder/marker_repair.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
+#include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 
@@ -73,19 +72,18 @@ static bool is_below(const std::string& path, const std::string& root) {
 }
 
 // Keeps the last component, which may be a synced symlink.
-static std::string without_symlinks_above(const std::filesystem::path& path) {
-  std::error_code error;
-  const auto above = std::filesystem::weakly_canonical(path.parent_path(), error);
-  return error ? path.string() : (above / path.filename()).string();
+static std::string without_symlinks_above(const std::string& path) {
+  const std::size_t slash = path.rfind('/');
+  return real_path(path.substr(0, slash)) + path.substr(slash);
 }
 
 Result<Folders::Location> Folders::locate(const std::string& name, const std::string& given) const {
   const auto found = named(name);
   if (!found) return tl::unexpected(found.error());
-  Location place{*found, given};
+  Location place{*found, with_slashes(given)};
   std::string& path = place.path;
   while (path.ends_with('/')) path.pop_back();
-  if (path.starts_with('/')) {
+  if (is_absolute_path(path)) {
     const auto holds = [&](const auto& f) {
       return !f->home.removing && is_below(path, f->path());
     };

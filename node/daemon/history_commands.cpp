@@ -2,13 +2,15 @@
 
 #include <filesystem>
 
+#include "protocol/control/native_path.h"
+
 namespace syncline {
 
 // Like Folders::locate(), but also takes a folder's root, whose path is "".
 Result<Folders::Location> HistoryCommands::locate(const std::string& name,
                                                   const std::string& path) const {
   const auto inside = folders_.locate(name, path);
-  if (inside || !std::filesystem::path(path).is_absolute()) return inside;
+  if (inside || !is_absolute_path(path)) return inside;
   for (const auto& f : folders_.all()) {
     std::error_code error;
     if (!f->home.removing && std::filesystem::equivalent(path, f->path(), error))
@@ -24,7 +26,7 @@ Result<Folders::Location> HistoryCommands::locate(const RewindRequest& request) 
   };
   if (request.action == RewindRequest::Action::undelete) {
     const auto inside = locate(request.folder, path);
-    if (!inside || !std::filesystem::path(path).is_absolute()) return at(request.folder, path);
+    if (!inside || !is_absolute_path(path)) return at(request.folder, path);
     return at(inside->folder->home.name, inside->path.empty() ? "*" : '/' + inside->path);
   }
   const std::string first = path.substr(0, path.find('/'));

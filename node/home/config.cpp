@@ -20,6 +20,8 @@
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
+#include "protocol/control/native_path.h"
+
 namespace syncline {
 namespace {
 
@@ -82,10 +84,10 @@ Problem node_name(const toml::node& node, std::string& into) {
 
 Problem absolute_path(const toml::node& node, std::string& into) {
   const auto text = text_of(node);
-  if (!text || !text->starts_with('/')) return "must be an absolute path";
+  if (!text || !is_absolute_path(*text)) return "must be an absolute path";
   if (text->size() > limits::path_bytes || text->find('\0') != std::string::npos)
     return "is not a usable path";
-  into = *text;
+  into = with_slashes(*text);
   return std::nullopt;
 }
 

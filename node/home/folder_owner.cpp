@@ -57,7 +57,7 @@ void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
   std::error_code ignored;
   std::filesystem::remove(owner_file(home, folder), ignored);
   const auto opened = open_file_system(folder.config.path);
-  if (!opened || wanted.user.empty()) return;
+  if (!opened || wanted.user.empty() || !(*opened)->traits().modes) return;
   FileSystem& files = **opened;
   const std::uint32_t mode =
       with_safe_attributes({.kind = Kind::directory, .mode = wanted.mode}).mode;

@@ -242,7 +242,7 @@ Result<std::string> resolve_home(const std::string& option) {
   auto absolute = std::filesystem::absolute(*home, error).lexically_normal();
   if (error) return fail(Error::Code::io, fmt::format("{}: {}", *home, error.message()));
   if (!absolute.has_filename()) absolute = absolute.parent_path();  // "dir/" is dir
-  return absolute.string();
+  return absolute.generic_string();
 }
 
 }  // namespace syncline

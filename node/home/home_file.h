@@ -27,6 +27,10 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
 // A read-only mount gives Error::unsupported.
 Status check_writable_directory(const std::string& path);
 
+// Resolves the links in the part of `path` that exists. The result has '/', and on Windows the case
+// of the disk. Returns `path` after an error.
+std::string real_path(const std::string& path);
+
 // A line "key value" of a home file. home_lines() skips blank lines and '#' comments.
 struct HomeLine {
   std::uint32_t number = 0;

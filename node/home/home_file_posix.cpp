@@ -159,6 +159,12 @@ Status check_writable_directory(const std::string& path) {
   return {};
 }
 
+std::string real_path(const std::string& path) {
+  std::error_code error;
+  const fs::path found = fs::weakly_canonical(path, error);
+  return error ? path : found.string();
+}
+
 Result<HomeLock> HomeLock::take(const std::string& home) {
   const std::string path = home + "/lock";
   for (;;) {

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "storage/folder/names.h"
@@ -30,9 +31,7 @@ std::optional<T> field(const Json& object, const char* name) {
 // What is not there (a disk that is not mounted yet) stays as it is written.
 std::string without_symlinks(fs::path path) {
   if (!path.has_filename()) path = path.parent_path();  // "/srv/uploads/"
-  std::error_code error;
-  const fs::path found = fs::weakly_canonical(path, error);
-  return error ? path.string() : found.string();
+  return real_path(path.string());
 }
 
 // What is wrong with it; empty: nothing.
@@ -47,7 +46,7 @@ std::string take(const Json& object, std::vector<HomeFolder>& folders) {
     return fmt::format("\"{}\" is listed twice, or there are too many folders", *name);
   HomeFolder folder{.id = folder_id_of(*name), .name = *name, .paused = paused};
   const auto path = field<std::string>(object, "path");
-  if (!path || !path->starts_with('/'))
+  if (!path || !is_absolute_path(*path))
     return fmt::format("\"path\" of \"{}\" must be an absolute path", *name);
   const auto mode =
       mode_named(field<std::string>(object, "mode").value_or(std::string(mode_name({}))));
@@ -112,7 +111,7 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     return fail(Error::Code::refused, fmt::format("folder {}: {}", printable(path), why));
   };
   std::error_code error;
-  const fs::path canonical = fs::canonical(path, error);
+  const fs::path canonical = real_path(fs::canonical(path, error).string());
   if (error == std::errc::no_such_file_or_directory)
     return fail(Error::Code::not_found, fmt::format("folder {}: {}; check the name, or create it",
                                                     printable(path), error.message()));
@@ -120,12 +119,11 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
   if (const Status good = check_writable_directory(path);
       !good && good.error().code != Error::Code::unsupported)
     return fail(Error::Code::refused, "folder " + printable(good.error().message));
-  const std::string text = canonical.string();
+  const std::string text = canonical.generic_string();
   if (text.size() > limits::path_bytes || !is_utf8(text) ||
       !valid_folder_name(canonical.filename().string()))
     return refuse("its name cannot be used; choose another directory");
-  const fs::path own = fs::weakly_canonical(home, error);
-  if (error || is_inside(own, canonical))
+  if (is_inside(real_path(home), canonical))
     return refuse(
         fmt::format("the home {} must not be inside it: its secrets would be synced", home));
   for (const HomeFolder& f : folders) {

@@ -165,6 +165,7 @@ HomeSetup::~HomeSetup() {
     }
   }
   for (auto file = written_.rbegin(); file != written_.rend(); ++file) fs::remove(*file, ignored);
+  lock_.reset();  // Windows may keep the name of a removed file until it is closed
   for (auto directory = made_.rbegin(); directory != made_.rend(); ++directory)
     fs::remove(*directory + '/', ignored);  // never a file, even if a parent is a symlink by now
 }

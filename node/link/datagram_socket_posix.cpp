@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/link/datagram_sockaddr_posix.h"
+#include "node/link/datagram_sockaddr.h"
 
 namespace syncline {
 namespace {

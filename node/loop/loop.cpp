@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/loop/service_manager.h"
+
 namespace syncline {
 
 Loop::Loop() {
@@ -11,6 +13,7 @@ Loop::Loop() {
 }
 
 Loop::~Loop() {
+  if (!signals_.empty()) on_service_stop(nullptr);
   uv_walk(
       &loop_,
       [](uv_handle_t* h, void*) {
@@ -42,15 +45,13 @@ void Loop::watch(int fd, std::function<void()> fn) {
   auto& p = *polls_.emplace_back(std::make_unique<Holder<uv_poll_t>>());
   p.fn = std::move(fn);
   p.handle.data = &p;
-  uv_poll_init(&loop_, &p.handle, fd);
+  p.fd = fd;
+  uv_poll_init_socket(&loop_, &p.handle, fd);
   set_watching(fd, true);
 }
 
 std::vector<std::unique_ptr<Loop::Holder<uv_poll_t>>>::iterator Loop::poll_of(int fd) {
-  return std::find_if(polls_.begin(), polls_.end(), [&](const auto& p) {
-    uv_os_fd_t own = -1;
-    return uv_fileno(reinterpret_cast<const uv_handle_t*>(&p->handle), &own) == 0 && own == fd;
-  });
+  return std::find_if(polls_.begin(), polls_.end(), [&](const auto& p) { return p->fd == fd; });
 }
 
 void Loop::set_watching(int fd, bool on) {
@@ -107,6 +108,7 @@ void Loop::Alarm::set(std::chrono::steady_clock::time_point when) {
 }
 
 void Loop::on_stop_signal(std::function<void()> fn) {
+  on_service_stop([this, fn] { post(fn); });
   for (const int number : {SIGINT, SIGTERM}) {
     auto& s = *signals_.emplace_back(std::make_unique<Holder<uv_signal_t>>());
     s.fn = fn;

@@ -21,7 +21,7 @@ class Loop {
   // Runs `fn` on the loop's thread, soon. The only thread-safe method.
   void post(std::function<void()> fn);
 
-  // Calls `fn` whenever `fd` is readable, until the loop ends.
+  // Calls `fn` whenever `fd` is readable, until the loop ends. On Windows `fd` must be a socket.
   void watch(int fd, std::function<void()> fn);
   void unwatch(int fd);                // call before closing `fd`
   void set_watching(int fd, bool on);  // pauses or resumes a watch
@@ -39,7 +39,7 @@ class Loop {
     std::function<void()> fn_;
   };
   Alarm& alarm(std::function<void()> fn);
-  // Calls `fn` on SIGINT and SIGTERM.
+  // Calls `fn` on SIGINT and SIGTERM, and when Windows stops the service.
   void on_stop_signal(std::function<void()> fn);
 
   void run();  // until stop()
@@ -51,6 +51,7 @@ class Loop {
   struct Holder {
     Handle handle{};
     std::function<void()> fn;
+    int fd = -1;  // of a poll
   };
   void run_posted();
   std::vector<std::unique_ptr<Holder<uv_poll_t>>>::iterator poll_of(int fd);

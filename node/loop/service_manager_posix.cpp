@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cstddef>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <string_view>
@@ -28,5 +29,12 @@ void notify_ready() {
                  reinterpret_cast<const sockaddr*>(&address), size);
   ::close(fd);
 }
+
+void notify_failure(const std::string& message) {
+  std::fprintf(stderr, "synclined: %s\n", message.c_str());
+}
+
+void on_service_stop(std::function<void()>) {}
+std::optional<int> run_service_command(int, char**, int (*)(const char*)) { return std::nullopt; }
 
 }  // namespace syncline

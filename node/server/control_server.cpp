@@ -138,8 +138,6 @@ struct ControlServer::Impl {
 Result<std::unique_ptr<ControlServer>> ControlServer::start(uv_loop_t* loop,
                                                             const std::string& path,
                                                             ControlHandler& handler) {
-  if (const Status good = check_socket_path(path); !good) return tl::unexpected(good.error());
-  remove_socket(path);
   auto impl = std::make_shared<Impl>(loop, handler, path);
   uv_pipe_init(loop, &impl->pipe, 0);
   impl->pipe.data = impl.get();
@@ -148,11 +146,9 @@ Result<std::unique_ptr<ControlServer>> ControlServer::start(uv_loop_t* loop,
   const auto connected = [](uv_stream_t* s, int status) {
     if (status == 0) static_cast<Impl*>(s->data)->connected();
   };
-  int error = uv_pipe_bind(&impl->pipe, path.c_str());
-  if (error == 0) {
-    if (const Status done = make_socket_private(path); !done) return tl::unexpected(done.error());
-    error = uv_listen(reinterpret_cast<uv_stream_t*>(&impl->pipe), 16, connected);
-  }
+  if (const Status bound = bind_private_socket(impl->pipe, path); !bound)
+    return tl::unexpected(bound.error());
+  const int error = uv_listen(reinterpret_cast<uv_stream_t*>(&impl->pipe), 16, connected);
   if (error != 0) return fail(Error::Code::io, fmt::format("{}: {}", path, uv_strerror(error)));
   return server;
 }

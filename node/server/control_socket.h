@@ -1,15 +1,16 @@
 #pragma once
+#include <uv.h>
+
 #include <string>
 
 #include "protocol/error.h"
 
-// Platform-specific helpers for the control socket's file.
+// The control socket: a Unix socket at `path`, or on Windows a pipe whose name is in that file.
 namespace syncline {
 
-// Returns Error::refused if the path is too long for a socket (107 bytes on Linux). libuv 1.44
-// would truncate it silently.
-Status check_socket_path(const std::string& path);
-Status make_socket_private(const std::string& path);  // sets mode 0600
-void remove_socket(const std::string& path);          // leaves other kinds of file alone
+// Binds `pipe`, which only the node's user and administrators can then use. Fails with
+// Error::refused if the path is too long for a socket (107 bytes on Linux).
+Status bind_private_socket(uv_pipe_t& pipe, const std::string& path);
+void remove_socket(const std::string& path);  // on Linux, leaves other kinds of file alone
 
 }  // namespace syncline

@@ -10,7 +10,8 @@
 
 namespace syncline {
 
-Status check_socket_path(const std::string& path) {
+// libuv 1.44 would truncate a long path silently.
+static Status check_socket_path(const std::string& path) {
   constexpr std::size_t most = sizeof(sockaddr_un::sun_path) - 1;
   if (path.size() <= most) return {};
   return fail(Error::Code::refused,
@@ -18,7 +19,11 @@ Status check_socket_path(const std::string& path) {
                           path, path.size(), most));
 }
 
-Status make_socket_private(const std::string& path) {
+Status bind_private_socket(uv_pipe_t& pipe, const std::string& path) {
+  if (const Status good = check_socket_path(path); !good) return good;
+  remove_socket(path);
+  if (const int error = uv_pipe_bind(&pipe, path.c_str()); error != 0)
+    return fail(Error::Code::io, fmt::format("{}: {}", path, uv_strerror(error)));
   if (::chmod(path.c_str(), 0600) == 0) return {};
   return fail(Error::Code::io, fmt::format("{}: {}", path, std::strerror(errno)));
 }

@@ -62,6 +62,7 @@ Result<OpenedFile> FileOpener::open_here(const std::string& path) const {
   if (out.etag.starts_with("W/") && out.file->open_for_writing() == true)
     return fail(Error::Code::busy, fmt::format("'{}' is being written", path));
   if ((stat->mode & 0444) != 0444) out.restrictions.push_back(*stat);
+  if (!out.file->acl_lets_all_read()) out.restrictions.emplace_back();  // mode 0
   for (std::string_view above = path; !above.empty();) {
     above = parent_path(above);
     const auto directory = fs.stat(above);

@@ -14,6 +14,7 @@
 #include "node/server/http_file.h"
 #include "node/server/http_listener.h"
 #include "node/server/http_reply.h"
+#include "node/server/tcp_socket.h"
 #include "node/server/web_page.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
@@ -75,8 +76,7 @@ struct HttpServer::Impl {
   void configure() {
     // The library's default is SO_REUSEPORT: a second node would share the port in silence.
     server.set_socket_options([](socket_t s) {
-      const int yes = 1;
-      ::setsockopt(s, SOL_SOCKET, SO_REUSEADDR, reinterpret_cast<const char*>(&yes), sizeof yes);
+      tcp::claim_port(s);
       ::setsockopt(s, SOL_SOCKET, SO_SNDBUF, reinterpret_cast<const char*>(&kSendBufferBytes),
                    sizeof kSendBufferBytes);
     });
@@ -257,15 +257,15 @@ struct HttpServer::Impl {
     } else if (!server.bind_to_port(address->host.c_str(), address->port)) {
       local.port = 0;
     }
-    const int error = errno;
+    const int error = tcp::last_error();
     if (local.port == 0)
-      return fail(error == EADDRINUSE ? Error::Code::busy : Error::Code::io,
-                  error == EADDRINUSE
+      return fail(error == UV_EADDRINUSE ? Error::Code::busy : Error::Code::io,
+                  error == UV_EADDRINUSE
                       ? fmt::format("http: {} is in use by another program; choose another with "
                                     "--http or in config.toml",
                                     address->text())
                       : fmt::format("http: cannot listen on {}: {}", address->text(),
-                                    error ? std::strerror(error) : "no such host"));
+                                    error ? uv_strerror(error) : "no such host"));
     return {};
   }
 

@@ -7,6 +7,7 @@
 
 #include "protocol/codec.h"
 #include "protocol/control/fields.h"
+#include "protocol/control/native_path.h"
 
 namespace syncline {
 
@@ -71,7 +72,7 @@ Status check(const EvictRequest& evict) {
   return {};
 }
 Status check(const FolderAddRequest& add) {
-  if (add.path.empty() || add.path.front() != '/')
+  if (!is_absolute_path(add.path))
     return fail(Error::Code::invalid, "\"path\" is missing, or not absolute");
   return {};
 }

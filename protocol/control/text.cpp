@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <cstdlib>
+
+#include "protocol/control/native_path.h"
 
 namespace syncline {
 namespace {
@@ -110,6 +113,10 @@ std::optional<WallTime> parse_iso8601(std::string_view text) {
 
 std::optional<std::string> default_home(bool root, const char* xdg_state_home,
                                         const char* user_home) {
+  if (kOnWindows) {
+    const char* data = std::getenv("ProgramData");
+    return with_slashes(data ? data : "C:/ProgramData") + "/Syncline";
+  }
   if (root) return "/var/lib/syncline";
   // The XDG base directory specification: a relative path is to be ignored.
   if (xdg_state_home && *xdg_state_home == '/') return fmt::format("{}/syncline", xdg_state_home);

@@ -31,6 +31,7 @@ std::string shell_word(std::string_view text);
 
 // Returns /var/lib/syncline for root, else $XDG_STATE_HOME/syncline, else
 // $HOME/.local/state/syncline, else nullopt. Pass null or "" for an unset variable.
+// On Windows it is %ProgramData%/Syncline for everybody.
 std::optional<std::string> default_home(bool root, const char* xdg_state_home,
                                         const char* user_home);
 

@@ -13,6 +13,4 @@ install(FILES ${PROJECT_SOURCE_DIR}/SECURITY.md ${PROJECT_SOURCE_DIR}/CHANGELOG.
 install(FILES completion/syncline.bash DESTINATION share/bash-completion/completions RENAME syncline)
 install(FILES completion/syncline.zsh DESTINATION share/zsh/vendor-completions RENAME _syncline)
 install(FILES completion/syncline.fish DESTINATION share/fish/vendor_completions.d)
-if(NOT WIN32)
-  include(debian/package.cmake)
-endif()
+include(debian/package.cmake)

@@ -56,6 +56,9 @@ class ReadFile {
 
 // Creates a directory of mode 0700, unless it exists.
 Status make_private_directory(const std::string& path);
+// Call before LMDB opens its file. On Windows, LMDB extends the file to the size of the map, so the
+// file must be sparse.
+Status prepare_mapped_file(const std::string& path);
 // Makes the names in a directory survive a power loss.
 Status sync_directory(const std::string& path);
 // Returns an id that changes with every boot, or "" if the system has none.

@@ -109,6 +109,8 @@ Status make_private_directory(const std::string& path) {
   return {};
 }
 
+Status prepare_mapped_file(const std::string&) { return {}; }
+
 Status sync_directory(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return system_error("cannot open", path);

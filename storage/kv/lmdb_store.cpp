@@ -99,6 +99,7 @@ Result<std::unique_ptr<LmdbStore>> LmdbStore::open(const std::string& directory,
 }
 
 Status LmdbStore::open_environment(std::uint64_t map_bytes) {
+  if (Status s = prepare_mapped_file(directory_ + "/data.mdb"); !s) return s;
   int rc = 0;
   // The map is address space only, so it starts at its full size; where that is rationed (ulimit
   // -v) a smaller one will do.

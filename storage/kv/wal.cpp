@@ -59,7 +59,7 @@ std::optional<Decoded> decode_payload(BytesView payload) {
 // Reads the frames of one file, as far as their checksums are right.
 class SegmentReader {
  public:
-  explicit SegmentReader(const std::string& path) : in_(path, std::ios::binary) {}
+  explicit SegmentReader(const std::string& path) : in_(fs::path(path), std::ios::binary) {}
 
   // Error::unsupported for the log of a newer program; false where power loss took the header.
   Result<bool> read_header(Bytes& boot) {
@@ -90,6 +90,7 @@ class SegmentReader {
     return payload;
   }
 
+  void close() { in_.close(); }
   bool failed() const { return in_.bad(); }  // the disk could not be read: not the same as an end
 
  private:
@@ -217,6 +218,7 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t last,
       replay.this_boot = written_in == wal.boot_;
       replay.other_boot = replay.other_boot || !replay.this_boot;
     } else {
+      reader.close();  // or Windows refuses the removal
       std::error_code ec;
       fs::remove(path, ec);
       if (ec) return fail(Error::Code::io, fmt::format("cannot delete {}: {}", path, ec.message()));

@@ -7,9 +7,11 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STORAGE = ["storage/disk", "storage/kv", "storage/index", "storage/folder", "storage/watch"]
 
-# Every folder may also include protocol/. A sub-folder without a row counts as its parent.
+# Every folder may also include protocol/ and storage/win32/.
+# A sub-folder without a row counts as its parent.
 MAY_INCLUDE = {
     "protocol": [],
+    "storage/win32": [],
     "storage/disk": [],
     "storage/kv": [],
     "storage/index": ["storage/kv", "storage/disk"],
@@ -24,7 +26,8 @@ MAY_INCLUDE = {
     "node/home": ["storage/disk", "storage/folder", "node/link", "node/replica"],
     "node/daemon": [*STORAGE, "node/loop", "node/link", "node/replica", "node/folder",
                     "node/server", "node/home"],
-    "node/main.cpp": ["node/loop", "node/link", "node/home", "node/daemon"],
+    "node/check": ["storage/disk", "storage/watch", "node/loop"],
+    "node/main.cpp": ["node/check", "node/loop", "node/link", "node/home", "node/daemon"],
     "cli": [],
 }
 
@@ -54,7 +57,7 @@ def violations(file):
         if not found:
             continue
         included = pathlib.Path(found[1])
-        allowed = layer_of(included) in (layer, "protocol", *MAY_INCLUDE[layer])
+        allowed = layer_of(included) in (layer, "protocol", "storage/win32", *MAY_INCLUDE[layer])
         if not allowed or points_up_in_replica(file, included):
             yield f"{file}:{number}: {file.parent} may not include {included}"
 

@@ -1,14 +1,10 @@
-#include <arpa/inet.h>
+#include "node/link/datagram_sockaddr.h"
+
 #include <fmt/format.h>
-#include <net/if.h>
-#include <netdb.h>
-#include <netinet/in.h>
 
 #include <algorithm>
 #include <memory>
 
-#include "node/link/datagram_address.h"
-#include "node/link/datagram_sockaddr_posix.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -81,9 +77,10 @@ std::string to_string(const Endpoint& endpoint) {
     return fmt::format("{}:{}", text, endpoint.port);
   }
   inet_ntop(AF_INET6, endpoint.ip.data(), text, sizeof text);
-  char interface[IF_NAMESIZE] = "";
-  if (endpoint.scope != 0 && if_indextoname(endpoint.scope, interface))
-    return fmt::format("[{}%{}]:{}", text, interface, endpoint.port);
+  char zone[UV_IF_NAMESIZE] = "";
+  std::size_t size = sizeof zone;
+  if (endpoint.scope != 0 && uv_if_indextoiid(endpoint.scope, zone, &size) == 0)
+    return fmt::format("[{}%{}]:{}", text, zone, endpoint.port);
   return fmt::format("[{}]:{}", text, endpoint.port);
 }
 

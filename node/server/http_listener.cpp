@@ -1,18 +1,14 @@
 #include "node/server/http_listener.h"
 
-#include <poll.h>
 #include <spdlog/spdlog.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
-#include <netdb.h>
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <chrono>
 #include <cstring>
 #include <utility>
 
+#include "node/server/tcp_socket.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -36,14 +32,14 @@ class Connection final : public httplib::Stream {
 
   void expect_body() { left_ += limits::control_request_bytes; }
 
-  bool is_readable() const override { return wait(POLLIN, until_); }
-  bool is_writable() const override { return wait(POLLOUT, Clock::now() + kWrite); }
+  bool is_readable() const override { return wait(tcp::Ready::to_read, until_); }
+  bool is_writable() const override { return wait(tcp::Ready::to_write, Clock::now() + kWrite); }
 
   ssize_t read(char* to, std::size_t size) override {
     if (left_ == 0) return -1;
     if (at_ == have_) {
       if (!is_readable()) return -1;
-      const ssize_t got = ::recv(socket_, buffer_.data(), buffer_.size(), 0);
+      const ssize_t got = tcp::receive(socket_, buffer_);
       if (got <= 0) return got;
       at_ = 0, have_ = static_cast<std::size_t>(got);
       if (std::exchange(idle_, false)) until_ = Clock::now() + kRequest;
@@ -56,8 +52,8 @@ class Connection final : public httplib::Stream {
 
   ssize_t write(const char* from, std::size_t size) override {
     if (!is_writable()) return -1;
-    const ssize_t sent = ::send(socket_, from, size, MSG_NOSIGNAL);
-    return sent < 0 && errno == EAGAIN ? 0 : sent;
+    const ssize_t sent = tcp::send(socket_, {from, size});
+    return sent < 0 && tcp::last_error() == UV_EAGAIN ? 0 : sent;
   }
 
   void get_remote_ip_and_port(std::string& ip, int& port) const override {
@@ -69,7 +65,7 @@ class Connection final : public httplib::Stream {
   socket_t socket() const override { return socket_; }
 
  private:
-  void read_endpoint(int (*get_name)(int, sockaddr*, socklen_t*), std::string& ip,
+  void read_endpoint(int (*get_name)(socket_t, sockaddr*, socklen_t*), std::string& ip,
                      int& port) const {
     sockaddr_storage storage{};
     auto* address = reinterpret_cast<sockaddr*>(&storage);
@@ -84,12 +80,11 @@ class Connection final : public httplib::Stream {
   }
 
   // What is possible at once is so at any time.
-  bool wait(short what, Clock::time_point until) const {
+  bool wait(tcp::Ready what, Clock::time_point until) const {
     for (;;) {
       const auto left = ending_ ? Clock::duration::zero() : until - Clock::now();
       const auto look = std::chrono::ceil<std::chrono::milliseconds>(std::clamp(left, 0ns, kLook));
-      pollfd waited{socket_, what, 0};
-      if (::poll(&waited, 1, static_cast<int>(look.count())) > 0) return true;
+      if (tcp::wait(socket_, what, static_cast<int>(look.count()))) return true;
       if (left <= Clock::duration::zero()) return false;
     }
   }
@@ -115,23 +110,24 @@ void HttpListener::end() {
   {
     const std::lock_guard lock(listening_);
     ending_ = true;
-    ::shutdown(svr_sock_, SHUT_RDWR);  // wakes accept()
+    tcp::wake_acceptor(svr_sock_);
   }
   accepting_.join();
-  ::close(
-      svr_sock_.exchange(INVALID_SOCKET));  // tells the library, too: no further piece of a file
+  // Tells the library, too: no further piece of a file.
+  tcp::close(svr_sock_.exchange(INVALID_SOCKET));
   pool_.shutdown();
 }
 
 void HttpListener::accept_all() {
   for (bool failing = false; !ending_;) {
-    const socket_t socket = ::accept4(svr_sock_, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (socket >= 0) {
+    const socket_t socket = tcp::accept(svr_sock_);
+    const int error = tcp::last_error();
+    if (socket != INVALID_SOCKET) {
       failing = false;
-      if (!pool_.enqueue([this, socket] { serve(socket); })) ::close(socket);
-    } else if (errno != EINTR && errno != ECONNABORTED && !ending_) {
+      if (!pool_.enqueue([this, socket] { serve(socket); })) tcp::close(socket);
+    } else if (error != UV_EINTR && error != UV_EAGAIN && error != UV_ECONNABORTED && !ending_) {
       if (!std::exchange(failing, true))
-        spdlog::warn("http: cannot accept connections: {}; trying again", std::strerror(errno));
+        spdlog::warn("http: cannot accept connections: {}; trying again", uv_strerror(error));
       std::this_thread::sleep_for(kPause);
       listen_again();
     }
@@ -154,8 +150,7 @@ void HttpListener::serve(socket_t socket) {
     request.headers.erase("Content-Encoding");  // it would unpack a few bytes to gigabytes
     connection.expect_body();
   });
-  ::shutdown(socket, SHUT_RDWR);
-  ::close(socket);
+  tcp::close(socket);
 }
 
 }  // namespace syncline

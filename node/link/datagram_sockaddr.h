@@ -1,12 +1,12 @@
 #pragma once
-#include <sys/socket.h>
+#include <uv.h>  // brings the socket headers of either system
 
 #include <cstring>
 #include <optional>
 
 #include "node/link/datagram_address.h"
 
-// Converts between Endpoint and sockaddr. Only for *_posix.cpp files.
+// Converts between Endpoint and sockaddr.
 namespace syncline {
 
 std::optional<Endpoint> from_sockaddr(const sockaddr& address);  // nullopt unless IPv4 or IPv6

@@ -1,0 +1,61 @@
+#include "node/check/disk_check.h"
+
+#include <fmt/format.h>
+#include <sodium.h>
+
+#include <nlohmann/json.hpp>
+
+#include "node/check/probes.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+
+static void remove_entries(FileSystem& fs, const std::string& directory) {
+  for (const DirectoryItem& item : fs.list(directory).value_or(std::vector<DirectoryItem>{})) {
+    const std::string path = directory.empty() ? item.name : directory + '/' + item.name;
+    if (item.type == FileType::directory) remove_entries(fs, path);
+    (void)(item.type == FileType::directory ? fs.remove_directory(path) : fs.remove_file(path));
+  }
+}
+
+// The application may have put a link, or a directory with files, in the place of ours.
+static Result<std::vector<CheckFinding>> probe_in(FileSystem& folder, const std::string& name,
+                                                  const std::string& path) {
+  const auto fs = open_file_system(path);
+  if (!fs) return tl::unexpected(fs.error());
+  const auto made = folder.stat(name), opened = (*fs)->stat("");
+  const auto items = (*fs)->list("");
+  if (!made || !opened || made->print != opened->print || !items || !items->empty())
+    return fail(Error::Code::busy, path + " was changed by another program; try again");
+  auto findings = run_probes(**fs, path);
+  remove_entries(**fs, "");
+  return findings;
+}
+
+Result<std::vector<CheckFinding>> check_disk(const std::string& folder) {
+  const auto fs = open_file_system(folder);
+  if (!fs) return tl::unexpected(fs.error());
+  const std::string name =
+      fmt::format("{}{}check-{:08x}", kOwnDirectory, (*fs)->stat(kOwnDirectory) ? '/' : '-',
+                  randombytes_random());
+  if (const Status made = (*fs)->make_directory(name, 0700); !made)
+    return tl::unexpected(made.error());
+  auto findings = probe_in(**fs, name, folder + '/' + name);
+  (void)(*fs)->remove_directory(name);
+  return findings;
+}
+
+std::string render(const std::vector<CheckFinding>& findings, bool json) {
+  constexpr const char* grades[] = {"ok", "limit", "bad"};
+  auto list = nlohmann::json::array();
+  std::string table;
+  for (const CheckFinding& finding : findings) {
+    const char* grade = grades[static_cast<int>(finding.grade)];
+    const std::string answer = printable(finding.answer);
+    list.push_back({{"question", finding.question}, {"grade", grade}, {"answer", answer}});
+    table += fmt::format("{:<6}{:<22}{}\n", grade, finding.question, answer);
+  }
+  return json ? list.dump() + '\n' : table;
+}
+
+}  // namespace syncline

@@ -1,0 +1,25 @@
+#pragma once
+#include <string>
+#include <vector>
+
+#include "protocol/error.h"
+
+// `syncline check`: tries what a disk and its system do, through the node's own code.
+namespace syncline {
+
+struct CheckFinding {
+  // `limit`: Syncline works, with the restriction that the answer names. `bad`: it does not work.
+  enum class Grade { ok, limit, bad };
+  std::string question;
+  Grade grade = Grade::ok;
+  std::string answer;
+};
+
+// Works in a new directory inside `folder`, and removes it again. In a synced folder that directory
+// is below .syncline. Blocks for about a second. Fails if the directory cannot be made.
+Result<std::vector<CheckFinding>> check_disk(const std::string& folder);
+
+// Returns a table, or a JSON array. Names neither the machine nor any file of the folder.
+std::string render(const std::vector<CheckFinding>& findings, bool json);
+
+}  // namespace syncline

@@ -1,0 +1,10 @@
+#pragma once
+#include "node/check/disk_check.h"
+#include "storage/disk/file_system.h"
+
+namespace syncline {
+
+// Runs every experiment in the empty directory `root`, which `fs` has open. Leaves files behind.
+std::vector<CheckFinding> run_probes(FileSystem& fs, const std::string& root);
+
+}  // namespace syncline

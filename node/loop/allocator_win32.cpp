@@ -1,0 +1,10 @@
+#include <malloc.h>
+
+#include "node/loop/allocator.h"
+
+namespace syncline {
+
+void tune_allocator() {}  // the heap of Windows has no such settings
+void release_memory() { ::_heapmin(); }
+
+}  // namespace syncline

@@ -1,0 +1,26 @@
+# Toolchain: builds for 64-bit Windows with Debian's g++-mingw-w64-x86-64-posix.
+# Run scripts/windows/build-libraries first. It fills the prefix that is named below.
+set(CMAKE_SYSTEM_NAME Windows)
+set(CMAKE_SYSTEM_PROCESSOR x86_64)
+set(CMAKE_C_COMPILER x86_64-w64-mingw32-gcc-posix)
+set(CMAKE_CXX_COMPILER x86_64-w64-mingw32-g++-posix)
+set(CMAKE_RC_COMPILER x86_64-w64-mingw32-windres)
+get_filename_component(SYNCLINE_WINDOWS_PREFIX
+                       ${CMAKE_CURRENT_LIST_DIR}/../../build/windows-libraries/prefix ABSOLUTE)
+
+# Nothing of the host may be found: its headers are glibc's.
+set(CMAKE_FIND_ROOT_PATH /usr/x86_64-w64-mingw32 ${SYNCLINE_WINDOWS_PREFIX})
+set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
+set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
+set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)
+set(CMAKE_FIND_ROOT_PATH_MODE_PACKAGE ONLY)
+set(ENV{PKG_CONFIG_LIBDIR} ${SYNCLINE_WINDOWS_PREFIX}/lib/pkgconfig)
+set(ENV{PKG_CONFIG_PATH} "")
+
+# g++ does not align the stack for AVX on Windows (GCC bug 54412), so no move may need alignment.
+set(CMAKE_C_FLAGS_INIT
+    "-D_WIN32_WINNT=0x0A00 -DNTDDI_VERSION=0x0A000006 -Wa,-muse-unaligned-vector-move")
+set(CMAKE_CXX_FLAGS_INIT "${CMAKE_C_FLAGS_INIT} -Wa,-mbig-obj")
+
+# Each program is one file, without DLLs.
+set(CMAKE_EXE_LINKER_FLAGS_INIT -static)

@@ -1,0 +1,275 @@
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "storage/disk/file_win32.h"
+#include "storage/win32/security_win32.h"
+
+namespace syncline::win32 {
+namespace {
+
+using Naming = NtFile::Naming;
+
+constexpr std::string_view kStagingPrefix = ".syncline/staging/";
+constexpr std::size_t kCopyBytes = 1 << 20;
+
+// A thread saves a file by link() before it calls replace(). If an application puts another file
+// there in between, that one would be lost. So the path is checked again at the last moment.
+thread_local struct {
+  std::size_t path_hash;
+  std::uint64_t inode;
+} last_link;
+
+std::size_t hash_of(std::string_view path) { return std::hash<std::string_view>()(path); }
+
+bool is_as_linked(const NtFile& directory, std::string_view path) {
+  if (last_link.path_hash != hash_of(path)) return true;
+  const std::uint64_t inode = std::exchange(last_link, {}).inode;
+  // An oplock would hold the application's rename back until just after this check.
+  const auto stat = NtFile::open(directory.get(), last_name(path), {}, NtFile::Oplock::none, path)
+                        .and_then(&NtFile::stat);
+  return stat && stat->print.inode == inode;
+}
+
+class WindowsFileSystem final : public FileSystem {
+ public:
+  WindowsFileSystem(std::shared_ptr<Resolver> paths, std::string root, std::string volume)
+      : paths_(std::move(paths)), root_(std::move(root)), volume_(std::move(volume)) {}
+
+  DiskTraits traits() const override { return kWindowsDisk; }
+  Status check_spelling(std::string_view path) override { return paths_->check_spelling(path); }
+  Result<FileStat> stat(std::string_view path) override {
+    return paths_->open(path).and_then(&NtFile::stat);
+  }
+  Result<std::vector<DirectoryItem>> list(std::string_view directory) override {
+    return paths_->open(directory, kListDirectory, NtFile::Oplock::none).and_then(&NtFile::list);
+  }
+  Result<std::string> read_link(std::string_view path) override { return no_links(path); }
+  Status make_symlink(std::string_view path, std::string_view) override { return no_links(path); }
+  Result<std::unique_ptr<File>> open(std::string_view path) override {
+    return open_for_reading(paths_, files_, path);
+  }
+  Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t) override {
+    return open_for_writing(*paths_, path, FILE_OPEN_IF);
+  }
+  Result<std::unique_ptr<File>> open_new(std::string_view path, std::uint32_t) override {
+    return open_for_writing(*paths_, path, FILE_CREATE);
+  }
+  Status make_directory(std::string_view path, std::uint32_t mode) override;
+  Status rename_new(std::string_view from, std::string_view to) override {
+    return give_name(Naming::rename, from, to);
+  }
+  Status replace(std::string_view from, std::string_view to) override {
+    return give_name(Naming::replace, from, to);
+  }
+  Status link(std::string_view from, std::string_view to) override {
+    return give_name(Naming::link, from, to);
+  }
+  Status exchange(std::string_view, std::string_view) override {
+    return fail(Error::Code::unsupported, "Windows cannot exchange two names");
+  }
+  Status remove_file(std::string_view path) override {
+    return remove(path, FILE_NON_DIRECTORY_FILE);
+  }
+  Status remove_directory(std::string_view path) override {
+    if (path == kOwnDirectory) paths_->close_own_directory();
+    return remove(path, FILE_DIRECTORY_FILE);
+  }
+  Status set_attributes(std::string_view path, std::optional<std::uint32_t> mode,
+                        std::optional<std::int64_t> mtime_ns) override;
+  Status clone(std::string_view from, std::string_view to) override;
+  Status sync_all() override;
+  Result<std::uint64_t> free_bytes() override {
+    return space().map([](const Space& space) { return space.free.QuadPart; });
+  }
+  Result<std::uint64_t> total_bytes() override {
+    return space().map([](const Space& space) { return space.total.QuadPart; });
+  }
+  Status check_root() override;
+  // Twice the default tick of the system's clock.
+  std::int64_t stamp_tick_ns() const override { return 32'000'000; }
+  void interrupt() override { files_->interrupted = true; }
+
+ private:
+  struct Space {
+    ULARGE_INTEGER free, total;
+  };
+  static tl::unexpected<Error> no_links(std::string_view path) {
+    return fail(Error::Code::unsupported,
+                fmt::format("'{}': links and junctions are not synced on Windows", path));
+  }
+  Result<Space> space() const;
+  Status give_name(Naming how, std::string_view from, std::string_view to);
+  Status try_name(Naming how, std::string_view from, std::string_view to);
+  Status inherit_acl(const NtFile& file, const NtFile& directory, Naming how, std::string_view to);
+  Status remove(std::string_view path, ULONG kind);
+  Status explain_busy(Status status, std::string_view path);
+
+  const std::shared_ptr<Resolver> paths_;
+  const std::shared_ptr<OpenFiles> files_ = std::make_shared<OpenFiles>();
+  const std::string root_, volume_;
+  // Two threads that rename or remove one file would wait for each other's oplock for ever.
+  std::mutex naming_;
+};
+
+Status WindowsFileSystem::make_directory(std::string_view path, std::uint32_t) {
+  const auto made = paths_->create(path, {.options = FILE_DIRECTORY_FILE,
+                                          .disposition = FILE_CREATE,
+                                          .hidden_and_private = path == kOwnDirectory});
+  return made ? Status{} : tl::unexpected(made.error());
+}
+
+Status WindowsFileSystem::explain_busy(Status status, std::string_view path) {
+  if (status || status.error().code != Error::Code::busy) return status;
+  auto users = paths_->open(path).map(&NtFile::users).value_or(std::vector<std::string>{});
+  if (users.empty()) users = {"another program"};
+  return fail(Error::Code::busy, fmt::format("it is open in {}", fmt::join(users, ", ")));
+}
+
+// A renamed file keeps its ACL. With that of staging, IIS would answer 401.
+Status WindowsFileSystem::inherit_acl(const NtFile& file, const NtFile& directory, Naming how,
+                                      std::string_view to) {
+  std::optional<Security> model;
+  if (how == Naming::replace) {
+    if (const auto replaced = paths_->open(to, {READ_CONTROL})) model.emplace(replaced->get());
+  }
+  if (!model) model.emplace(file.get());
+  const auto stat = file.stat();
+  if (!stat) return tl::unexpected(stat.error());
+  if (stat->links > 1) return {};  // its other name may be outside the folder
+  const Security inherited(directory.get());
+  if (model->apply_below(inherited, file.get(), stat->type == FileType::directory)) return {};
+  return os_error(::GetLastError(), "set the permissions of", to);
+}
+
+Status WindowsFileSystem::try_name(Naming how, std::string_view from, std::string_view to) {
+  const std::lock_guard lock(naming_);
+  const auto directory = paths_->open_parent(to);
+  if (!directory) return tl::unexpected(directory.error());
+  const bool shows = is_in_own_directory(from) && !is_in_own_directory(to);
+  const bool keeps = is_in_own_directory(to) && !to.starts_with(kStagingPrefix);
+  // A link needs no DELETE, but the replace() after it fails wherever DELETE is refused.
+  ACCESS_MASK access = DELETE | FILE_WRITE_ATTRIBUTES;
+  if (shows || keeps) access |= READ_CONTROL | WRITE_DAC;
+  if (keeps) access |= WRITE_OWNER;
+  const auto file = paths_->open(from, {access});
+  if (!file) return tl::unexpected(file.error());
+  if (const Status set = shows ? inherit_acl(*file, *directory, how, to) : Status{}; !set)
+    return set;
+  files_->add_name(from, to);
+  if (how == Naming::link)
+    last_link = {hash_of(from), file->stat().value_or(FileStat{}).print.inode};
+  if (how == Naming::replace && !is_as_linked(*directory, to))
+    return os_error(ERROR_SHARING_VIOLATION, "replace", to);
+  const Status named = file->give_name(how, directory->get(), last_name(to), to);
+  // Windows checks no directory on the way to a file, so a kept version needs its own ACL.
+  // Its owner could open that ACL again. After a failure the version is at least kept.
+  if (named && keeps && file->stat().value_or(FileStat{}).links == 1)
+    ::SetKernelObjectSecurity(file->get(), OWNER_SECURITY_INFORMATION | DACL_SECURITY_INFORMATION,
+                              private_security()->lpSecurityDescriptor);
+  return named;
+}
+
+Status WindowsFileSystem::give_name(Naming how, std::string_view from, std::string_view to) {
+  if (is_in_own_directory(to)) return explain_busy(try_name(how, from, to), from);
+  // A new file collides with another spelling by itself. That spares every upload the check.
+  const bool is_new = how == Naming::rename && is_in_own_directory(from);
+  if (const Status free = is_new ? Status{} : check_spelling(to); !free) return free;
+  const Status named = try_name(how, from, to);
+  if (const Status free = named ? Status{} : check_spelling(to); !free) return free;
+  return explain_busy(named, how == Naming::replace ? to : from);
+}
+
+Status WindowsFileSystem::remove(std::string_view path, ULONG kind) {
+  std::unique_lock lock(naming_);
+  Status removed =
+      paths_->open(path, {DELETE | FILE_WRITE_ATTRIBUTES, FILE_OPEN_REPARSE_POINT | kind})
+          .and_then(&NtFile::remove);
+  lock.unlock();
+  return explain_busy(std::move(removed), path);
+}
+
+Status WindowsFileSystem::set_attributes(std::string_view path, std::optional<std::uint32_t>,
+                                         std::optional<std::int64_t> mtime_ns) {
+  const auto directory = paths_->open(path, {FILE_WRITE_ATTRIBUTES, FILE_DIRECTORY_FILE});
+  if (!directory) return tl::unexpected(directory.error());
+  return mtime_ns ? directory->set_mtime(*mtime_ns) : Status{};
+}
+
+Status WindowsFileSystem::clone(std::string_view from, std::string_view to) {
+  const auto source = open(from);
+  if (!source) return tl::unexpected(source.error());
+  auto target = open_new(to, 0);
+  if (!target) return tl::unexpected(target.error());
+  std::vector<char> buffer(kCopyBytes);
+  for (std::uint64_t offset = 0;; offset += buffer.size()) {
+    const auto got = (*source)->read_at(offset, buffer);
+    const Status put =
+        got ? (*target)->write_at(offset, {buffer.data(), *got}) : tl::unexpected(got.error());
+    if (!put) target->reset(), (void)remove_file(to);
+    if (!put || *got < buffer.size()) return put;
+  }
+}
+
+Status WindowsFileSystem::sync_all() {
+  if (is_wine()) return {};  // it has no volumes to flush, and is only for tests
+  const std::wstring name = widen_path(volume_);
+  const Handle volume =
+      own(::CreateFileW(name.c_str(), GENERIC_READ | GENERIC_WRITE,
+                        FILE_SHARE_READ | FILE_SHARE_WRITE, nullptr, OPEN_EXISTING, 0, nullptr));
+  if (volume && ::FlushFileBuffers(volume.get())) return {};
+  return os_error(::GetLastError(), "flush the volume of", root_);
+}
+
+Result<WindowsFileSystem::Space> WindowsFileSystem::space() const {
+  Space out;
+  const std::wstring root = widen_path(root_);
+  if (::GetDiskFreeSpaceExW(root.c_str(), &out.free, &out.total, nullptr)) return out;
+  return os_error(::GetLastError(), "read the free space of", root_);
+}
+
+Status WindowsFileSystem::check_root() {
+  paths_->close_own_directory();
+  const auto named = open_path(root_, FILE_READ_ATTRIBUTES);
+  BY_HANDLE_FILE_INFORMATION now, held;
+  if (named && ::GetFileInformationByHandle(named->get(), &now) &&
+      ::GetFileInformationByHandle(paths_->root().get(), &held) &&
+      now.dwVolumeSerialNumber == held.dwVolumeSerialNumber &&
+      now.nFileIndexHigh == held.nFileIndexHigh && now.nFileIndexLow == held.nFileIndexLow)
+    return {};
+  return fail(Error::Code::refused,
+              fmt::format("the folder '{}' is gone or was replaced: put it back, or restart the "
+                          "node if that was intended",
+                          root_));
+}
+
+// Returns "//?/Volume{GUID}". A share has no such name, and FAT has neither links nor ACLs.
+Result<std::string> volume_of(HANDLE directory, const std::string& root) {
+  if (is_wine()) return "";
+  constexpr DWORD needed = FILE_SUPPORTS_HARD_LINKS | FILE_PERSISTENT_ACLS;
+  DWORD features = 0;
+  ::GetVolumeInformationByHandleW(directory, nullptr, 0, nullptr, nullptr, &features, nullptr, 0);
+  std::wstring path(kPathUnitsMax, L'\0');
+  path.resize(::GetFinalPathNameByHandleW(directory, path.data(), kPathUnitsMax, VOLUME_NAME_GUID));
+  if (path.empty() || (features & needed) != needed)
+    return fail(Error::Code::unsupported,
+                fmt::format("'{}' is on a share, or on a disk without hard links or permissions: "
+                            "use a local NTFS disk",
+                            root));
+  return narrow_path(path.substr(0, path.find(L'}') + 1));
+}
+
+}  // namespace
+}  // namespace syncline::win32
+
+namespace syncline {
+
+Result<std::unique_ptr<FileSystem>> open_file_system(const std::string& root) {
+  auto paths = win32::Resolver::open_root(root);
+  if (!paths) return tl::unexpected(paths.error());
+  auto volume = win32::volume_of((*paths)->root().get(), root);
+  if (!volume) return tl::unexpected(volume.error());
+  return std::make_unique<win32::WindowsFileSystem>(*std::move(paths), root, *std::move(volume));
+}
+
+}  // namespace syncline
