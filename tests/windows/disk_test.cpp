@@ -1,0 +1,204 @@
+// The FileSystem of Windows, beside an application. These tests must also hold on NTFS.
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <future>
+
+#include "storage/disk/resolver_win32.h"
+#include "storage/win32/security_win32.h"
+
+#include <sddl.h>
+#include <shellapi.h>
+
+namespace syncline {
+namespace {
+
+using Code = Error::Code;
+
+template <class T>
+std::optional<Code> code_of(const Result<T>& result) {
+  return result ? std::nullopt : std::optional(result.error().code);
+}
+
+class WindowsDisk : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(std::filesystem::create_directory(root));
+    fs = open_file_system(root).value();
+    for (const char* directory : {".syncline", ".syncline/staging", "Dir"})
+      ASSERT_TRUE(fs->make_directory(directory, 0700));
+    write(kStaged, "new");
+    write(kFile, "old");
+  }
+  void TearDown() override {
+    fs.reset();
+    std::filesystem::remove_all(root);
+  }
+
+  void write(const char* path, BytesView bytes) {
+    ASSERT_TRUE(fs->open_write(path).value()->write_at(0, bytes));
+  }
+  static std::string read(File& file) {
+    std::string bytes(16, '\0');
+    bytes.resize(file.read_at(0, bytes).value_or(0));
+    return bytes;
+  }
+  std::string read(const char* path) { return read(*fs->open(path).value()); }
+  win32::Handle application(const char* path, DWORD access, DWORD share) {
+    return win32::own(::CreateFileW(win32::widen_path(root + '/' + path).c_str(), access, share,
+                                    nullptr, OPEN_EXISTING, FILE_FLAG_BACKUP_SEMANTICS, nullptr));
+  }
+  win32::Handle for_acl(const char* path) {
+    return application(path, GENERIC_READ | WRITE_DAC, win32::kShareAll);
+  }
+  void open_to_everybody(const char* path) {
+    PSECURITY_DESCRIPTOR acl = nullptr;
+    ::ConvertStringSecurityDescriptorToSecurityDescriptorW(L"D:(A;OICI;FA;;;WD)", 1, &acl, nullptr);
+    EXPECT_TRUE(::SetKernelObjectSecurity(for_acl(path).get(), DACL_SECURITY_INFORMATION, acl));
+    ::LocalFree(acl);
+  }
+
+  static constexpr const char *kFile = "Dir/A.jpg", *kStaged = ".syncline/staging/new",
+                              *kAside = ".syncline/staging/aside";
+  const std::string root =
+      testing::TempDir() + testing::UnitTest::GetInstance()->current_test_info()->name();
+  std::unique_ptr<FileSystem> fs;
+};
+
+TEST_F(WindowsDisk, AnotherSpellingIsNeitherFoundNorRemovedNorReplaced) {
+  for (const char* path : {"Dir/a.jpg", "dir/A.jpg"}) {
+    EXPECT_EQ(code_of(fs->stat(path)), Code::not_found) << path;
+    EXPECT_EQ(code_of(fs->open(path)), Code::not_found) << path;
+    EXPECT_EQ(code_of(fs->remove_file(path)), Code::not_found) << path;
+    EXPECT_EQ(code_of(fs->rename_new(path, kAside)), Code::not_found) << path;
+    EXPECT_EQ(code_of(fs->rename_new(kStaged, path)), Code::unsupported) << path;
+    EXPECT_EQ(code_of(fs->replace(kStaged, path)), Code::unsupported) << path;
+  }
+  EXPECT_EQ(code_of(fs->rename_new(kStaged, "dir/other")), Code::unsupported);
+  EXPECT_EQ(code_of(fs->make_directory("DIR", 0755)), Code::unsupported);
+  EXPECT_EQ(code_of(fs->rename_new(kStaged, kFile)), Code::exists);
+  EXPECT_EQ(read(kFile), "old");
+}
+
+TEST_F(WindowsDisk, AShortNameDoesNotLeadIntoTheOwnDirectory) {
+  WIN32_FIND_DATAW found{};
+  ::FindClose(::FindFirstFileW(win32::widen_path(root + "/.syncline").c_str(), &found));
+  const std::string alias = win32::narrow(found.cAlternateFileName);
+  ASSERT_NE(alias, "") << "run this on a volume with 8.3 names";
+  EXPECT_EQ(code_of(fs->open(alias + "/staging/new")), Code::not_found);
+  EXPECT_FALSE(fs->rename_new(kStaged, alias + "/folder"));
+}
+
+TEST_F(WindowsDisk, ForbiddenNamesReachNoOtherFile) {
+  for (const char* path : {"Dir\\A.jpg", "Dir/A.jpg:x", "Dir/A.jpg.", "..\\up", "nul", "\xff"}) {
+    EXPECT_EQ(code_of(fs->stat(path)), Code::not_found) << path;
+    EXPECT_EQ(code_of(fs->rename_new(kStaged, path)), Code::unsupported) << path;
+  }
+}
+
+TEST_F(WindowsDisk, AnOpenFileIsInNoApplicationsWay) {
+  const auto file = fs->open(kFile).value();
+  const std::function<void()> steps[] = {
+      [] {},
+      [&] { EXPECT_EQ(file->guard(File::Purpose::change), false); },
+      [&] { EXPECT_EQ(read(*file), "old"); },
+      [&] { EXPECT_TRUE(file->stat()); },
+      [&] { EXPECT_FALSE(file->written_since_guard()); },
+      [&] { EXPECT_TRUE(file->set_attributes(std::nullopt, 0)); }};
+  for (const auto& step : steps) {
+    step();
+    EXPECT_TRUE(application(kFile, GENERIC_WRITE | DELETE, 0)) << "after step " << &step - steps;
+  }
+  std::filesystem::rename(root + '/' + kStaged, root + '/' + kFile);
+  EXPECT_EQ(code_of(file->stat()), Code::busy);
+}
+
+// Wine grants no oplock. There this shows only that the file is opened without one.
+TEST_F(WindowsDisk, AnApplicationWaitsForAHandleWithAnOplock) {
+  const auto paths = win32::Resolver::open_root(root).value();
+  std::optional held(win32::NtFile::open(paths->root().get(), kFile, win32::kExcludeWriters,
+                                         win32::NtFile::Oplock::if_possible, kFile)
+                         .value());
+  ASSERT_EQ(held->has_oplock(), !win32::is_wine());
+  auto opened =
+      std::async(std::launch::async, [&] { return !!application(kFile, GENERIC_WRITE, 0); });
+  while (opened.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready)
+    if (held && held->is_wanted()) held.reset();
+  EXPECT_EQ(opened.get(), !win32::is_wine());
+}
+
+TEST_F(WindowsDisk, WritersAreSeenAlsoAfterTheFileWasReplaced) {
+  const auto file = fs->open(kFile).value();
+  auto writer = application(kFile, GENERIC_WRITE, win32::kShareAll);
+  EXPECT_EQ(file->guard(File::Purpose::read), true);
+  writer.reset();
+  ASSERT_EQ(file->guard(File::Purpose::change), false);
+  ASSERT_TRUE(fs->link(kFile, kAside));
+  ASSERT_TRUE(fs->replace(kStaged, kFile));
+  EXPECT_EQ(read(kFile), "new");
+  EXPECT_EQ(read(*file), "old");
+  EXPECT_FALSE(file->guard_broken());
+  write(kAside, "late write");
+  EXPECT_TRUE(file->guard_broken());
+}
+
+TEST_F(WindowsDisk, AnUploadBetweenLinkAndReplaceSurvives) {
+  write("upload", "upload");
+  ASSERT_TRUE(fs->link(kFile, kAside));
+  std::filesystem::rename(root + "/upload", root + '/' + kFile);
+  EXPECT_EQ(code_of(fs->replace(kStaged, kFile)), Code::busy);
+  EXPECT_EQ(read(kFile), "upload");
+}
+
+TEST_F(WindowsDisk, ALockedFileIsBusyAndStays) {
+  const auto reader = application(kFile, GENERIC_READ, FILE_SHARE_READ);
+  EXPECT_EQ(code_of(fs->link(kFile, kAside)), Code::busy);
+  EXPECT_EQ(code_of(fs->replace(kStaged, kFile)), Code::busy);
+  EXPECT_EQ(code_of(fs->remove_file(kFile)), Code::busy);
+  EXPECT_EQ(read(kFile), "old");
+}
+
+TEST_F(WindowsDisk, ErrorsAreThoseOfTheContract) {
+  EXPECT_EQ(code_of(fs->remove_directory("Dir")), Code::exists);
+  EXPECT_EQ(code_of(fs->remove_directory(kFile)), Code::not_found);
+  EXPECT_EQ(code_of(fs->stat("Dir/A.jpg/below")), Code::not_found);
+  EXPECT_EQ(code_of(fs->rename_new(kStaged, "missing/a")), Code::not_found);
+  EXPECT_EQ(code_of(fs->set_attributes(kFile, 0755, 0)), Code::not_found);
+  EXPECT_EQ(code_of(fs->clone(kFile, kStaged)), Code::exists);
+}
+
+TEST_F(WindowsDisk, TimesAreRoundedDownAndSurviveTheRename) {
+  ASSERT_TRUE(fs->open(kStaged).value()->set_attributes(0600, 1'600'000'000'123'456'789));
+  ASSERT_TRUE(fs->replace(kStaged, kFile));
+  EXPECT_EQ(fs->stat(kFile).value().print.mtime_ns, 1'600'000'000'123'456'700);
+}
+
+TEST_F(WindowsDisk, AFileGetsThePermissionsOfItsNewPlace) {
+  open_to_everybody("Dir");
+  if (win32::is_wine()) win32::make_private(for_acl(kStaged).get());  // Wine inherits nothing
+  EXPECT_FALSE(fs->open(kStaged).value()->acl_lets_all_read());
+  ASSERT_TRUE(fs->rename_new(kStaged, "Dir/new"));
+  EXPECT_TRUE(fs->open("Dir/new").value()->acl_lets_all_read());
+  ASSERT_TRUE(fs->rename_new("Dir/new", ".syncline/kept"));
+  EXPECT_TRUE(win32::Security(for_acl(".syncline/kept").get()).is_private());
+}
+
+TEST_F(WindowsDisk, AnOwnDirectoryThatOthersCanEnterIsRefused) {
+  open_to_everybody(".syncline");
+  ASSERT_TRUE(fs->check_root());
+  EXPECT_EQ(code_of(fs->open(kStaged)), Code::refused);
+}
+
+TEST(WindowsArguments, SurviveQuoting) {
+  for (const wchar_t* argument : {L"", L"C:\\a b\\", L"a\\\"b", L"\"", L"\\\\host\\x"}) {
+    int count = 0;
+    wchar_t** words =
+        ::CommandLineToArgvW((L"program " + win32::quote_argument(argument)).c_str(), &count);
+    ASSERT_EQ(count, 2);
+    EXPECT_STREQ(words[1], argument);
+    ::LocalFree(words);
+  }
+}
+
+}  // namespace
+}  // namespace syncline
