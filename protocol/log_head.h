@@ -10,10 +10,9 @@
 // forward it. Without it a member could append to the log of another, or claim positions that are
 // not written yet, and the real entries would be taken for duplicates.
 //
-// Checking a signature for each upload would be slow. So the actor signs the end of a hash chain
-// once per kChainLength entries, and reveals one more link with each entry (Rivest and Shamir,
-// "PayWord and MicroMint", 1996). Records are signed too, but those signatures need checking only
-// when a third member relays them. PROTOCOL.md, "Log heads", has the bytes.
+// The actor signs the end of a hash chain once per kChainLength entries, and reveals one more link
+// with each entry (Rivest and Shamir, "PayWord and MicroMint", 1996). The signatures of the records
+// cannot serve instead: overwritten records leave the log. PROTOCOL.md, "Log heads", has the bytes.
 namespace syncline {
 
 inline constexpr std::uint64_t kChainLength = 256;

@@ -16,7 +16,9 @@ Brake::Brake(FolderScope& folder, Retention& retention, const HistoryPolicy& pol
 
 // Returns zero if the version does not count.
 NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
-  if (policy_.brake == BrakeMode::off || version.base == kRestoredBase) return {};
+  if (policy_.brake == BrakeMode::off || version.base == kRestoredBase ||
+      version.base == kRepeatedBase)
+    return {};
   if (last_writer_.first != version.dot.actor || last_writer_.second.is_zero())
     last_writer_ = {version.dot.actor, folder_.ledger.members.node_of(version.dot.actor)};
   const NodeId& writer = last_writer_.second;

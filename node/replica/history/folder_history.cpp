@@ -20,7 +20,8 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
       {version, version.hlc.ms(), successor.hlc.ms(), successor.dot.actor, successor.content.kind},
       now_ms};
   // A deletion that a scan has found carries no time of its own: see Draft::kEarliest.
-  if (successor.hlc <= version.hlc.next() && successor.content.kind != Kind::file)
+  if (successor.hlc <= version.hlc.next() && successor.content.kind != Kind::file &&
+      successor.base != kRepeatedBase)
     row.until_ms = std::max(row.until_ms, now_ms);
   // So a tombstone's time may be too early. A directory's is that of its last new mtime.
   if (version.content.kind == Kind::deleted || version.content.kind == Kind::directory) {

@@ -7,20 +7,15 @@
 
 namespace syncline::core {
 
-constexpr std::string_view kHorizonKey = "horizon";
-
 Ledger::Ledger(Env& env, Index& index)
     : members(env),
       clock(env),
       guard(index, env.options),
       log(env, index, clock, guard),
       conflicts(env, index, log),
+      horizon(env),
       env_(env),
-      index_(index) {
-  const Bytes saved = env.load(kHorizonKey);
-  Reader in(saved);
-  horizon_ = read_vector(in, limits::vector_entries);
-}
+      index_(index) {}
 
 Policy& Ledger::add_policy(FolderId folder, FolderMode mode) {
   return policies_.try_emplace(folder, index_, members, folder, mode).first->second;
@@ -97,6 +92,10 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
   const bool undoes_repair = entry.live && record.content.kind != Kind::directory &&
                              record.hlc <= entry.live->hlc.next() &&
                              index_.has_live_child(record.folder, record.path);
+  const bool unseen_version_meets_tombstone =
+      record.content.kind == Kind::deleted
+          ? exists(entry) && !record.context.covers(entry.live->dot)
+          : has_tombstone(entry);
   const bool wins = merge_into(entry, record);
   if (wins) {
     const Policy policy = policy_of(record.folder);
@@ -104,10 +103,10 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       entry.held = policy.hold_for(record.path, entry);
     store(record, entry);
     if (!undoes_repair) repair_tree(record.folder, record.path);
-  } else if (has_tombstone(entry) && record.content.kind != Kind::deleted &&
-             horizon_.covers(entry.live->dot)) {
-    write_tombstone_after(*entry.live);  // where the tombstone is collected, the record has won
   }
+  // On nodes that have collected the tombstone, the version has won.
+  if (unseen_version_meets_tombstone && has_tombstone(entry) && horizon.covers(entry.live->dot))
+    repeat_deletion(*entry.live);
   VersionArrived arrival{record.content.kind, {record.dot, sender}};
   Payload& payload = arrival.payload;
   if (attachment && record.content.kind == Kind::directory)
@@ -132,6 +131,7 @@ bool Ledger::merge_into(PathEntry& entry, const Record& record) {
       entry.live->content.hash != record.content.hash)
     env_.post(record.folder, record.path, ContentSuperseded{entry.live->content.hash});
   if (record.folder != kClusterFolder && (entry.live || record.content.kind == Kind::directory)) {
+    if (entry.live) log.sign(*entry.live);  // its signature may have been deferred
     auto versions =
         std::make_shared<std::pair<std::optional<Record>, Record>>(std::move(entry.live), record);
     env_.post(record.folder, record.path,
@@ -241,21 +241,9 @@ bool Ledger::undo_needless_repair(const Record& repair, const PathEntry& entry) 
   return true;
 }
 
-void Ledger::raise_horizon(const VersionVector& vector) {
-  if (horizon_.covers(vector)) return;
-  for (const auto& [actor, seq] : vector.entries()) {
-    // The horizon and the version vector must fit into one Hello.
-    if (horizon_.entries().size() < limits::actors || horizon_.get(actor) > 0)
-      horizon_.raise(actor, seq);
-  }
-  Writer out;
-  syncline::write(out, horizon_);
-  env_.save(kHorizonKey, out.data());
-}
-
 void Ledger::collect(const Record& live) {
   if (live.content.kind != Kind::deleted || live.folder == kClusterFolder ||
-      !horizon_.covers(live.dot) || get(live.folder, live.path).disk ||
+      !horizon.held().covers(live.dot) || get(live.folder, live.path).disk ||
       index_.is_distrusted(live.folder, live.path) ||
       !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))
     return;
@@ -264,15 +252,18 @@ void Ledger::collect(const Record& live) {
 
 void Ledger::delete_if_collected(const Record& version) {
   if (version.content.kind != Kind::deleted && version.folder != kClusterFolder &&
-      horizon_.covers(version.dot) && index_.vector().covers(version.dot) &&
+      horizon.held().covers(version.dot) && version.hlc.epoch() <= clock.epoch() &&
       version.hlc.ms() + kTombstoneMs < env_.now.wall_ms && !get(version.folder, version.path).live)
-    write_tombstone_after(version);
+    repeat_deletion(version);
 }
 
 // The tombstone beats `version`, and loses to every later write.
-void Ledger::write_tombstone_after(const Record& version) {
+void Ledger::repeat_deletion(Record version) {
+  // A hostile peer could name versions that are still on their way, to keep them out of conflicts.
+  if (version.content.kind != Kind::deleted) version.context = {};
   Draft tombstone(version.folder, version.path);
   tombstone.follow(version);
+  tombstone.record.base = kRepeatedBase;
   tombstone.written_ms = Draft::kEarliest;
   tombstone.keeps_hold = true;
   write(std::move(tombstone), get(version.folder, version.path));

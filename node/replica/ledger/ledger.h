@@ -3,6 +3,7 @@
 
 #include "node/replica/ledger/conflicts.h"
 #include "node/replica/ledger/draft.h"
+#include "node/replica/ledger/horizon.h"
 #include "node/replica/ledger/policy.h"
 #include "storage/index/history_table.h"
 
@@ -10,9 +11,6 @@ namespace syncline::core {
 
 // Actors that the context of a new version may name.
 inline constexpr std::size_t kMaxContextActors = 128;
-// A tombstone stays for at least this much of the node's running time.
-inline constexpr std::uint64_t kTombstoneHours = 30 * 24,
-                               kTombstoneMs = kTombstoneHours * 3'600'000;
 
 // The versions and conflicts of all folders, also of folders that this node does not have. The only
 // writer of the index's entries. Calls no other part; posts notes.
@@ -25,6 +23,7 @@ class Ledger {
   LogGuard guard;
   OwnLog log;
   Conflicts conflicts;
+  Horizon horizon;
 
   // The policy lives until remove_policy().
   Policy& add_policy(FolderId folder, FolderMode mode);
@@ -55,9 +54,6 @@ class Ledger {
   // Writes directory versions where live paths at or below `path` lack their directory.
   void repair_tree(FolderId folder, const std::string& path);
 
-  // Covers the tombstones that this node or another member may have collected.
-  const VersionVector& horizon() const { return horizon_; }
-  void raise_horizon(const VersionVector& vector);
   // Erases the path of a live record, if that is a tombstone with nothing left to do here.
   void collect(const Record& live);
   // Writes a new tombstone if this node once held `version` and has collected its path since.
@@ -79,7 +75,7 @@ class Ledger {
               const NodeId& sender);
   bool merge_into(PathEntry& entry, const Record& record);
   void store(const Record& record, const PathEntry& entry);
-  void write_tombstone_after(const Record& version);
+  void repeat_deletion(Record version);
   void prune_context(VersionVector& context) const;
   void write_directory(FolderId folder, std::string_view path);
   bool undo_needless_repair(const Record& repair, const PathEntry& entry);
@@ -87,7 +83,6 @@ class Ledger {
   Env& env_;
   Index& index_;
   std::map<FolderId, Policy> policies_;
-  VersionVector horizon_;
 };
 
 }  // namespace syncline::core

@@ -57,7 +57,7 @@ Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
     save(entries.actor, log);
   }
   std::erase_if(entries.items, [this](const Entries::Item& item) { return !is_allowed(item); });
-  if (log.head.node == sender) return 0;  // the link vouches for the sender's own records
+  // Even the writer's own message is checked: what we store, every later member must accept.
   RecordVerifier verifier(kRecordsPerSignature);
   return std::erase_if(entries.items, [&](const Entries::Item& item) {
     const Record* record = std::get_if<Record>(&item.entry);

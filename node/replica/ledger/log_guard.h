@@ -15,7 +15,7 @@ namespace syncline {
 // Limits what one member can do to the logs of the others. See SECURITY.md, "Members".
 //
 // - Entries need a LogHead, so only an actor itself can make its log longer.
-// - A relayed record needs the signature of its writer.
+// - A record needs the signature of its writer.
 // - A member that relays a log could still leave entries out. So whatever came second-hand is
 //   requested again from the node that wrote it, in the background.
 //

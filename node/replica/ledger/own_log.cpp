@@ -31,7 +31,8 @@ void OwnLog::append(Entries::Item item) {
 }
 
 void OwnLog::sign(Record& record) const {
-  if (record.dot.actor == env_.options.actor) guard_.sign(std::array{&record});
+  if (record.dot.actor == env_.options.actor && record.dot.seq > pushed_seq_)
+    guard_.sign(std::array{&record});
 }
 
 void OwnLog::sign_deferred() {

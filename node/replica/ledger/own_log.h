@@ -18,7 +18,7 @@ class OwnLog {
 
   Dot next_dot();
   void append(Entries::Item item);
-  // Signs the record, if this actor has written it.
+  // Signs the record, if this actor has written it since the last push.
   void sign(Record& record) const;
   // Leaves the signing of an appended record to sign_deferred(), which is much cheaper.
   void defer_signature(const Dot& dot) { unsigned_.push_back(dot.seq); }

@@ -1,5 +1,7 @@
 #include "node/replica/ledger/policy.h"
 
+#include "node/replica/ledger/horizon.h"
+
 namespace syncline::core {
 
 bool Policy::receive_only() const { return mode_ == FolderMode::receive_only; }
@@ -28,6 +30,8 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   if (ignores(path, entry) || (entry.held == Held::ignored && awaits_scan)) return Held::ignored;
   if (is_still_kept(path, entry)) return Held::kept;
   if (!entry.behind()) return Held::no;
+  if (entry.held == Held::unapplied && entry.live->base == kRepeatedBase && !braked.empty())
+    return Held::unapplied;
   if (is_braked(entry) || (!braked.empty() && is_below_held_file(path, Held::unapplied)))
     return Held::unapplied;
   if (receive_only() && index_.counts(folder_).unpublished > 0 &&
@@ -35,8 +39,8 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
     return Held::unapplied;
   if (!send_only()) return Held::no;
   // A send-only folder does take back its own versions, which a power loss may have destroyed.
-  const bool restores =
-      members_.is_own(entry.live->dot) && !is_below_held_file(path, Held::unapplied);
+  const bool restores = members_.is_own(entry.live->dot) && entry.live->base != kRepeatedBase &&
+                        !is_below_held_file(path, Held::unapplied);
   return restores ? Held::no : Held::unapplied;
 }
 

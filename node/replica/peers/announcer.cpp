@@ -28,7 +28,7 @@ void Announcer::greet(const Peer& peer) {
                   .ready = fit,
                   .vector = env_.index.vector(),
                   .epoch = ledger_.clock.epoch(),
-                  .horizon = ledger_.horizon()});
+                  .horizon = ledger_.horizon.held()});
 }
 
 // Everybody hears of a version from its writer. Announcements are for nodes that the writer cannot

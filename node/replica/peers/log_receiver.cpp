@@ -72,7 +72,8 @@ void LogReceiver::on_entries(Peer& peer, Entries& entries) {
   if (!forged) return;
   const ActorId& actor = entries.actor;
   const bool is_reply = take_request(peer.node, entries);
-  if (!claims_nothing(entries)) stale_.on_entries(peer, entries);
+  if (!stale_.empty() && !claims_nothing(entries) && idle() && peers_.all_members_linked())
+    stale_.on_entries(peer, entries);
   if (actor == env_.options.actor) return;
   if (claims_nothing(entries)) {
     if (!is_reply) peer.lost_pushes = actor;
@@ -132,7 +133,7 @@ void LogReceiver::tick() {
     }
   }
   advance(claims_.expire());
-  stale_.tick();
+  if (!stale_.empty() && peers_.all_members_linked()) stale_.tick();
   for (const auto& [peer, need] : ledger_.guard.take_due(env_.now.mono_ms, peer_vectors()))
     env_.send(peer, Lane::control, need);
 }

@@ -17,9 +17,9 @@ void StalePeers::save() {
 }
 
 void StalePeers::on_greeted(const Peer& peer) {
-  if (peer.vector.covers(ledger_.horizon()) && !audits_.contains(peer.node)) return;
+  if (peer.vector.covers(ledger_.horizon.held()) && !audits_.contains(peer.node)) return;
   Audit& audit = audits_[peer.node] = {};
-  for (const auto& [actor, seq] : ledger_.horizon().entries()) {
+  for (const auto& [actor, seq] : ledger_.horizon.held().entries()) {
     if (const auto held = std::min(seq, peer.vector.get(actor)))
       audit.unread.push_back({actor, held});
   }

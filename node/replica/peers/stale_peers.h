@@ -6,7 +6,7 @@
 
 namespace syncline::core {
 
-// Repeats deletions for members that were restored from a backup older than Ledger::horizon().
+// Repeats deletions for members that were restored from a backup older than the Horizon.
 //
 // Such a member holds files whose tombstones are collected, and no log would tell it. So this node
 // reads the member's old logs, and deletes again what is gone here. The work survives a restart.
@@ -16,7 +16,9 @@ class StalePeers {
 
   // Call when a peer has greeted, after taking over its horizon.
   void on_greeted(const Peer& peer);
-  // Call with all verified Entries, before they are merged.
+  bool empty() const { return audits_.empty(); }
+  // Call with verified Entries before they are merged, but only while this node lacks nothing that
+  // any member holds. Otherwise an unknown path is not necessarily a collected one.
   void on_entries(const Peer& peer, const Entries& entries);
   void tick();
 

@@ -34,6 +34,7 @@ bool TombstoneCollector::is_settled_everywhere(const VersionVector& vector) cons
 
 bool TombstoneCollector::tick() {
   if (!unswept_.empty() && env_.now.mono_ms >= next_slice_ms_) sweep_slice();
+  ledger_.horizon.update();
   const std::uint64_t running_hours = (env_.now.mono_ms - env_.started_ms) / kHourMs;
   if (running_hours == counted_hours_) return false;
   hours_ += running_hours - std::exchange(counted_hours_, running_hours);
@@ -45,7 +46,7 @@ bool TombstoneCollector::tick() {
   const bool due = unswept_.empty() && hours_ >= oldest.hour + kTombstoneHours &&
                    is_settled_everywhere(oldest.vector);
   if (due) {
-    ledger_.raise_horizon(oldest.vector);
+    ledger_.horizon.raise(oldest.vector);
     for (const auto& [actor, seq] : oldest.vector.entries()) unswept_.push_back({actor, seq});
     next_slice_ms_ = env_.now.mono_ms + kSweepDelayMs;
     snapshots_.pop_front();

@@ -15,7 +15,7 @@ class TombstoneCollector {
  public:
   TombstoneCollector(Env& env, Ledger& ledger, const Peers& peers);
 
-  // Returns true if Ledger::horizon() has risen, which the peers must be told.
+  // Returns true if the Horizon has risen, which the peers must be told.
   bool tick();
 
  private:

@@ -109,6 +109,14 @@ TEST_F(HostileMember, FindsEveryRecordOfABurstSignedInTheIndex) {
               Farm::node(kWriter));
 }
 
+TEST_F(HostileMember, CannotPlantAnUnsignedRecordOfItsOwn) {
+  LogSigner own(Farm::node(kAttacker), {{99}});
+  const Record record{.folder = 1, .path = "unsigned", .dot = {own.actor(), 1}};
+  attack(encode(Entries{own.actor(), 0, 1, {{record, {}}}, {}, own.head_at(1)}));
+  EXPECT_EQ(index().vector().get(own.actor()), 1u);
+  EXPECT_FALSE(index().get(1, "unsigned"));
+}
+
 TEST_F(HostileMember, CannotInventALoserUnderTheNameOfAnother) {
   Record loser = std::get<Record>(pushed_.items.back().entry);
   EXPECT_EQ(victim().writer_of(loser), Farm::node(kWriter));

@@ -6,7 +6,7 @@ namespace {
 
 class Tombstones : public ::testing::Test {
  protected:
-  Tombstones() {
+  explicit Tombstones(FolderMode last = FolderMode::send_receive) : farm_(3, true, {{2, last}}) {
     for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
     farm_.link_all();
     farm_.upload(0, "stays", "stays");
@@ -38,7 +38,7 @@ class Tombstones : public ::testing::Test {
     }
   }
 
-  testing::ReplicaFarm farm_{3, true};
+  testing::ReplicaFarm farm_;
 };
 
 TEST_F(Tombstones, GoAfterThirtyDaysOfSeveralRuns) {
@@ -103,6 +103,30 @@ TEST_F(Tombstones, OneThatIsLeftStillBeatsAnOldCopyEverywhere) {
   farm_.feed(0, Received{farm_.node(1), encode(Entries{copy.dot.actor, 0, 1, {{copy, {}}}, {}})});
   pass_seconds(30);
   expect_deleted_everywhere();
+}
+
+TEST_F(Tombstones, AFalseHorizonIsNotPassedOn) {
+  Hello hello{.name = "n1", .wall_ms = farm_.now().wall_ms, .actor = {}, .vector = {}};
+  hello.horizon.raise(ActorId{{99}}, 1000);
+  farm_.feed(0, Received{farm_.node(1), encode(hello)});
+  farm_.cut(0, 2), farm_.packets.clear(), farm_.link(0, 2);
+  EXPECT_EQ(std::get<Hello>(*decode(farm_.packets.front().message)).horizon, VersionVector{});
+}
+
+struct SendOnlyTombstones : Tombstones {
+  SendOnlyTombstones() : Tombstones(FolderMode::send_only) {}
+};
+
+TEST_F(SendOnlyTombstones, RepeatingOneDeletesNothingHere) {
+  farm_.upload(2, "own", "own"), farm_.run();
+  Record copy = *farm_.machines[0].index->get(1, "own")->live;
+  disk(0).app_remove("own"), farm_.observe(0, "own");
+  pass_seconds(2), pass_days(31);
+  copy.dot = {ActorId{{99}}, 1};
+  farm_.feed(2, Received{farm_.node(1), encode(Entries{copy.dot.actor, 0, 1, {{copy, {}}}, {}})});
+  pass_seconds(30);
+  EXPECT_EQ(farm_.shown(2, "own"), "own");
+  EXPECT_FALSE(disk(0).app_stat("own"));
 }
 
 }  // namespace
