@@ -3,6 +3,8 @@ find_package(benchmark QUIET)
 find_package(rapidcheck REQUIRED)
 include(GoogleTest)
 
+add_subdirectory(memory_disk)
+
 # tests/unit mirrors the folders of the product. Each layer has one test program.
 foreach(layer protocol storage node cli)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${layer}/*.cpp)
@@ -14,6 +16,8 @@ foreach(layer protocol storage node cli)
   endif()
 endforeach()
 
+target_link_libraries(storage_tests PRIVATE memory_disk)
+target_link_libraries(node_tests PRIVATE memory_disk)
 target_link_libraries(node_tests PRIVATE PkgConfig::HTTPLIB) # its definitions decide how large the library's classes are
 target_link_libraries(cli_tests PRIVATE syncline_node) # what import writes must be what the node reads
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/disk/file_system_memory.h"
 #include "tests/crash/crash_states.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::crash {
 

@@ -1,7 +1,7 @@
 # The fuzz targets. Every build replays their seeds; scripts/fuzz also builds them with libFuzzer.
 add_library(fuzz_targets STATIC link_targets.cpp member_targets.cpp parser_targets.cpp targets.cpp)
 syncline_unity(fuzz_targets)
-target_link_libraries(fuzz_targets PUBLIC syncline_node GTest::gtest)
+target_link_libraries(fuzz_targets PUBLIC syncline_node memory_disk GTest::gtest)
 
 add_executable(fuzz-seeds seeds_main.cpp)
 target_link_libraries(fuzz-seeds PRIVATE fuzz_targets)

@@ -2,7 +2,7 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 list(FILTER sources EXCLUDE REGEX "/(sim_main|sim_test)\\.cpp$")
 add_library(syncline_sim STATIC ${sources})
 syncline_unity(syncline_sim)
-target_link_libraries(syncline_sim PUBLIC syncline_node fmt::fmt spdlog::spdlog)
+target_link_libraries(syncline_sim PUBLIC syncline_node memory_disk fmt::fmt spdlog::spdlog)
 target_include_directories(syncline_sim PUBLIC ${CMAKE_SOURCE_DIR})
 
 # See cheap_signatures.cpp.

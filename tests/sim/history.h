@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "storage/disk/file_system_memory.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 // The ground truth for the checkers: what applications did, and what the trees show. Nothing here
 // knows about records, version vectors or merging.

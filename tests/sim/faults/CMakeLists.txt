@@ -13,7 +13,12 @@ foreach(folder IN LISTS folders)
     COMMAND ${SYNCLINE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/plant.py ${folder} ${copy}
     DEPENDS plant.py edits.txt ${originals} VERBATIM)
   target_sources(fault_tests PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${copy})
+  if(NOT folder MATCHES "^node/")
+    set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/${copy}
+                                PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+  endif()
 endforeach()
+target_precompile_headers(fault_tests PRIVATE <fmt/format.h> <node/replica/base/env.h>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # As for the originals.
   target_compile_options(fault_tests PRIVATE -Wno-maybe-uninitialized -Wno-subobject-linkage)

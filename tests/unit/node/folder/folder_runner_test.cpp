@@ -15,7 +15,7 @@
 #include <thread>
 
 #include "protocol/content_hash.h"
-#include "storage/disk/file_system_memory.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::folder_runner_cases {
 namespace {

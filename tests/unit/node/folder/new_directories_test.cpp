@@ -5,7 +5,7 @@
 
 #include "node/folder/apply_groups.h"
 #include "node/loop/loop_scheduler.h"
-#include "storage/disk/file_system_memory.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::testing::new_directories_cases {
 namespace {

@@ -12,9 +12,9 @@
 #include "node/replica/replica.h"
 #include "protocol/member.h"
 #include "protocol/messages.h"
-#include "storage/disk/file_system_memory.h"
 #include "storage/folder/folder.h"
 #include "storage/index/index.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::testing {
 

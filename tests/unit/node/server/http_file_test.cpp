@@ -11,7 +11,7 @@
 #include "node/server/http_syntax.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
-#include "storage/disk/file_system_memory.h"
+#include "tests/memory_disk/file_system_memory.h"
 #include "tests/unit/node/loop/loop_support.h"
 
 namespace syncline::http_file_cases {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/disk/file_system_memory.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::disk_traits_cases {
 namespace {

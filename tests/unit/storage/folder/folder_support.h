@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/disk/file_system_memory.h"
 #include "storage/folder/folder.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::testing {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "storage/disk/file_system_memory.h"
 #include "storage/index/index.h"
 #include "storage/watch/scanner.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::scans {
 

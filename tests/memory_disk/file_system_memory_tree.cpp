@@ -1,4 +1,4 @@
-#include "storage/disk/file_system_memory_tree.h"
+#include "tests/memory_disk/file_system_memory_tree.h"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "storage/disk/file_system_memory.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline {
 

@@ -1,7 +1,7 @@
-#include "storage/disk/file_system_memory.h"
+#include "tests/memory_disk/file_system_memory.h"
 
 #include "protocol/limits.h"
-#include "storage/disk/file_system_memory_file.h"
+#include "tests/memory_disk/file_system_memory_file.h"
 
 namespace syncline {
 

@@ -1,5 +1,5 @@
 #pragma once
-#include "storage/disk/file_system_memory_state.h"
+#include "tests/memory_disk/file_system_memory_state.h"
 
 namespace syncline {
 

@@ -1,4 +1,4 @@
-#include "storage/disk/file_system_memory_state.h"
+#include "tests/memory_disk/file_system_memory_state.h"
 
 #include "protocol/record.h"
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "storage/disk/file_system_memory_file.h"
+#include "tests/memory_disk/file_system_memory_file.h"
 
 namespace syncline {
 

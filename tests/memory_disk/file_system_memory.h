@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "storage/disk/file_system.h"
-#include "storage/disk/file_system_memory_tree.h"
+#include "tests/memory_disk/file_system_memory_tree.h"
 
 namespace syncline {
 

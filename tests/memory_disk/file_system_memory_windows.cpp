@@ -1,7 +1,7 @@
 // What MemoryFileSystem::as_windows() changes. Case is folded only for ASCII.
 #include <algorithm>
 
-#include "storage/disk/file_system_memory_state.h"
+#include "tests/memory_disk/file_system_memory_state.h"
 
 namespace syncline {
 

@@ -1,7 +1,7 @@
 // What happens to a MemoryFileSystem from outside: faults, crashes, applications.
 #include <algorithm>
 
-#include "storage/disk/file_system_memory_state.h"
+#include "tests/memory_disk/file_system_memory_state.h"
 
 namespace syncline {
 
