@@ -136,7 +136,7 @@ class ReopenedFile final : public HandleFile {
 
   Result<Shared> reopen(const OpenMode& mode) {
     for (const std::string& name : files_->names(ticket_)) {
-      auto file = paths_->open(name, mode);
+      auto file = paths_->reopen(name, mode);
       const auto stat = file ? file->stat() : tl::unexpected(file.error());
       if (!stat && stat.error().code != Error::Code::not_found) return tl::unexpected(stat.error());
       if (!stat || stat->print.inode != latest_.inode) continue;

@@ -64,6 +64,12 @@ Result<NtFile> Resolver::open(std::string_view path, const OpenMode& mode, NtFil
   return file;
 }
 
+Result<NtFile> Resolver::reopen(std::string_view path, const OpenMode& mode) {
+  if (is_in_own_directory(path) || path == kRootPath) return open(path, mode);
+  const auto oplock = is_wine() ? NtFile::Oplock::none : NtFile::Oplock::if_possible;
+  return NtFile::open(root_.get(), path, mode, oplock, path);
+}
+
 Result<NtFile> Resolver::open_parent(std::string_view path) {
   if (is_in_own_directory(path)) return open_own(parent_path(path), kAsParent);
   if (const std::string problem = path_problem(path); !problem.empty())

@@ -19,6 +19,8 @@ class Resolver {
   // Error::refused unless that directory is private.
   Result<NtFile> open(std::string_view path, const OpenMode& mode = {},
                       NtFile::Oplock oplock = NtFile::Oplock::if_possible);
+  // Like open(), but faster, for a path that was opened before. The caller compares the inode.
+  Result<NtFile> reopen(std::string_view path, const OpenMode& mode);
   // Opens the directory in which `path` is to be made. Error::unsupported: Windows cannot hold it.
   Result<NtFile> open_parent(std::string_view path);
   // Opens or creates `path`, as mode.disposition says.

@@ -87,9 +87,7 @@ void ChangeTranslator::await_close(const std::string& path, bool written) {
   if (is_own_path(path)) return;
   if (unclosed_.size() >= kUnclosedMax) return emit(EventKind::modified, path, false);
   Unclosed& state = unclosed_[path];
-  state = {.written = written || state.written};
-  // Intake then looks at the directory, whose time has changed. It waits with the file.
-  if (!written) emit(EventKind::created, path, false);
+  state = {.written = written || state.written, .added = !written || state.added};
 }
 
 // Any other error than a writer is left for the look to report.
@@ -97,6 +95,7 @@ bool ChangeTranslator::report_if_closed(std::string path, Unclosed& state) {
   const auto stat = paths_.find(path, kExcludeWriters).and_then(&NtFile::stat);
   if (!stat && stat.error().code == Error::Code::busy) return state.written = true, false;
   if (is_own_path(path)) return true;
+  if (state.added) emit(EventKind::created, path, false);  // the time of its directory has changed
   if (stat && stat->type == FileType::directory)
     emit(EventKind::attributes, std::move(path), true);
   else

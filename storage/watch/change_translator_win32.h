@@ -25,7 +25,7 @@ class ChangeTranslator {
   struct Unclosed {
     Clock::time_point due{};
     std::chrono::milliseconds interval{1};
-    bool written = false;
+    bool written = false, added = false;
   };
 
   void on_added(const std::string& path, bool directory);

@@ -228,18 +228,20 @@ class Mixed(e2e_case.ClusterTest):
             ("Windows to Linux", lambda path: self.app("copy", wine.windows_word(source), path),
              self.linux))
         for name, upload, target in directions:
-            watch, times = arrivals.Arrivals(target.folder), []
+            watch, times, writing = arrivals.Arrivals(target.folder), [], []
             for n in range(100):
                 source.write_bytes(self.random.randbytes(64 << 10))
                 started = time.perf_counter()
                 upload(f"{name} {n}")
+                writing.append(1000 * (time.perf_counter() - started))
                 arrived = watch.wait(f"{name} {n}", wine.PATIENCE)
                 self.assertIsNotNone(arrived)
                 times.append(1000 * (arrived - started))
                 time.sleep(0.02)  # single uploads, not a burst
             watch.close()
             p50, p90 = (arrivals.percentile(times, percent) for percent in (50, 90))
-            self.say(f"64 KiB, {name}: p50 {p50:.1f} ms, p90 {p90:.1f} ms")
+            self.say(f"64 KiB, {name}: p50 {p50:.1f} ms, p90 {p90:.1f} ms, of which the "
+                     f"application writes for {arrivals.percentile(writing, 50):.1f} ms")
 
 
 if __name__ == "__main__":
