@@ -23,5 +23,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # As for the originals.
   target_compile_options(fault_tests PRIVATE -Wno-maybe-uninitialized -Wno-subobject-linkage)
 endif()
-target_link_libraries(fault_tests PRIVATE syncline_sim spdlog::spdlog GTest::gtest_main)
+target_link_libraries(fault_tests PRIVATE syncline_sim syncline_blake3 spdlog::spdlog
+                                          GTest::gtest_main)
 gtest_discover_tests(fault_tests TEST_PREFIX sim. DISCOVERY_TIMEOUT 60)
