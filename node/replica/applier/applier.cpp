@@ -356,7 +356,7 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
 
 void Applier::on_unsupported(const Record& version, const std::string& why) {
   const std::string& path = version.path;
-  if (retries.failures(path) < kFailuresUntilUnholdable && !folder_.problems.is_unholdable(path))
+  if (retries.failures(path) < kFailuresUntilUnholdable && !folder_.problems.is_stuck(path))
     return retries.add(path);
   folder_.problems.report_unholdable(version, why);
   retries.erase(path);  // see Scheduler::on_changed()

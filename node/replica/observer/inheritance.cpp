@@ -50,6 +50,9 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   if (shows_version(entry) && entry.disk->state == DiskState{implicit_directory(), {}})
     return found.content;
   std::vector<DiskState> states = possible_states(folder, crash, seen.path, entry);
+  // After a power loss only the file's mark may tell that the live version was applied.
+  if (seen.mark && entry.behind() && seen.mark->dot == entry.live->dot)
+    states.insert(states.begin(), {entry.live->content, {}});
   std::erase_if(states, [&](const auto& s) { return s.content.kind != found.content.kind; });
   // An upload to a disk with modes is spared this search.
   if (states.empty() && found.content.kind == Kind::file &&
