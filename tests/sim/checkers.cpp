@@ -353,6 +353,10 @@ void check_fabricated(World& world, const std::vector<NodeView>& nodes) {
     for (const auto& [path, shown] : node.tree) {
       if (shown.state.type == FileType::directory || world.history.was_written(path, shown.state))
         continue;
+      // A link has replaced the file elsewhere, so nobody can repair its rot (KNOWN.md).
+      if (node.unholdable.contains(path) &&
+          world.rotten.contains(world.hash_key.hash(world.history.bytes(shown.state.content))))
+        continue;
       world.violation("no fabricated content",
                       fmt::format("{}: {} is {}, which nobody wrote", node.name, path,
                                   world.history.describe(shown.state)));
