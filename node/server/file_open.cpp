@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "protocol/limits.h"
+#include "storage/disk/accounts.h"
+#include "storage/disk/acl.h"
 
 namespace syncline {
 namespace {
@@ -31,6 +33,20 @@ void split_before(std::deque<std::string>& names, std::string_view path) {
 
 std::string joined(const std::vector<std::string>& names) {
   return fmt::format("{}", fmt::join(names, "/"));
+}
+
+// Notes that not everybody has `right` to the entry. If its POSIX ACL withholds the right from
+// anybody, the mode does not say from whom, and only the owner keeps it.
+Status add_restriction(File& entry, std::uint32_t right, std::vector<FileStat>& restrictions) {
+  auto stat = entry.stat();
+  const auto attributes = entry.extended_attributes();
+  if (!stat || !attributes) return tl::unexpected(stat ? attributes.error() : stat.error());
+  if (const auto acl = attributes->find(kAclXattr); acl != attributes->end()) {
+    for (const AclEntry& rule : without_mode_entries(decode_posix_acl(acl->second)))
+      if ((rule.rights & (stat->mode >> 3) & right) == 0) stat->mode &= 0700;
+  }
+  if ((stat->mode & (right * 0111)) != right * 0111) restrictions.push_back(*stat);
+  return {};
 }
 
 }  // namespace
@@ -61,14 +77,15 @@ Result<OpenedFile> FileOpener::open_here(const std::string& path) const {
   // Not what was looked at last: either a new file, or one in the middle of being written.
   if (out.etag.starts_with("W/") && out.file->open_for_writing() == true)
     return fail(Error::Code::busy, fmt::format("'{}' is being written", path));
-  if ((stat->mode & 0444) != 0444) out.restrictions.push_back(*stat);
+  Status checked = add_restriction(*out.file, Account::kRead, out.restrictions);
   if (!out.file->acl_lets_all_read()) out.restrictions.emplace_back();  // mode 0
-  for (std::string_view above = path; !above.empty();) {
+  for (std::string_view above = path; fs.traits().modes && checked && !above.empty();) {
     above = parent_path(above);
-    const auto directory = fs.stat(above);
-    if (!directory) return tl::unexpected(directory.error());
-    if ((directory->mode & 0111) != 0111) out.restrictions.push_back(*directory);
+    checked = fs.open(above).and_then([&](const auto& directory) {
+      return add_restriction(*directory, Account::kSearch, out.restrictions);
+    });
   }
+  if (!checked) return tl::unexpected(checked.error());
   return out;
 }
 

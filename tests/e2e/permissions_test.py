@@ -50,6 +50,17 @@ class Permissions(e2e_case.ClusterTest):
             answers = subprocess.check_output(command, user=user, cwd="/", text=True)
             self.assertEqual(expected.split(), answers.split(), user)
 
+    def test_http_honours_acls(self):
+        needs.program("setfacl")
+        script = """mkdir shut; touch granted denied masked shut/public; chmod 600 masked
+            setfacl -m u:nobody:r granted masked; setfacl -m u:www-data:- denied shut"""
+        subprocess.check_call(["sh", "-ec", script], cwd=self.first.folder, umask=0o022)
+        command = ["/usr/bin/python3", "-c", GET, str(self.first.http_port),
+                   "granted", "denied", "masked", "shut/public"]
+        for user, expected in {"root": "200 200 200 200", "www-data": "200 404 404 404"}.items():
+            answers = subprocess.check_output(command, user=user, cwd="/", text=True)
+            self.assertEqual(expected.split(), answers.split(), user)
+
     def test_a_name_cannot_forge_a_log_line(self):
         folder = self.farm.directory / "x\nforged" / "media"
         folder.mkdir(parents=True)
