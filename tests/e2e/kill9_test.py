@@ -90,6 +90,7 @@ class Kill9(e2e_case.ClusterTest):
             for application in applications:
                 application.join()
         self.assertEqual([None] * 3, [application.error for application in applications])
+        self.farm.wait_linked(self.deadline(30))
 
         expected = {path: digest for a in applications for path, digest in a.expected.items()}
         self.say(f"{KILLS} kills, {sum(a.operations for a in applications)} operations, {len(expected)} files in the end")
@@ -114,7 +115,6 @@ class Kill9(e2e_case.ClusterTest):
                 other.kill9()
                 other.start()
             victim.start()
-        self.farm.wait_linked(self.deadline(30))
 
 
 class Stopped(e2e_case.ClusterTest):

@@ -45,6 +45,10 @@ Schedule bad_disk(std::uint64_t seed) { return make_fair(make_bad_disk_schedule(
 Schedule members(std::uint64_t seed) { return make_fair(make_members_schedule(seed)); }
 
 Schedule windows(std::uint64_t seed) { return with_windows(fair(seed)); }
+// One edit only: in a whole schedule this fault makes the nodes fight for minutes.
+Schedule edit_on_windows(std::uint64_t) {
+  return parse_schedule("nodes 3\nset windows 2\n1000 n0 write a 10\n3000 n1 write a 20\n").value();
+}
 
 // Uploads of one node, each asked for at once; the others are slow to have them, and lose their
 // power in the end.
@@ -162,7 +166,7 @@ constexpr Planted kPlanted[] = {
     {"past_lost_in_crash", Fault::past_lost_in_crash, "replaced files are kept", 300, keeping},
     {"rewind_forgotten", Fault::rewind_forgotten, "rewind restores the tree", 500, keeping},
     {"owner_forgotten", Fault::owner_forgotten, "files belong to the site", 50, members},
-    {"nothing_inherited", Fault::nothing_inherited, "no fight", 50, windows},
+    {"nothing_inherited", Fault::nothing_inherited, "no fight", 1, edit_on_windows},
     {"twin_forgotten", Fault::twin_forgotten, "liveness", 500, windows},
     {"not_looked_again", Fault::not_looked_again, "no lost write", 100, ambushes},
     {"grace_skipped", Fault::grace_skipped, "no lost write", 50, without_leases},
