@@ -19,6 +19,8 @@ void Node::note_replaced(const ApplyRequest& request, const ApplyResult& result)
   if (world_.conditions.history == 0 || result.outcome != ApplyResult::Outcome::applied ||
       !needs_bytes(old) || old.hash == request.content.hash)
     return;
+  // An application had overwritten the expected bytes before the apply.
+  if (result.displaced && result.displaced->content.hash != old.hash) return;
   const auto entry = process_->index->get(1, request.path);
   if (!entry || !entry->disk || entry->disk->dot.seq == 0) return;  // the file was no version
   // After a power loss a node may know a version only by its file's mark: see KNOWN.md.

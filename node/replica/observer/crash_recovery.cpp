@@ -36,6 +36,12 @@ bool CrashRecovery::explain(Finding& finding) {
     if (finding.is_absent() ? target.content.kind == Kind::deleted
                             : same_but_for_mtime(target.content, finding.content()))
       return adopt(finding, target);
+    // A new directory appears with all rights for its owner, and gets a narrower mode afterwards.
+    Content unfinished = target.content;
+    unfinished.mode |= 0700;
+    if (finding.is_directory() && disk_kind(finding.entry) != Kind::directory &&
+        same_but_for_mtime(unfinished, finding.content()))
+      return adopt(finding, target);
   }
   for (const Record& target : targets)
     finding.interrupted = std::max(finding.interrupted.value_or(Hlc{}), target.hlc);
