@@ -29,14 +29,14 @@ class SeedTest : public testing::TestWithParam<std::uint64_t> {};
 TEST_P(SeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_schedule, ""); }
 INSTANTIATE_TEST_SUITE_P(Sim, SeedTest, testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
-// 20,000 schedules of five nodes and more.
+// Five nodes and more. .ci/run goes on to seed 20,000.
 class WideSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(WideSeedTest, EveryInvariantHolds) {
   expect_all_hold(GetParam(), make_wide_schedule, "--wide ");
 }
 INSTANTIATE_TEST_SUITE_P(Sim, WideSeedTest,
-                         testing::Range<std::uint64_t>(1, 1 + 40 * kBlock, kBlock));
+                         testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
 // Nodes that are asked things.
 class RequestsSeedTest : public testing::TestWithParam<std::uint64_t> {};
