@@ -446,10 +446,10 @@ Outcome Simulator::run() {
   }
   world_.queue.run_until(world_.queue.now_us() + kSecondUs / 2);
   heal_and_converge();
+  check_no_fight(world_, dots_);  // also if the fight has not ended
   if (world_.violations.empty()) {
     const auto nodes = views();
     check_all(world_, nodes);
-    check_no_fight(world_, dots_);
     for (Node* node : members()) {
       if (world_.conditions.windows != 0 && !node->is_windows())
         check_attributes(world_, node->name(), node->tree(), node->index());

@@ -45,9 +45,12 @@ Schedule bad_disk(std::uint64_t seed) { return make_fair(make_bad_disk_schedule(
 Schedule members(std::uint64_t seed) { return make_fair(make_members_schedule(seed)); }
 
 Schedule windows(std::uint64_t seed) { return with_windows(fair(seed)); }
-// One edit only: in a whole schedule this fault makes the nodes fight for minutes.
+// Slow disks keep the endless fight cheap.
 Schedule edit_on_windows(std::uint64_t) {
-  return parse_schedule("nodes 3\nset windows 2\n1000 n0 write a 10\n3000 n1 write a 20\n").value();
+  return parse_schedule(
+             "nodes 3\nset windows 2\nset job_us_max 200000\n"
+             "1000 n0 write a 10\n8000 n1 write a 20\n")
+      .value();
 }
 
 // Uploads of one node, each asked for at once; the others are slow to have them, and lose their
