@@ -312,12 +312,14 @@ void Applier::finish(Task& task, const ApplyResult& result) {
 
 void Applier::record_parents(const Task& task, const ApplyResult& result) {
   for (const std::string& parent : result.made_parents) {
-    if (task.target.dot.actor == folder_.env.options.actor) {  // no peer will send their records
+    const PathEntry entry = folder_.get(parent);
+    // No peer will send a record for the directory of our own version. A rewind has written one.
+    const bool is_restored = entry.pending() && entry.live->base == kRestoredBase;
+    if (task.target.dot.actor == folder_.env.options.actor && !is_restored) {
       folder_.look_at(parent);
       observer_.races.dirty_parent_time(parent);
       continue;
     }
-    const PathEntry entry = folder_.get(parent);
     if (const auto other = tasks_.find(parent); other != tasks_.end())
       other->second.recreated = true;
     else if (shows_version(entry) && is_leaf_on_disk(entry) && !folder_.is_distrusted(parent))
