@@ -26,10 +26,11 @@ class Applier {
   struct Within {
     std::string at;
     std::optional<Folder::Impl::Owner> owner;
+    bool spoiled = false;  // holds an unfinished entry, so it must not become visible
   };
   // All arguments must outlive the Applier.
   Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold,
-          const Within* within = nullptr)
+          Within* within = nullptr)
       : f_(folder), r_(made_safe(request)), hold_(hold), within_(within) {}
   ApplyResult run();
   using Requests = std::vector<const ApplyRequest*>;
@@ -134,7 +135,7 @@ class Applier {
   const ApplyRequest& r_;
   ApplyResult out_;
   FileSystem::Hold& hold_;
-  const Within* const within_;
+  Within* const within_;
 };
 
 // Returns whether `stat` matches the index. With `moved`, ignores ctime, which a rename changes.

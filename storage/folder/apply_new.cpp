@@ -23,7 +23,7 @@ bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
                        std::vector<ApplyResult>& results) {
   const auto plan = f_.attributes.plan(r_.content, f_.owner_in(parent_path(r_.path)));
   if (!plan) return false;
-  const Within here{names::building(f_.staging.next_number()), plan->owner};
+  Within here{names::building(f_.staging.next_number()), plan->owner};
   Built built;
   built.at = here.at;
   if (!f_.fs.make_directory(here.at, r_.content.mode | 0700)) return false;
@@ -33,12 +33,12 @@ bool Applier::run_with(Requests& requests, const Folder::NextRequests& next,
       results.push_back(Applier(f_, *requests[i], hold_, &here).run());
     std::ranges::copy(next(), std::back_inserter(requests));
   }
-  const bool is_complete = finish_other(built, *plan);
+  const bool is_complete = finish_other(built, *plan) && !here.spoiled;
   hold_.renew();  // that may have taken its time
   if (is_complete && before_showing) before_showing(here.at, r_.path);
   if (is_complete) create(built);
   results[0] = std::move(out_);
-  if (results[0].outcome == Outcome::applied) return true;
+  if (is_complete && results[0].outcome == Outcome::applied) return true;
   f_.remove_new(here.at);
   return false;
 }

@@ -198,10 +198,11 @@ void Applier::discard(Built& built) {
   if (built.was_staged) {
     const std::string staged = names::staged(r_.content.hash);
     if (built.at != staged) f_.fs.replace(built.at, staged);
-  } else if (r_.content.kind == Kind::directory) {
-    f_.fs.remove_directory(built.at);
   } else {
-    f_.fs.remove_file(built.at);
+    const Status removed = r_.content.kind == Kind::directory ? f_.fs.remove_directory(built.at)
+                                                              : f_.fs.remove_file(built.at);
+    if (within_ && !removed && removed.error().code != Error::Code::not_found)
+      within_->spoiled = true;
   }
   built.at.clear();
 }
