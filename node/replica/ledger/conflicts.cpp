@@ -4,12 +4,16 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxOverwritten = 4096;
+constexpr std::size_t kMaxOverwritten = 4096, kMaxRenewals = 4096;
 
 // A context covers all earlier versions of an actor, even those that lost unseen. The base tells
 // what the writer really had.
-static bool overwrites(const Record& version, const Record& loser) {
-  return version.context.covers(loser.dot) && !version.base.is_zero() &&
+bool Conflicts::overwrites(const Record& version, const Record& loser) const {
+  const auto original = originals_.find(loser.dot);
+  const bool saw_original = original != originals_.end() &&
+                            version.content.hash != loser.content.hash &&
+                            version.context.covers(original->second);
+  return (saw_original || version.context.covers(loser.dot)) && !version.base.is_zero() &&
          version.base == loser.content.hash;
 }
 
@@ -77,6 +81,11 @@ void Conflicts::accept(const Conflict& conflict) {
 void Conflicts::remember_overwritten(const Dot& version) {
   overwritten_.push_back(version);
   if (overwritten_.size() > kMaxOverwritten) overwritten_.pop_front();
+}
+
+void Conflicts::remember_renewal(const Dot& renewal, const Dot& original) {
+  originals_[renewal] = originals_.contains(original) ? originals_.at(original) : original;
+  if (originals_.size() > kMaxRenewals) originals_.erase(originals_.begin());
 }
 
 bool Conflicts::was_overwritten_here(const Dot& version) const {

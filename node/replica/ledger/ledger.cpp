@@ -238,6 +238,8 @@ bool Ledger::undo_needless_repair(const Record& repair, const PathEntry& entry) 
     again.on_disk = disk_state(entry);
   }
   write(std::move(again), entry);
+  if (live_kind(entry) == Kind::file)
+    conflicts.remember_renewal(get(repair.folder, repair.path).live->dot, replaced.dot);
   return true;
 }
 
