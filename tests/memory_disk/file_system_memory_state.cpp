@@ -1,5 +1,7 @@
 #include "tests/memory_disk/file_system_memory_state.h"
 
+#include <algorithm>
+
 #include "protocol/record.h"
 
 namespace syncline {
@@ -143,15 +145,12 @@ std::int64_t MemoryFileSystem::State::stamp() const {
 }
 
 void MemoryFileSystem::State::settle(Id data_of) {
-  std::vector<MemoryChange> rest;
-  for (MemoryChange& change : journal) {
-    if (data_of == 0 || change.data_of == 0 || change.data_of == data_of) {
-      settling.push_back(std::move(change));
-    } else {
-      rest.push_back(std::move(change));
-    }
-  }
-  journal = std::move(rest);
+  // The order must stay: a write that was replayed after a later change would undo that change.
+  for (MemoryChange& change : journal)
+    change.synced |= data_of == 0 || change.data_of == 0 || change.data_of == data_of;
+  const auto unsynced = std::ranges::find(journal, false, &MemoryChange::synced);
+  std::move(journal.begin(), unsynced, std::back_inserter(settling));
+  journal.erase(journal.begin(), unsynced);
   if (settling.size() >= kSettlingChangesMax) durable();
 }
 

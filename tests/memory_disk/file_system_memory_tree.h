@@ -69,6 +69,7 @@ struct MemoryChange {
   MemoryTree::Id data_of = 0;  // the file whose data changes; 0 for metadata
   std::function<void(MemoryTree&)> run;
   std::uint64_t number = 0;  // ascending
+  bool synced = false;       // by File::sync(); it survives any power loss
 };
 
 }  // namespace syncline

@@ -107,13 +107,16 @@ std::uint64_t MemoryFileSystem::crash(const Random& random) {
   state_->halt_at.reset();
   MemoryTree& durable = state_->durable();
   std::uint64_t names_kept = random() % (state_->journal.size() + 1);
+  for (std::size_t n = names_kept; n < state_->journal.size(); ++n) {
+    if (state_->journal[n].synced) names_kept = n + 1;
+  }
   const std::uint64_t first_lost = names_kept < state_->journal.size()
                                        ? state_->journal[names_kept].number
                                        : state_->changes + 1;
   for (const MemoryChange& change : state_->journal) {
     const bool kept = change.data_of != 0 ? random() % 2 == 0 : names_kept > 0;
     if (names_kept > 0) --names_kept;
-    if (kept) change.run(durable);
+    if (kept || change.synced) change.run(durable);
   }
   state_->journal.clear();
   state_->writers.clear();
