@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "storage/folder/apply.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 
@@ -72,7 +73,7 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
   if (r_.keep_displaced && came.links == 1 && !unguarded && !current.file->guard_broken() &&
       has_no_writer()) {
     mark_loser(*current.file);
-    if (f_.fs.replace(at, version))
+    if (move_to_versions(f_.fs, at, hash))
       return retire(version, hash, print_after_move(version, came), false);
     unfiled = true;
   } else if (r_.keep_displaced && !f_.fs.stat(version)) {

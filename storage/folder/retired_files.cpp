@@ -8,6 +8,7 @@
 #include "storage/disk/attributes.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/names.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 
@@ -135,19 +136,18 @@ RetiredFiles::Verdict RetiredFiles::settle_changed(const Entry& entry, File& fil
 
 Status RetiredFiles::keep_version(const std::string& from, const Hash128& hash,
                                   std::uint32_t links) {
-  const std::string to = folder_names::version(hash);
-  if (links <= 1) return fs_.replace(from, to);
-  if (!fs_.stat(to)) {
+  if (links <= 1) return move_to_versions(fs_, from, hash);
+  if (!fs_.stat(folder_names::version(hash))) {
     if (auto copied = copy_version(from, hash); !copied) return copied;
   }
   return fs_.remove_file(from);
 }
 
 Status RetiredFiles::copy_version(const std::string& from, const Hash128& hash) {
-  const std::string to = folder_names::version(hash), unfinished = to + ".new";
+  const std::string unfinished = folder_names::version(hash) + ".new";
   (void)fs_.remove_file(unfinished);
   auto copied = fs_.clone(from, unfinished);
-  if (copied) copied = fs_.replace(unfinished, to);
+  if (copied) copied = move_to_versions(fs_, unfinished, hash);
   if (!copied) (void)fs_.remove_file(unfinished);
   return copied;
 }

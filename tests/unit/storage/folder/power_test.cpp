@@ -124,6 +124,23 @@ TEST(FolderKilledTest, ADisplacedVersionIsKnownByItsPathAfterwards) {
   EXPECT_TRUE(b.folder->settle_retired(true).empty());
 }
 
+TEST(FolderVersionsTest, AnUnsyncedLoserDoesNotEndangerASyncedOneWithEqualBytes) {
+  for (unsigned seed = 0; seed < 256; ++seed) {
+    Bench b(Disk::memory);
+    auto& disk = dynamic_cast<MemoryFileSystem&>(b.world->fs());
+    const auto lose = [&](const std::string& path) {
+      b.world->write(path, "lost");
+      ASSERT_EQ(b.put(path, "won", b.known(path), true).outcome, ApplyResult::Outcome::applied);
+    };
+    lose("a");
+    ASSERT_TRUE(disk.sync_all());
+    lose("b");
+    std::mt19937_64 random(seed);
+    disk.crash([&] { return random(); });
+    ASSERT_EQ(b.version(b.key.hash("lost")), "lost") << "seed " << seed;
+  }
+}
+
 // After how many losses of power a file is there without its bytes.
 int torn_files(bool strict) {
   int torn = 0;
