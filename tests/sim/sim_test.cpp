@@ -160,6 +160,18 @@ TEST_P(ScenarioTest, EndsAsItSays) {
   for (const Violation& v : outcome.violations) ADD_FAILURE() << v.checker << ": " << v.text;
 }
 
+// See KNOWN.md, "Counted by the simulator". If a change of timing lets this schedule pass, try
+// other seeds: about one in 50 hits the race.
+TEST(ExpectedFailure, AFileReturnsIfThePowerFailsBeforeItsRemovalIsTold) {
+  std::ifstream in(SIM_REGRESS "/known/power_loss_removal_of_a_forgotten_version.txt");
+  auto schedule = parse_schedule(std::string(std::istreambuf_iterator<char>(in), {})).value();
+  EXPECT_TRUE(simulate(schedule, false).violations.empty());
+  schedule.strict = true;
+  const Outcome outcome = simulate(schedule, false);
+  EXPECT_FALSE(outcome.violations.empty());
+  for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, "no resurrection") << v.text;
+}
+
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }

@@ -281,10 +281,22 @@ static void record_vacated(FolderScope& folder, Contents& contents, const Task& 
     publish_displaced(folder, contents.kept, path, result.displaced->content, before);
 }
 
+// Every upload elsewhere changes the mtime of its directory. If that made looks below it stale, a
+// large file in a busy directory would be read again and again.
+static void note_job(Races& races, const Task& task, const ApplyResult& result) {
+  const Record& target = task.target;
+  const bool unordered =
+      result.outcome == Outcome::applied && (result.unordered || !task.expected.present());
+  if (target.content.kind == Kind::directory &&
+      same_but_for_mtime(task.expected.content, target.content))
+    races.note_new_time(target.path, unordered);
+  else
+    races.note_change(target.path, unordered);
+}
+
 void Applier::finish(Task& task, const ApplyResult& result) {
   const std::string& path = task.target.path;
-  observer_.races.note_change(
-      path, result.outcome == Outcome::applied && (result.unordered || !task.expected.present()));
+  note_job(observer_.races, task, result);
   record_parents(task, result);
   switch (result.outcome) {
     case Outcome::applied:

@@ -33,11 +33,13 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
 // Dates an offline change by its ctime, which an application cannot set.
 std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
                                                    bool brought_along) const {
-  if (!finding.offline) return std::nullopt;
   const Content& content = finding.content();
   // Our own apply may have changed the time just before a crash. That must not undo a deletion.
-  if (finding.is_directory() && same_but_for_mtime(disk_state(finding.entry).content, content))
+  // Nor may an upload into a new member's root spread that root's mode and owner.
+  if ((finding.offline || finding.path() == kRootPath) && finding.is_directory() &&
+      same_but_for_mtime(disk_state(finding.entry).content, content))
     return Draft::kEarliest;
+  if (!finding.offline) return std::nullopt;
   // The owners and modes of a copy are often those of whoever made it. The originals must win.
   const bool is_copy =
       brought_along && !content.metadata.empty() && folder_.ledger.members.ids().size() > 1;

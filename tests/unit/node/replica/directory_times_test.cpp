@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/replica/base/path_timers.h"
+#include "node/replica/observer/finding.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::directory_times_cases {
@@ -50,6 +51,40 @@ TEST_F(DirectoryTimesTest, AnApplyLeavesTheDirectorysTimeAsItWas) {
   farm_.advance(1000);
   EXPECT_EQ(farm_.shown(1, "d/f"), "two");
   EXPECT_EQ(mtime(1), before);
+}
+
+TEST_F(DirectoryTimesTest, ALookSurvivesANewTimeOfItsDirectoryButNotANewMode) {
+  Farm::Machine& other = farm_.machines[1];
+  other.blind = true;  // no second look
+  const auto upload_during = [&](const std::string& path, const auto& change) {
+    other.disk->app_write(path, "large");
+    const Observed look{1, other.folder->observe(path, {}, true), other.replica->looks_as_of()};
+    change(*farm_.machines[0].disk);
+    farm_.observe(0, "d");
+    farm_.run();
+    EXPECT_GT(other.replica->looks_as_of(), look.as_of) << "the change was not applied";
+    farm_.feed(1, look);
+    farm_.run();
+    return farm_.shown(0, path);
+  };
+  EXPECT_EQ(upload_during("d/a", [](auto& disk) { disk.app_set_mtime("d", 1000); }), "large");
+  EXPECT_EQ(upload_during("d/b", [](auto& disk) { disk.app_chmod("d", 0700); }), "(nothing)");
+}
+
+TEST_F(DirectoryTimesTest, ALaterTimeOfTheRootDoesNotOutvoteItsMode) {
+  const std::string root(kRootPath);
+  const auto see_root = [&](std::size_t n, std::uint32_t mode, std::int64_t mtime_ns) {
+    const Content content{.kind = Kind::directory, .mode = mode, .mtime_ns = mtime_ns};
+    farm_.advance(1000);
+    farm_.feed(n, Observed{1, core::observation_of(root, {content, {}})});
+  };
+  farm_.cut(0, 1);
+  see_root(1, 0777, 1), see_root(0, 0750, 2), see_root(1, 0777, 3);
+  ASSERT_EQ(farm_.machines[1].index->get(1, root)->live->content.mtime_ns, 3);
+  for (auto& machine : farm_.machines) machine.blind = true;
+  farm_.link_all();
+  for (auto& machine : farm_.machines)
+    EXPECT_EQ(machine.index->get(1, root)->live->content.mode, 0750u);
 }
 
 // Thousands of directories may wait for their own change while their entries are applied: an
