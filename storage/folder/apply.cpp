@@ -58,6 +58,8 @@ ApplyResult Applier::run() {
   } else {
     apply_absent();
   }
+  if (out_.outcome == Outcome::unsupported && Folder::Impl::is_tree_path(r_.path))
+    out_.name_taken = r_.only_check || !f_.fs.check_spelling(r_.path);
   return std::move(out_);
 }
 

@@ -100,6 +100,7 @@ struct ApplyResult {
   // The new fingerprint of `from`, if a rename was begun and undone.
   std::optional<Fingerprint> given_back;
   std::vector<std::string> made_parents;  // missing directories that were made, outermost first
+  bool name_taken = false;                // Outcome::unsupported is due to another spelling
   // Set by the caller: the apply ran outside the path's queue, and may have raced with a look.
   bool unordered = false;
   std::string problem;

@@ -38,21 +38,26 @@ void Applier::begin(const Record& version, Payload payload, bool bulk, std::uint
   Task& task =
       tasks_.try_emplace(version.path, budget_, version, std::move(payload), bulk, since_ms)
           .first->second;
-  folder_.problems.is_unholdable(version.path) ? check_name(task) : find_content(task);
+  folder_.problems.is_name_taken(version.path) ? check_name(task) : find_content(task);
 }
 
-// A name may be taken for years. Its retries must not fetch the content each time.
+// A name may be taken for years. Its retries must neither fetch the content nor take a bulk slot.
+// Once the name is free, the path is scheduled like any other.
 void Applier::check_name(Task& task) {
   ApplyRequest request;
   request.path = task.target.path;
   request.only_check = true;
+  const auto done = [this, &task](const ApplyResult& result) {
+    if (result.outcome == Outcome::no_content) {
+      folder_.problems.clear_stuck(task.target.path);
+      folder_.post(task.target.path, PathChanged{});
+    } else if (result.name_taken) {
+      on_unsupported(task.target, result);
+    }
+    end(task);
+  };
   folder_.jobs.start<ApplyResult>(task.target.path, false, ApplyJob{std::move(request), true},
-                                  [this, &task](const ApplyResult& result) {
-                                    if (result.outcome != Outcome::unsupported)
-                                      return find_content(task);
-                                    on_unsupported(task.target, result.problem);
-                                    end(task);
-                                  });
+                                  done);
 }
 
 // Tries the next source, the cheapest first: the message, a file on this disk, a delta, a peer.
@@ -331,7 +336,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
                                       ? 0
                                       : task.target.content.size);
     case Outcome::unsupported:
-      on_unsupported(task.target, result.problem);
+      on_unsupported(task.target, result);
       break;
     case Outcome::failed:
       space.on_error(path);
@@ -390,11 +395,11 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
     publish_displaced(folder_, contents_.kept, path, result.displaced->content, before);
 }
 
-void Applier::on_unsupported(const Record& version, const std::string& why) {
+void Applier::on_unsupported(const Record& version, const ApplyResult& result) {
   const std::string& path = version.path;
   if (retries.failures(path) < kFailuresUntilUnholdable && !folder_.problems.is_stuck(path))
     return retries.add(path);
-  folder_.problems.report_unholdable(version, why);
+  folder_.problems.report_unholdable(version, result.problem, result.name_taken);
   retries.erase(path);  // see Scheduler::on_changed()
 }
 

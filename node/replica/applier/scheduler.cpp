@@ -78,7 +78,8 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
   }
   if (!exists(entry) && defers_deletion(entry)) return true;
   const bool has_bytes = same_bytes(disk_state(entry).content, live.content);
-  const bool bulk = live.content.size > limits::range_bytes && !payload.has_data() && !has_bytes;
+  const bool bulk = live.content.size > limits::range_bytes && !payload.has_data() && !has_bytes &&
+                    !folder_.problems.is_name_taken(path);  // see Applier::check_name()
   if (!has_capacity(path, bulk, payload.size())) return applier_.backlog.defer(bulk), false;
   if (!has_bytes && !folder_.problems.is_unholdable(path) &&
       !applier_.space.reserve(path, live.content))

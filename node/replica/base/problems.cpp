@@ -59,17 +59,22 @@ void Problems::report_stuck(const std::string& path, std::string why, bool lacks
   if (lacks_space) unholdable_.erase(path);  // the backlog has to offer it again
 }
 
-void Problems::report_unholdable(const Record& version, std::string why) {
+void Problems::report_unholdable(const Record& version, std::string why, bool name_taken) {
   const std::string& path = version.path;
   report_stuck(path, std::move(why));
-  if (is_stuck(path) && std::exchange(unholdable_[path], version.dot) != version.dot)
+  if (is_stuck(path) &&
+      std::exchange(unholdable_[path], {version.dot, name_taken}).version != version.dot)
     env_.post(folder_, path, PathChanged{});
 }
 
 bool Problems::is_unholdable(const std::string& path) const {
   const auto it = unholdable_.find(path);
   const PathEntry* entry = it == unholdable_.end() ? nullptr : env_.index.peek(folder_, path);
-  return entry && entry->pending() && entry->live->dot == it->second;
+  return entry && entry->pending() && entry->live->dot == it->second.version;
+}
+
+bool Problems::is_name_taken(const std::string& path) const {
+  return is_unholdable(path) && unholdable_.at(path).name_taken;
 }
 
 std::vector<std::string> Problems::next_unholdable(std::size_t limit) {

@@ -32,9 +32,11 @@ class Problems {
   // Reports a problem that keeps a path pending. Stuck paths do not count as lag.
   void report_stuck(const std::string& path, std::string why, bool lacks_space = false);
   // Like report_stuck(), for a version that this disk cannot hold. Tells those who wait for it.
-  void report_unholdable(const Record& version, std::string why);
+  void report_unholdable(const Record& version, std::string why, bool name_taken = false);
   // True if that has been reported of the path's pending version.
   bool is_unholdable(const std::string& path) const;
+  // True if the path is unholdable only while another spelling of its name exists.
+  bool is_name_taken(const std::string& path) const;
   std::size_t unholdable_count() const { return unholdable_.size(); }
   // Returns up to `limit` such paths. The next call goes on behind them.
   std::vector<std::string> next_unholdable(std::size_t limit);
@@ -46,12 +48,17 @@ class Problems {
   void prune_stuck();
 
  private:
+  struct Unholdable {
+    Dot version;
+    bool name_taken = false;
+  };
+
   Env& env_;
   FolderId folder_;
   std::map<std::string, ProblemView> listed_;
   PathTimers unreadable_;
-  std::map<std::string, bool> stuck_;      // true: for lack of space
-  std::map<std::string, Dot> unholdable_;  // some of stuck_
+  std::map<std::string, bool> stuck_;             // true: for lack of space
+  std::map<std::string, Unholdable> unholdable_;  // some of stuck_
   std::string prune_cursor_, unholdable_cursor_;
 };
 

@@ -65,6 +65,19 @@ TEST_F(WindowsMemberTest, ACaseTwinWaitsUntilItsNameIsFree) {
   EXPECT_EQ(shown(0, "a.jpg") + shown(1, "a.jpg") + status(), "secondsecond");
 }
 
+TEST_F(WindowsMemberTest, AllLargeFilesFollowSoonOnceTheNameOfTheirDirectoryIsFree) {
+  upload(0, "D", "in the way");
+  pass(1);
+  disk(0).app_make_directory("d"), observe(0, "d");
+  const std::string names = "abcdefghij";
+  for (const char name : names) upload(0, {'d', '/', name}, std::string(2 << 20, name));
+  pass(10);
+  EXPECT_THAT(status(), HasSubstr("'d/j' differs only in case from 'D'"));
+  disk(0).app_remove("D"), observe(0, "D");
+  pass(5);
+  for (const char name : names) EXPECT_EQ(shown(1, {'d', '/', name}).size(), 2u << 20) << name;
+}
+
 TEST_F(WindowsMemberTest, ALockedFileIsNamedAndReplacedLater) {
   upload(0, "a", "old");
   pass(1);
