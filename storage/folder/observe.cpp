@@ -37,6 +37,7 @@ class Observer {
   bool take_attributes(const FileStat& stat, const DiskState& known);
   bool take_directory(const FileStat& stat, const DiskState& known);
   void read_mark(File& file);
+  void keep_trust(const DiskState& known);
   Observation& refuse(const Error& error);
   Observation& busy(std::string why);
   bool is_racy(const FileStat& stat, std::int64_t now_ns) const;
@@ -46,6 +47,7 @@ class Observer {
   AttributeMapper& attributes_;
   std::uint64_t size_max_ = UINT64_MAX;
   std::int64_t now_ns_ = 0;  // before anything was read, or when nobody could have written since
+  Fingerprint print_;        // as the disk has it, also if it is racy
   Observation out_;
 };
 
@@ -81,6 +83,7 @@ bool Observer::take(const FileStat& stat, File* file) {
   if (!state) return refuse(state.error()), false;
   out_.state = State::present;
   out_.disk = *std::move(state);
+  print_ = stat.print;
   if (stat.type == FileType::file) out_.links = stat.links;
   if (stat.type != FileType::directory && is_racy(stat, now_ns_)) out_.disk.print.ctime_ns = 0;
   return true;
@@ -127,6 +130,12 @@ void Observer::read_mark(File& file) {
     out_.mark = decode_mark(key_, out_.path, *mark, out_.disk.content);
 }
 
+// The fingerprint of our own apply is young, but not racy. If a look made it racy, bit rot would
+// pass for an edit (tests/regress/rot_read_right_after_a_chmod.txt).
+void Observer::keep_trust(const DiskState& known) {
+  if (out_.state == State::present && print_ == known.print) out_.disk.print = print_;
+}
+
 Observation Observer::look(const DiskState& known, bool force, bool is_file) {
   now_ns_ = fs_.now_ns();
   if (is_file && !known.present()) {  // to be read in any case
@@ -160,6 +169,7 @@ Observation Observer::look(const DiskState& known, bool force, bool is_file) {
         look_at_file(**file);
       else
         refuse(file.error());
+      keep_trust(known);
       break;
     case FileType::other:
       out_.state = State::unsupported;
