@@ -157,6 +157,7 @@ Result<FileStat> stat_after_setting(const Bench& bench, std::uint32_t mode, std:
 }
 
 Answer probe_times(const Bench& bench) {
+  (void)bench.fs.probe();  // as a node does; other lines tell why it would refuse the disk
   constexpr std::int64_t just_before_a_step = 1'600'000'000'000'000'000 - 1;
   const auto stat = stat_after_setting(bench, 0600, just_before_a_step);
   if (!stat) return broken(stat.error());
@@ -167,7 +168,8 @@ Answer probe_times(const Bench& bench) {
 
 Answer probe_modes(const Bench& bench) {
   const auto stat = stat_after_setting(bench, 0640, 0);
-  return either(stat && stat->mode == 0640, "kept", "not kept on this server");
+  if (stat && stat->mode == 0640) return {Grade::ok, "kept"};
+  return {bench.fs.traits().modes ? Grade::bad : Grade::limit, "not kept on this server"};
 }
 
 Answer probe_case(const Bench& bench) {

@@ -115,6 +115,13 @@ Status HomeSetup::check_marker() {
   return {};
 }
 
+Status HomeSetup::probe_disk() const {
+  const std::string& path = config_.folder.path;
+  const Status usable = open_file_system(path).and_then([](const auto& fs) { return fs->probe(); });
+  if (usable) return {};
+  return fail(usable.error().code, fmt::format("folder {}: {}", path, usable.error().message));
+}
+
 std::string HomeSetup::folder_name() const {
   return fs::path(config_.folder.path).filename().string();
 }

@@ -35,6 +35,9 @@ class HomeSetup {
   const Config& config() const { return config_; }
   std::string folder_name() const;  // the last component of the folder's path
 
+  // Fails if finish() would refuse the folder's disk. Writes to the folder for a moment.
+  Status probe_disk() const;
+
   // Completes the home. `members` must include this node.
   Status finish(const Identity& identity, const ClusterSecrets& cluster,
                 const std::vector<Member>& members);

@@ -162,6 +162,8 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   // Runs all local checks before the token is used up.
   auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create);
   if (!setup) return tl::unexpected(setup.error());
+  // A refusal after the admission would leave a member that never comes.
+  if (const Status usable = setup->probe_disk(); !usable) return tl::unexpected(usable.error());
   const Identity identity = make_identity();
   const Member self = make_member(identity, token->cluster, setup->config().name,
                                   claimed_addresses(setup->config()), NodeId{});

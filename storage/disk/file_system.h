@@ -88,7 +88,11 @@ class File {
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
-  // Says what this disk can keep. The answer never changes.
+  // Tries what this disk can keep, where the platform alone does not tell (disk_probe.h). Fails
+  // with Error::refused if a folder cannot be synced here. Call it before other threads use this
+  // object.
+  virtual Status probe() { return {}; }
+  // Says what this disk can keep. Only probe() changes the answer.
   virtual DiskTraits traits() const { return {}; }
   // Names are exact, also on a disk that ignores case. There, another spelling of an existing name
   // is not_found, and making it fails with case_twin_error(). This call returns that error for any

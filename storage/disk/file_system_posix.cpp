@@ -16,6 +16,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/record.h"
+#include "storage/disk/disk_probe.h"
 #include "storage/disk/file_posix.h"
 #include "storage/disk/file_system.h"
 #include "storage/disk/resolver_posix.h"
@@ -38,8 +39,10 @@ class PosixFileSystem : public FileSystem {
   PosixFileSystem(Fd root, std::string path, bool use_openat2)
       : paths_(std::move(root), use_openat2), root_path_(std::move(path)) {}
 
+  Status probe() override;
   DiskTraits traits() const override {
-    return {.owners = privileged_ ? Owners::name : Owners::off,
+    return {.time_grain_ns = time_grain_ns_,
+            .owners = privileged_ ? Owners::name : Owners::off,
             .acls = true,
             .xattrs = true,
             .holes = true};
@@ -79,6 +82,7 @@ class PosixFileSystem : public FileSystem {
     tracker_ = std::move(tracker);
   }
   std::int64_t now_ns() override;
+  std::int64_t stamp_tick_ns() const override { return kStampTickNs + time_grain_ns_ - 1; }
   bool can_set_owner() const override { return privileged_; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
   bool restricts_hard_links() const override { return restricts_hard_links_; }
@@ -102,9 +106,22 @@ class PosixFileSystem : public FileSystem {
       std::make_shared<std::atomic<bool>>(false);
   const bool privileged_ = ::geteuid() == 0;
   const bool restricts_hard_links_ = read_protected_hardlinks();
+  std::int64_t time_grain_ns_ = 1;
   std::mutex mutex_;  // Protects tracker_.
   std::weak_ptr<WriteTracker> tracker_;
 };
+
+// A full or read-only disk gives no answer. Its folder must open all the same, so a ctime
+// without a fraction has to tell then.
+Status PosixFileSystem::probe() {
+  const auto grain_ns = probe_disk(*this);
+  if (!grain_ns && grain_ns.error().code == Error::Code::refused)
+    return tl::unexpected(grain_ns.error());
+  constexpr std::int64_t kSecondNs = 1'000'000'000;
+  const auto root = stat("");
+  time_grain_ns_ = grain_ns.value_or(root && root->print.ctime_ns % kSecondNs == 0 ? kSecondNs : 1);
+  return {};
+}
 
 Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw,
                                                std::string_view path) const {

@@ -91,6 +91,7 @@ Status Folder::create_marker(FileSystem& fs, const Identity& identity) {
     auto made = fs.make_directory(directory, 0700);
     if (!made && made.error().code != Error::Code::exists) return made;
   }
+  if (auto usable = fs.probe(); !usable) return usable;
   const std::string unfinished = fmt::format("{}.new", names::kMarker);
   auto file = fs.open_write(unfinished);
   if (!file) return tl::unexpected(file.error());
@@ -106,6 +107,7 @@ Result<std::unique_ptr<Folder>> Folder::open(FileSystem& fs, const HashKey& key,
                                              const Identity& identity) {
   if (auto root = fs.check_root(); !root) return tl::unexpected(root.error());
   if (auto ours = check_identity(fs, identity); !ours) return tl::unexpected(ours.error());
+  if (auto usable = fs.probe(); !usable) return tl::unexpected(usable.error());
   auto impl = std::make_unique<Impl>(fs, key, identity);
   if (auto opened = impl->staging.open(); !opened) return tl::unexpected(opened.error());
   if (auto staging = fs.open(names::kStaging)) impl->marks = (*staging)->set_mark("-").has_value();

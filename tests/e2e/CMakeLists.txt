@@ -15,9 +15,11 @@ target_link_options(next-release-node PRIVATE LINKER:--wrap=${transport_create}
                                               LINKER:--wrap=${signer_actor})
 target_link_libraries(next-release-node PRIVATE syncline_node)
 
-# Preloaded into programs of the system too, so it is built without sanitizers.
+# Preloaded into programs of the system too, so they are built without sanitizers.
 add_library(shifted-clock MODULE shifted_clock.c)
-set_target_properties(shifted-clock PROPERTIES PREFIX "" COMPILE_OPTIONS -Wall LINK_OPTIONS ""
+add_library(weak-disk MODULE weak_disk.c)
+set_target_properties(shifted-clock weak-disk PROPERTIES
+                      PREFIX "" COMPILE_OPTIONS -Wall LINK_OPTIONS ""
                       LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 
 set(slower 1)
@@ -45,6 +47,7 @@ syncline_e2e(renamed_folder 2)
 syncline_e2e(large_file 2)
 syncline_e2e(bad_input 1)
 syncline_e2e(check 1)
+syncline_e2e(weak_disk 1)
 syncline_e2e(bad_tree 1)
 syncline_e2e(bad_days 1)
 syncline_e2e(dry_run 1)

@@ -1,0 +1,63 @@
+"""What the disk of one Linux server cannot keep does not change on the other servers."""
+import os
+import unittest.mock
+
+import e2e_case
+
+MTIME_NS = 1_600_000_000_123_456_789
+
+
+class WeakDisk(e2e_case.ClusterTest):
+    nodes = 1
+
+    def without(self, what):
+        """Returns a context in which new processes see such a disk."""
+        return unittest.mock.patch.dict(os.environ, {
+            "LD_PRELOAD": str(self.farm.binaries / "weak-disk.so"), "WEAK_DISK": what,
+            "ASAN_OPTIONS": "verify_asan_link_order=0"})
+
+    def test_rounded_times_do_not_spread(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        second.join(first.invite())
+        with self.without("nanoseconds"):
+            self.assertIn("kept to 1000000000 ns", second.command("check", second.folder))
+            second.start()
+        self.farm.wait_linked()
+        (first.folder / "a").write_text("a")
+        os.utime(first.folder / "a", ns=(0, MTIME_NS))
+        first.command("wait", "a", "--nodes", "2")
+        self.assertEqual(MTIME_NS // 10**9 * 10**9, (second.folder / "a").stat().st_mtime_ns)
+        (second.folder / "a").chmod(0o600)
+        second.command("wait", "a", "--nodes", "2")
+        found = (first.folder / "a").stat()
+        self.assertEqual((0o600, MTIME_NS), (found.st_mode & 0o777, found.st_mtime_ns))
+
+    def test_a_disk_without_modes_or_case_is_refused_before_the_admission(self):
+        first = self.farm.nodes[0]
+        for what, words in (("modes", "keeps no modes"), ("case", "for one name")):
+            node, token = self.farm.new_node(), first.invite()
+            with self.without(what):
+                self.assert_refused(node.cli("cluster", "join", token, node.folder), 1, words)
+                self.assertEqual([], os.listdir(node.folder))
+                self.assert_refused(node.cli("init", node.folder), 1, words)
+        self.assertEqual([], first.status()["peers"])
+
+    def test_planted_files_do_not_mislead_the_probe(self):
+        node, secret = self.farm.new_node(), self.farm.directory / "secret"
+        secret.touch(0o600)
+        (node.folder / ".syncline/PROBE").mkdir(parents=True)
+        os.link(secret, node.folder / ".syncline/probe")
+        node.found()
+        self.assertEqual(0o100600, secret.stat().st_mode)
+
+    def test_a_folder_that_has_moved_to_such_a_disk_stops(self):
+        node = self.farm.nodes[0]
+        node.stop()
+        with self.without("modes"):
+            node.start()
+        e2e_case.wait_until(lambda: "keeps no modes" in node.cli("status").stdout,
+                            "status names the disk", self.deadline(30))
+
+
+if __name__ == "__main__":
+    e2e_case.main()
