@@ -30,6 +30,8 @@ std::string render(const HistoryReply& history) {
                v.restorable ? fmt::format("{}", fmt::join(v.kept_on, " ")) : "no server"});
   std::string out =
       history.versions.empty() ? "no version of " + printable(history.path) + '\n' : table.text();
+  if (history.versions.empty() && history.path.starts_with(history.folder + '/'))
+    out += "give the path without the folder's name\n";
   if (history.more) out += "and older ones: syncline restore PATH --at TIME\n";
   out += history.since.ms == 0 ? "no server keeps a history\n"
                                : "the history reaches back to " + iso8601(history.since) + '\n';

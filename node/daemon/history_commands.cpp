@@ -9,12 +9,13 @@
 
 namespace syncline {
 
-// Returns the ignore pattern that matches only this path, which has a wildcard character.
+// Returns the ignore pattern that matches this path. A line break can only be matched by '?'.
 static std::string literal_pattern(const std::string& path) {
+  if (path.find_first_of("*?[\r\n") == std::string::npos) return '/' + path;  // '\' is literal then
   std::string pattern = "/";
   for (const char c : path) {
     if (std::string_view("*?[\\").find(c) != std::string_view::npos) pattern += '\\';
-    pattern += c;
+    pattern += c == '\r' || c == '\n' ? '?' : c;
   }
   return pattern;
 }
@@ -45,8 +46,7 @@ Result<Folders::Location> HistoryCommands::locate(const RewindRequest& request) 
   };
   if (request.action == RewindRequest::Action::undelete) {
     const auto inside = locate(request.folder, path);
-    if (inside && inside->path.find_first_of("*?[") != std::string::npos &&
-        is_known(inside->folder->id(), inside->path))
+    if (inside && !inside->path.empty() && is_known(inside->folder->id(), inside->path))
       return at(inside->folder->home.name, literal_pattern(inside->path));
     if (!inside || !is_absolute_path(path)) return at(request.folder, path);
     return at(inside->folder->home.name, inside->path.empty() ? "*" : '/' + inside->path);

@@ -77,6 +77,10 @@ void Replica::Dispatcher::dispatch(const Event& event) {
         for (const LookupAnswer& answer : lookups.on_look(e.folder, e.observation))
           finds.on_answer(env.options.self, answer);
       },
+      [&](const KeptFound& e) {
+        to_its_tree(e);
+        if (auto* history = histories.find(e.folder)) history->purges.release_losers();
+      },
       [&](const FileDone& e) {
         for (auto& [id, each] : trees) {
           if (each.on(e)) return;

@@ -106,6 +106,54 @@ class HistoryTest(e2e_case.ClusterTest):
         self.expect(bad)
         self.assertEqual([], one.conflicts())
 
+    def test_modes_of_directories_come_back_but_not_those_of_a_new_members_copy(self):
+        one = self.farm.nodes[0]
+        self.write(one, {"d/a": "a"})
+        then = mark()
+        self.write(one, {"b": "b", "d/b": "b"})  # new versions of both directories
+        newcomer = self.farm.new_node()
+        (newcomer.folder / "d").mkdir(0o711)
+        newcomer.folder.chmod(0o711)
+        newcomer.join(one.invite())
+        newcomer.start()
+        self.farm.wait_linked()
+        self.wait_equal()
+        self.assertEqual([], one.json("rewind", "uploads", "--to", then, "--dry-run")["changes"])
+
+        def have_mode(mode):
+            return all((node.folder / path).stat().st_mode & 0o777 == mode
+                       for node in self.farm.nodes for path in (".", "d"))
+
+        for path in (".", "d"):
+            (one.folder / path).chmod(0o700)
+        self.until(lambda: have_mode(0o700), "the new modes have arrived")
+        output = one.command("rewind", "uploads", "--to", then, "--yes")
+        self.assertIn("d/: mode 700 changed back to 755", output)
+        self.until(lambda: have_mode(0o755), "the old modes are back")
+
+    def test_a_copy_needs_a_free_name_and_an_original(self):
+        one = self.farm.nodes[0]
+        self.write(one, {"private/secret": "s", "public/a": "a"})
+        then = mark()
+        self.write(one, {"new": "n"})
+        self.assert_refused(one.cli("restore", "private", "--at", then, "--as", "public"), 1,
+                            "there already")
+        missing = one.cli("restore", "new", "--at", then, "--as", "old")
+        self.assertEqual(1, missing.returncode)
+        self.assertIn("did not exist then", missing.stdout)
+        self.expect({"private/secret": "s", "public/a": "a", "new": "n"})
+
+    def test_undelete_takes_known_paths_literally(self):
+        one = self.farm.nodes[0]
+        files = {"v": "1", "x\nv": "2", "d/v": "3"}
+        self.write(one, files)
+        for path in files:
+            (one.folder / path).unlink()
+        self.expect({})
+        for path in ("v", "x\nv", "./d/v"):
+            self.assertEqual(1, one.json("undelete", path)["restored"], path)
+        self.expect(files)
+
     def test_rewind_survives_kill_9_of_two_nodes(self):
         self.say(drills.rewind(self.farm, files=2500, size=500, kill=True))
 

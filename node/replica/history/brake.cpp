@@ -40,13 +40,16 @@ void Brake::on_replaced(const PastVersion& past, const Record& successor,
                         std::uint64_t folder_bytes) {
   const Content& content = past.record.content;
   touched_.clear();
-  if (!needs_bytes(content)) return;
-  if (content.hash == successor.content.hash) touched_ = successor.path;
+  const bool is_upload = !needs_bytes(content) && successor.content.kind == Kind::file;
+  if (content.kind == Kind::deleted || is_upload) return;
+  if (needs_bytes(content) && content.hash == successor.content.hash) touched_ = successor.path;
   const NodeId writer = writer_to_watch(successor, past.until_ms);
   if (writer.is_zero()) return;
+  DamageMeter& meter = meters_[writer];
+  if (!same_data(content, successor.content)) meter.note_change(past.until_ms);
+  if (!needs_bytes(content)) return;
   churn_.add(writer, past, successor.content, folder_.env.now.wall_ms);
   if (!is_destructive(content, successor.content)) return;
-  DamageMeter& meter = meters_[writer];
   if (meter.has_forgotten_copies() && is_still_live(content.hash)) return;
   meter.add(past.until_ms, content, folder_bytes);
   if (const auto change = meter.judge(policy_))

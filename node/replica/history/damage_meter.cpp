@@ -5,9 +5,11 @@
 namespace syncline::core {
 
 constexpr std::uint64_t kSlotMs = 20'000;
-constexpr std::uint64_t kBestOptimiser = 20;   // makes a file so many times smaller
-constexpr std::uint64_t kEverydayShare = 100;  // a slot with less than 1/100 of the files
-constexpr std::size_t kMaxUnpaired = 250'000;  // of 64 bytes each
+constexpr std::uint64_t kPauseMs = 1'000;
+constexpr std::uint64_t kMaxStreakMs = 10'000;  // a busy site never pauses
+constexpr std::uint64_t kBestOptimiser = 20;    // makes a file so many times smaller
+constexpr std::uint64_t kEverydayShare = 100;   // a slot with less than 1/100 of the files
+constexpr std::size_t kMaxUnpaired = 250'000;   // of 64 bytes each
 
 bool is_destructive(const Content& before, const Content& after) {
   if (!needs_bytes(before) || before.hash == after.hash) return false;
@@ -38,9 +40,18 @@ bool DamageMeter::has_forgotten_copies() const {
   return std::ranges::any_of(slots_, [](const auto& each) { return each.second.forgot_copies; });
 }
 
+void DamageMeter::note_change(std::uint64_t at_ms) {
+  if (at_ms > streak_.last_ms + kPauseMs || at_ms + kPauseMs < streak_.first_ms)
+    streak_ = {at_ms, at_ms};
+  streak_ = {std::clamp(streak_.first_ms, at_ms - std::min(at_ms - 1, kMaxStreakMs), at_ms),
+             std::max(streak_.last_ms, at_ms)};
+}
+
 void DamageMeter::add(std::uint64_t at_ms, const Content& content, std::uint64_t folder_bytes) {
   Slot& slot = slot_at(at_ms);
-  slot.period = {std::min(slot.period.first_ms, at_ms - 1), std::max(slot.period.last_ms, at_ms)};
+  note_change(at_ms);
+  slot.period = {std::min(slot.period.first_ms, streak_.first_ms - 1),
+                 std::max(slot.period.last_ms, at_ms)};
   ++slot.files;
   // Hard links cost nothing, and must not make the damage look like a small share.
   for (const auto& [start, each] : slots_)

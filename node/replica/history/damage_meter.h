@@ -20,6 +20,9 @@ class DamageMeter {
  public:
   static constexpr std::uint64_t kWindowMs = 600'000;
 
+  // Notes a deletion or rewrite that may not count: of an empty file or a link, or one that shrinks
+  // a file. A mass change reaches back over such changes if they lead up to it without a pause.
+  void note_change(std::uint64_t at_ms);
   // Counts a destroyed file. `folder_bytes` is the size of the folder with that file.
   void add(std::uint64_t at_ms, const Content& content, std::uint64_t folder_bytes);
   // Counts a new name for bytes that the folder already has.
@@ -43,6 +46,7 @@ class DamageMeter {
   bool has_room() const;
 
   std::map<std::uint64_t, Slot> slots_;  // by their start
+  Period streak_{0, 0};                  // the latest changes without a pause
 };
 
 }  // namespace syncline::core

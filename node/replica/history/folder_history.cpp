@@ -56,11 +56,18 @@ static void replace_row(HistoryTable& table, HistoryRow stored, HistoryRow row) 
   table.set_has_bytes(row, has_bytes);
 }
 
+// True if a new member has brought the directory along, and the cluster's own version replaces it.
+// Its owner and mode were never the folder's, so no rewind may bring them back.
+static bool is_overruled_copy(const Record& directory, const Record& successor) {
+  return directory.hlc.ms() == Draft::kEarliest && successor.content.kind == Kind::directory &&
+         !successor.context.covers(directory.dot);
+}
+
 void FolderHistory::on_replaced(const VersionReplaced& note) {
   const auto& [version, successor] = *note.versions;
-  if (successor.path == kRootPath) return;
   const bool was_directory = version && version->content.kind == Kind::directory;
   if (was_directory && same_but_for_mtime(version->content, successor.content)) return;
+  if (was_directory && is_overruled_copy(*version, successor)) return;
   if (version) {
     HistoryRow row = row_of(*version, successor);
     brake.on_replaced(row, successor, note.folder_bytes);
@@ -69,7 +76,7 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
   }
   // A directory's own time does not say since when it exists. This tombstone does. It is the oldest
   // version of its path, so it counts only for moments that no other version covers.
-  if (successor.content.kind == Kind::directory && !was_directory) {
+  if (successor.content.kind == Kind::directory && !was_directory && successor.path != kRootPath) {
     HistoryRow absence =
         row_of({.folder = folder.id, .path = successor.path, .dot = successor.dot}, successor);
     absence.from_ms = 0;

@@ -32,6 +32,9 @@ Result<std::uint64_t> Histories::start(HistoryOrder order) {
     return fail(Error::Code::busy, "this node is still restoring other files; try again later");
   if (!order.as.empty() && (order.path.empty() || is_within(order.as, order.path)))
     return fail(Error::Code::invalid, "--as must name a path outside of what is restored");
+  // Files of a private directory must not be copied into a public one.
+  if (!order.as.empty() && exists(folder.peek(order.as)))
+    return fail(Error::Code::exists, order.as + " is there already; choose another path");
   if (runs_.size() >= kMaxRuns) {
     const auto old = std::ranges::find_if(runs_, [](auto& run) { return run.second.view().over; });
     if (old == runs_.end()) return fail(Error::Code::full, "too many requests; try again");

@@ -70,6 +70,10 @@ void Purges::find_unfinished() {
   search_after_ = page.empty() ? std::nullopt : std::optional(page.back().first);
 }
 
+static PastVersion loser_of(const Conflict& conflict) {
+  return {.record = conflict.loser, .until_ms = conflict.detected.ms()};
+}
+
 // Returns false at the end. In a directory, erases all older versions that are past by now.
 bool Purges::erase_page(Purge purge) {
   if (purge.is_directory)
@@ -81,11 +85,19 @@ bool Purges::erase_page(Purge purge) {
     contents_.kept.unpin(row.record.content.hash);
   }
   if (rows.size() == kPageEntries) return cursor_ = history_position(rows.back().record), true;
-  for (const Conflict& conflict : folder_.index.conflicts(folder_.id, false, SIZE_MAX)) {
-    if (purge.covers({.record = conflict.loser, .until_ms = conflict.detected.ms()}))
-      folder_.ledger.conflicts.resolve(conflict);
+  for (const Conflict& conflict : folder_.index.conflicts(folder_.id, true, SIZE_MAX)) {
+    if (!purge.covers(loser_of(conflict))) continue;
+    if (!conflict.resolved) folder_.ledger.conflicts.resolve(conflict);
+    contents_.kept.unpin(conflict.loser.content.hash);
   }
   return false;
+}
+
+void Purges::release_losers() {
+  if (!any_) return;
+  for (const Conflict& conflict : folder_.index.conflicts(folder_.id, true, SIZE_MAX)) {
+    if (covers(loser_of(conflict))) contents_.kept.unpin(conflict.loser.content.hash);
+  }
 }
 
 void Purges::tick(const Peers& peers) {

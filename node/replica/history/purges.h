@@ -17,6 +17,9 @@ class Purges {
   bool covers(const PastVersion& version) const;
   // Call when a value of the cluster's own folder has changed.
   void on_value(const std::string& name);
+  // Lets the bytes of purged losers go. Call it when files were found in .syncline/versions: the
+  // node may have stopped between a purge and their removal.
+  void release_losers();
 
   void tick(const Peers& peers);
   std::uint64_t next_tick_ms() const;

@@ -1,15 +1,20 @@
 #include "node/replica/history/restorer.h"
 
+#include <fmt/format.h>
+
 namespace syncline::core {
 
 void Restorer::restore(FoundVersion version) {
   std::string& path = version.record.path;
   const Content& content = version.record.content;
   if (!order_.as.empty()) {
+    if (content.kind == Kind::deleted && path == order_.path)
+      report_failure(path, "it did not exist then");
     if (content.kind == Kind::deleted) return;
     path = order_.as + path.substr(order_.path.size());
   }
-  if (!is_canonical_path(path) || path == kRootPath || is_own_path(path))
+  if (!is_canonical_path(path) || is_own_path(path) ||
+      (path == kRootPath && content.kind != Kind::directory))
     return report_failure(path.substr(0, limits::path_bytes), "not a path inside the folder");
   leave_directories(path);
   const Content live = folder_.get(path).live.value_or(Record{}).content;
@@ -111,12 +116,25 @@ void Restorer::count(const Record& version, const PathEntry& entry) {
       view_.changes.push_back({version.path, what});
   };
   const bool removes = version.content.kind == Kind::deleted;
-  if ((removes ? live_kind(entry) : version.content.kind) == Kind::directory)
+  if (version.content.kind == Kind::directory && live_kind(entry) == Kind::directory)
+    count_permissions(version, entry.live->content);
+  else if ((removes ? live_kind(entry) : version.content.kind) == Kind::directory)
     ++view_.directories;
   else if (removes)
     add(view_.removed, "removed");
   else
     exists(entry) ? add(view_.reverted, "changed back") : add(view_.restored, "back");
+}
+
+// Comes first in the list, because it may show newer files of the directory to more users.
+void Restorer::count_permissions(const Record& directory, const Content& live) {
+  ++view_.reverted;
+  const std::uint32_t mode = directory.content.mode;
+  std::string what = mode == live.mode
+                         ? "owner or attributes changed back"
+                         : fmt::format("mode {:o} changed back to {:o}", live.mode, mode);
+  if (view_.changes.size() == limits::history_listed) view_.changes.pop_back();
+  view_.changes.insert(view_.changes.begin(), {directory.path + '/', std::move(what)});
 }
 
 void Restorer::report_failure(const std::string& path, std::string why) {

@@ -33,6 +33,7 @@ class Restorer {
   bool restore_parents(const std::string& path);
   void write(const Record& version);
   void count(const Record& version, const PathEntry& entry);
+  void count_permissions(const Record& directory, const Content& live);
 
   FolderHistory& history_;
   FolderScope& folder_;

@@ -261,6 +261,47 @@ TEST_F(HistoryTest, APurgeErasesConflictsAndSparesTheLiveVersion) {
   for (auto& machine : farm.machines) EXPECT_TRUE(machine.folder->versions()->empty());
 }
 
+TEST_F(HistoryTest, ARestartDoesNotSaveAPurgedLoser) {
+  start();
+  farm.cut(0, 1);
+  write("p", 'a');
+  farm.upload(1, "p", bytes('b'));
+  farm.link_all(), pass(10);
+  ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "p", farm.now()));
+  pass(10), restart(1);
+  Folder& folder = *farm.machines[1].folder;
+  ASSERT_EQ(folder.versions()->size(), 1u);
+  farm.feed(1, KeptFound{1, *folder.versions()}), pass(10'000);
+  EXPECT_TRUE(folder.versions()->empty());
+}
+
+TEST_F(HistoryTest, ARejectReachesBackOverDamageThatDoesNotCountUntilAPause) {
+  start({.brake_files = 1, .brake_percent = 1});
+  farm.upload(0, "empty", ""), write("optimised", 'a'), write("shrunk", 'b'), write("last", 'c');
+  const std::string half(kFileBytes / 2, 'x');
+  farm.upload(0, "optimised", half), pass(10);
+  farm.machines[0].disk->app_remove("empty"), farm.observe(0, "empty"), farm.advance(600);
+  farm.upload(0, "shrunk", half), farm.advance(600);
+  remove("last");
+  const MassChange alarm = summary().alarms.at(0);
+  run({.what = What::reject, .at_ms = alarm.period.first_ms, .writer = alarm.writer});
+  EXPECT_EQ(farm.shown(1, "empty"), "");
+  EXPECT_TRUE(farm.shown(1, "shrunk") == bytes('b'));
+  EXPECT_TRUE(farm.shown(1, "optimised") == half);
+}
+
+TEST_F(HistoryTest, ALockFileThatComesAndGoesDoesNotProlongAMassChange) {
+  start({.brake_files = 1});
+  write("p", 'a');
+  for (int n = 0; n < 120; ++n) {
+    farm.upload(0, "lock", ""), farm.advance(250);
+    farm.machines[0].disk->app_remove("lock"), farm.observe(0, "lock"), farm.advance(250);
+  }
+  remove("p");
+  const Period period = summary().alarms.at(0).period;
+  EXPECT_LT(period.last_ms - period.first_ms, 11'000u);
+}
+
 TEST_F(HistoryTest, ARewindGoesOnAfterARestartAndSparesLaterWrites) {
   start();
   write("p", 'a'), write("q", 'b');
