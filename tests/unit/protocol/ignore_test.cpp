@@ -95,6 +95,10 @@ TEST(Ignore, a_malformed_rule_is_one_line_and_the_rest_holds) {
   EXPECT_THAT(rules.problems()[5].text, HasSubstr("line 8"));
 }
 
+TEST(Ignore, a_byte_order_mark_is_no_part_of_the_first_rule) {
+  EXPECT_TRUE(IgnoreRules::parse("\xef\xbb\xbf- web.config\r\n").ignores("web.config", false));
+}
+
 TEST(Ignore, is_bounded_in_count_and_length) {
   std::string text = std::string(limits::ignore_pattern_bytes, 'a') + "\n" +
                      std::string(limits::ignore_pattern_bytes + 1, 'b') + "\n";
