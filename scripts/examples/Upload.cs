@@ -25,7 +25,8 @@ static class Waiting
 {
     public const int TimeoutMs = 2000;
 
-    // The status for the user: 201 everywhere, 202 stored here and on its way, 500 not in the folder.
+    // Returns 201: everywhere; 202: on its way; 409: a server cannot hold the name;
+    // 500: no such file.
     public static async Task<int> ForAll(HttpClient node, string path, ILogger log)
     {
         try
@@ -35,6 +36,7 @@ static class Waiting
             // The body of a 504 says who lacks it.
             log.LogWarning("upload {Path}: syncline says {Status} {Body}", path, (int)answer.StatusCode,
                 await answer.Content.ReadAsStringAsync());
+            if (answer.StatusCode == HttpStatusCode.Conflict) return StatusCodes.Status409Conflict;
             return answer.StatusCode == HttpStatusCode.NotFound ? StatusCodes.Status500InternalServerError
                                                                 : StatusCodes.Status202Accepted;
         }

@@ -8,7 +8,7 @@ const { pipeline } = require("node:stream/promises");
 const folder = process.env.UPLOAD_FOLDER || "/srv/uploads";
 const node = process.env.SYNCLINE_URL || "http://127.0.0.1:7441";
 
-// The status for the user: 201 everywhere, 202 stored here and on its way, 500 not in the folder.
+// Returns 201: everywhere; 202: on its way; 409: a server cannot hold the name; 500: no such file.
 async function waitForAll(name, timeoutMs = 2000) {
   try {
     const answer = await fetch(`${node}/v1/wait`, {
@@ -20,7 +20,7 @@ async function waitForAll(name, timeoutMs = 2000) {
     const text = await answer.text(); // of a 504: who lacks it
     if (answer.status === 200) return 201;
     console.error(`upload ${name}: syncline says ${answer.status} ${text.trim()}`);
-    return answer.status === 404 ? 500 : 202;
+    return { 404: 500, 409: 409 }[answer.status] ?? 202;
   } catch (error) {
     console.error(`upload ${name}: syncline does not answer: ${error.message}`);
     return 202;

@@ -5,7 +5,7 @@ declare(strict_types=1);
 $folder = getenv('UPLOAD_FOLDER') ?: '/srv/uploads';
 $node = getenv('SYNCLINE_URL') ?: 'http://127.0.0.1:7441';
 
-// The status for the user: 201 everywhere, 202 stored here and on its way, 500 not in the folder.
+// Returns 201: everywhere; 202: on its way; 409: a server cannot hold the name; 500: no such file.
 function wait_for_all(string $node, string $path, int $timeout_ms = 2000): int
 {
     $answer = @file_get_contents("$node/v1/wait", false, stream_context_create(['http' => [
@@ -20,7 +20,7 @@ function wait_for_all(string $node, string $path, int $timeout_ms = 2000): int
         return 201;
     }
     error_log("upload $path: syncline says $status " . trim((string) $answer));
-    return $status === 404 ? 500 : 202;
+    return [404 => 500, 409 => 409][$status] ?? 202;
 }
 
 $upload = $_FILES['file'] ?? null;

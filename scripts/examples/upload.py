@@ -15,7 +15,7 @@ MAX_BYTES = 1 << 30
 
 
 def wait_for_all(path, timeout_ms=2000):
-    """Returns 201 if every server has the file, 202 if not yet, 500 if it is not in the folder."""
+    """Returns 201 if every server has the file, 202 if not yet, 409 if never, 500 if it is gone."""
     body = json.dumps({"path": path, "nodes": "all", "timeout_ms": timeout_ms}).encode()
     request = urllib.request.Request(NODE + "/v1/wait", body, {"Content-Type": "application/json"})
     try:
@@ -23,7 +23,7 @@ def wait_for_all(path, timeout_ms=2000):
         return 201
     except urllib.error.HTTPError as error:  # the body of a 504 says who lacks it
         print(f"upload {path}: syncline says {error.code} {error.read().decode(errors='replace').strip()}", file=sys.stderr)
-        return 500 if error.code == 404 else 202
+        return {404: 500, 409: 409}.get(error.code, 202)
     except OSError as error:
         print(f"upload {path}: syncline does not answer: {error}", file=sys.stderr)
         return 202

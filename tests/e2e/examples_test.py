@@ -127,7 +127,7 @@ class Examples(e2e_case.ClusterTest):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
             with Example(file, folder, f"http://127.0.0.1:{server.server_port}") as example:
-                for said, wanted in ((200, 201), (504, 202), (503, 202), (404, 500)):
+                for said, wanted in ((200, 201), (504, 202), (503, 202), (409, 409), (404, 500)):
                     self.assertEqual(wanted, example.upload(f"wait{said}.bin"), said)
                     self.assertEqual(BYTES, (folder / f"wait{said}.bin").read_bytes())
             self.assertIn("web2", example.output, "the log names who lacks it")
