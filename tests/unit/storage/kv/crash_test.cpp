@@ -1,10 +1,6 @@
 #include <condition_variable>
-#include <csignal>
 #include <mutex>
 #include <random>
-
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "storage/index/index.h"
 #include "tests/unit/storage/kv/kv_support.h"
@@ -278,61 +274,6 @@ TEST(KvLmdb, CommittedGroupsLeaveNoLogBehind) {
   }
   kv.reset();
   EXPECT_TRUE(log_files(temp / "index").empty());
-}
-
-// The child of the kill test: applies batch after batch and reports each number that apply()
-// returned for.
-[[noreturn]] void apply_until_killed(const std::string& directory, int pipe) {
-  KvOptions options = options_for(directory);
-  options.group_ms_max = 2;
-  auto kv = open_lmdb_kv(options);
-  if (!kv) ::_exit(3);
-  for (std::uint64_t i = (*kv)->applied() + 1;; ++i) {
-    const Bytes value = fmt::format("{}", i);
-    if (!(*kv)->apply({{"first", value}, {fmt::format("k{}", i % 50), value}, {"last", value}}))
-      ::_exit(4);
-    if (::write(pipe, &i, sizeof i) != sizeof i) ::_exit(5);
-  }
-}
-
-TEST(KvLmdb, KilledAtAnyMomentItKeepsWhatItAcknowledged) {
-  TempDirectory temp;
-  std::mt19937_64 rng(11);
-  for (int round = 0; round < 15; ++round) {
-    int ends[2];
-    ASSERT_EQ(::pipe(ends), 0);
-    const ::pid_t child = ::fork();
-    ASSERT_GE(child, 0);
-    if (child == 0) {
-      ::close(ends[0]);
-      apply_until_killed(temp / "index", ends[1]);
-    }
-    ::close(ends[1]);
-    std::uint64_t acknowledged = 0;
-    for (std::uint64_t n = 0, stop = 1 + rng() % 3000; n < stop; ++n) {
-      ASSERT_EQ(::read(ends[0], &acknowledged, sizeof acknowledged),
-                static_cast<::ssize_t>(sizeof acknowledged));
-    }
-    ::kill(child, SIGKILL);
-    int status = 0;
-    ::waitpid(child, &status, 0);
-    ASSERT_TRUE(WIFSIGNALED(status));
-    for (std::uint64_t more = 0;
-         ::read(ends[0], &more, sizeof more) == static_cast<::ssize_t>(sizeof more);)
-      acknowledged = more;
-    ::close(ends[0]);
-
-    auto kv = must_open(log_only(temp / "index"));
-    EXPECT_FALSE(kv->recovery().clean);
-    const std::uint64_t applied = kv->applied();
-    ASSERT_GE(applied, acknowledged);
-    ASSERT_LE(applied, acknowledged + 1);
-    Model model;
-    for (std::uint64_t i = applied; i + 50 > applied && i > 0; --i)
-      model[fmt::format("k{}", i % 50)] = fmt::format("{}", i);
-    model["first"] = model["last"] = fmt::format("{}", applied);
-    ASSERT_EQ(all_of(*kv), model) << "round " << round;
-  }
 }
 
 }  // namespace

@@ -5,10 +5,9 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <random>
 #include <string>
 #include <vector>
-
-#include <stdlib.h>
 
 #include <fmt/format.h>
 
@@ -24,8 +23,8 @@ using Model = std::map<Bytes, Bytes>;
 class TempDirectory {
  public:
   TempDirectory() {
-    std::string pattern = (fs::temp_directory_path() / "syncline-kv-XXXXXX").string();
-    path_ = ::mkdtemp(pattern.data());
+    do path_ = fs::temp_directory_path() / fmt::format("syncline-kv-{}", std::random_device()());
+    while (!fs::create_directory(path_));
   }
   ~TempDirectory() { fs::remove_all(path_); }
   std::string operator/(const char* name) const { return (path_ / name).string(); }
@@ -71,6 +70,7 @@ inline Status no_sync() { return fail(Error::Code::full, "the test's disk is ful
 inline KvOptions log_only(const std::string& directory) {
   KvOptions options = options_for(directory);
   options.sync_files = no_sync;
+  options.map_bytes = 1 << 20;  // on Windows also the size of the file, which tests copy
   return options;
 }
 

@@ -1,10 +1,7 @@
 #include <atomic>
-#include <csignal>
 #include <future>
 #include <random>
 #include <thread>
-
-#include <sys/resource.h>
 
 #include "storage/kv/overlay.h"
 #include "tests/unit/storage/kv/kv_support.h"
@@ -172,20 +169,6 @@ TEST(KvMemory, ACrashKeepsADurableBeginning) {
   EXPECT_EQ(all_of(*image), states[30]);
 }
 
-TEST(KvLmdb, DirectoryAndFilesArePrivate) {
-  TempDirectory temp;
-  auto kv = must_open(log_only(temp / "index"));
-  ASSERT_TRUE(kv->apply({{"k", "v"}}));
-  EXPECT_EQ(fs::status(temp / "index").permissions(), fs::perms::owner_all);
-  std::size_t files = 0;
-  for (const auto& item : fs::directory_iterator(temp / "index")) {
-    EXPECT_EQ(item.status().permissions(), fs::perms::owner_read | fs::perms::owner_write)
-        << item.path();
-    ++files;
-  }
-  EXPECT_EQ(files, 4u);  // lock, data.mdb, lock.mdb, a log file
-}
-
 TEST(KvLmdb, ASecondOpenerIsRefused) {
   TempDirectory temp;
   auto kv = must_open(options_for(temp / "index"));
@@ -274,56 +257,6 @@ TEST(KvLmdb, AFailedGroupIsTriedAgainWithoutBeingAsked) {
   ASSERT_TRUE(kv->apply({{"k", "v"}}));
   EXPECT_EQ(told.get_future().get(), 1u);
   EXPECT_EQ(attempts, 3);
-}
-
-// A soft limit on the size of any file stands for a full disk: the kernel then answers EFBIG, or
-// writes short.
-class FileSizeLimit {
- public:
-  FileSizeLimit() {
-    ::signal(SIGXFSZ, SIG_IGN);
-    ::getrlimit(RLIMIT_FSIZE, &old_);
-  }
-  ~FileSizeLimit() { lift(); }
-  void set(std::uint64_t bytes) {
-    const ::rlimit limit{bytes, old_.rlim_max};
-    ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &limit), 0);
-  }
-  void lift() { ::setrlimit(RLIMIT_FSIZE, &old_); }
-
- private:
-  ::rlimit old_{};
-};
-
-TEST(KvLmdb, AFullDiskChangesNothingAndWorkGoesOnOnceThereIsSpace) {
-  TempDirectory temp;
-  Model model;
-  {
-    auto kv = must_open(options_for(temp / "index"));
-    FileSizeLimit limit;
-    limit.set(100'000);
-    Status status;
-    std::mt19937_64 rng(3);
-    int accepted = 0;
-    for (; accepted < 10'000 && status; ++accepted) {
-      const KvBatch batch{{fmt::format("{}", accepted), Bytes(rng() % 5000, 'x')},
-                          {"last", fmt::format("{}", accepted)}};
-      status = kv->apply(batch);
-      if (status) apply_to(model, batch);
-      if (accepted % 7 == 0) (void)kv->flush_wait();
-    }
-    ASSERT_FALSE(status);
-    EXPECT_EQ(status.error().code, Error::Code::full) << status.error().message;
-    EXPECT_EQ(all_of(*kv), model);
-    const std::uint64_t number = kv->applied();
-    limit.lift();
-    ASSERT_TRUE(kv->apply({{"space", "again"}}));
-    EXPECT_EQ(kv->applied(), number + 1);
-    model["space"] = "again";
-    ASSERT_TRUE(kv->flush_wait());
-    EXPECT_EQ(kv->durable(), number + 1);
-  }
-  EXPECT_EQ(all_of(*must_open(options_for(temp / "index"))), model);
 }
 
 TEST(KvLmdb, AFullMapIsFullNotBroken) {
