@@ -113,13 +113,13 @@ def times_unready(farm):
 
 
 def upload_until(stop, node):
-    """Uploads empty files as a site does. Returns (start, end, was refused) of each."""
+    """Uploads empty files as a site does. Returns (start, end, refusal or None) of each."""
     made = []
     while not stop.wait(0.1):
         path, start = f"new/{time.monotonic_ns()}", time.monotonic()
         write(node.folder / path, 0)
-        status = node.http("/v1/wait", {"path": path, "timeout_ms": 9000})[0]
-        made.append((start, time.monotonic(), status != 200))
+        status, text = node.http("/v1/wait", {"path": path, "timeout_ms": 9000})
+        made.append((start, time.monotonic(), None if status == 200 else f"{status} {text}"))
     return made
 
 
@@ -186,9 +186,11 @@ def rewind(farm, files=100_000, size=50_000, kill=False):
             stop.set()
     made, unready = site.result(), times_unready(farm) - unready
     check_bytes(farm, paths, size, earlier_uploads + len(made))
-    refused = [(begin, end) for begin, end, was_refused in made if was_refused]
+    refused = [upload for upload in made if upload[2]]
+    for begin, end, refusal in refused:
+        print(f"refused from {begin - start:.1f} to {end - start:.1f} s: {refusal.strip()}")
     slowest = max((end - begin for begin, end, _ in made), default=0)
-    in_outage = sum(begin < up and end > down for begin, end in refused)
+    in_outage = sum(begin < up and end > down for begin, end, _ in refused)
     return (f"{files} files of {size} bytes are back on three servers in {seconds:.1f} s; "
             f"{len(one.conflicts())} conflicts\n"
             f"{len(refused)} of {len(made)} uploads refused, slowest {slowest * 1e3:.0f} ms; "
@@ -242,7 +244,8 @@ def versions(farm, files=1_000_000, size=100, rounds=50):
 
     def memory():
         time.sleep(15)  # after 10 s an idle node gives back its free memory, except 32 MiB
-        return usage.resident_bytes([two.process.pid]) >> 20
+        own = usage.anonymous_bytes(two.process.pid)
+        return f"{own >> 20} + {usage.resident_bytes([two.process.pid]) - own >> 20}"
 
     def rewrite(turns):
         for turn in turns:
@@ -262,7 +265,7 @@ def versions(farm, files=1_000_000, size=100, rounds=50):
         times.append((time.perf_counter() - start) * 1e3)
         listed = json.loads(text)["versions"]
         assert sum(version["restorable"] for version in listed) > rounds, listed
-    return (f"memory of a node with {few}; with {many}\n"
+    return (f"memory of a node (its own + mapped files) with {few}; with {many}\n"
             f"history PATH: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms")
 
 

@@ -60,6 +60,12 @@ def resident_bytes(roots):
     return sum(int(fields[21]) * _PAGE for pid in descendants(roots) if (fields := _stat(pid)))
 
 
+def anonymous_bytes(pid):
+    """Returns the resident memory without mapped files, which the kernel can take back."""
+    _, resident, shared = pathlib.Path(f"/proc/{pid}/statm").read_text().split()[:3]
+    return (int(resident) - int(shared)) * _PAGE
+
+
 class Peak:
     """The most memory that the processes had at one moment, looked at four times a second until
     stop().
