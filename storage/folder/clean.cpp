@@ -155,7 +155,10 @@ bool Cleaner::put_back(const Leftover& leftover) {
   if (!is_directory) return false;
   if (f_.fs.remove_directory(leftover.at) || f_.fs.rename_new(leftover.at, swap.path)) return true;
   const auto visible = f_.fs.stat(swap.path);
-  if (!visible || visible->print.inode != swap.new_inode) return false;
+  if (!visible && visible.error().code != Error::Code::not_found) return false;
+  // An application has replaced the path, or removed its parent, without seeing these files.
+  if (!visible || visible->print.inode != swap.new_inode)
+    return merge_into(leftover.at, swap.path), true;
   const auto since =
       visible->type == FileType::directory ? f_.fs.list(swap.path) : std::vector<DirectoryItem>{};
   if (since && !since->empty()) return merge_into(leftover.at, swap.path), true;
@@ -165,7 +168,7 @@ bool Cleaner::put_back(const Leftover& leftover) {
   return true;
 }
 
-// Merges an application's directory from staging into the non-empty one that has replaced it.
+// Merges an application's directory from staging into the tree. Files that find no place are kept.
 void Cleaner::merge_into(const std::string& from, const std::string& to) {
   for (const DirectoryItem& item : f_.fs.list(from).value_or(std::vector<DirectoryItem>{})) {
     const std::string at = from + '/' + item.name, path = to + '/' + item.name;

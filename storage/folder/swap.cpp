@@ -134,7 +134,9 @@ bool Applier::exchange_back(const std::string& at, Built& built) {
   const auto stat = f_.fs.stat(at);
   if (!stat) return true;
   if (stat->type == FileType::directory) {
-    f_.fs.remove_directory(at);
+    const Status removed = f_.fs.remove_directory(at);
+    if (!removed && removed.error().code == Error::Code::exists && f_.fs.exchange(at, r_.path))
+      return false;  // its entries are an application's
   } else if (stat->type == FileType::symlink) {
     const bool is_ours =
         r_.content.kind == Kind::symlink && f_.fs.read_link(at).value_or("") == r_.content.target;
