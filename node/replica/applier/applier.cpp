@@ -128,6 +128,9 @@ void Applier::fetch(Task& task, bool has_base) {
                        .size = target.content.size,
                        .first_peer = task.payload.sender,
                        .version = target.dot};
+  // A rewind stays with the peer that answered last. That peer's copy may be the damaged one.
+  if (target.dot.actor == folder_.env.options.actor && retries.contains(target.path))
+    request.version = {};
   if (!std::exchange(task.tried_delta, true) && has_base &&
       request.size >= limits::signature_min_file_bytes)
     request.delta_base = target.base;
