@@ -13,8 +13,8 @@ namespace {
 // The ending of an actor's id says what the actor signs, so a relay cannot strip signatures.
 constexpr BytesView kSignsHeads = "SLg1", kSignsRecords = "SLg2";
 constexpr std::uint8_t kProofTag = 1;  // in Record::extensions
-// Unknown fields that a new version takes over from an old one must leave room for known fields.
-constexpr std::size_t kMaxInheritedBytes = 64;
+// The metadata, and the fields that a version takes over from an old one, leave room for the proof.
+constexpr std::size_t kMaxSignedFieldBytes = limits::metadata_bytes + 128;
 
 ChainLink blake2b_128(BytesView bytes) {
   ChainLink out;
@@ -135,7 +135,8 @@ void LogSigner::sign(std::span<Record* const> records) const {
   const std::size_t count = records.size();
   for (std::size_t i = 0; i < count; ++i) {
     take_proof(*records[i]);
-    if (records[i]->extensions.size() > kMaxInheritedBytes) records[i]->extensions.clear();
+    if (records[i]->extensions.size() + records[i]->content.metadata.size() > kMaxSignedFieldBytes)
+      records[i]->extensions.clear();
     tree[count + i] = merkle_leaf(*records[i]);
   }
   for (std::size_t i = count - 1; i > 0; --i) tree[i] = merkle_parent(tree[2 * i], tree[2 * i + 1]);

@@ -204,5 +204,34 @@ class Attributes(e2e_case.ClusterTest):
         self.wait_for(False, lambda: "leads out" in self.b.cli("status").stdout)
 
 
+class Split(e2e_case.ClusterTest):
+    nodes = 2
+    links_can_be_cut = True
+
+    def test_uploads_on_the_other_side_open_no_directory(self):
+        needs.root()
+        needs.program("setfacl")
+        a, b = self.farm.nodes
+        close = "chown daemon:mail $d; chmod 2750 $d; setfacl -m u:bin:rx,d:o:- $d"
+        shell(f"mkdir closed removed renamed; for d in removed renamed; do {close}; done", a.folder)
+        self.wait_equal()
+        wanted = shell("getfacl renamed | tail -n +2", a.folder)
+
+        def change(node, script, *paths):
+            shell(script, node.folder)
+            for path in paths:
+                node.command("wait", path, "--nodes", "1")
+
+        self.farm.isolate(a)
+        change(b, "echo secret > removed/file", "removed/file", "removed")
+        change(a, f"rmdir removed; mv renamed other; d=closed; {close}", "other", "closed")
+        change(b, "echo secret | tee closed/file renamed/file", "closed", "renamed")
+        self.farm.reunite(a)
+        names = ("closed", "removed", "renamed")
+        self.wait_equal(also=lambda: all((a.folder / name / "file").exists() for name in names))
+        for name in names:
+            self.assertEqual(wanted, shell(f"getfacl {name} | tail -n +2", a.folder), name)
+
+
 if __name__ == "__main__":
     e2e_case.main()

@@ -1,6 +1,7 @@
 #pragma once
 #include <string>
 
+#include "protocol/former_directory.h"
 #include "protocol/member.h"
 #include "protocol/messages.h"
 
@@ -18,9 +19,11 @@ inline Bytes fields_of(const Dot& dot) {
 // Adds the new fields to every record, conflict and member, as their writer would have.
 inline void add_fields(Entries& entries, const std::optional<LogSigner>& writer) {
   for (Entries::Item& item : entries.items) {
-    std::visit([](auto& entry) { entry.extensions = fields_of(entry.dot); }, item.entry);
     Record* record = std::get_if<Record>(&item.entry);
+    const auto former = record ? last_directory(*record) : std::nullopt;
+    std::visit([](auto& entry) { entry.extensions = fields_of(entry.dot); }, item.entry);
     if (!record) continue;
+    if (former && record->content.kind != Kind::directory) remember_directory(*record, *former);
     if (auto member = decode_member(record->content.target);
         member && record->folder == kClusterFolder) {
       member->extensions = fields_of(record->dot);

@@ -76,7 +76,7 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     applier_.retries.add(path);
     return false;
   }
-  if (!exists(entry) && defers_deletion(entry)) return true;
+  if (exists(entry) ? awaits_directory(path) : defers_deletion(entry)) return true;
   const bool has_bytes = same_bytes(disk_state(entry).content, live.content);
   const bool bulk = live.content.size > limits::range_bytes && !payload.has_data() && !has_bytes &&
                     !folder_.problems.is_name_taken(path);  // see Applier::check_name()
@@ -100,6 +100,18 @@ bool Scheduler::defers_deletion(const PathEntry& entry) {
     return false;
   applier_.retries.add(path);
   return true;
+}
+
+// A log has only the latest version of a directory, so its files may come long before it. A
+// directory that is made for them has the default mode, and would show private files to everybody.
+bool Scheduler::awaits_directory(const std::string& path) {
+  if (!peers_.is_catching_up()) return false;
+  for (auto above = parent_path(path); !above.empty(); above = parent_path(above)) {
+    const PathEntry& directory = folder_.peek(above);
+    if (is_on_disk(directory)) break;
+    if (!directory.live) return awaits_logs_ = true;
+  }
+  return false;
 }
 
 bool Scheduler::has_capacity(const std::string& path, bool bulk, std::size_t bytes) const {
@@ -184,6 +196,10 @@ void Scheduler::defer_awaited() {
 }
 
 void Scheduler::tick() {
+  if (awaits_logs_ && !peers_.is_catching_up()) {
+    awaits_logs_ = false;
+    applier_.backlog.request_pass();
+  }
   if (folder_.now_ms() >= recheck_ms_) {
     recheck_ms_ = folder_.now_ms() + kRecheckMs;
     // More than this would count as an overload. The others follow with the next round.

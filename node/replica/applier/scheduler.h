@@ -14,13 +14,14 @@ inline constexpr std::size_t kMaxUrgentPaths = 256;
 class Scheduler {
  public:
   Scheduler(FolderScope& folder, const Tasks& tasks, Budget& budget, const StagingLocks& locks,
-            Observer& observer, Applier& applier)
+            Observer& observer, Applier& applier, const Peers& peers)
       : folder_(folder),
         tasks_(tasks),
         budget_(budget),
         locks_(locks),
         observer_(observer),
-        applier_(applier) {}
+        applier_(applier),
+        peers_(peers) {}
 
   // Begins the path's task if the path is pending and may begin. Returns false if the backlog has
   // to offer the path again.
@@ -56,6 +57,7 @@ class Scheduler {
   void begin_inspected(const std::string& path);
   bool begin(const PathEntry& entry, Payload payload);
   bool defers_deletion(const PathEntry& entry);
+  bool awaits_directory(const std::string& path);
   bool has_capacity(const std::string& path, bool bulk, std::size_t bytes) const;
 
   FolderScope& folder_;
@@ -64,6 +66,8 @@ class Scheduler {
   const StagingLocks& locks_;
   Observer& observer_;
   Applier& applier_;
+  const Peers& peers_;
+  bool awaits_logs_ = false;  // some paths wait until this node has caught up with its peers
   std::vector<std::pair<std::string, VersionArrived>> arrived_;
   std::set<std::string> awaiting_look_;
   std::uint64_t recheck_ms_ = 0;  // when to try the paths again that the disk cannot hold

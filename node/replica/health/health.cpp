@@ -160,8 +160,7 @@ void Health::confirm() {
   for (const auto& [node, open] : offers_) {
     if (env_.now.mono_ms >= open.repeat_ms) offer(*peers.find(node));
   }
-  ready_ = offers_.empty() && lag_.has_caught_up() &&
-           !peers.any([&](const Peer& peer) { return !peers.has_caught_up_with(peer); });
+  ready_ = offers_.empty() && lag_.has_caught_up() && !peers.is_catching_up();
   if (ready_ && !std::exchange(was_ever_ready_, true)) env_.save(kWasReadyKey, "1");
   if (ready_) return;
   readiness_.state = State::catching_up;

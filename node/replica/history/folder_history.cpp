@@ -24,7 +24,7 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
   if (successor.hlc <= version.hlc.next() && successor.content.kind != Kind::file &&
       successor.base != kRepeatedBase)
     row.until_ms = std::max(row.until_ms, now_ms);
-  // So a tombstone's time may be too early. A directory's is that of its last new mtime.
+  // So a tombstone's time may be too early. So may a directory's.
   if (version.content.kind == Kind::deleted || version.content.kind == Kind::directory) {
     const auto before =
         store.table.list(version.path, false, history_position(version), kMaxTiedRows);

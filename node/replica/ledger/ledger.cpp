@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/former_directory.h"
 #include "protocol/member.h"
 #include "protocol/merge.h"
 
@@ -47,6 +48,9 @@ void Ledger::write(Draft draft, PathEntry entry) {
   clock.observe(record.hlc);
   record.dot = log.next_dot();
   prune_context(record.context);
+  if (entry.live && record.content.kind != Kind::directory) {
+    if (auto directory = last_directory(*entry.live)) remember_directory(record, *directory);
+  }
   const bool defers_signature = draft.on_disk || draft.defers_signature;
   if (!defers_signature) log.sign(record);  // the applier is about to copy it
   const bool wins = merge_into(entry, record);
@@ -198,7 +202,7 @@ void Ledger::repair_tree(FolderId folder, const std::string& path) {
 
 // Depends on the record alone, so that nodes which repair at the same time agree.
 static Content repair_content(const Record& replaced) {
-  Content content = implicit_directory();
+  Content content = last_directory(replaced).value_or(implicit_directory());
   content.mtime_ns = static_cast<std::int64_t>(replaced.hlc.ms()) * 1'000'000;
   return content;
 }

@@ -2,6 +2,12 @@
 
 namespace syncline::core {
 
+// True if only the mtime of a directory has changed. Every upload into the directory does that.
+static bool is_new_directory_time(const Finding& finding) {
+  return finding.is_directory() &&
+         same_but_for_mtime(disk_state(finding.entry).content, finding.content());
+}
+
 void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
   if (folder_.policy.receive_only()) return hold_unpublished(finding);
   const PathEntry& entry = finding.entry;
@@ -22,6 +28,9 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
       break;
   }
   draft.date_after(finding.interrupted.value_or(Hlc{}));
+  // An offline change may be our own apply, just before a crash. That must not undo a deletion.
+  if (is_new_directory_time(finding) && entry.live && !finding.offline)
+    draft.date_after(entry.live->hlc);
   draft.written_ms = written_ms(finding, brought_along);
   draft.on_disk = finding.seen.disk;
   draft.attachment = std::move(attachment);
@@ -34,11 +43,8 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
 std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
                                                    bool brought_along) const {
   const Content& content = finding.content();
-  // Our own apply may have changed the time just before a crash. That must not undo a deletion.
-  // Nor may an upload into a new member's root spread that root's mode and owner.
-  if ((finding.offline || finding.path() == kRootPath) && finding.is_directory() &&
-      same_but_for_mtime(disk_state(finding.entry).content, content))
-    return Draft::kEarliest;
+  // An upload must not undo a chmod or chown of its directory that this node has not heard of.
+  if (is_new_directory_time(finding)) return Draft::kEarliest;
   if (!finding.offline) return std::nullopt;
   // The owners and modes of a copy are often those of whoever made it. The originals must win.
   const bool is_copy =

@@ -91,6 +91,9 @@ class Peers {
   bool has_caught_up_with(const Peer& peer) const {
     return env_.index.vector().covers(peer.catch_up_goal);
   }
+  bool is_catching_up() const {
+    return any([this](const Peer& peer) { return !has_caught_up_with(peer); });
+  }
 
   // Counts the other members that have greeted.
   std::size_t linked_members() const;

@@ -14,7 +14,7 @@ Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, 
       observer_(folder_, tasks_, peers, shared.deltas, shared.intents, shared.power),
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
                shared.durability, shared.power, peers),
-      scheduler_(folder_, tasks_, shared.budget, contents_.locks, observer_, applier_),
+      scheduler_(folder_, tasks_, shared.budget, contents_.locks, observer_, applier_, peers),
       directory_times_(folder_, tasks_, applier_.renames, observer_.races.dirty_times) {
   contents_.kept.recheck();
 }

@@ -1,0 +1,92 @@
+// A directory never gets wider rights than an application has given it.
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::testing::private_directory_cases {
+namespace {
+
+class PrivateDirectoryTest : public ::testing::Test {
+ protected:
+  // Nodes 0 and 1 have closed/f and open/f. Node 2 is not linked.
+  PrivateDirectoryTest() {
+    for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
+    farm_.link(0, 1);
+    disk(0).app_make_directory("closed", 0700), farm_.observe(0, "closed");
+    disk(0).app_make_directory("open", 0755), farm_.observe(0, "open");
+    upload(0, "closed/f"), upload(0, "open/f");
+  }
+  MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
+  void settle() {
+    for (int i = 0; i < 30; ++i) farm_.advance(200);
+  }
+  // Publishes the file, and then the new mtime of its directory.
+  void upload(std::size_t n, const std::string& path) {
+    farm_.advance(1000);
+    farm_.upload(n, path, "");
+    farm_.observe(n, std::string(parent_path(path)));
+    settle();
+  }
+  void remove_closed(std::size_t n) {
+    for (const char* path : {"closed/f", "closed"})
+      disk(n).app_remove(path), farm_.observe(n, path);
+    settle();
+  }
+  void expect_private_after_the_split(const std::string& directory) {
+    farm_.link_all();
+    settle();
+    for (std::size_t n = 0; n < 3; ++n) {
+      EXPECT_EQ(farm_.shown(n, directory + "/new"), "") << "node " << n;
+      EXPECT_EQ(disk(n).stat(directory).value_or(FileStat{}).mode, 0700u) << "node " << n;
+    }
+  }
+
+  ReplicaFarm farm_{3, true};
+};
+
+TEST_F(PrivateDirectoryTest, ALaterUploadDoesNotUndoAChmod) {
+  farm_.cut(0, 1);
+  disk(0).app_chmod("open", 0700), farm_.observe(0, "open");
+  upload(1, "open/new");
+  expect_private_after_the_split("open");
+}
+
+TEST_F(PrivateDirectoryTest, AnEarlierUploadBringsItBackPrivate) {
+  farm_.cut(0, 1);
+  upload(1, "closed/new");
+  remove_closed(0);
+  expect_private_after_the_split("closed");
+}
+
+TEST_F(PrivateDirectoryTest, ALaterUploadBringsItBackPrivate) {
+  farm_.cut(0, 1);
+  remove_closed(0);
+  upload(1, "closed/new");
+  expect_private_after_the_split("closed");
+}
+
+TEST_F(PrivateDirectoryTest, ItComesBackPrivateInThePlaceOfAFile) {
+  farm_.cut(0, 1);
+  upload(1, "closed/new");
+  remove_closed(0);
+  farm_.upload(0, "closed", "a file"), farm_.upload(0, "closed", "an edit");
+  expect_private_after_the_split("closed");
+}
+
+TEST_F(PrivateDirectoryTest, ANewMemberWaitsForTheRecordOfTheDirectory) {
+  upload(1, "closed/new");  // moves the directory's record into the log of node 1
+  const ActorId late = farm_.machines[1].index->get(1, "closed")->live->dot.actor;
+  farm_.held = [&](const ReplicaFarm::Packet& packet) {
+    return packet.is<Entries>() && std::get<Entries>(*decode(packet.message)).actor == late;
+  };
+  farm_.link(0, 2);
+  settle();
+  ASSERT_TRUE(farm_.machines[2].index->get(1, "closed/f")) << "its file is known";
+  EXPECT_FALSE(disk(2).app_stat("closed"));
+  EXPECT_TRUE(disk(2).app_stat("open/f")) << "other files do not wait";
+  farm_.held = nullptr;
+  settle();
+  EXPECT_TRUE(disk(2).app_stat("closed/f"));
+  EXPECT_EQ(disk(2).stat("closed").value_or(FileStat{}).mode, 0700u);
+}
+
+}  // namespace
+}  // namespace syncline::testing::private_directory_cases
