@@ -29,12 +29,14 @@ class Example:
 
     def __init__(self, file, folder, node_url):
         self.file, self.port = EXAMPLES / file, free_port()
-        command = {".php": ["php", "-S", f"127.0.0.1:{self.port}", self.file],
-                   ".py": [sys.executable, "-B", self.file, str(self.port)],
-                   ".js": [shutil.which("nodejs") or "node", self.file, str(self.port)]}[self.file.suffix]
-        self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                         env={**os.environ, "UPLOAD_FOLDER": str(folder), "SYNCLINE_URL": node_url},
                                         start_new_session=True, preexec_fn=die_with_parent)
+
+    def command(self):
+        return {".php": ["php", "-S", f"127.0.0.1:{self.port}", self.file],
+                ".py": [sys.executable, "-B", self.file, str(self.port)],
+                ".js": [shutil.which("nodejs") or "node", self.file, str(self.port)]}[self.file.suffix]
 
     def __enter__(self):
         e2e_case.wait_until(self.listens, f"{self.file.name} listens", 20)
@@ -70,8 +72,17 @@ class StandIn(http.server.BaseHTTPRequestHandler):
 
     asked = []
 
+    def read_body(self):
+        if "Content-Length" in self.headers:
+            return self.rfile.read(int(self.headers["Content-Length"]))
+        body = b""
+        while size := int(self.rfile.readline(), 16):  # .NET sends JSON in chunks
+            body += self.rfile.read(size + 2)[:-2]
+        self.rfile.readline()
+        return body
+
     def do_POST(self):
-        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        request = json.loads(self.read_body())
         self.asked.append((self.path, request))
         status = int(request["path"][4:7])
         body = json.dumps({"ok": False, "have": ["web1"], "lacking": ["web2"], "absent": []}).encode()
@@ -82,6 +93,17 @@ class StandIn(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+@contextlib.contextmanager
+def stand_in():
+    """Runs a fake node, and yields its URL."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), StandIn) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
 
 
 class Examples(e2e_case.ClusterTest):
@@ -123,17 +145,11 @@ class Examples(e2e_case.ClusterTest):
     def keeps_the_file_whatever_the_node_says(self, file):
         folder = self.farm.directory / f"alone-{file}"
         folder.mkdir()
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), StandIn)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            with Example(file, folder, f"http://127.0.0.1:{server.server_port}") as example:
-                for said, wanted in ((200, 201), (504, 202), (503, 202), (409, 409), (404, 500)):
-                    self.assertEqual(wanted, example.upload(f"wait{said}.bin"), said)
-                    self.assertEqual(BYTES, (folder / f"wait{said}.bin").read_bytes())
-            self.assertIn("web2", example.output, "the log names who lacks it")
-        finally:
-            server.shutdown()
-            server.server_close()
+        with stand_in() as url, Example(file, folder, url) as example:
+            for said, wanted in ((200, 201), (504, 202), (503, 202), (409, 409), (404, 500)):
+                self.assertEqual(wanted, example.upload(f"wait{said}.bin"), said)
+                self.assertEqual(BYTES, (folder / f"wait{said}.bin").read_bytes())
+        self.assertIn("web2", example.output, "the log names who lacks it")
         path, request = StandIn.asked[-1]
         self.assertEqual(("/v1/wait", "wait404.bin", "all"), (path, request["path"], request["nodes"]))
         with Example(file, folder, f"http://127.0.0.1:{free_port()}") as example:
