@@ -7,6 +7,7 @@ namespace syncline::core {
 Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, DeltaCache& deltas,
                    IntentLog& intents, PowerLoss& power)
     : races(folder),
+      first_scan(folder),
       crash(folder, races, intents),
       distrusted(folder, power),
       publisher(folder, tasks, races, crash, distrusted),
@@ -19,9 +20,15 @@ Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, 
       power_(power) {}
 
 void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
+  judge(seen, as_of, renaming_below) ? first_scan.on_judged(seen.path)
+                                     : first_scan.on_dropped(seen);
+}
+
+// Returns false if the look may have raced with a change of ours. Another look follows then.
+bool Observer::judge(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
   const std::string& path = seen.path;
-  if (is_busy(path)) return races.look_when_free(path);
-  Finding finding{seen, folder_.get(path), !folder_.scanned, as_of};
+  if (is_busy(path)) return races.look_when_free(path), false;
+  Finding finding{seen, folder_.get(path), first_scan.covers(path), as_of};
   PathEntry& entry = finding.entry;
   // A path that vanished while it was ignored was not deleted. Note that even if this look is
   // dropped below: the next look may come after the scan's end has released the path.
@@ -32,13 +39,21 @@ void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renami
   }
   if (may_be_side_effect(finding) &&
       (renaming_below || any_task_below(tasks_, path, std::mem_fn(&Task::applying))))
-    return races.look_after_change_below(path);
+    return races.look_after_change_below(path), false;
   if (races.is_stale(seen, as_of)) {
     // Only the first scan lists leftovers, and the next look may come after it.
     if (power_.recovering() && !folder_.is_distrusted(path))
       distrusted.check(finding, crash.has_intent(path));
-    return folder_.look_at(path);
+    return folder_.look_at(path), false;
   }
+  inspect(finding);
+  return true;
+}
+
+void Observer::inspect(Finding& finding) {
+  const Observation& seen = finding.seen;
+  const std::string& path = seen.path;
+  const PathEntry& entry = finding.entry;
   if (folder_.policy.ignores(seen, entry)) return on_ignored(finding);
   const bool changed = finding.is_present() && disk_state(entry) != seen.disk;
   if (!changed && !finding.is_absent() && folder_.policy.is_still_kept(path, entry))

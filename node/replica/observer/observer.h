@@ -2,6 +2,7 @@
 #include <set>
 
 #include "node/replica/contents/delta_cache.h"
+#include "node/replica/observer/first_scan.h"
 #include "node/replica/observer/holds.h"
 #include "node/replica/observer/leftovers.h"
 
@@ -15,6 +16,7 @@ class Observer {
            IntentLog& intents, PowerLoss& power);
 
   Races races;
+  FirstScan first_scan;
   CrashRecovery crash;
   DistrustedPaths distrusted;
   Publisher publisher;
@@ -34,6 +36,8 @@ class Observer {
   }
 
  private:
+  bool judge(const Observation& seen, std::uint64_t as_of, bool renaming_below);
+  void inspect(Finding& finding);
   bool may_be_side_effect(const Finding& finding) const;
   void on_ignored(Finding& finding);
   void release_hold(Finding& finding);

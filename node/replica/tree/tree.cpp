@@ -94,7 +94,7 @@ void Tree::on(const FolderStopped& event) {
 void Tree::on(const ScanFinished&) {
   if (folder_.stopped() || clock_wrong_) return;
   folder_.scanned = true;
-  if (folder_.was_never_scanned()) folder_.env.save(FolderScope::scanned_key(folder_.id), "1");
+  observer_.first_scan.on_scan_finished();
   power_.set_scanned(folder_.id, true);
   applier_.backlog.request_pass();
   observer_.holds.on_scan_finished();

@@ -1,0 +1,74 @@
+// What a new member brings along is an old copy, even if its look is repeated after the scan.
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::testing::first_scan_cases {
+namespace {
+
+class FirstScanTest : public ::testing::Test {
+ protected:
+  // Node 1 has an old copy of d. Node 0 has edited one file since, removed one, and closed d.
+  FirstScanTest() {
+    farm_.feed(0, ScanFinished{1});
+    for (std::size_t n : {0u, 1u}) {
+      disk(n).app_make_directory("d");
+      for (const char* path : kFiles) disk(n).app_write(path, "old");
+    }
+    for (const char* path : {"d", "d/edited", "d/removed"}) farm_.observe(0, path);
+    farm_.advance(5000);
+    farm_.upload(0, "d/edited", "newer");
+    disk(0).app_remove("d/removed"), farm_.observe(0, "d/removed");
+    disk(0).app_chmod("d", 0700), farm_.observe(0, "d");
+    farm_.advance(5000);
+  }
+  MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
+
+  // The chmod of d is applied while the scan reads the files. The scan ends before their next look.
+  void scan_across_an_apply() {
+    ReplicaFarm::Machine& late = farm_.machines[1];
+    late.blind = true;
+    std::vector<Observed> looks;
+    for (const char* path : kFiles)
+      looks.push_back({1, late.folder->observe(path, {}), late.replica->looks_as_of()});
+    farm_.observe(1, "d");
+    farm_.link_all();
+    farm_.observe(1, "d");
+    farm_.run();
+    ASSERT_EQ(disk(1).stat("d")->mode, 0700u);
+    for (const Observed& look : looks) farm_.feed(1, look);
+    ASSERT_FALSE(late.index->get(1, "d/removed")->disk) << "the look was not dropped";
+    farm_.feed(1, ScanFinished{1});
+    late.blind = false;
+  }
+  void expect_that_the_copy_loses() {
+    for (int i = 0; i < 30; ++i) farm_.advance(200);
+    for (std::size_t n : {0u, 1u}) {
+      EXPECT_EQ(farm_.shown(n, "d/edited"), "newer") << "node " << n;
+      EXPECT_EQ(farm_.shown(n, "d/removed"), "(nothing)") << "node " << n;
+    }
+  }
+
+  static constexpr std::array kFiles{"d/edited", "d/removed"};
+  ReplicaFarm farm_{2, true};
+};
+
+TEST_F(FirstScanTest, ARepeatedLookStillFindsAnOldCopy) {
+  scan_across_an_apply();
+  expect_that_the_copy_loses();
+
+  disk(1).app_write("d/removed", "uploaded again"), disk(1).app_set_mtime("d/removed", 1);
+  farm_.observe(1, "d/removed");
+  farm_.run();
+  EXPECT_EQ(farm_.shown(0, "d/removed"), "uploaded again") << "later writes are news";
+}
+
+TEST_F(FirstScanTest, SoDoesTheScanAfterAKill) {
+  scan_across_an_apply();
+  farm_.restart(1);
+  for (const char* path : kFiles) farm_.observe(1, path);
+  farm_.feed(1, ScanFinished{1});
+  farm_.link_all();
+  expect_that_the_copy_loses();
+}
+
+}  // namespace
+}  // namespace syncline::testing::first_scan_cases
