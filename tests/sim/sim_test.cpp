@@ -160,16 +160,28 @@ TEST_P(ScenarioTest, EndsAsItSays) {
   for (const Violation& v : outcome.violations) ADD_FAILURE() << v.checker << ": " << v.text;
 }
 
-// See KNOWN.md, "Counted by the simulator". If a change of timing lets this schedule pass, try
-// other seeds: about one in 50 hits the race.
-TEST(ExpectedFailure, AFileReturnsIfThePowerFailsBeforeItsRemovalIsTold) {
-  std::ifstream in(SIM_REGRESS "/known/power_loss_removal_of_a_forgotten_version.txt");
+// Runs a schedule of KNOWN.md. If a change of timing lets it pass, try it with other seeds.
+void expect_failure(const std::string& name, std::string_view checker, bool is_counted = false) {
+  std::ifstream in(SIM_REGRESS "/known/" + name + ".txt");
   auto schedule = parse_schedule(std::string(std::istreambuf_iterator<char>(in), {})).value();
-  EXPECT_TRUE(simulate(schedule, false).violations.empty());
+  EXPECT_EQ(simulate(schedule, false).violations.empty(), is_counted);
   schedule.strict = true;
   const Outcome outcome = simulate(schedule, false);
   EXPECT_FALSE(outcome.violations.empty());
-  for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, "no resurrection") << v.text;
+  for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, checker) << v.text;
+}
+
+// About one seed in 50 hits this race.
+TEST(ExpectedFailure, AFileReturnsIfThePowerFailsBeforeItsRemovalIsTold) {
+  expect_failure("power_loss_removal_of_a_forgotten_version", "no resurrection", true);
+}
+
+TEST(ExpectedFailure, AFileReturnsIfTheClockIsSetBackBeforeThePowerFails) {
+  expect_failure("clock_set_back_before_a_power_loss", "no resurrection");
+}
+
+TEST(ExpectedFailure, StatusCannotNameACaseTwinThatHasNoRecord) {
+  expect_failure("windows_twin_without_a_record", "convergence of trees");
 }
 
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
