@@ -357,8 +357,11 @@ std::set<std::string> Node::unholdable() const {
 
 std::uint64_t Node::pending() const {
   const auto problems = is_windows() ? process_->replica->problems() : std::vector<ProblemView>{};
+  // A search for a path's content is still work. It has to end before the cluster is at rest.
   const auto is_named = [&](const std::string& path) {
-    return std::ranges::count(problems, path, &ProblemView::path) > 0;
+    return std::ranges::any_of(problems, [&](const ProblemView& problem) {
+      return problem.path == path && !problem.text.starts_with("no linked member has its content");
+    });
   };
   return index().counts(1).pending -
          static_cast<std::uint64_t>(std::ranges::count_if(unholdable(), is_named));
