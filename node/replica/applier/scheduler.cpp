@@ -108,8 +108,8 @@ bool Scheduler::awaits_directory(const std::string& path) {
   if (!peers_.is_catching_up()) return false;
   for (auto above = parent_path(path); !above.empty(); above = parent_path(above)) {
     const PathEntry& directory = folder_.peek(above);
-    if (is_on_disk(directory)) break;
     if (!directory.live) return awaits_logs_ = true;
+    if (is_on_disk(directory)) break;
   }
   return false;
 }
@@ -128,6 +128,9 @@ bool Scheduler::is_scheduled(const std::string& path) const {
 }
 
 void Scheduler::on(const std::string& path, VersionArrived arrival) {
+  // The catch-up may never end, for example with a peer whose clock is wrong.
+  if (awaits_logs_ && arrival.kind == Kind::directory && folder_.has_live_child(path))
+    applier_.backlog.request_pass();
   applier_.renames.on(path, arrival);
   arrived_.emplace_back(path, std::move(arrival));
 }

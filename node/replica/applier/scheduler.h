@@ -67,7 +67,7 @@ class Scheduler {
   Observer& observer_;
   Applier& applier_;
   const Peers& peers_;
-  bool awaits_logs_ = false;  // some paths wait until this node has caught up with its peers
+  bool awaits_logs_ = false;  // some paths may wait for the record of their directory
   std::vector<std::pair<std::string, VersionArrived>> arrived_;
   std::set<std::string> awaiting_look_;
   std::uint64_t recheck_ms_ = 0;  // when to try the paths again that the disk cannot hold

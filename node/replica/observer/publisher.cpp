@@ -8,6 +8,16 @@ static bool is_new_directory_time(const Finding& finding) {
          same_but_for_mtime(disk_state(finding.entry).content, finding.content());
 }
 
+// Returns whether a directory's new mtime wins over the live version, even if that is not applied.
+// An offline change may be our own apply, just before a crash. A send-only folder may hold back a
+// chmod.
+static bool may_overrule_live(const Finding& finding) {
+  const std::optional<Record>& live = finding.entry.live;
+  return live && !finding.offline &&
+         (live->content.kind != Kind::directory ||
+          same_but_for_mtime(live->content, finding.content()));
+}
+
 void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
   if (folder_.policy.receive_only()) return hold_unpublished(finding);
   const PathEntry& entry = finding.entry;
@@ -28,8 +38,7 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
       break;
   }
   draft.date_after(finding.interrupted.value_or(Hlc{}));
-  // An offline change may be our own apply, just before a crash. That must not undo a deletion.
-  if (is_new_directory_time(finding) && entry.live && !finding.offline)
+  if (is_new_directory_time(finding) && may_overrule_live(finding))
     draft.date_after(entry.live->hlc);
   draft.written_ms = written_ms(finding, brought_along);
   draft.on_disk = finding.seen.disk;

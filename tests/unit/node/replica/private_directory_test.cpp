@@ -30,6 +30,18 @@ class PrivateDirectoryTest : public ::testing::Test {
       disk(n).app_remove(path), farm_.observe(n, path);
     settle();
   }
+  // Node 2 gets the log of node 0, which has the files. The record of `closed` is in that of
+  // node 1.
+  void join_without_the_record() {
+    upload(1, "closed/new");
+    const ActorId late = farm_.machines[1].index->get(1, "closed")->live->dot.actor;
+    farm_.held = [late](const ReplicaFarm::Packet& packet) {
+      return packet.is<Entries>() && std::get<Entries>(*decode(packet.message)).actor == late;
+    };
+    farm_.link(0, 2);
+    settle();
+    ASSERT_TRUE(farm_.machines[2].index->get(1, "closed/f"));
+  }
   void expect_private_after_the_split(const std::string& directory) {
     farm_.link_all();
     settle();
@@ -72,20 +84,46 @@ TEST_F(PrivateDirectoryTest, ItComesBackPrivateInThePlaceOfAFile) {
 }
 
 TEST_F(PrivateDirectoryTest, ANewMemberWaitsForTheRecordOfTheDirectory) {
-  upload(1, "closed/new");  // moves the directory's record into the log of node 1
-  const ActorId late = farm_.machines[1].index->get(1, "closed")->live->dot.actor;
-  farm_.held = [&](const ReplicaFarm::Packet& packet) {
-    return packet.is<Entries>() && std::get<Entries>(*decode(packet.message)).actor == late;
-  };
-  farm_.link(0, 2);
-  settle();
-  ASSERT_TRUE(farm_.machines[2].index->get(1, "closed/f")) << "its file is known";
+  join_without_the_record();
   EXPECT_FALSE(disk(2).app_stat("closed"));
   EXPECT_TRUE(disk(2).app_stat("open/f")) << "other files do not wait";
   farm_.held = nullptr;
   settle();
   EXPECT_TRUE(disk(2).app_stat("closed/f"));
   EXPECT_EQ(disk(2).stat("closed").value_or(FileStat{}).mode, 0700u);
+}
+
+TEST_F(PrivateDirectoryTest, ItWaitsAgainAfterALinkWasLost) {
+  farm_.upload(0, "closed/secret", "bytes");
+  settle();
+  join_without_the_record();
+  farm_.cut(0, 2);
+  settle();  // makes the directory for the empty file
+  farm_.link(0, 2);
+  settle();
+  EXPECT_EQ(farm_.shown(2, "closed/secret"), "(nothing)");
+}
+
+TEST_F(PrivateDirectoryTest, ItWaitsForNoOtherRecords) {
+  join_without_the_record();
+  disk(0).app_chmod("closed", 0750), farm_.observe(0, "closed");
+  settle();
+  EXPECT_TRUE(disk(2).app_stat("closed/f"));
+}
+
+TEST(PrivateDirectorySendOnlyTest, AnUploadDoesNotUndoAChmodThatIsHeldBack) {
+  ReplicaFarm farm(2, true, {{1, FolderMode::send_only}});
+  for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
+  farm.link_all();
+  const auto change = [&](std::size_t n, const auto& action) {
+    action(*farm.machines[n].disk), farm.observe(n, "d");
+    for (int i = 0; i < 10; ++i) farm.advance(200);
+  };
+  change(1, [](auto& disk) { disk.app_make_directory("d", 0755); });
+  change(0, [](auto& disk) { disk.app_chmod("d", 0700); });
+  change(1, [&](auto&) { farm.upload(1, "d/new", "bytes"); });
+  EXPECT_EQ(farm.shown(0, "d/new"), "bytes");
+  EXPECT_EQ(farm.machines[0].disk->stat("d")->mode, 0700u);
 }
 
 }  // namespace
