@@ -33,7 +33,8 @@ std::optional<DiskState> state_before_rename(const FolderScope& folder, const Di
 const DiskState& origin_of(const DiskState& found, const std::vector<DiskState>& states,
                            const DiskTraits& traits) {
   return *std::ranges::max_element(states, {}, [&](const DiskState& state) {
-    return std::tuple(inherit_attributes(found, state, traits) == state.content,
+    const Content completed = inherit_attributes(found, state, traits);
+    return std::tuple(completed == state.content, same_but_for_mtime(completed, state.content),
                       same_data(found.content, state.content),
                       found.content.mtime_ns == traits.rounded(state.content.mtime_ns));
   });
