@@ -180,6 +180,18 @@ TEST(ExpectedFailure, AFileReturnsIfTheClockIsSetBackBeforeThePowerFails) {
   expect_failure("clock_set_back_before_a_power_loss", "no resurrection");
 }
 
+TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
+  expect_failure("unlisted_directory_after_a_power_loss", "no resurrection");
+}
+
+TEST(ExpectedFailure, ALoserIsNotListedIfOnlyEvictedNodesKnowItsRenewal) {
+  expect_failure("renewal_known_only_to_evicted_nodes", "no lost write");
+}
+
+TEST(ExpectedFailure, RotInAFileThatWasJustReplacedPassesForALateWrite) {
+  expect_failure("rot_in_a_file_that_was_just_replaced", "rot is not published");
+}
+
 TEST(ExpectedFailure, StatusCannotNameACaseTwinThatHasNoRecord) {
   expect_failure("windows_twin_without_a_record", "convergence of trees");
 }
