@@ -29,7 +29,8 @@ class Example:
 
     def __init__(self, file, folder, node_url):
         self.file, self.port = EXAMPLES / file, free_port()
-        self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL,
+                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                         env={**os.environ, "UPLOAD_FOLDER": str(folder), "SYNCLINE_URL": node_url},
                                         start_new_session=True, preexec_fn=die_with_parent)
 

@@ -184,6 +184,10 @@ TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
   expect_failure("unlisted_directory_after_a_power_loss", "no resurrection");
 }
 
+TEST(ExpectedFailure, AFileReturnsIfItIsRenewedWhileItsRemoverIsDown) {
+  expect_failure("renewal_beats_an_offline_removal", "no resurrection");
+}
+
 TEST(ExpectedFailure, ALoserIsNotListedIfOnlyEvictedNodesKnowItsRenewal) {
   expect_failure("renewal_known_only_to_evicted_nodes", "no lost write");
 }

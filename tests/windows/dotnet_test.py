@@ -57,8 +57,8 @@ class FrameworkSite(Example):
                    "SERVER_NAME": "localhost", "SERVER_PORT": "80", "PATH_INFO": "",
                    "SCRIPT_NAME": f"/{self.file.name}", "SCRIPT_FILENAME": str(self.file),
                    "CONTENT_TYPE": kind, "CONTENT_LENGTH": str(len(body))}
-        answer = subprocess.check_output(["cgi-fcgi", "-bind", "-connect", f"127.0.0.1:{self.port}"],
-                                         env=request, input=body, timeout=60)
+        client = ["cgi-fcgi", "-bind", "-connect", f"127.0.0.1:{self.port}"]
+        answer = subprocess.check_output(client, env=request, input=body, timeout=60)
         return int(re.search(rb"Status: (\d+)", answer)[1])
 
 
