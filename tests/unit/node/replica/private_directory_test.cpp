@@ -1,4 +1,4 @@
-// A directory never gets wider rights than an application has given it.
+// Uploads, splits and joins do not open a private directory. KNOWN.md has the exceptions.
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::private_directory_cases {
