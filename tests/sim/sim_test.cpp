@@ -184,14 +184,6 @@ TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
   expect_failure("unlisted_directory_after_a_power_loss", "no resurrection");
 }
 
-TEST(ExpectedFailure, AFileReturnsIfItIsRenewedWhileItsRemoverIsDown) {
-  expect_failure("renewal_beats_an_offline_removal", "no resurrection");
-}
-
-TEST(ExpectedFailure, ALoserIsNotListedIfOnlyEvictedNodesKnowItsRenewal) {
-  expect_failure("renewal_known_only_to_evicted_nodes", "no lost write");
-}
-
 TEST(ExpectedFailure, RotInAFileThatWasJustReplacedPassesForALateWrite) {
   expect_failure("rot_in_a_file_that_was_just_replaced", "rot is not published");
 }

@@ -21,8 +21,9 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
       {version, version.hlc.ms(), successor.hlc.ms(), successor.dot.actor, successor.content.kind},
       now_ms};
   // A deletion that a scan has found carries no time of its own: see Draft::kEarliest.
-  if (successor.hlc <= version.hlc.next() && successor.content.kind != Kind::file &&
-      successor.base != kRepeatedBase)
+  const std::uint64_t margin = successor.content.kind == Kind::deleted ? kRepairMargin : 0;
+  if (successor.hlc.value <= version.hlc.next().value + margin &&
+      successor.content.kind != Kind::file && successor.base != kRepeatedBase)
     row.until_ms = std::max(row.until_ms, now_ms);
   // So a tombstone's time may be too early. So may a directory's.
   if (version.content.kind == Kind::deleted || version.content.kind == Kind::directory) {

@@ -56,7 +56,9 @@ void Conflicts::publish(Conflict conflict) {
 void Conflicts::resolve_overwritten_by(const Record& version) {
   if (index_.counts(version.folder).open_conflicts == 0) return;
   for (const Conflict& conflict : index_.conflicts_of(version.folder, version.path)) {
-    if (!conflict.resolved && overwrites(version, conflict.loser)) resolve(conflict);
+    if (conflict.resolved || !overwrites(version, conflict.loser)) continue;
+    if (version.content.hash != conflict.loser.content.hash || members_.is_own(version.dot))
+      resolve(conflict);
   }
 }
 

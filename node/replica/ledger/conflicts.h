@@ -2,6 +2,7 @@
 #include <deque>
 #include <map>
 
+#include "node/replica/ledger/members.h"
 #include "node/replica/ledger/own_log.h"
 
 namespace syncline::core {
@@ -9,7 +10,8 @@ namespace syncline::core {
 // Opens and resolves conflicts. Posts ConflictChanged for each change.
 class Conflicts {
  public:
-  Conflicts(Env& env, Index& index, OwnLog& log) : env_(env), index_(index), log_(log) {}
+  Conflicts(Env& env, Index& index, OwnLog& log, const Members& members)
+      : env_(env), index_(index), log_(log), members_(members) {}
 
   // Returns the open conflict that `loser` has lost, if any.
   std::optional<Conflict> find_open(FolderId folder, const std::string& path,
@@ -20,7 +22,9 @@ class Conflicts {
   void resolve(Conflict conflict);
   // Returns false if there is no such open conflict.
   bool resolve(FolderId folder, const std::string& path, const Dot& loser);
-  // Resolves the conflicts whose loser the writer of `version` has overwritten knowingly.
+  // Resolves the conflicts whose loser the writer of `version` has overwritten knowingly. If
+  // `version` repeats the loser's bytes, only its writer does so. Its log then has the version
+  // before the resolution, and no member gives up the bytes for a version that it may never get.
   void resolve_overwritten_by(const Record& version);
   // Merges a conflict from a peer's log.
   void accept(const Conflict& conflict);
@@ -39,6 +43,7 @@ class Conflicts {
   Env& env_;
   Index& index_;
   OwnLog& log_;
+  const Members& members_;
   std::deque<Dot> overwritten_;   // the latest last
   std::map<Dot, Dot> originals_;  // by renewal
 };

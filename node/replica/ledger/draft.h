@@ -6,6 +6,16 @@
 
 namespace syncline::core {
 
+// Each repair of a version, and each undoing, adds one to its time. A change of that version must
+// win over them all, even if its writer's clock is behind. So it is dated at least so much later.
+// The smaller margin is for changes that nobody has watched, which lose to the others.
+inline constexpr std::uint64_t kRepairMargin = 32, kWriteMargin = 2 * kRepairMargin;
+
+// Record::base of a directory that is written only because something below it is live. A repair has
+// the rights of a former directory. An implied directory has those of its writer's disk.
+inline constexpr Hash128 kRepairedBase{{'r', 'e', 'p', 'a', 'i', 'r', 'e', 'd'}};
+inline constexpr Hash128 kImpliedBase{{'i', 'm', 'p', 'l', 'i', 'e', 'd'}};
+
 // A version that this node is about to write. Ledger::write() gives it a dot and a time.
 struct Draft {
   // A value of `written_ms`: the version loses to every write that its writer had not seen.
@@ -18,6 +28,8 @@ struct Draft {
 
   // Makes the new version win over `time`.
   void date_after(Hlc time) { record.hlc = std::max(record.hlc, time); }
+  // Makes the new version win over `time`, and over the repairs of a version with that time.
+  void date_after_repairs(Hlc time) { date_after({time.value + kRepairMargin}); }
   // Says that the writer had seen `version`, a Record or an OnDisk.
   template <class Version>
   void follow(const Version& version) {

@@ -13,7 +13,7 @@ Ledger::Ledger(Env& env, Index& index)
       clock(env),
       guard(index, env.options),
       log(env, index, clock, guard),
-      conflicts(env, index, log),
+      conflicts(env, index, log, members),
       horizon(env),
       env_(env),
       index_(index) {}
@@ -35,10 +35,7 @@ void Ledger::set(FolderId folder, const std::string& path, const PathEntry& entr
 
 Hlc Ledger::time_of(const Draft& draft) {
   if (draft.written_ms) return std::max(draft.record.hlc.next(), clock.at(*draft.written_ms));
-  // Each repair of a version, and each undoing, adds one to its time. A write over that version
-  // must win over them all, even if the writer's clock is behind.
-  constexpr std::uint64_t kRepairMargin = 64;
-  clock.observe({draft.record.hlc.value + kRepairMargin});
+  clock.observe({draft.record.hlc.value + kWriteMargin});
   return clock.tick();
 }
 

@@ -27,6 +27,9 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
   switch (shown(entry)) {
     case Shown::version:
       finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
+      // One more than remove() gives: an edit wins over a concurrent deletion.
+      if (finding.offline && finding.content().kind == Kind::file)
+        draft.date_after_repairs(entry.disk->hlc.next());
       break;
     case Shown::unpublished:
       draft.follow(*entry.disk);
@@ -104,7 +107,10 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, bool off
   Draft draft(folder_.id, path);
   finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
   draft.date_after(finding.interrupted.value_or(Hlc{}));
-  if (offline) draft.written_ms = Draft::kEarliest;  // nobody knows when it happened
+  if (offline) {  // nobody knows when it happened
+    draft.written_ms = Draft::kEarliest;
+    draft.date_after_repairs(entry.disk->hlc);
+  }
   draft.on_disk = DiskState{};
   folder_.ledger.write(std::move(draft), std::move(finding.entry));
 }
