@@ -165,7 +165,9 @@ bool LookQueue::start_scan_looks() {
     scan_looks_.pop_front();
     // The old name of a renamed file has been reported with the new one.
     if (look.missing && !known_at(look.path).present()) continue;
-    leader_running_ = look.leads;
+    // A file that overtakes its new directory would be published in one with the default mode.
+    leader_running_ = look.leads || (look.directory && !look.missing &&
+                                     known_at(look.path).content.kind != Kind::directory);
     start(std::move(look), Cause::scan,
           leader_running_ ? [this](bool) { leader_running_ = false; } : Done());
   }

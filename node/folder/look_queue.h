@@ -100,7 +100,7 @@ class LookQueue {
   std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
   std::size_t scan_looks_running_ = 0;
-  bool leader_running_ = false;  // a renamed directory is reported before its entries
+  bool leader_running_ = false;  // a new or renamed directory is reported before its entries
   bool missed_ = false;
   bool has_leases_ = true;  // until a look finds otherwise
 };

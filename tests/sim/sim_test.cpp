@@ -188,10 +188,6 @@ TEST(ExpectedFailure, RotInAFileThatWasJustReplacedPassesForALateWrite) {
   expect_failure("rot_in_a_file_that_was_just_replaced", "rot is not published");
 }
 
-TEST(ExpectedFailure, StatusCannotNameACaseTwinThatHasNoRecord) {
-  expect_failure("windows_twin_without_a_record", "convergence of trees");
-}
-
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }

@@ -5,6 +5,7 @@
 #include "protocol/former_directory.h"
 #include "protocol/member.h"
 #include "protocol/merge.h"
+#include "protocol/metadata.h"
 
 namespace syncline::core {
 
@@ -101,6 +102,9 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       record.content.kind == Kind::deleted
           ? exists(entry) && !record.context.covers(entry.live->dot)
           : has_tombstone(entry);
+  std::optional<Content> unseen_directory;
+  if (live_kind(entry) == Kind::directory && !record.context.covers(entry.live->dot))
+    unseen_directory = entry.live->content;
   const bool wins = merge_into(entry, record);
   if (wins) {
     const Policy policy = policy_of(record.folder);
@@ -108,6 +112,7 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       entry.held = policy.hold_for(record.path, entry);
     store(record, entry);
     if (!undoes_repair) repair_tree(record.folder, record.path);
+    if (unseen_directory) keep_closed(record.folder, record.path, *std::move(unseen_directory));
   }
   // On nodes that have collected the tombstone, the version has won.
   if (unseen_version_meets_tombstone && has_tombstone(entry) && horizon.covers(entry.live->dot))
@@ -205,14 +210,38 @@ static Content repair_content(const Record& replaced) {
 }
 
 // The repair has not "seen" what it replaces, so the merge lists a file that has to give way.
-void Ledger::write_directory(FolderId folder, std::string_view path) {
-  PathEntry entry = get(folder, path);
-  Draft repair(folder, std::string(path), repair_content(*entry.live));
-  repair.record.context = entry.live->context;
-  repair.date_after(entry.live->hlc);
+static Draft repair_of(const Record& replaced, Content directory) {
+  Draft repair(replaced.folder, replaced.path, std::move(directory));
+  repair.record.base = kRepairedBase;
+  repair.record.context = replaced.context;
+  repair.date_after(replaced.hlc);
   repair.written_ms = Draft::kEarliest;
   repair.keeps_hold = true;
-  write(std::move(repair), std::move(entry));
+  return repair;
+}
+
+void Ledger::write_directory(FolderId folder, std::string_view path) {
+  const PathEntry entry = get(folder, path);
+  write(repair_of(*entry.live, repair_content(*entry.live)), entry);
+}
+
+// A repair has the rights that the directory's remover knew. `unseen` is a concurrent version, and
+// may have closed the directory for the very upload that brings it back. The mode only ever gets
+// narrower here, so nodes cannot answer each other without end.
+void Ledger::keep_closed(FolderId folder, const std::string& path, Content unseen) {
+  constexpr std::uint32_t kGroup = 0070, kGroupAndOthers = 0077;
+  const PathEntry entry = get(folder, path);
+  const Content& repaired = entry.live->content;
+  if (entry.live->base != kRepairedBase || repaired.kind != Kind::directory ||
+      (repaired.mode & ~unseen.mode & kGroupAndOthers) == 0 || metadata_of(unseen).mode_assumed ||
+      policy_of(folder).send_only())
+    return;
+  unseen.mode &= repaired.mode | ~kGroupAndOthers;
+  if (unseen.metadata != repaired.metadata) unseen.mode &= ~kGroup;  // it may be another group
+  unseen.mtime_ns = repaired.mtime_ns;
+  Draft closed = repair_of(*entry.live, std::move(unseen));
+  closed.date_after_repairs(entry.live->hlc);
+  write(std::move(closed), entry);
 }
 
 // Logs of different actors arrive in any order. A peer that hears of a directory's removal before

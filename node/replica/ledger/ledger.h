@@ -78,6 +78,7 @@ class Ledger {
   void repeat_deletion(Record version);
   void prune_context(VersionVector& context) const;
   void write_directory(FolderId folder, std::string_view path);
+  void keep_closed(FolderId folder, const std::string& path, Content unseen);
   bool undo_needless_repair(const Record& repair, const PathEntry& entry);
 
   Env& env_;

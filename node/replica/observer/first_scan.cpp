@@ -4,6 +4,7 @@ namespace syncline::core {
 
 // Repetitions queue up with the scan's own looks, of which far fewer run at once.
 constexpr std::size_t kMaxRepeatedLooks = 16'384;
+constexpr std::size_t kMaxPrivateDirectories = 1 << 18;
 
 void FirstScan::on_dropped(const Observation& seen) {
   if (!folder_.scanned && repeated_.size() < kMaxRepeatedLooks &&
@@ -13,18 +14,35 @@ void FirstScan::on_dropped(const Observation& seen) {
 }
 
 void FirstScan::on_judged(const std::string& path) {
-  if (repeated_.erase(path) > 0) save_if_complete();
+  if (repeated_.erase(path) > 0) finish_if_complete();
 }
 
 // A repetition is lost if the folder stops, and no scan reports a path that is unchanged by then.
 void FirstScan::on_scan_finished() {
   for (const std::string& path : repeated_) folder_.look_at(path);
-  save_if_complete();
+  finish_if_complete();
 }
 
-void FirstScan::save_if_complete() {
-  if (folder_.scanned && repeated_.empty() && folder_.was_never_scanned())
-    folder_.env.save(FolderScope::scanned_key(folder_.id), "1");
+const DiskState* FirstScan::private_directory(std::uint64_t inode) {
+  constexpr std::uint32_t kOpenToAll = 0055;
+  if (!private_directories_) {
+    auto& all = private_directories_.emplace();
+    any_below(folder_.index, folder_.id, "", [&](const std::string&, const PathEntry& entry) {
+      if (disk_kind(entry) != Kind::directory) return false;
+      const DiskState& state = entry.disk->state;
+      if (state.print.inode != 0 && (state.content.mode & kOpenToAll) != kOpenToAll)
+        all.emplace(state.print.inode, state);
+      return all.size() >= kMaxPrivateDirectories;
+    });
+  }
+  const auto found = private_directories_->find(inode);
+  return found == private_directories_->end() ? nullptr : &found->second;
+}
+
+void FirstScan::finish_if_complete() {
+  if (!folder_.scanned || !repeated_.empty()) return;
+  private_directories_.reset();
+  if (folder_.was_never_scanned()) folder_.env.save(FolderScope::scanned_key(folder_.id), "1");
 }
 
 }  // namespace syncline::core

@@ -1,4 +1,5 @@
 #pragma once
+#include <map>
 #include <set>
 
 #include "node/replica/ledger/folder_scope.h"
@@ -22,11 +23,16 @@ class FirstScan {
   void on_judged(const std::string& path);
   void on_scan_finished();
 
+  // Returns the private directory that had this inode before the scan, under whatever name; or
+  // null. The first call of a scan reads the folder's whole index. Valid until the next look.
+  const DiskState* private_directory(std::uint64_t inode);
+
  private:
-  void save_if_complete();
+  void finish_if_complete();
 
   FolderScope& folder_;
   std::set<std::string> repeated_;  // paths whose look is to be repeated
+  std::optional<std::map<std::uint64_t, DiskState>> private_directories_;  // by inode
 };
 
 }  // namespace syncline::core

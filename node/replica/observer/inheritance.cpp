@@ -43,7 +43,7 @@ const DiskState& origin_of(const DiskState& found, const std::vector<DiskState>&
 }  // namespace
 
 Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
-                          const Observation& seen) {
+                          FirstScan& first_scan, const Observation& seen) {
   const DiskTraits& traits = folder.policy.traits;
   const DiskState& found = seen.disk;
   const PathEntry entry = folder.get(seen.path);
@@ -59,6 +59,11 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   if (states.empty() && found.content.kind == Kind::file &&
       (!traits.modes || (!folder.scanned && !folder.was_never_scanned()))) {
     if (auto before = state_before_rename(folder, found)) states.push_back(*std::move(before));
+  }
+  if (found.content.kind == Kind::directory && !traits.modes && first_scan.covers(seen.path) &&
+      found.print.inode != disk_state(entry).print.inode) {
+    if (const auto* before = first_scan.private_directory(found.print.inode))
+      states.insert(states.begin(), *before);
   }
   if (states.empty()) return found.content;
   return inherit_attributes(found, origin_of(found, states, traits), traits);

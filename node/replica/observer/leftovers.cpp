@@ -131,7 +131,9 @@ void Leftovers::judge_present(Finding& finding) {
   const bool by_application = is_synced_and_live(entry);
   if (const auto former = by_application ? std::nullopt : as_former_version(finding))
     return settle(finding, former);
-  if (!entry.live) return publish(finding, true);
+  // Our implied version of a directory is only an earlier look at it.
+  if (!entry.live || (entry.live->base == kImpliedBase && is_own(entry.live->dot)))
+    return publish(finding, true);
   if (finding.is_directory() && !(by_application && seen.marks)) return yield_to_live(finding);
   // The live file with another mode is somebody's chmod. Not if it is older than that version: then
   // a clone of this machine has changed the mode.

@@ -83,12 +83,21 @@ void Publisher::imply_parents(const std::string& child) {
     unknown.emplace_back(above);
   }
   for (auto path = unknown.rbegin(); path != unknown.rend(); ++path) {
-    if (tasks_.contains(*path) || folder_.is_distrusted(*path)) return;
+    if (tasks_.contains(*path)) return;
     PathEntry entry = folder_.get(*path);
     Draft draft(folder_.id, *path, implicit_directory());
+    if (folder_.is_distrusted(*path)) {
+      // After a power loss the directory waits for the members, but a new upload does not. The
+      // peers need the directory's rights with it. A member's own record wins over this one.
+      const OnDisk* seen = distrusted_.last_seen(*path);
+      if (!seen || seen->state.content.kind != Kind::directory) return;
+      draft.record.content = seen->state.content;
+      draft.record.base = kImpliedBase;
+    } else {
+      draft.on_disk = {implicit_directory(), {}};
+    }
     if (entry.live) draft.follow(*entry.live);
     draft.written_ms = Draft::kEarliest;
-    draft.on_disk = {implicit_directory(), {}};
     folder_.ledger.write(std::move(draft), std::move(entry));
     folder_.look_at(*path);
   }

@@ -63,7 +63,8 @@ void Tree::on(const Observed& event) {
   if (folder_.stopped() || clock_wrong_) return;
   std::optional<Observation> completed;
   if (event.observation.state == Seen::present) {
-    Content content = completed_content(folder_, observer_.crash, event.observation);
+    Content content =
+        completed_content(folder_, observer_.crash, observer_.first_scan, event.observation);
     if (content != event.observation.disk.content)
       completed.emplace(event.observation).disk.content = std::move(content);
   }

@@ -70,6 +70,17 @@ class LookQueueTest : public ::testing::Test {
   LookQueue looks_{context_, condition_, {[](auto&, auto&) {}, [](auto&) {}, [] {}, [] {}}};
 };
 
+TEST_F(LookQueueTest, AScanReportsANewDirectoryBeforeItsFiles) {
+  std::vector<Look> found(2);
+  found[0].path = "d", found[0].directory = true;
+  found[1].path = "d/f", found[1].file = true;
+  looks_.add_scan_looks(found);
+  looks_.pump();
+  EXPECT_FALSE(looks_.running().contains("d/f"));
+  EXPECT_EQ(finish("d").state, Observation::State::present);
+  EXPECT_EQ(finish("d/f").state, Observation::State::present);
+}
+
 TEST_F(LookQueueTest, ARenamedFileIsReportedWithItsOldPath) {
   disk_->app_rename("d/f", "d/f.1");
   look("d/f.1", "d/f");

@@ -25,10 +25,23 @@ class PrivateDirectoryTest : public ::testing::Test {
     farm_.observe(n, std::string(parent_path(path)));
     settle();
   }
-  void remove_closed(std::size_t n) {
-    for (const char* path : {"closed/f", "closed"})
+  void close_for_an_upload(std::size_t n) {
+    farm_.advance(1000);
+    disk(n).app_chmod("open", 0700), farm_.observe(n, "open");
+    upload(n, "open/new");
+  }
+  void remove(std::size_t n, const std::string& directory) {
+    for (const std::string& path : {directory + "/f", directory})
       disk(n).app_remove(path), farm_.observe(n, path);
     settle();
+  }
+  // Node 0 starts after a power loss. Its recovery waits for node 2.
+  void recover_with_a_new_directory(std::uint32_t mode) {
+    disk(0).app_make_directory("unsynced", mode);
+    farm_.machines[0].index->distrust(1, "unsynced");
+    farm_.restart(0);
+    farm_.link(0, 1);
+    farm_.observe(0, "unsynced"), farm_.feed(0, ScanFinished{1});
   }
   // Node 2 gets the log of node 0, which has the files. The record of `closed` is in that of
   // node 1.
@@ -64,23 +77,81 @@ TEST_F(PrivateDirectoryTest, ALaterUploadDoesNotUndoAChmod) {
 TEST_F(PrivateDirectoryTest, AnEarlierUploadBringsItBackPrivate) {
   farm_.cut(0, 1);
   upload(1, "closed/new");
-  remove_closed(0);
+  remove(0, "closed");
   expect_private_after_the_split("closed");
 }
 
 TEST_F(PrivateDirectoryTest, ALaterUploadBringsItBackPrivate) {
   farm_.cut(0, 1);
-  remove_closed(0);
+  remove(0, "closed");
   upload(1, "closed/new");
   expect_private_after_the_split("closed");
+}
+
+TEST_F(PrivateDirectoryTest, ItComesBackPrivateThoughItsRemoverKnewItOpen) {
+  farm_.cut(0, 1);
+  close_for_an_upload(1), remove(0, "open");
+  expect_private_after_the_split("open");
+}
+
+TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRepairedItFirst) {
+  farm_.cut(0, 1);
+  close_for_an_upload(1), remove(0, "open");
+  farm_.held = [](const ReplicaFarm::Packet& packet) {
+    return packet.to == 1 && packet.is<Entries>();
+  };
+  farm_.link(0, 1);
+  settle();
+  ASSERT_TRUE(disk(0).app_stat("open/new"));
+  farm_.cut(0, 1);
+  farm_.held = nullptr;
+  expect_private_after_the_split("open");
+}
+
+TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRepair) {
+  farm_.cut(0, 1), farm_.link(0, 2);
+  close_for_an_upload(1), remove(2, "open");
+  farm_.cut(0, 2), farm_.link(0, 1);
+  const ActorId uploader = farm_.machines[1].index->get(1, "open/new")->live->dot.actor;
+  farm_.held = [uploader](const ReplicaFarm::Packet& packet) {
+    return packet.to == 2 && packet.is<Entries>() &&
+           std::get<Entries>(*decode(packet.message)).actor == uploader;
+  };
+  farm_.link(0, 2);
+  settle();
+  farm_.held = nullptr;
+  expect_private_after_the_split("open");
+}
+
+TEST_F(PrivateDirectoryTest, ALaterChmodOpensIt) {
+  farm_.cut(0, 1);
+  close_for_an_upload(1);
+  disk(0).app_chmod("open", 0775), farm_.observe(0, "open");
+  farm_.link_all();
+  settle();
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(disk(n).stat("open")->mode, 0775u) << "node " << n;
 }
 
 TEST_F(PrivateDirectoryTest, ItComesBackPrivateInThePlaceOfAFile) {
   farm_.cut(0, 1);
   upload(1, "closed/new");
-  remove_closed(0);
+  remove(0, "closed");
   farm_.upload(0, "closed", "a file"), farm_.upload(0, "closed", "an edit");
   expect_private_after_the_split("closed");
+}
+
+TEST_F(PrivateDirectoryTest, ItArrivesPrivateWhileItsNodeRecoversFromAPowerLoss) {
+  recover_with_a_new_directory(0700);
+  upload(0, "unsynced/new");
+  ASSERT_TRUE(disk(1).app_stat("unsynced/new"));
+  EXPECT_EQ(disk(1).stat("unsynced")->mode, 0700u);
+}
+
+TEST_F(PrivateDirectoryTest, TheRecoveryDoesNotUndoItsChmod) {
+  recover_with_a_new_directory(0755);
+  disk(0).app_chmod("unsynced", 0700);
+  upload(0, "unsynced/new");
+  expect_private_after_the_split("unsynced");
 }
 
 TEST_F(PrivateDirectoryTest, ANewMemberWaitsForTheRecordOfTheDirectory) {

@@ -104,5 +104,21 @@ TEST_F(WindowsMemberTest, APrivateFileStaysPrivateThroughAnEditAndARename) {
   EXPECT_EQ(disk(0).app_stat("b")->mode, 0600u);
 }
 
+TEST_F(WindowsMemberTest, APrivateDirectoryStaysPrivateThroughARenameWhileTheNodeIsDown) {
+  disk(0).app_make_directory("a", 0700), observe(0, "a");
+  upload(0, "a/f", "secret");
+  pass(1);
+  restart(1);
+  disk(1).app_rename("a", "b"), disk(1).app_make_directory("a"), disk(1).app_make_directory("new");
+  feed(1, DiskOpened{1, kWindowsDisk});
+  for (const char* path : {"a", "b", "b/f", "new", "a/f"}) observe(1, path);
+  feed(1, ScanFinished{1});
+  link(0, 1);
+  pass(5);
+  ASSERT_EQ(shown(0, "b/f"), "secret");
+  EXPECT_EQ(disk(0).app_stat("b")->mode, 0700u);
+  EXPECT_EQ(disk(0).app_stat("new")->mode, 0755u);
+}
+
 }  // namespace
 }  // namespace syncline::testing::windows_member_cases
