@@ -271,7 +271,10 @@ bool Leftovers::was_written_over_known(const Finding& finding) const {
     return true;
   const Fingerprint& print = known.state.print;
   const bool own = is_own(known.dot);
-  if (!own && print.inode != 0 && print.inode != seen.disk.print.inode) return false;
+  // An applied file keeps its mark through a write. Its inode number may have been used again.
+  const bool lacks_mark = seen.marks && known.state.content.kind == Kind::file;
+  if (!own && (lacks_mark || (print.inode != 0 && print.inode != seen.disk.print.inode)))
+    return false;
   if (print.ctime_ns < 0) return seen.disk.print.ctime_ns >= -print.ctime_ns;  // see Fingerprint
   if (ctime_ms(seen) >= known.hlc.ms()) return true;
   // The HLC may come from a clock that is ahead. Before a path's first version there was no file.
