@@ -21,6 +21,7 @@ from farm.cluster import wait_until  # noqa: E402  (the path is set above)
 
 PACKAGES = ROOT / "build" / "packages"
 CGROUPS = pathlib.Path("/sys/fs/cgroup")
+HOME = "/root"  # in a container
 PATIENCE = 120  # seconds
 _CLONE_NEWNS, _CLONE_NEWNET = 0x20000, 0x40000000
 
@@ -58,10 +59,11 @@ class Server:
             f"mount -t overlay -o lowerdir='{image}',upperdir=upper,workdir=work none disk")
         self.write("/etc/hostname", name)
         for package in [*PACKAGES.glob("*.deb"), *PACKAGES.glob("*.tar.gz")]:
-            shutil.copy(package, self.path("/root"))
+            shutil.copy(package, self.path(HOME))
 
     def path(self, inside):
-        return self._disk / inside.lstrip("/")
+        """A relative path starts where the scripts start, in root's home."""
+        return self._disk / os.path.join(HOME, inside).lstrip("/")
 
     def write(self, inside, text):
         self.path(inside).parent.mkdir(parents=True, exist_ok=True)
@@ -116,7 +118,7 @@ class Server:
         """Runs a script in root's shell, says yes to a question, and returns the ended process."""
         return subprocess.run(
             ["nsenter", "-t", self._init, "-m", "-u", "-i", "-p", "-C", network, "env", "-i",
-             "-C", "/root", "HOME=/root", "LANG=C.UTF-8", "bash", "-lec", script],
+             "-C", HOME, f"HOME={HOME}", "LANG=C.UTF-8", "bash", "-lec", script],
             input="y\n", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             errors="replace", timeout=5 * PATIENCE)
 

@@ -21,8 +21,8 @@ user = "nobody"
 events = ["arrived"]
 """
 UPLOADER = """i=0
-until [ -e /root/stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep .02; done
-echo $i > /root/count"""
+until [ -e stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep .02; done
+echo $i > count"""
 
 
 class Install(containers.ServerTest):
@@ -59,8 +59,8 @@ class Install(containers.ServerTest):
     def test_an_upgrade_loses_no_upload(self):
         web1, web2 = servers = self.pair()
         for server in servers:
-            server.write("/root/uploader", UPLOADER)
-            server.run(f"{REPACK_AS_NEWER}; systemd-run sh /root/uploader")
+            server.write("uploader", UPLOADER)
+            server.run(f"{REPACK_AS_NEWER}; systemd-run --same-dir sh uploader")
         before = [server.run(NODE_PID) for server in servers]
         web1.install()  # without a drain
         self.assertNotEqual(before[0], web1.run(NODE_PID))
@@ -104,7 +104,7 @@ class Install(containers.ServerTest):
         pid = web1.run(NODE_PID)
         web1.run("syncline folder add --dry-run /etc; ! syncline folder add /var/lib")
         self.assertEqual(pid, web1.run(NODE_PID))
-        self.assertIn("Read-only", web1.run(f"{pid}! touch /proc/$MainPID/root/etc/x"))
+        self.assertIn("Read-only", web1.run(f"{pid}! nsenter -t $MainPID -m touch /etc/x"))
 
     def test_disks_come_and_go_below_the_sandbox(self):
         web1, web2 = self.pair()

@@ -62,8 +62,8 @@ class Shells(containers.ServerTest):
     def test_tab_completes_commands_options_and_files(self):
         (server,) = self.servers(images.web_server(), "web1", prepare=web_farm.prepare)
         server.install()
-        server.write("/root/typist", TYPIST)
-        server.write("/root/.zshrc", "autoload compinit; compinit\n")
+        server.write("typist", TYPIST)
+        server.write(".zshrc", "autoload compinit; compinit\n")
         server.run("mkdir -p .local/share/fish/generated_completions; man -w syncline synclined")
         for shell in ("bash -l", "zsh", "fish"):
             for typed, shown in (("fol\tpa\t", "use"), ("join --dr\t", "y-run"),

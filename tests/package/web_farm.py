@@ -80,7 +80,7 @@ class WebFarmTest(containers.ServerTest):
     def install_balancer(self):
         """Installs what `syncline lb` has written on web1, as the README says."""
         for server in (*self.web[1:], self.balancer):
-            shutil.copytree(self.web[0].path("/root/lb"), server.path("/root/lb"))
+            shutil.copytree(self.web[0].path("lb"), server.path("lb"))
         self.reader.follow(BALANCER_STEPS[1:-1])
         self.balancer.wait_for(": < /dev/tcp/127.0.0.1/80")
 
