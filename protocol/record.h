@@ -41,7 +41,7 @@ struct Record {
   Dot dot{};                // who wrote it
   VersionVector context{};  // the earlier versions of this path that the writer had seen
   Hlc hlc{};                // above that of everything in `context`
-  Hash128 base{};           // files: hash of the content this was edited from, zero for none
+  Hash128 base{};           // hash of the content this replaced, a tag (PROTOCOL.md), or zero
   Bytes extensions{};       // fields of later releases: stored and forwarded unchanged
   bool operator==(const Record&) const = default;
 };

@@ -8,7 +8,7 @@ namespace syncline::core {
 
 // Each repair of a version, and each undoing, adds one to its time. A change of that version must
 // win over them all, even if its writer's clock is behind. So it is dated at least so much later.
-// The smaller margin is for changes that nobody has watched, which lose to the others.
+// A change that a scan has found gets the smaller margin, and so loses to a watched change.
 inline constexpr std::uint64_t kRepairMargin = 32, kWriteMargin = 2 * kRepairMargin;
 
 // Record::base of a directory that is written only because something below it is live. A repair has

@@ -237,7 +237,8 @@ void Ledger::keep_closed(FolderId folder, const std::string& path, Content unsee
       policy_of(folder).send_only())
     return;
   unseen.mode &= repaired.mode | ~kGroupAndOthers;
-  if (unseen.metadata != repaired.metadata) unseen.mode &= ~kGroup;  // it may be another group
+  // With another group or ACL, the same bits would let other users in.
+  if (unseen.metadata != repaired.metadata) unseen.mode &= ~kGroup;
   unseen.mtime_ns = repaired.mtime_ns;
   Draft closed = repair_of(*entry.live, std::move(unseen));
   closed.date_after_repairs(entry.live->hlc);

@@ -103,6 +103,14 @@ class ReplicaFarm {
     feed(a, LinkDown{node(b)}), feed(b, LinkDown{node(a)});
   }
 
+  // Keeps the entries of `actor` from reaching node `n`, until `held` is reset.
+  void withhold_log(const ActorId& actor, std::size_t n) {
+    held = [=](const Packet& packet) {
+      return packet.to == n && packet.is<Entries>() &&
+             std::get<Entries>(*decode(packet.message)).actor == actor;
+    };
+  }
+
   // Restarts a node with the same index and disk, and without links.
   void restart(std::size_t n) {
     for (std::size_t other = 0; other < machines.size(); ++other)

@@ -48,9 +48,7 @@ class PrivateDirectoryTest : public ::testing::Test {
   void join_without_the_record() {
     upload(1, "closed/new");
     const ActorId late = farm_.machines[1].index->get(1, "closed")->live->dot.actor;
-    farm_.held = [late](const ReplicaFarm::Packet& packet) {
-      return packet.is<Entries>() && std::get<Entries>(*decode(packet.message)).actor == late;
-    };
+    farm_.withhold_log(late, 2);
     farm_.link(0, 2);
     settle();
     ASSERT_TRUE(farm_.machines[2].index->get(1, "closed/f"));
@@ -113,13 +111,23 @@ TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRepair) {
   close_for_an_upload(1), remove(2, "open");
   farm_.cut(0, 2), farm_.link(0, 1);
   const ActorId uploader = farm_.machines[1].index->get(1, "open/new")->live->dot.actor;
-  farm_.held = [uploader](const ReplicaFarm::Packet& packet) {
-    return packet.to == 2 && packet.is<Entries>() &&
-           std::get<Entries>(*decode(packet.message)).actor == uploader;
-  };
+  farm_.withhold_log(uploader, 2);
   farm_.link(0, 2);
   settle();
   farm_.held = nullptr;
+  expect_private_after_the_split("open");
+}
+
+TEST_F(PrivateDirectoryTest, ItsGroupLosesItsRightsIfTheTwoSidesKnewOtherOwners) {
+  for (std::size_t n = 0; n < 3; ++n) {
+    disk(n).owned_by(33), farm_.machines[n].folder->sync_attributes({});
+    farm_.feed(n, DiskOpened{1, farm_.machines[n].folder->traits()});
+  }
+  farm_.cut(0, 1);
+  farm_.advance(1000);
+  disk(1).app_chown("open", 1000), disk(1).app_chmod("open", 0750), farm_.observe(1, "open");
+  upload(1, "open/new");
+  remove(0, "open");
   expect_private_after_the_split("open");
 }
 

@@ -16,12 +16,6 @@ class RenewalTest : public ::testing::Test, public ReplicaFarm {
   void settle() {
     for (int i = 0; i < 30; ++i) advance(200);
   }
-  void withhold_log(const ActorId& actor, std::size_t from_node) {
-    held = [=](const Packet& packet) {
-      return packet.to == from_node && packet.is<Entries>() &&
-             std::get<Entries>(*decode(packet.message)).actor == actor;
-    };
-  }
   bool lists(std::size_t n, const Record& loser) {
     const auto conflict = machines[n].index->conflict(1, loser.path, loser.dot);
     return conflict && !conflict->resolved;
@@ -70,7 +64,7 @@ TEST_F(RenewalTest, ARemovalWhileTheNodeWasDownWinsOverARenewal) {
   }
 }
 
-TEST_F(RenewalTest, SuchARemovalLosesToAnEditByAClockThatIsBehind) {
+TEST_F(RenewalTest, AnOfflineRemovalLosesToAnOfflineEditByAClockThatIsBehind) {
   machines[0].ahead_ms = 20'000;
   link_all(), upload(0, "a", "first"), settle();
   restart(1), restart(2);
