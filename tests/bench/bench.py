@@ -6,6 +6,7 @@ within a run. It asserts nothing: exit status 0 says that it ran, 1 that no row 
 """
 import argparse
 import contextlib
+import fnmatch
 import json
 import os
 import pathlib
@@ -28,6 +29,7 @@ import rows_files  # noqa: E402
 import rows_limits  # noqa: E402
 import rows_links  # noqa: E402
 import rows_million  # noqa: E402
+import rows_site  # noqa: E402
 import rows_upload  # noqa: E402
 import rows_versions  # noqa: E402
 import tracing  # noqa: E402
@@ -37,7 +39,7 @@ from rows import Sizes  # noqa: E402
 from stages import CONTESTANTS, Stages  # noqa: E402
 
 ROWS = (*rows_limits.ROWS, *rows_upload.ROWS[:2], *rows_barrier.ROWS, *rows_files.ROWS, *rows_versions.ROWS, *rows_links.ROWS,
-        *rows_upload.ROWS[2:], *rows_million.ROWS)
+        *rows_site.ROWS, *rows_upload.ROWS[2:], *rows_million.ROWS)
 START_S = 1800  # for a million files on both sides
 GRACE_S = 60  # beyond the patience of a row: copying what it publishes, and hashing
 EXPECTED = (Failed, AssertionError, OSError, subprocess.SubprocessError)
@@ -137,12 +139,33 @@ def versions():
             yield line if command[0] in line.lower() else f"{command[0]} {line}"
 
 
+def directory(text):
+    return pathlib.Path(text).resolve()
+
+
+def selected(names, patterns):
+    """Returns the names that match one of the comma-separated patterns; all if there are none."""
+    return [name for name in names if any(fnmatch.fnmatch(name, word) for word in (patterns or "*").split(","))]
+
+
+def rows_of(arguments, sizes):
+    names = selected([row.name for row in ROWS], arguments.only)
+    rows = [row(sizes) for row in ROWS if row.name in names]
+    for row in rows:
+        if arguments.old and "syncline" in row.contestants:
+            row.contestants += ("old",)
+            row.quick_contestants += ("old",)
+    return rows
+
+
 def arguments_of():
     parser = argparse.ArgumentParser(prog="scripts/bench", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binaries", required=True, type=pathlib.Path, help=argparse.SUPPRESS)
+    parser.add_argument("--binaries", type=directory, metavar="DIR", default=ROOT / "build" / "release" / "bin",
+                        help="measure the programs in this directory, and build nothing")
+    parser.add_argument("--old", type=directory, metavar="DIR", help="another build of Syncline, as the contestant `old`")
     parser.add_argument("--quick", action="store_true", help="small inputs, one run, five minutes at most")
-    parser.add_argument("--only", metavar="ROW,...", help=f"of {', '.join(row.name for row in ROWS)}")
+    parser.add_argument("--only", metavar="ROW,...", help=f"names or patterns, of {', '.join(row.name for row in ROWS)}")
     parser.add_argument("--peers", metavar="NAME,...", help=f"of {', '.join(CONTESTANTS)}")
     parser.add_argument("--runs", type=int, help="how often each is measured")
     parser.add_argument("--scale", type=float, default=1, help="factor on the numbers of files and bytes")
@@ -155,7 +178,7 @@ def arguments_of():
     arguments = parser.parse_args()
     rows, peers = {row.name for row in ROWS}, set(CONTESTANTS)
     for given, known, what in ((arguments.only, rows, "row"), (arguments.peers, peers, "contestant")):
-        if unknown := set((given or "").split(",")) - known - {""}:
+        if unknown := {word for word in (given or "*").split(",") if not fnmatch.filter(known, word)}:
             parser.error(f"no such {what}: {', '.join(sorted(unknown))}; there are {', '.join(sorted(known))}")
     return arguments
 
@@ -173,11 +196,11 @@ def run(arguments, scratch):
     network.sweep()
     namespaces = not arguments.loopback and network.may_have_namespaces()
     inputs = Inputs(scratch / "inputs", arguments.output / "cache")
-    stages = Stages(arguments.binaries, inputs, sizes, scratch, namespaces)
-    peers = arguments.peers.split(",") if arguments.peers else list(CONTESTANTS)
+    stages = Stages({"syncline": arguments.binaries, "old": arguments.old}, inputs, sizes, scratch, namespaces)
+    peers = selected(CONTESTANTS, arguments.peers)
     bench = Bench(stages, inputs, sizes, peers, quick=arguments.quick and not arguments.peers,
                   tracer=tracing.Trace(arguments.trace, arguments.output) if arguments.trace else None)
-    chosen = [row(sizes) for row in ROWS if not arguments.only or row.name in arguments.only.split(",")]
+    chosen = rows_of(arguments, sizes)
     hosts = "hosts in network namespaces" if namespaces else "all on loopback, whose counters are shared with everybody"
     print(f"{os.cpu_count()} cores, {hosts}, median of {sizes.runs}\n{'; '.join(versions())}\n", flush=True)
     all_results = []

@@ -4,6 +4,7 @@ import sys
 import tempfile
 import unittest
 import xml.dom.minidom
+import zlib
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts" / "lib"))
@@ -14,6 +15,7 @@ import plots  # noqa: E402
 import report  # noqa: E402
 import rows  # noqa: E402
 from contestant import Failed  # noqa: E402
+from farm import model_site  # noqa: E402
 
 
 class Faster(rows.Row):
@@ -111,6 +113,24 @@ class Inputs(unittest.TestCase):
             after = path.read_bytes()
             pages = [i for i in range(200) if after[i * inputs.PAGE:(i + 1) * inputs.PAGE] != before[:inputs.PAGE]]
             self.assertEqual((2, len(before)), (len(pages), len(after)))
+
+
+class ModelSite(unittest.TestCase):
+    def test_the_album_has_the_size_that_the_record_names(self):
+        for seed in ("a", "b"):
+            self.assertEqual(321, round(sum(photo.size for photo in model_site.album(300, "album", seed)) / inputs.MIB))
+
+    def test_contents_have_their_size_and_cannot_be_compressed(self):
+        for size in (1, 33, 2_500_000):
+            content = model_site.File("a.jpg", size).content()
+            self.assertEqual(size, len(content))
+            self.assertGreater(len(zlib.compress(content, 1)), size)
+
+    def test_another_version_and_a_missing_file_are_wrong(self):
+        first, second, third = model_site.album(3, "album", "a")
+        with tempfile.TemporaryDirectory() as folder:
+            model_site.write(folder, [first, second.rewritten("b")])
+            self.assertEqual([second.path, third.path], model_site.wrong(folder, [first, second, third]))
 
 
 if __name__ == "__main__":

@@ -71,6 +71,14 @@ class Contestant:
         """Returns when the folders are equal and a change would be taken up at once."""
         raise NotImplementedError
 
+    def start_first(self):
+        """Starts the first host alone. With join_others() it replaces start()."""
+        raise NotImplementedError
+
+    def join_others(self):
+        """Starts to fill the other hosts' folders. May return before they are full."""
+        raise NotImplementedError
+
     def sync(self):
         """Brings the changes over, for a contestant that does not watch. Returns when it is done.
         """

@@ -51,17 +51,19 @@ class Rsync(Contestant):
     options = ()
 
     def start(self):
-        self.targets = []
-        for number, (host, folder) in enumerate(zip(self.hosts[1:], self.folders[1:]), 2):
-            port = free_port()
-            identity = "uid = root\ngid = root\n" if os.geteuid() == 0 else ""
-            config = self.directory / f"rsyncd-{number}.conf"
-            config.write_text(_DAEMON.format(directory=self.directory, number=number, address=host.address, port=port,
-                                             identity=identity, folder=folder))
-            self.spawn(host, ["rsync", "--daemon", "--no-detach", f"--config={config}"])
-            target = f"rsync://{host.address}:{port}/target/"
-            wait_until(lambda: self.hosts[0].run(["rsync", target], 5).returncode == 0, "rsyncd answers", START_S)
-            self.targets.append(target)
+        self.targets = [self._start_daemon(index) for index in range(1, len(self.hosts))]
+
+    def _start_daemon(self, index):
+        """Returns the URL of that host's folder."""
+        host, port = self.hosts[index], free_port()
+        identity = "uid = root\ngid = root\n" if os.geteuid() == 0 else ""
+        config = self.directory / f"rsyncd-{index + 1}.conf"
+        config.write_text(_DAEMON.format(directory=self.directory, number=index + 1, address=host.address, port=port,
+                                         identity=identity, folder=self.folders[index]))
+        self.spawn(host, ["rsync", "--daemon", "--no-detach", f"--config={config}"])
+        url = f"rsync://{host.address}:{port}/target/"
+        wait_until(lambda: self.hosts[0].run(["rsync", url], 5).returncode == 0, "rsyncd answers", START_S)
+        return url
 
     def sync(self):
         self._push(self.folders[0])
@@ -75,6 +77,25 @@ class Rsync(Contestant):
             return
         with concurrent.futures.ThreadPoolExecutor(len(self.targets)) as pool:
             list(pool.map(push, self.targets))
+
+
+class RsyncPull(Rsync):
+    """A daemon on the first host. All other hosts pull from it at the same time."""
+
+    name = "rsync-pull"
+
+    def start(self):
+        self.source = self._start_daemon(0)
+
+    def sync(self):
+        def pull(host, folder):
+            self.run(host, ["rsync", "-a", "--delete", self.source, f"{folder}/"])
+
+        with concurrent.futures.ThreadPoolExecutor(len(self.hosts)) as pool:
+            list(pool.map(pull, self.hosts[1:], self.folders[1:]))
+
+    start_first = start
+    join_others = sync
 
 
 class RsyncCompressed(Rsync):

@@ -19,15 +19,22 @@ class Syncline(Contestant):
         return [node.folder for node in nodes]
 
     def start(self):
-        founder, *others = self.cluster.nodes
+        self.start_first()
+        self.join_others()
+        # Four nodes with a million files each need a quarter of an hour on two cores.
+        self.cluster.wait_linked(1800)
+
+    def start_first(self):
+        founder = self.cluster.nodes[0]
         founder.found()
         self.start_node(founder)
         founder.wait_ready(600)
+
+    def join_others(self):
+        founder, *others = self.cluster.nodes
         for node in others:
             node.join(founder.invite())
             self.start_node(node)
-        # Four nodes with a million files each need a quarter of an hour on two cores.
-        self.cluster.wait_linked(1800)
 
     def start_node(self, node):
         node.start()
@@ -44,3 +51,9 @@ class Syncline(Contestant):
     def stop(self):
         super().stop()
         self.cluster.close(keep_files=True)
+
+
+class OldSyncline(Syncline):
+    """Another build of ours, from --old."""
+
+    name = "old"

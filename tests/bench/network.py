@@ -108,14 +108,19 @@ class Namespaces:
             first, second = self.hosts
             self._join("eth0", first.namespace, second.namespace)
             return
+        self._add_bridge(self.hosts)
+
+    def _add_bridge(self, hosts):
+        """Returns the namespace of a new bridge br0 that joins the hosts."""
         bridge = self._add_namespace("bridge")
         _ip("-n", bridge, "link", "add", "br0", "type", "bridge")
         _ip("-n", bridge, "link", "set", "br0", "up")
-        for number, host in enumerate(self.hosts, 1):
+        for number, host in enumerate(hosts, 1):
             self._join(f"port{number}", bridge, host.namespace)
             _ip("-n", bridge, "link", "set", f"port{number}", "master", "br0", "up")
             if self._mbit:
                 _limit(bridge, f"port{number}", self._mbit)
+        return bridge
 
     @staticmethod
     def _join(name, namespace, other):
@@ -153,15 +158,30 @@ class Namespaces:
 
 
 class Wan(Namespaces):
-    """Two hosts with a TUN device each; a process of ours carries the packets between them."""
+    """The first host is behind a line: a process of ours carries packets between two TUN devices.
+    At the far end is the second host, or a router with all other hosts on its bridge.
+    """
 
-    def __init__(self, program, mbit, rtt_ms, loss_percent, queue_ms=20):
+    def __init__(self, program, mbit, rtt_ms, loss_percent, queue_ms=20, count=2):
         self._line = None
         self._arguments = [program, str(mbit), str(rtt_ms), str(loss_percent), str(queue_ms)]
-        super().__init__(2)
+        super().__init__(count)
 
     def _join_hosts(self):
-        self._line = subprocess.Popen([*self._arguments, *(f"/run/netns/{h.namespace}" for h in self.hosts)],
+        first, *others = self.hosts
+        if len(others) == 1:
+            self._start_line(first.namespace, others[0].namespace)
+            return
+        router = self._add_bridge(others)
+        self._start_line(first.namespace, router)
+        _ip("-n", router, "addr", "add", "10.77.0.254/24", "dev", "br0")
+        _ip("-n", router, "link", "set", "eth0", "up")
+        _ip("-n", router, "route", "add", first.address, "dev", "eth0")
+        for setting in ("ip_forward", "conf/br0/proxy_arp"):
+            _ip("netns", "exec", router, "sh", "-c", f"echo 1 >/proc/sys/net/ipv4/{setting}")
+
+    def _start_line(self, *namespaces):
+        self._line = subprocess.Popen([*self._arguments, *(f"/run/netns/{name}" for name in namespaces)],
                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         if self._line.stdout.readline() != "ready\n":
             raise OSError("the line could not be set up: its reason is above")

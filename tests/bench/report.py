@@ -17,13 +17,21 @@ def size(value):
 # key: (label, how to print it, whether more is better), in the order of the table
 FIGURES = {
     "s": ("time", seconds, False),
+    "bound_s": ("bound", seconds, False),
+    "over_bound_s": ("over the bound", seconds, False),
+    "joined_files_s": ("rate", lambda v: f"{v:,.0f} files/s", True),
+    "stay_ready": ("servers that stay ready", lambda v: f"{v:.0f}", True),
     "p50_ms": ("p50", lambda v: f"{v:.2f} ms", False),
     "p99_ms": ("p99", lambda v: f"{v:.2f} ms", False),
+    "miss_p50_ms": ("miss p50", lambda v: f"{v:.0f} ms", False),
+    "miss_p99_ms": ("miss p99", lambda v: f"{v:.0f} ms", False),
+    "miss_samples": ("misses", lambda v: f"{v:.0f}", True),
+    "misses_failed": ("failed", lambda v: f"{v:.0f}", False),
     "durable_p50_ms": ("durable p50", lambda v: f"{v:.2f} ms", False),
     "mib_s": ("rate", lambda v: f"{v:.0f} MiB/s", True),
     "first_s": ("1 % on the wire after", seconds, False),
     "last_s": ("99 % after", seconds, False),
-    "line_percent": ("of 1 Gbit/s", lambda v: f"{v:.0f} %", True),
+    "line_percent": ("of the line", lambda v: f"{v:.0f} %", True),
     "written_s": ("writing alone", seconds, False),
     "after_s": ("after the last byte", seconds, False),
     "cpu_percent": ("CPU", lambda v: f"{v:.3f} %", False),
@@ -33,6 +41,7 @@ FIGURES = {
     "files_s": ("scan", lambda v: f"{v:,.0f} files/s", True),
     "times": ("time of one peer", lambda v: f"x {v:.2f}", False),
     "copies": ("uplink", lambda v: f"{v:.2f} copies", False),
+    "busy_cpu": ("CPU meanwhile", lambda v: f"{v:.2f} s", False),
     "cpu": ("CPU", lambda v: f"{v:.2f} s", False),
     "cpu_ms_each": ("CPU each", lambda v: f"{v:.1f} ms", False),
     "wire": ("wire", size, False),
@@ -46,7 +55,7 @@ FIGURES = {
     "tcp_mib_s": ("TCP", lambda v: f"{v:,.0f} MiB/s", True),
     "took_s": ("measuring took", seconds, False),
 }
-_HIDDEN = {"wire_over", "took_s"}  # only for a goal and for results.json
+_HIDDEN = {"wire_over", "over_bound_s", "took_s"}  # only for a goal and for results.json
 
 
 class Results:

@@ -2,9 +2,10 @@
 import shutil
 
 import network
+import rows_site
 from contestant import Failed
-from contestant_rsync import Lsyncd, Rsync, RsyncCompressed, RsyncSsh
-from contestant_syncline import Syncline
+from contestant_rsync import Lsyncd, Rsync, RsyncCompressed, RsyncPull, RsyncSsh
+from contestant_syncline import OldSyncline, Syncline
 from contestant_syncthing import Syncthing
 from contestant_unison import Unison
 from inputs import KIB
@@ -12,7 +13,8 @@ from rows_barrier import Barrier
 from rows_limits import Machine
 from rows_links import GIGABIT, RTT_MS, FanOut, FanOutGigabit, Wan, WanLoss
 
-CONTESTANTS = {c.name: c for c in (Syncline, Rsync, RsyncCompressed, RsyncSsh, Lsyncd, Syncthing, Unison, Machine)}
+CONTESTANTS = {c.name: c for c in (Syncline, OldSyncline, Rsync, RsyncPull, RsyncCompressed, RsyncSsh, Lsyncd,
+                                   Syncthing, Unison, Machine)}
 FAN_HOSTS = 5
 MILLION_MEAN = 64
 
@@ -23,6 +25,8 @@ class Stages:
     """
 
     def __init__(self, binaries, inputs, sizes, scratch, namespaces):
+        """`binaries` has the directory of the programs for each contestant that is a build of ours.
+        """
         self.binaries = binaries
         self.inputs = inputs
         self.sizes = sizes
@@ -41,27 +45,41 @@ class Stages:
         wire = self._network(stage)
         self._number += 1
         directory = self.scratch / f"{self._number}-{stage}-{name.replace(' ', '')}"
-        options = {"binaries": self.binaries} if make is Syncline else {}
+        options = {"binaries": self.binaries[name]} if issubclass(make, Syncline) else {}
         try:
             contestant = make(wire, directory, self._fill(stage), **options)
         except BaseException:
             wire.close()
             raise
         self._running[name, stage] = contestant
-        contestant.start()
-        contestant.settle()
+        if stage not in rows_site.JOINS:  # there the start is what the row measures
+            contestant.start()
+            contestant.settle()
         return contestant
 
     def _network(self, stage):
         if stage in (Wan.stage, WanLoss.stage):
             self._need_namespaces()
             loss = WanLoss.loss_percent if stage == WanLoss.stage else Wan.loss_percent
-            return network.Wan(self.binaries / "wan_line", GIGABIT, RTT_MS, loss)
+            return network.Wan(self._wan_line(), GIGABIT, RTT_MS, loss)
+        if stage in rows_site.LINES:
+            self._need_namespaces()
+            return network.Wan(self._wan_line(), rows_site.LINE_MBIT, rows_site.LINE_RTT_MS, 0, count=rows_site.LINES[stage])
+        if stage == rows_site.GIGABIT_FARM:
+            self._need_namespaces()
+            return network.Namespaces(3, GIGABIT)
         if stage in (FanOutGigabit.stage, FanOutGigabit.beside):
             self._need_namespaces()
             return network.Namespaces(FAN_HOSTS if stage == FanOutGigabit.stage else 2, GIGABIT)
-        count = {FanOut.stage: FAN_HOSTS, Barrier.stage: 3, "million-farm": 1 + self.sizes.idle_peers}.get(stage, 2)
+        count = {FanOut.stage: FAN_HOSTS, Barrier.stage: 3, "million-farm": 1 + self.sizes.idle_peers,
+                 **rows_site.FARMS, **rows_site.JOINS}.get(stage, 2)
         return network.Namespaces(count) if self.namespaces else network.Loopback(count)
+
+    def _wan_line(self):
+        beside = self.binaries[Syncline.name]
+        if program := shutil.which("wan_line", path=beside) or shutil.which("wan_line"):
+            return program
+        raise Failed(f"wan_line is neither in {beside} nor on PATH: build the target wan_line")
 
     def _need_namespaces(self):
         if not self.namespaces:
