@@ -70,6 +70,10 @@ void Replica::set_members(std::vector<NodeId> members) {
   core_->ledger.members.set_verified(std::move(members));
 }
 
+void Replica::refused_by(const NodeId& member, std::string why, bool mutual) {
+  core_->gossip.on_refusal(member, std::move(why), mutual);
+}
+
 Status Replica::drop_conflict(FolderId folder, const std::string& path, const Dot& loser, Now now) {
   return at(now).ledger.conflicts.resolve(folder, path, loser) ? Status() : no_such_conflict();
 }

@@ -59,6 +59,10 @@ class Replica {
   std::map<std::string, Bytes> values(const std::string& prefix) const;
   // Names the verified members. From then on the records of "members/" add nobody by themselves.
   void set_members(std::vector<NodeId> members);
+  // Reports that a member has refused a link; `why` is a line for `status`. While no other member
+  // is linked, this node is then not ready, and its waits fail. `mutual`: the two would refuse each
+  // other. A node that is in service then stays there, or both would go.
+  void refused_by(const NodeId& member, std::string why, bool mutual);
 
   // Resolves a conflict. Error::not_found: there is no such open conflict.
   Status drop_conflict(FolderId folder, const std::string& path, const Dot& loser, Now now);

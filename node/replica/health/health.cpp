@@ -79,6 +79,7 @@ std::optional<Health::Verdict> Health::find_isolation() {
   constexpr const char* kSearching = "looking for the other members";
   const Peers& peers = gossip_.peers;
   const std::uint64_t now_ms = env_.now.mono_ms;
+  if (std::string why = gossip_.exclusion(); !why.empty()) return Verdict{State::cut_off, why};
   if (now_ms < env_.started_ms + kSearchMs && !peers.all_members_linked())
     return Verdict{State::starting, kSearching};
   const std::size_t members = members_.ids().size(), linked = 1 + peers.linked_members();

@@ -55,12 +55,14 @@ bool Gossip::on(Peer& peer, const Hello& hello) {
   if (valid_node_name(hello.name)) peer.name = hello.name;  // the name goes into log lines
   const auto version = negotiate_version(hello.oldest_version, hello.version);
   if (!version) {
-    problems.report(
-        "",
+    const std::string reason =
         fmt::format("{} speaks protocol version {}, this node {}: update Syncline on the older one",
-                    peer.name, hello.version, kProtocolVersion));
+                    peer.name, hello.version, kProtocolVersion);
+    problems.report("", reason);
+    on_refusal(peer.node, reason, true);
     return false;
   }
+  refusals_.erase(peer.node);
   peers.mark_greeted(peer);
   peer.protocol_version = *version;
   peer.ready = hello.ready;
@@ -72,6 +74,20 @@ bool Gossip::on(Peer& peer, const Hello& hello) {
   clock.on_hello(peer, hello, true);
   receiver.on_greeted(peer);
   return true;
+}
+
+void Gossip::on_refusal(const NodeId& member, std::string why, bool mutual) {
+  if (peers.greeted(member) || (mutual && announcer.fit)) return;
+  refusals_[member] = std::move(why);
+}
+
+std::string Gossip::exclusion() const {
+  if (refusals_.empty() || peers.linked_members() > 0) return {};
+  for (const NodeId& member : ledger_.members.ids()) {
+    if (const auto refusal = refusals_.find(member); refusal != refusals_.end())
+      return refusal->second;
+  }
+  return {};
 }
 
 void Gossip::on(Peer& peer, const Announce& announce) {

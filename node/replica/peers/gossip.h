@@ -30,6 +30,12 @@ class Gossip {
   void on(Peer& peer, const Announce& announce);
   void on(Peer& peer, const Digest& digest);
 
+  // See Replica::refused_by(). A refusal holds until that member has greeted: a copy does not
+  // become the original when the member that refused it goes down.
+  void on_refusal(const NodeId& member, std::string why, bool mutual);
+  // Returns why this node knows that it cannot sync with anybody, or "".
+  std::string exclusion() const;
+
   void tick();
   std::uint64_t next_tick_ms() const;
   // Sends what this step has written.
@@ -45,6 +51,7 @@ class Gossip {
   Ledger& ledger_;
   TombstoneCollector collector_{env_, ledger_, peers};
   std::map<NodeId, VersionVector> last_vectors_;  // of peers, when their links went down
+  std::map<NodeId, std::string> refusals_;
 };
 
 }  // namespace syncline::core

@@ -6,6 +6,7 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   if (folder.stopped()) return "the folder is stopped: " + folder.stop_reason;
   if (!members_.departure().empty()) return members_.departure();
   if (!gossip_.clock.problem().empty()) return std::string(gossip_.clock.problem());
+  if (std::string why = gossip_.exclusion(); !why.empty()) return why;
   if (folder.policy.ignores(path, Kind::file))
     return path + ": is ignored by " + std::string(kIgnoreFile);
   if (folder.peek(path).held == Held::unpublished)

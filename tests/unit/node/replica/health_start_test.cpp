@@ -6,6 +6,43 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
+TEST_F(Ready, not_while_refused_as_a_copy) {
+  start();
+  farm_.upload(1, "a", "x");
+  farm_.run();
+  farm_.cut(0, 1);
+  replica(1).refused_by(ReplicaFarm::node(0), "it is a copy", false);
+  farm_.advance(60'000);
+  EXPECT_EQ(of(1).state, State::cut_off);
+  EXPECT_EQ(of(1).reason, "it is a copy");
+  EXPECT_EQ(replica(1).start_wait(1, "a", {}, farm_.now()).error().message, "it is a copy");
+  EXPECT_EQ(of(0).state, State::ready);
+  farm_.link_all();
+  farm_.advance(100);
+  farm_.cut(0, 1);
+  farm_.advance(100);
+  EXPECT_EQ(of(1).state, State::ready) << "the link has ended the refusal";
+}
+
+TEST_F(Ready, of_two_without_a_common_protocol_the_one_in_service_stays) {
+  start();
+  farm_.upload(1, "a", "x");
+  farm_.run();
+  farm_.restart(1);
+  for (const std::size_t n : {0u, 1u}) {
+    Hello hello;
+    hello.version = hello.oldest_version = kProtocolVersion + 1;
+    farm_.held = [](const ReplicaFarm::Packet&) { return true; };
+    farm_.feed(n, LinkUp{ReplicaFarm::node(1 - n)});
+    farm_.feed(n, Received{ReplicaFarm::node(1 - n), SharedBytes(encode(hello))});
+  }
+  farm_.advance(10'000);
+  EXPECT_EQ(of(0).state, State::ready) << of(0).reason;
+  EXPECT_EQ(of(1).state, State::cut_off);
+  EXPECT_THAT(of(1).reason, HasSubstr("speaks protocol version"));
+  EXPECT_FALSE(replica(1).start_wait(1, "a", {}, farm_.now()));
+}
+
 // After a restart the index says what is here, and the scan looks for changes only.
 TEST_F(Ready, before_the_scan_after_a_restart) {
   start();
