@@ -196,6 +196,14 @@ int tell(const Command& command, const EvictReply& reply) {
     print(fmt::format("  {:.16}  {}\n", to_hex(member.id), printable(member.name)));
   return kDone;
 }
+int tell(const Command& command, const AddressReply& reply) {
+  const std::string text =
+      reply.linked
+          ? fmt::format("{} is linked already, at {}", reply.name, reply.address)
+          : fmt::format("dialing {} at {}; see: syncline status", reply.name, reply.address);
+  print((command.json ? json_text(reply) : printable(text)) + "\n");
+  return kDone;
+}
 int tell(const Command& command, const FolderReply& reply) {
   print(command.json ? json_text(reply) + "\n"
                      : fmt::format("{}: {}{}\n", printable(reply.name), printable(reply.path),

@@ -23,8 +23,8 @@ namespace syncline {
 namespace {
 
 struct Values {
-  std::string home, folder, token, name, listen, http, id, as, path, folder_name, mode, durability,
-      ttl = "1h", nodes = "all", timeout = "5s", drain_timeout = "1m";
+  std::string home, folder, token, name, listen, http, address, id, as, path, folder_name, mode,
+      durability, ttl = "1h", nodes = "all", timeout = "5s", drain_timeout = "1m";
   std::uint32_t uses = 1;
   bool dry_run = false, refill = false;
   bool json = false, repair = false, watch = false, durable = false, strict = false,
@@ -87,7 +87,8 @@ void add_setup_options(CLI::App* command, Values& v) {
   command->add_option("FOLDER", v.folder, "the folder to sync")->required();
   command->add_option("--name", v.name, "this node's name (default: the host name)")
       ->check(node_name());
-  command->add_option("--listen", v.listen, "UDP, for the links (default: 0.0.0.0:7440)")
+  command
+      ->add_option("--listen", v.listen, "UDP, for the links (default: [::]:7440, IPv4 and IPv6)")
       ->check(host_port());
   command
       ->add_option("--http", v.http, "TCP, for health checks and metrics (default: 127.0.0.1:7441)")
@@ -105,8 +106,8 @@ CLI::App* add_command(CLI::App& above, const char* name, const char* help, Value
 
 struct Commands {
   CLI::App *init, *run, *cluster, *invite, *join, *members, *status, *conflicts, *show, *diff,
-      *restore, *leave, *evict, *verify, *drop, *wait, *drain, *resume, *folder, *folders, *revert,
-      *folder_add, *folder_pause, *folder_resume, *folder_remove, *check;
+      *restore, *leave, *evict, *address, *verify, *drop, *wait, *drain, *resume, *folder, *folders,
+      *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove, *check;
 };
 
 void add_conflicts(CLI::App& app, Values& v, Commands& c) {
@@ -172,7 +173,7 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.init = app.add_subcommand("init", "create a cluster with this folder, and start the service");
   add_setup_options(c.init, v);
   c.run = app.add_subcommand("run", "run the node in the foreground");
-  c.cluster = app.add_subcommand("cluster", "invite, join, members, leave, evict");
+  c.cluster = app.add_subcommand("cluster", "invite, join, members, address, leave, evict");
   c.cluster->require_subcommand(1);
   c.invite = add_command(*c.cluster, "invite",
                          "print a token for `syncline cluster join` on another machine", v);
@@ -188,6 +189,10 @@ Commands add_commands(CLI::App& app, Values& v) {
   add_setup_options(c.join, v);
   c.join->add_flag("--dry-run", v.dry_run, "only show what would happen to the files");
   c.members = add_command(*c.cluster, "members", "list the members", v);
+  c.address = add_command(*c.cluster, "address", "tell this node where another one is now", v);
+  c.address->add_option("NODE", v.id, "its name, or the start of its id")->required();
+  c.address->add_option("HOST", v.address, "its address or host name, perhaps with :PORT")
+      ->required();
   c.leave = add_command(*c.cluster, "leave",
                         "take this node out of the cluster once another one has everything", v);
   c.leave
@@ -268,6 +273,8 @@ Command command_of(const Commands& c, const Values& v) {
     out.what = Ask(LeaveRequest{parse_duration_ms(v.drain_timeout).value_or(0)});
   } else if (c.evict->parsed()) {
     out.what = Ask(EvictRequest{v.id});
+  } else if (c.address->parsed()) {
+    out.what = Ask(AddressRequest{v.id, v.address});
   } else if (c.status->parsed()) {
     out.what = ShowStatus{v.watch, v.verbose};
   } else if (v.monitoring) {

@@ -1,5 +1,6 @@
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/addresses.h"
 #include "node/daemon/alarms.h"
 #include "node/daemon/availability.h"
 #include "node/daemon/client_requests.h"
@@ -64,6 +65,7 @@ class Daemon final : private ControlHandler {
   Admissions admissions_{home_, driver_, members_};
   Links links_{home_, loop_, driver_, members_, admissions_};
   LoopScheduler scheduler_{loop_, executor_};
+  Addresses addresses_{home_, scheduler_, members_, links_};
   JobRunner jobs_{scheduler_, [this](FolderId id) { return folders_.runner(id); },
                   [this](Event e) { driver_.post(std::move(e)); }};
   SyncRecovery recovery_{scheduler_, driver_, folders_};
@@ -133,7 +135,7 @@ Status Daemon::run() {
   loop_.on_stop_signal([this] { loop_.stop(); });
   loop_.before_wait([this] { turn(); });
   const std::string address = links_.transport().local_address();
-  members_.publish_self(address, http_->local_address());
+  addresses_.start(http_->local_address());
   for (const auto& f : folders_.all())
     if (f->runner) f->runner->start();
   spdlog::info("node {} serves {}; links on {}, HTTP on {}", home_.config.name,
@@ -240,6 +242,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
                           [&](const LeaveRequest& r) { availability_.leave(r, answer); },
                           [&](const MembersRequest&) { answer(members_.list()); },
                           [&](const EvictRequest& r) { members_.evict(r, answer); },
+                          [&](const AddressRequest& r) { answer(addresses_.tell(r)); },
                           [&](const InviteRequest& r) { answer(admissions_.invite(r)); },
                           [&](const ConflictsRequest& r) { answer(conflicts_.list(r)); },
                           [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },

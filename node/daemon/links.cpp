@@ -76,9 +76,32 @@ void Links::update_peers() {
     if (m.node == home_.identity.node || !members_.keeps_links()) continue;
     // A leaving member closes the link itself, once we have acknowledged its departure.
     const bool leaving = m.state == MemberState::left && up_.contains(m.node);
-    peers.push_back({m.node, m.link_key, m.addresses, m.state != MemberState::joined && !leaving});
+    peers.push_back(
+        {m.node, m.link_key, addresses_of(m), m.state != MemberState::joined && !leaving});
   }
   transport_->set_peers(peers);
+}
+
+static std::string address_key(const NodeId& peer) { return "address/" + to_hex(peer); }
+
+std::vector<std::string> Links::addresses_of(const Member& member) const {
+  std::vector<std::string> addresses = member.addresses;
+  if (const auto remembered = driver_.index().meta(address_key(member.node))) {
+    std::erase(addresses, *remembered);
+    addresses.insert(addresses.begin(), *remembered);
+  }
+  return addresses;
+}
+
+void Links::remember_address(const NodeId& peer, const std::string& address) {
+  if (address.empty() || driver_.index().meta(address_key(peer)) == address) return;
+  driver_.index().put_meta(address_key(peer), address);
+  members_.mark_dirty();  // commits, and calls update_peers()
+  driver_.post(Tick{});
+}
+
+void Links::remember_addresses() {
+  for (const auto& [peer, link] : up_) remember_address(peer, transport_->stats(peer).address);
 }
 
 void Links::receive() {
@@ -157,7 +180,9 @@ void Links::link_up(const NodeId& peer) {
   changed_at_[peer] = Clock::now();
   up_[peer].has_report = false;
   ++changes_, failures_.erase(peer), reports_.erase(peer);
-  spdlog::info("linked to {} ({})", members_.name_of(peer), transport_->stats(peer).address);
+  const std::string address = transport_->stats(peer).address;
+  spdlog::info("linked to {} ({})", members_.name_of(peer), address);
+  remember_address(peer, address);
   driver_.post(LinkUp{peer});
 }
 
@@ -174,9 +199,18 @@ void Links::link_down(const NodeId& peer, const std::string& reason) {
   driver_.post(LinkDown{peer});
 }
 
-void Links::dial_failed(const NodeId& peer, const std::string& reason) {
+void Links::dial_failed(const NodeId& peer, DialFailure how, const std::string& reason) {
+  const std::string name = members_.name_of(peer);
+  spdlog::warn("no link to {}: {}", name, reason);
   failures_[peer] = reason;
-  spdlog::warn("no link to {}: {}", members_.name_of(peer), reason);
+  if (how == DialFailure::unreached) {
+    failures_[peer] +=
+        fmt::format("; if it has a new address, run: syncline cluster address {} HOST", name);
+    return;
+  }
+  driver_.replica().refused_by(peer, fmt::format("no link to {}: {}", name, reason),
+                               how == DialFailure::incompatible);
+  driver_.post(Tick{});
 }
 
 void Links::caller_refused(const std::string& address, const std::string& reason) {

@@ -21,6 +21,13 @@ class Links final : private TransportHandler {
   std::string failure(const NodeId& peer) const;
   void update_peers();  // call after Members::update()
 
+  // Returns where the member is dialed: its remembered address first, then the published ones.
+  std::vector<std::string> addresses_of(const Member& member) const;
+  // Stores a peer's HOST:PORT in the index, in place of the one remembered before.
+  void remember_address(const NodeId& peer, const std::string& address);
+  // Does that for every link. A link follows its peer to a new address without an event.
+  void remember_addresses();
+
   // Reads the socket and posts events. Messages of Lane::small wait in the inbox.
   void receive();
   // Replaces receive() and flush() while commits fail. Keeps links alive if the disk is only slow.
@@ -59,7 +66,7 @@ class Links final : private TransportHandler {
   void link_up(const NodeId& peer) override;
   void link_down(const NodeId& peer, const std::string& reason) override;
   void disowned(const NodeId& peer) override { members_.disowned(peer); }
-  void dial_failed(const NodeId& peer, const std::string& reason) override;
+  void dial_failed(const NodeId& peer, DialFailure how, const std::string& reason) override;
   void caller_refused(const std::string& address, const std::string& reason) override;
   void received(const NodeId& peer, Lane lane, SharedBytes message) override;
   void writable(const NodeId& peer, Lane lane) override;

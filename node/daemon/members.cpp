@@ -52,30 +52,18 @@ bool Members::keeps_links() const {
          (self->state == MemberState::left && !driver_.index().meta(kDepartureConfirmed));
 }
 
-void Members::publish_self(const std::string& link_address, const std::string& http_address) {
-  Config at = home_.config;
-  const auto colon = link_address.rfind(':');
-  if (colon != std::string::npos)
-    at.listen = at.listen.substr(0, at.listen.rfind(':')) + link_address.substr(colon);
-  for (const Member& known : home_.members) {
-    if (known.node != home_.identity.node) continue;
-    // A rebuilt index lacks the departure record.
-    if (known.state != MemberState::joined &&
-        !driver_.replica().values("gone").contains(departure_path(known.node)))
-      put_departure(known.node, known.state, known.node);
-    Member self = known;
-    // A wildcard address was replaced by the inviter with one that works: keep it unless the
-    // configuration says something definite.
-    const std::vector<std::string> own = own_addresses(at);
-    const bool wildcard = at.advertise.empty() &&
-                          (at.listen.rfind("0.0.0.0", 0) == 0 || at.listen.rfind("[::]", 0) == 0);
-    if (!wildcard || self.addresses.empty()) self.addresses = own;
-    self.name = home_.config.name;
-    self.http = http_address;
-    if (!check(self)) self.http.clear();  // many long addresses left no room
-    sign(self, home_.cluster.cluster, home_.identity.signing);
-    driver_.replica().put_value(member_path(self.node), encode_member(self), current_time());
-  }
+void Members::publish_self(std::vector<std::string> addresses, const std::string& http_address) {
+  Member self = *std::ranges::find(home_.members, home_.identity.node, &Member::node);
+  // A rebuilt index lacks the departure record.
+  if (self.state != MemberState::joined &&
+      !driver_.replica().values("gone").contains(departure_path(self.node)))
+    put_departure(self.node, self.state, self.node);
+  self.addresses = std::move(addresses);
+  self.name = home_.config.name;
+  self.http = http_address;
+  if (!check(self)) self.http.clear();  // many long addresses left no room
+  sign(self, home_.cluster.cluster, home_.identity.signing);
+  driver_.replica().put_value(member_path(self.node), encode_member(self), current_time());
   driver_.post(Tick{});
 }
 
@@ -159,31 +147,29 @@ void Members::disowned(const NodeId& peer) {
   put_departure(home_.identity.node, MemberState::evicted, peer);
 }
 
-Result<const Member*> Members::find_evictable(const EvictRequest& request) const {
+Result<const Member*> Members::find_peer(const std::string& word, std::string_view if_self) const {
   if (is_gone()) return fail(Error::Code::refused, "this node is not a member any more");
   const Member* found = nullptr;
   for (const Member& m : members_) {
-    const bool by_id = request.node.size() >= kIdDigits && to_hex(m.node).starts_with(request.node);
-    if (m.name != request.node && !by_id) continue;
+    const bool by_id = word.size() >= kIdDigits && to_hex(m.node).starts_with(word);
+    if (m.name != word && !by_id) continue;
     // A former member may have had the same name.
     if (found && found->state == MemberState::joined && m.state == MemberState::joined)
       return fail(Error::Code::invalid,
-                  request.node + " is more than one member; give more digits of the id");
+                  word + " is more than one member; give more digits of the id");
     if (!found || m.state == MemberState::joined) found = &m;
   }
   if (!found)
-    return fail(Error::Code::not_found,
-                "no member " + request.node + "; see: syncline cluster members");
+    return fail(Error::Code::not_found, "no member " + word + "; see: syncline cluster members");
   if (found->node == home_.identity.node)
-    return fail(Error::Code::refused,
-                found->name + " is this node; it goes with: syncline cluster leave");
+    return fail(Error::Code::refused, fmt::format("{} is this node; {}", found->name, if_self));
   if (found->state != MemberState::joined)
     return fail(Error::Code::refused, found->name + " is not a member any more");
   return found;
 }
 
 void Members::evict(const EvictRequest& request, ControlAnswer answer) {
-  const auto found = find_evictable(request);
+  const auto found = find_peer(request.node, "it goes with: syncline cluster leave");
   if (!found) return answer(tl::unexpected(found.error()));
   const NodeId node = (*found)->node;
   EvictReply reply{(*found)->name, node};

@@ -17,12 +17,15 @@ class Members {
   std::string name_of(const NodeId& node) const;  // the start of the id if unknown
   std::vector<std::string> names_of(const std::vector<NodeId>& nodes) const;
   std::string writer_name(const Record& record) const;
+  // Finds another current member by its name or the start of its id. If that is this node, the
+  // error ends with `if_self`.
+  Result<const Member*> find_peer(const std::string& word, std::string_view if_self) const;
   bool is_gone() const;  // this node has left or was evicted
   // Returns false once this node is evicted, or has left and a peer knows that.
   bool keeps_links() const;
 
-  // Writes this node's member record. Both arguments are the HOST:PORT actually bound.
-  void publish_self(const std::string& link_address, const std::string& http_address);
+  // Writes this node's member record. `http_address` is the HOST:PORT actually bound.
+  void publish_self(std::vector<std::string> addresses, const std::string& http_address);
   void mark_dirty() { dirty_ = true; }
   bool dirty() const { return dirty_; }
   // Rereads the list from the index, and passes it on to the replica and the home directory.
@@ -40,7 +43,6 @@ class Members {
  private:
   void put_departure(const NodeId& node, MemberState state, const NodeId& by);
   void finish_leaving();
-  Result<const Member*> find_evictable(const EvictRequest& request) const;
 
   const Home& home_;
   ReplicaDriver& driver_;

@@ -90,7 +90,8 @@ void StatusReporter::add_peers(StatusReply& s) const {
     p.name = m.name;
     p.id = m.node;
     const LinkStats stats = links_.transport().stats(m.node);
-    p.address = stats.address.empty() && !m.addresses.empty() ? m.addresses[0] : stats.address;
+    const auto dialed = links_.addresses_of(m);
+    p.address = stats.address.empty() && !dialed.empty() ? dialed[0] : stats.address;
     p.rtt_us = stats.rtt_us, p.sent_bytes = stats.sent_bytes,
     p.received_bytes = stats.received_bytes;
     s.totals.sent_bytes += stats.sent_bytes, s.totals.received_bytes += stats.received_bytes;

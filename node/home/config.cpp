@@ -401,7 +401,7 @@ std::string config_text(const Config& c) {
       R"(# The settings of this Syncline node. Restart the node after a change.
 name = {}
 
-# The UDP address for links to other nodes. 0.0.0.0 or [::] means every interface.
+# The UDP address for links to other nodes. [::] means every interface; 0.0.0.0 only their IPv4.
 listen = {}
 
 # The addresses that other nodes should dial. Set them behind NAT or in a container.

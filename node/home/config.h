@@ -63,7 +63,7 @@ std::optional<Durability> durability_named(std::string_view name);
 
 // The settings in HOME/config.toml. The node reads them once, when it starts.
 struct Config {
-  static constexpr const char* kDefaultListen = "0.0.0.0:7440";
+  static constexpr const char* kDefaultListen = "[::]:7440";  // IPv4 and IPv6
   static constexpr const char* kDefaultHttp = "127.0.0.1:7441";
 
   std::string name;                     // valid_node_name()

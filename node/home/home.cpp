@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "node/home/home_folders.h"
+#include "node/link/datagram_address.h"
 #include "protocol/address.h"
 #include "protocol/content_hash.h"
 #include "protocol/control/text.h"
@@ -188,16 +189,19 @@ Result<Home> load_home(const std::string& path) {
   return home;
 }
 
-std::vector<std::string> own_addresses(const Config& config) {
+std::vector<std::string> own_addresses(const Config& config,
+                                       const std::vector<std::string>& peers) {
   if (!config.advertise.empty()) return config.advertise;
   const auto listen = parse_address(config.listen);
   if (!listen) return {config.listen};  // parse_config() has validated it
   if (!listen->is_wildcard()) return {listen->text()};
   std::vector<std::string> found;
   for (const auto& host : interface_addresses(true, listen->host == "::"))
-    if (found.size() < limits::addresses) found.push_back(Address{host, listen->port}.text());
-  if (found.empty())
-    found.push_back(Address{listen->host == "::" ? "::1" : "127.0.0.1", listen->port}.text());
+    found.push_back(Address{host, listen->port}.text());
+  if (found.empty()) return {Address{"127.0.0.1", listen->port}.text()};
+  // Balancers are given the first address. It must not be that of a container bridge.
+  sort_by_nearness(found, peers);
+  found.resize(std::min(found.size(), limits::addresses));
   return found;
 }
 

@@ -65,8 +65,10 @@ std::string members_text(const std::vector<Member>& members);
 Result<ClusterSecrets> parse_cluster(std::string_view text, const std::string& file);
 
 // Returns 1 to limits::addresses addresses for peers to dial: `advertise` if set, else `listen`. A
-// wildcard stands for the addresses of all interfaces, or for loopback if there are none.
-std::vector<std::string> own_addresses(const Config& config);
+// wildcard stands for the addresses of all interfaces, or for loopback if there are none. Those in
+// the network of one of `peers` (HOST:PORT each) come first. Asks the system; thread-safe.
+std::vector<std::string> own_addresses(const Config& config,
+                                       const std::vector<std::string>& peers = {});
 // Returns the member record for `identity`, with its own signature but no admission.
 Member make_member(const Identity& identity, const ClusterId& cluster, const std::string& name,
                    std::vector<std::string> addresses, const NodeId& admitted_by);

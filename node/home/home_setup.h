@@ -38,6 +38,8 @@ class HomeSetup {
   // Fails if finish() would refuse the folder's disk. Writes to the folder for a moment.
   Status probe_disk() const;
 
+  void advertise(std::vector<std::string> addresses) { config_.advertise = std::move(addresses); }
+
   // Completes the home. `members` must include this node.
   Status finish(const Identity& identity, const ClusterSecrets& cluster,
                 const std::vector<Member>& members);

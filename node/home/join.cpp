@@ -93,6 +93,14 @@ std::vector<std::string> claimed_addresses(const Config& config) {
   return config.advertise.empty() ? std::vector{config.listen} : config.advertise;
 }
 
+// Returns whether the inviter has seen this node at an address that it cannot find out by itself.
+bool is_behind_nat(const Config& config, const Member& admitted) {
+  if (!parse_address(config.listen)->is_wildcard() || admitted.addresses.empty()) return false;
+  const auto seen = parse_address(admitted.addresses.front());
+  return seen && !seen->is_loopback() && !seen->is_wildcard() &&
+         std::ranges::count(interface_addresses(true, true), seen->host) == 0;
+}
+
 Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, const Config& config,
                   const TransportFactory& factory, const JoinTimes& times) {
   Transport::Options options;
@@ -177,6 +185,7 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   const ClusterSecrets cluster{reply->cluster, reply->hash_key, reply->psk, reply->folders};
   std::vector<Member> members = reply->members;
   members.push_back(reply->you);
+  if (is_behind_nat(setup->config(), reply->you)) setup->advertise(reply->you.addresses);
   if (const Status done = setup->finish(identity, cluster, members); !done)
     return tl::unexpected(done.error());
   auto home = load_home(options.home);

@@ -58,4 +58,28 @@ Result<HostPort> parse_host_port(const std::string& text) {
   return out;
 }
 
+static std::optional<Endpoint> endpoint_of(const std::string& text) {
+  const auto address = parse_host_port(text);
+  return address ? numeric_endpoint(*address) : std::nullopt;
+}
+
+static std::size_t shared_bytes(const Endpoint& a, const Endpoint& b) {
+  if (a.is_v4() != b.is_v4()) return 0;
+  const auto same = std::ranges::mismatch(a.ip, b.ip).in1 - a.ip.begin();
+  return static_cast<std::size_t>(same) - (a.is_v4() ? kMapped.size() : 0);
+}
+
+void sort_by_nearness(std::vector<std::string>& addresses, const std::vector<std::string>& others) {
+  std::vector<Endpoint> targets;
+  for (const std::string& text : others)
+    if (const auto endpoint = endpoint_of(text)) targets.push_back(*endpoint);
+  const auto nearness = [&](const std::string& text) {
+    const Endpoint own = endpoint_of(text).value_or(Endpoint{});
+    std::size_t most = 0;
+    for (const Endpoint& target : targets) most = std::max(most, shared_bytes(own, target));
+    return std::pair(most, own.is_v4());
+  };
+  std::ranges::stable_sort(addresses, std::greater(), nearness);
+}
+
 }  // namespace syncline

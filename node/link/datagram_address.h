@@ -38,6 +38,9 @@ Result<HostPort> parse_host_port(const std::string& text);
 
 // Returns nullopt if the host is a name rather than an IP address. Never blocks.
 std::optional<Endpoint> numeric_endpoint(const HostPort& address);
+// Sorts HOST:PORT texts by the leading bytes that their IP address shares with one of `others`,
+// most first. On a tie IPv4 comes before IPv6. Otherwise the order stays.
+void sort_by_nearness(std::vector<std::string>& addresses, const std::vector<std::string>& others);
 // Returns at most limits::resolved_addresses from the system's resolver. May block for seconds.
 Result<std::vector<Endpoint>> resolve(const HostPort& address);
 

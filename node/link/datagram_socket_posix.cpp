@@ -463,7 +463,7 @@ Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& lis
   }
   int family = at.is_v4() ? AF_INET : AF_INET6;
   Result<Fd> fd = open_socket(at, family, listen);
-  if (!fd && listen.host.empty() && fd.error().code != Error::Code::exists) {
+  if (!fd && family == AF_INET6 && at.is_any() && fd.error().code != Error::Code::exists) {
     // No IPv6 on this host: every address means every IPv4 address.
     at.ip = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0, 0, 0, 0};
     family = AF_INET;

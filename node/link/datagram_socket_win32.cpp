@@ -163,7 +163,8 @@ Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& lis
   sockaddr_storage address{};
   to_sockaddr(*at, at->is_v4() ? AF_INET : AF_INET6, address);
   auto bound = win32::UdpSocket::bind(address);
-  if (!bound && listen.host.empty()) return bind({"0.0.0.0", listen.port}, {});  // no IPv6 here
+  if (!bound && !at->is_v4() && at->is_any())
+    return bind({"0.0.0.0", listen.port}, {});  // no IPv6 here
   if (!bound)
     return fail(bound.error().code, fmt::format("cannot listen on {}:{}: {}", listen.host,
                                                 listen.port, bound.error().message));

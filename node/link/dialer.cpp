@@ -25,6 +25,7 @@ void Dialer::set_addresses(std::vector<std::string> addresses, Resolver& resolve
   forget_names(resolver);
   addresses_ = std::move(addresses);
   known_.clear();
+  has_reachable_ = false;
   found_.clear();
   at_ = rounds_ = 0;
   next_ = {};
@@ -77,7 +78,8 @@ bool Dialer::look_up(Resolver& resolver, const DatagramSocket& socket) {
   found_.assign(known->second.begin(), known->second.end());
   std::erase_if(
       found_, [&](const Endpoint& e) { return !socket.can_reach(e) || e.is_any() || e.port == 0; });
-  if (found_.empty()) problem_ = fmt::format("'{}' cannot be reached from here", address);
+  has_reachable_ |= !found_.empty();  // a peer's IPv6 address is no problem beside its IPv4 one
+  if (!has_reachable_) problem_ = fmt::format("'{}' cannot be reached from here", address);
   return true;
 }
 
@@ -105,7 +107,9 @@ std::optional<Mac> Dialer::cookie(Clock::time_point now) const {
 
 std::optional<std::uint32_t> Dialer::add_pending(std::uint32_t index) {
   pending_.push_back(index);
-  if (pending_.size() <= limits::pending_inits) return std::nullopt;
+  // On a slow path the answer from the first address comes after the inits to all others.
+  const std::size_t others = std::max<std::size_t>(addresses_.size(), 1) - 1;
+  if (pending_.size() <= limits::pending_inits + others) return std::nullopt;
   const std::uint32_t oldest = pending_.front();
   pending_.pop_front();
   return oldest;

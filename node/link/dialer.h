@@ -37,7 +37,8 @@ class Dialer {
   // Stores the peer's flood-protection cookie for two minutes.
   void keep_cookie(const Mac& cookie, Clock::time_point now);
   std::optional<Mac> cookie(Clock::time_point now) const;
-  // Records an unanswered init. Beyond limits::pending_inits, drops and returns the oldest.
+  // Records an unanswered init. Beyond limits::pending_inits, plus one for each further address,
+  // drops and returns the oldest.
   std::optional<std::uint32_t> add_pending(std::uint32_t index);
   const std::deque<std::uint32_t>& pending() const { return pending_; }
   void forget_pending() { pending_.clear(); }
@@ -50,6 +51,7 @@ class Dialer {
   std::map<std::string, std::vector<Endpoint>> known_;  // the latest DNS answers
   std::deque<Endpoint> found_;                          // still to dial in this round
   bool tried_ = false;                                  // this round did more than wait for DNS
+  bool has_reachable_ = false;                          // an address suits the socket
   std::size_t at_ = 0, rounds_ = 0;
   Clock::time_point next_{};
   std::string problem_;

@@ -123,10 +123,10 @@ class LinkTransport final : public Transport, private LinkOwner {
                    const Endpoint& to, Dialer& dialer);
   void take_answer(const DatagramSocket::Received& datagram);
   void dial_done(const Dial& call, const HandshakeDone& done, const Endpoint& from);
-  void dial_refused(const Dial& call, const std::string& reason);
+  void dial_refused(const Dial& call, const HandshakeInitiator::Refused& refused);
   void keep_cookie(const Dial& call, const Mac& cookie);
   void cancel_dials(Dialer& dialer);
-  void report_dial(NodeId node, const std::string& reason);
+  void report_dial(NodeId node, DialFailure how, const std::string& reason);
   void close_join(Id id, const std::string& reason);
   std::uint32_t new_index();
 

@@ -91,6 +91,7 @@ void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
   for (const auto& [node, peer] : wanted) {
     const auto found = peers_.find(node);
     if (found != peers_.end()) {
+      if (found->second.config.addresses != peer->addresses) found->second.reported.clear();
       found->second.config = *peer;
       found->second.dialer.set_addresses(called_at(*peer), resolver_);
       continue;

@@ -44,6 +44,12 @@ struct LinkStats {
   std::string second_address;  // where a clone with the peer's keys dials from, or empty
 };
 
+enum class DialFailure : std::uint8_t {
+  unreached,     // the peer is down, or somewhere else
+  incompatible,  // the two nodes differ in version or secrets; each would refuse the other
+  rejected,      // the peer objects to this node: it is a copy, or no member
+};
+
 // Names a link between a newcomer and its inviter. Valid until join_closed().
 using JoinLinkId = std::uint64_t;
 
@@ -56,7 +62,7 @@ class TransportHandler {
   // Reports that an authenticated peer no longer lists this node as a member.
   virtual void disowned(const NodeId& /*peer*/) {}
   // Reports why dialing failed, in one line, once per reason. Dialing continues.
-  virtual void dial_failed(const NodeId& /*peer*/, const std::string& /*reason*/) {}
+  virtual void dial_failed(const NodeId& /*peer*/, DialFailure, const std::string& /*reason*/) {}
   // Reports a refused handshake, such as one with a wrong token. At most one call a second.
   virtual void caller_refused(const std::string& /*address*/, const std::string& /*reason*/) {}
   virtual void received(const NodeId& peer, Lane lane, SharedBytes message) = 0;

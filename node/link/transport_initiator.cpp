@@ -64,7 +64,7 @@ void LinkTransport::dial_peer(const NodeId& node, Peer& peer) {
   if (problem.empty() && peer.dialer.rounds() > kRoundsBeforeComplaint && peer.reported.empty())
     problem = no_answer(peer.dialer.addresses());
   if (!problem.empty())
-    report_dial(node, problem);  // last: the handler may take the peer off the list
+    report_dial(node, DialFailure::unreached, problem);  // last: the handler may remove the peer
 }
 
 void LinkTransport::dial_inviter(Id id, Joining& joining) {
@@ -134,7 +134,7 @@ void LinkTransport::take_answer(const DatagramSocket::Received& datagram) {
     dials_.erase(found);
     dial_done(call, *done, datagram.from);
   } else if (auto* refused = std::get_if<HandshakeInitiator::Refused>(&outcome)) {
-    dial_refused(found->second, refused->reason);
+    dial_refused(found->second, *refused);
   } else if (auto* cookie = std::get_if<Mac>(&outcome)) {
     keep_cookie(found->second, *cookie);
   }
@@ -173,9 +173,12 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
 }
 
 // A refusal can be forged, so members are dialed again. A newcomer gives up.
-void LinkTransport::dial_refused(const Dial& call, const std::string& reason) {
-  if (call.what == Dial::For::join) return close_join(call.id, reason);
-  report_dial(call.node, reason);
+void LinkTransport::dial_refused(const Dial& call, const HandshakeInitiator::Refused& refused) {
+  if (call.what == Dial::For::join) return close_join(call.id, refused.reason);
+  const bool rejected =
+      refused.code == HandshakeRefusal::second || refused.code == HandshakeRefusal::not_member;
+  report_dial(call.node, rejected ? DialFailure::rejected : DialFailure::incompatible,
+              refused.reason);
 }
 
 void LinkTransport::keep_cookie(const Dial& call, const Mac& cookie) {
@@ -193,11 +196,11 @@ void LinkTransport::cancel_dials(Dialer& dialer) {
   dialer.forget_names(resolver_);
 }
 
-void LinkTransport::report_dial(NodeId node, const std::string& reason) {
+void LinkTransport::report_dial(NodeId node, DialFailure how, const std::string& reason) {
   const auto found = peers_.find(node);
   if (found == peers_.end() || found->second.reported == reason) return;
   found->second.reported = reason;
-  handler_.dial_failed(node, reason);
+  handler_.dial_failed(node, how, reason);
 }
 
 // The handler is told at the end of service().

@@ -13,11 +13,11 @@ namespace syncline {
 
 std::string_view request_name(const ControlRequest& request) {
   static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
-      "status",        "ready",   "members", "invite",     "conflicts",     "show",
-      "restore",       "drop",    "wait",    "revert",     "drain",         "resume",
-      "leave",         "evict",   "verify",  "folder_add", "folder_remove", "folder_pause",
-      "folder_resume", "history", "rewind",  "purge",      "approve",       "folder_preview",
-      "events",        "ui"};
+      "status",         "ready",         "members", "invite", "conflicts",  "show",
+      "restore",        "drop",          "wait",    "revert", "drain",      "resume",
+      "leave",          "evict",         "address", "verify", "folder_add", "folder_remove",
+      "folder_pause",   "folder_resume", "history", "rewind", "purge",      "approve",
+      "folder_preview", "events",        "ui"};
   return words[request.index()];
 }
 
@@ -71,6 +71,7 @@ Status check(const EvictRequest& evict) {
   if (evict.node.empty()) return fail(Error::Code::invalid, "\"node\" is missing");
   return {};
 }
+Status check(const AddressRequest& request) { return check(EvictRequest{request.node}); }
 Status check(const FolderAddRequest& add) {
   if (!is_absolute_path(add.path))
     return fail(Error::Code::invalid, "\"path\" is missing, or not absolute");
@@ -184,6 +185,7 @@ template Result<WaitReply> decode_reply(std::string_view);
 template Result<RevertReply> decode_reply(std::string_view);
 template Result<DrainReply> decode_reply(std::string_view);
 template Result<EvictReply> decode_reply(std::string_view);
+template Result<AddressReply> decode_reply(std::string_view);
 template Result<VerifyReply> decode_reply(std::string_view);
 template Result<FolderReply> decode_reply(std::string_view);
 template Result<HistoryReply> decode_reply(std::string_view);

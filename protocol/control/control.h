@@ -221,6 +221,19 @@ struct EvictRequest {
   std::string node;  // its name, or an unambiguous start of its id, of at least 4 digits
   bool operator==(const EvictRequest&) const = default;
 };
+struct AddressReply {
+  std::string name;
+  std::string address;  // HOST:PORT that is dialed now, or that of the link
+  bool linked = false;  // there was a link already, so nothing has changed
+  bool operator==(const AddressReply&) const = default;
+};
+// Tells this node where to dial another member. Fails like EvictRequest, or with Error::invalid.
+struct AddressRequest {
+  using Reply = AddressReply;
+  std::string node;     // as in EvictRequest
+  std::string address;  // HOST:PORT, or HOST for the port that the member has published
+  bool operator==(const AddressRequest&) const = default;
+};
 // The progress or the result of a VerifyRequest.
 struct VerifyReply {
   std::uint64_t run = 0;
@@ -301,14 +314,14 @@ using ControlRequest =
     std::variant<StatusRequest, ReadyRequest, MembersRequest, InviteRequest, ConflictsRequest,
                  ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest,
                  RevertRequest, DrainRequest, ResumeRequest, LeaveRequest, EvictRequest,
-                 VerifyRequest, FolderAddRequest, FolderRemoveRequest, FolderPauseRequest,
-                 FolderResumeRequest, HistoryRequest, RewindRequest, PurgeRequest, ApproveRequest,
-                 FolderPreviewRequest, EventsRequest, UiRequest>;
+                 AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
+                 FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
+                 PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest>;
 using ControlReply =
     std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply, ConflictsReply,
                  ConflictShowReply, RestoreReply, WaitReply, RevertReply, DrainReply, EvictReply,
-                 VerifyReply, FolderReply, HistoryReply, RewindReply, OrderReply, PreviewReply,
-                 EventsReply, UiReply>;
+                 AddressReply, VerifyReply, FolderReply, HistoryReply, RewindReply, OrderReply,
+                 PreviewReply, EventsReply, UiReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

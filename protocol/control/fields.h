@@ -250,6 +250,15 @@ void fields(Io& io, T& v) {
   io("name", v.name, limits::node_name_bytes), io("id", v.id);
   io("admitted", v.admitted, limits::members);
 }
+template <class Io, json::Is<AddressRequest> T>
+void fields(Io& io, T& v) {
+  io("node", v.node, limits::name_bytes), io("address", v.address, limits::address_bytes);
+}
+template <class Io, json::Is<AddressReply> T>
+void fields(Io& io, T& v) {
+  io("name", v.name, limits::node_name_bytes), io("address", v.address, limits::address_bytes);
+  io("linked", v.linked);
+}
 template <class Io, json::Is<ConflictsRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("limit", v.limit, limits::conflicts_listed);

@@ -139,7 +139,7 @@ HandshakeInitiator::Outcome HandshakeInitiator::receive(BytesView datagram) {
       if (datagram.size() != wire::refusal_bytes || datagram.substr(8) != mac1) return Ignored{};
       auto reason = describe(byte_at(datagram, wire::code_at), byte_at(datagram, wire::version_at));
       if (!reason) return Ignored{};
-      return Refused{std::move(*reason)};
+      return Refused{std::move(*reason), HandshakeRefusal{byte_at(datagram, wire::code_at)}};
     }
     default:
       return Ignored{};

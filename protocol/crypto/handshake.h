@@ -59,7 +59,8 @@ class HandshakeInitiator {
   struct Ignored {};  // not for us, or forged; keep waiting
   struct Refused {
     std::string reason;
-  };  // only a hint, because it can be forged; keep waiting
+    std::optional<HandshakeRefusal> code{};  // nullopt: the response was not authentic
+  };                                         // only a hint, because it can be forged; keep waiting
   // A Mac is the cookie for the next attempt.
   using Outcome = std::variant<Ignored, HandshakeDone, Refused, Mac>;
   // Handles a response, cookie or refusal that carries our index.

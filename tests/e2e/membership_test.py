@@ -142,6 +142,12 @@ class MixedUp(e2e_case.ClusterTest):
         (first.folder / "large").write_bytes(os.urandom(30_000_000))
         first.command("wait", "large", "--timeout", "20s")
         self.assertEqual((first.folder / "large").read_bytes(), (second.folder / "large").read_bytes())
+        e2e_case.wait_until(lambda: "a second node with this node's keys" in copy.http("/readyz")[1],
+                            lambda: f"the copy knows; it says {copy.http('/readyz')}", self.deadline(20))
+        self.assertEqual(503, copy.http("/readyz")[0])
+        (copy.folder / "upload").write_text("reaches nobody")
+        self.assert_refused(copy.cli("wait", "upload"), 1, "the copy must be stopped")
+        self.assertEqual([True, True], [first.ready(), second.ready()])
         self.assertLess(first.log.read_text().count("link to web2 is down"), 10)
 
     def test_two_have_one_name(self):

@@ -19,7 +19,7 @@ TEST(Config, what_is_not_there_has_its_default) {
   Config expected;
   expected.name = "web1", expected.folder.path = "/srv/uploads";
   EXPECT_EQ(*c, expected);
-  EXPECT_EQ(c->listen, "0.0.0.0:7440");
+  EXPECT_EQ(c->listen, "[::]:7440");
   EXPECT_EQ(c->http, "127.0.0.1:7441");
 }
 

@@ -153,6 +153,7 @@ TEST_F(JoinTest, a_newcomer_gets_a_home_of_the_same_cluster) {
   EXPECT_EQ(joined->members[0], founder_.members[0]);
   // It listens on every interface: the others are told where the inviter saw it.
   EXPECT_EQ(joined->members[1].addresses, std::vector<std::string>{"198.51.100.9:7440"});
+  EXPECT_EQ(joined->config.advertise, joined->members[1].addresses) << "no interface has it: NAT";
   EXPECT_EQ(joined->members[1].admitted_by, founder_.identity.node);
   EXPECT_TRUE(verify_admission(joined->members[1], founder_.cluster.cluster));
   ASSERT_TRUE(admitted_);

@@ -21,6 +21,19 @@ void send_some(DatagramSocket& socket, const Endpoint& to) {
   socket.flush();
 }
 
+TEST(OwnAddresses, ThoseInAPeersNetworkComeFirst) {
+  using Texts = std::vector<std::string>;
+  const auto sorted = [](const Texts& peers) {
+    Texts own{"[fd77::1]:1", "172.17.0.1:1", "10.0.0.1:1", "10.0.7.1:1"};
+    sort_by_nearness(own, peers);
+    return own;
+  };
+  EXPECT_EQ(sorted({"10.0.7.2:1"}),
+            (Texts{"10.0.7.1:1", "10.0.0.1:1", "172.17.0.1:1", "[fd77::1]:1"}));
+  EXPECT_EQ(sorted({"[fd77::2]:1"}).front(), "[fd77::1]:1");
+  EXPECT_EQ(sorted({"web2:1"}), (Texts{"172.17.0.1:1", "10.0.0.1:1", "10.0.7.1:1", "[fd77::1]:1"}));
+}
+
 TEST(DatagramSocket, APeerThatCannotBeReachedMakesTheOthersNoDearer) {
   auto socket = DatagramSocket::bind({"127.0.0.1", 0}, {});
   ASSERT_TRUE(socket);

@@ -70,7 +70,10 @@ class Node final : public TransportHandler {
     ++downs[peer], linked[peer] = false, down_reason = reason;
   }
   void disowned(const NodeId& peer) override { ++disowned_by[peer]; }
-  void dial_failed(const NodeId&, const std::string& reason) override { dial_reason = reason; }
+  void dial_failed(const NodeId&, DialFailure how, const std::string& reason) override {
+    dial_failure = how, dial_reason = reason;
+  }
+  std::optional<DialFailure> dial_failure;
   void caller_refused(const std::string&, const std::string& reason) override {
     refused_reason = reason;
   }

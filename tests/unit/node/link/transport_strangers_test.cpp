@@ -154,6 +154,7 @@ TEST_F(TransportTest, ANodeStaysLinkedWhenACopyOfItCalls) {
   call(copy);
   ASSERT_TRUE(until([&] { return !copy.dial_reason.empty(); }));
   EXPECT_THAT(copy.dial_reason, HasSubstr("a second node with this node's keys"));
+  EXPECT_EQ(copy.dial_failure, DialFailure::rejected);
   EXPECT_THAT(a_.refused_reason, HasSubstr("keys of a node that is linked already"));
   const int ups = a_.ups[b_.id()];
   skip(seconds(10));
