@@ -268,6 +268,12 @@ TEST(Lb, the_prefix_is_guessed_from_common_layouts_and_the_guess_is_told) {
   }
 }
 
+TEST(Lb, the_snippet_says_that_it_fits_one_path_of_the_folder) {
+  LbOptions o;
+  o.paths = {"/data/pictures"};
+  EXPECT_THAT(text(o), HasSubstr("Only for servers that have /data/pictures."));
+}
+
 TEST(Lb, a_skipped_section_leaves_no_blank_line) {
   EXPECT_THAT(text({}), HasSubstr("    listen 80;\n    client_max_body_size 0;\n"));
 }
