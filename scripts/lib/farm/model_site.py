@@ -92,19 +92,28 @@ def thumbnails(photo):
     return [File(f"{stem}-{suffix}.jpg", int(photo.size * share), photo.version) for suffix, share in THUMBNAILS.items()]
 
 
+def with_thumbnails(files):
+    """Returns the files, and after each photo its thumbnails."""
+    return [made for file in files for made in (file, *(thumbnails(file) if file.path.endswith(".jpg") else ()))]
+
+
+def is_thumbnail(file):
+    return file.path.removesuffix(".jpg").rpartition("-")[2] in THUMBNAILS
+
+
 def videos(photos):
     """Returns the few videos that lie among these photos."""
     return [File(photo.path.removesuffix(".jpg") + ".mp4", VIDEO_BYTES, photo.version)
             for photo in photos[PHOTOS_A_VIDEO // 2::PHOTOS_A_VIDEO]]
 
 
-def cached_page(number, version):
+def cached_page(number):
     """Returns a page of a caching plugin, which gives each page a directory."""
-    return File(f"{CACHE}/page-{number}/index.html", 20 * KB + number * 997 % (60 * KB), version)
+    return File(f"{CACHE}/page-{number}/index.html", 20 * KB + number * 997 % (60 * KB))
 
 
-def session(name, version):
-    return File(f"{SESSIONS}/sess_{name}", 400, version)
+def session(name):
+    return File(f"{SESSIONS}/sess_{name}", 400)
 
 
 def write(folder, files):

@@ -1,0 +1,263 @@
+"""What happens to the model site in a month. Each event ends when the farm has digested it."""
+import dataclasses
+import datetime
+import os
+import re
+import shlex
+import subprocess
+import time
+
+from farm import model_site
+from farm.cluster import wait_until
+from farm.model_site import CACHE, KB, SESSIONS
+from soak_farm import AS_SITE_USER, NETWORK, SITE_USER, as_site_user
+from soak_visitors import PAGES, Catalogue
+
+DAYS = 30
+RULES = "/local.php\n"
+# What the site's cleaning jobs spare. They know nothing of Syncline's working files.
+_TOP_NAMES = ("20*", "documents", "assets", "local.php", ".synclineignore")
+_NOT_MEDIA = " ".join(f"! -name '{name}'" for name in ("*.jpg", "*.mp4", "*.pdf", "*.css", "*.php", ".synclineignore"))
+_SPARED = " ".join(f"--exclude='/{name}'" for name in (*_TOP_NAMES, CACHE, SESSIONS))
+# Shell commands, run in the folder. $SCRATCH is a directory outside it.
+ROOTS_JOBS = (
+    "find . -mindepth 1 -type d -empty -delete",
+    "find . -type f -empty -delete",
+    f"find . -type f {_NOT_MEDIA} -size +100k -delete",
+    f"find . -type f {_NOT_MEDIA} ! -newermt '2 seconds ago' -delete",
+    f"chown -R {SITE_USER}: .",
+    "chmod -R u=rwX,g=rwX,o=rX .",
+    f'mkdir -p "$SCRATCH/empty" && rsync -r --delete {_SPARED} "$SCRATCH/empty/" .',
+    f'git init -q --bare "$SCRATCH/git" && git --git-dir="$SCRATCH/git" --work-tree=. clean -qfdx {_SPARED}',
+    "printf '%s\\n' \"e $PWD - - - 2s\" " + " ".join(f'"x $PWD/{name}"' for name in _TOP_NAMES) + " | systemd-tmpfiles --clean -",
+)
+SITES_JOBS = (
+    "tar -cf - . | wc -c",
+    "du -s .",
+    "php -n -r 'foreach (new RecursiveIteratorIterator(new RecursiveDirectoryIterator(\".\")) as $file);'",
+)
+# What any job says of a folder in which sessions and cached pages come and go.
+_CHURN = re.compile(r"No such file|changed as we read it|removed before we read it|File shrank|Directory not empty"
+                    r"|Exiting with failure status|^Stack trace|^#\d|^  thrown in|^$")
+
+
+@dataclasses.dataclass(frozen=True)
+class Site:
+    """The files of the month, in proportion to the number of photos at its start."""
+
+    photos: int
+
+    def _archive(self):
+        return model_site.archive(self.photos, "archive")
+
+    def _this_month(self):
+        return model_site.month(self.photos // model_site.PHOTOS_A_MONTH + 1)
+
+    def linked_at_start(self):
+        return [*model_site.with_thumbnails(self._archive()), *model_site.videos(self._archive()), *self.assets("first")]
+
+    def at_start(self):
+        return [*self.linked_at_start(), *(model_site.cached_page(n) for n in range(min(PAGES, self.photos))),
+                *(model_site.session(f"old{n}") for n in range(self.photos))]
+
+    def assets(self, release):
+        return [model_site.File(f"assets/{n % 10}/style-{n}.css", 2 * KB + n * 997 % (30 * KB), release) for n in range(self.photos)]
+
+    def album(self):
+        return model_site.album(self.photos * 3 // 10, f"{self._this_month()}/album", "album")
+
+    def uploads(self):
+        photos = model_site.album(self.photos // 2, self._this_month(), "uploads")
+        return sorted([*photos, *model_site.videos(photos)], key=lambda file: file.path)
+
+
+class Month:
+    """The events. Each raises AssertionError if the farm does not recover from it by itself."""
+
+    def __init__(self, farm, site, day_s):
+        self.farm, self.site, self.day_s = farm, site, day_s
+        self.catalogue = Catalogue()
+        self.visitors = None  # set before the first event
+        self._before_optimiser = None
+
+    def events(self):
+        """Returns (day, title, function) in order."""
+        return [(2, "web2 imports an album", self.import_album),
+                (5, "web1 regenerates all thumbnails", self.regenerate_thumbnails),
+                (8, "web2 optimises the album", self.optimise),
+                (11, "a deployment", self.deploy),
+                (13, "root's cron jobs", self.cron_jobs),
+                (16, "a backup by the site's user", self.back_up),
+                (18, "web2 reboots", lambda: self.reboot(self.farm.nodes[1])),
+                *((20 + index, f"web{index + 1} gets a new address", lambda index=index: self.move(index)) for index in range(3)),
+                (25, "web1 is lost, and web4 replaces it", self.replace)]
+
+    def set_up(self):
+        first = self.farm.new_server()
+        with as_site_user():
+            model_site.write(first.folder, self.site.at_start())
+            (first.folder / ".synclineignore").write_text(RULES)
+        self.catalogue.add(self.site.linked_at_start())
+        first.found()
+        first.start()
+        first.wait_ready(self.farm.patience)
+        self.farm.nodes.append(first)
+        for _ in range(2):
+            self.farm.join(self.farm.new_server())
+        self.farm.put_behind_balancer(self.farm.nodes)
+        self._wait_everywhere(self.site.linked_at_start())
+        for server in self.farm.nodes:
+            _write_settings(server)
+
+    # The site's own work.
+
+    def import_album(self):
+        for photo in self.site.album():
+            files = model_site.with_thumbnails([photo])
+            with as_site_user():
+                model_site.write(self.farm.nodes[1].folder, files)
+            self.catalogue.add(files)
+        self._wait_everywhere(model_site.with_thumbnails(self.site.album()))
+
+    def regenerate_thumbnails(self):
+        server = self.farm.nodes[0]
+        old = [file for file in self.catalogue.newest() if model_site.is_thumbnail(file)]
+        self._wait_everywhere(old)
+        self._rewrite([file.rewritten("regenerated", 1.05) for file in old], lambda file: model_site.write(server.folder, [file]))
+
+    def optimise(self):
+        folder = self.farm.nodes[1].folder
+
+        def replace(file):  # by way of a temporary file, as jpegoptim does
+            temporary = folder / f"{file.path}.tmp"
+            temporary.write_bytes(file.content())
+            temporary.rename(folder / file.path)
+
+        self._before_optimiser = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+        self._rewrite([photo.rewritten("optimised", 0.7) for photo in self.site.album()], replace)
+
+    def deploy(self):
+        """Rewrites the assets, replaces the ignore file on every server, and purges the cache."""
+        last = self.farm.nodes[-1]
+        self._rewrite(self.site.assets("second"), lambda file: model_site.write(last.folder, [file]))
+        for server in self.farm.nodes:
+            rules = shlex.quote(RULES + "*.log\n")
+            _job(server, f"printf %s {rules} | install -m 644 -o {SITE_USER} -g {SITE_USER} /dev/stdin .synclineignore")
+        _job(last, f"rm -rf {CACHE}", AS_SITE_USER)
+
+    def cron_jobs(self):
+        for command in ROOTS_JOBS:
+            for server in self.farm.nodes:
+                with self.visitors.no_uploads:  # an upload is empty at first, with or without us
+                    _job(server, command)
+        self._wait_everywhere(self.catalogue.newest())
+
+    def back_up(self):
+        for command in SITES_JOBS:
+            for server in self.farm.nodes:
+                _job(server, command, AS_SITE_USER)
+
+    # The machines.
+
+    def reboot(self, server, meanwhile=lambda: None):
+        self._stop_site(server)
+        status = server.stop(self.farm.patience)
+        server.power_off()
+        meanwhile()
+        time.sleep(self.day_s / 4)
+        server.power_on()
+        self.farm.wait_linked(self.farm.patience)
+        server.in_service = True
+        assert status == 0, f"the node of {server.name} ended with status {status}"
+
+    def move(self, index):
+        server = self.farm.nodes[index]
+        old, new = server.host.address, f"{NETWORK}.{100 + server.number}"
+        self.reboot(server, lambda: server.set_address(new))
+        self.farm.balancer.follow(old, new)
+        self._wait_for_visitors(server)
+
+    def replace(self):
+        """The only event with commands: `cluster evict`, `invite`, `join` and `lb`."""
+        lost = self.farm.nodes[0]
+        self._stop_site(lost)
+        self.farm.nodes = self.farm.nodes[1:]
+        lost.kill9()
+        lost.power_off()
+        lost.disk.image.unlink()
+        time.sleep(self.day_s / 4)
+        self.farm.nodes[0].command("cluster", "evict", lost.name)
+        new = self.farm.new_server()
+        self.farm.join(new)
+        self.farm.put_behind_balancer([new])
+        _write_settings(new)
+        self._wait_for_visitors(new)
+
+    def _stop_site(self, server):
+        # nginx resets the connections that it has not accepted yet, and no POST is sent twice.
+        with self.visitors.no_uploads:
+            server.stop_site()
+        # The site does not wait for its uploads, and a node that is stopped without `drain` hands
+        # nothing over. An upload of the last instant would be out of reach while its server is.
+        self._wait_everywhere(self.catalogue.newest()[-50:])
+
+    # The end, when the visitors have gone.
+
+    def check_history(self):
+        """The optimiser's originals have outlived the cron jobs, the reboots and the lost server.
+        """
+        server, album = self.farm.nodes[0], self.site.album()
+        directory = os.path.dirname(album[0].path)
+        server.command("restore", directory, "--at", self._before_optimiser, "--as", "restored", timeout=self.farm.patience)
+        lost = [photo.path for photo in album
+                if not (copy := server.folder / "restored" / os.path.basename(photo.path)).exists() or copy.read_bytes() != photo.content()]
+        assert not lost, f"the history has lost {len(lost)} of {len(album)} originals, the first: {lost[0]}"
+
+    def check_trees(self):
+        for server in self.farm.nodes:
+            settings = server.folder / "local.php"
+            assert settings.read_text() == server.name, f"{settings} is ignored, but has become that of {settings.read_text()}"
+            settings.unlink()
+        self._wait_everywhere(self.catalogue.newest())
+        self.farm.wait_equal(self.farm.patience)
+        for server in self.farm.nodes:
+            foreign = {file.path for file in self.catalogue.newest() if (server.folder / file.path).owner() != SITE_USER}
+            assert not foreign, f"{len(foreign)} files on {server.name} are not {SITE_USER}'s, such as {min(foreign)}"
+
+    def _rewrite(self, files, write):
+        for file in files:
+            with self.catalogue.rewriting(file), as_site_user():
+                write(file)
+        self._wait_everywhere(files)
+        self.catalogue.forget_older(files)
+
+    def _wait_everywhere(self, files):
+        for server in self.farm.nodes:
+            left = {file.path: file for file in files}
+
+            def has_all():
+                for path in list(left):
+                    if model_site.wrong(server.folder, [left[path]]):
+                        return False
+                    del left[path]
+                return True
+
+            wait_until(has_all, lambda: f"{server.name} has {next(iter(left))}", self.farm.patience)
+
+    def _wait_for_visitors(self, server):
+        before = self.visitors.served_by[server.name]
+        wait_until(lambda: self.visitors.served_by[server.name] > before, f"{server.name} gets visitors", self.farm.patience)
+
+
+def _write_settings(server):
+    with as_site_user():
+        (server.folder / "local.php").write_text(server.name)
+
+
+def _job(server, command, prefix=()):
+    """Runs a shell command in the folder. It may complain of nothing but the site's own churn."""
+    done = subprocess.run([*prefix, "bash", "-o", "pipefail", "-c", command], cwd=server.folder, capture_output=True, text=True,
+                          env={**os.environ, "LC_ALL": "C", "SCRATCH": str(server.directory)})
+    said = (done.stderr + (done.stdout if command.startswith("php") else "")).splitlines()
+    complaints = [line for line in said if not _CHURN.search(line)]
+    assert not complaints and (done.returncode == 0 or said), f"on {server.name}, `{command}` says: {complaints[:3] or done.returncode}"

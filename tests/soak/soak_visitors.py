@@ -1,0 +1,156 @@
+"""The site's visitors: uploads, reads and page views through the balancer. None tries twice."""
+import collections
+import contextlib
+import http.client
+import itertools
+import random
+import threading
+import time
+
+from farm import model_site
+from farm.model_site import KB
+from soak_farm import URI
+
+READERS = 2
+# Pauses between two requests of one visitor, in seconds.
+READ_PAUSE_S, PAGE_PAUSE_S, UPLOAD_PAUSE_S = 0.1, 0.1, 0.25
+PAGES = 200
+SESSIONS_AT_ONCE, VIEWS_A_SESSION = 10, 5
+REQUEST_S = 90  # longer than the balancer's own limit
+
+
+class Catalogue:
+    """The files that the site links to, and the versions of each that a reader may get."""
+
+    def __init__(self):
+        self._versions = {}  # by path, the newest last
+        self._paths = []
+        self._locks = {}
+
+    def add(self, files):
+        for file in files:
+            self._locks[file.path] = threading.Lock()
+            self._versions[file.path] = [file]
+            self._paths.append(file.path)
+
+    def newest(self):
+        return [self._versions[path][-1] for path in list(self._paths)]
+
+    def any_path(self, source):
+        """Prefers new files, as visitors do."""
+        return source.choice(self._paths[-50:] if source.random() < 0.5 else self._paths)
+
+    @contextlib.contextmanager
+    def reading(self, path):
+        with self._locks[path]:
+            yield self._versions[path]
+
+    @contextlib.contextmanager
+    def rewriting(self, file):
+        """Keeps readers away: on the writer's own disk, a file is partial while it is written."""
+        with self._locks[file.path]:
+            self._versions[file.path] = [*self._versions[file.path], file]
+            yield
+
+    def forget_older(self, files):
+        """From now on, an older version of these files is a wrong answer."""
+        for file in files:
+            self._versions[file.path] = [file]
+
+
+def _form(files):
+    boundary = "a-boundary-that-noise-does-not-contain"
+    head = '--{}\r\nContent-Disposition: form-data; name="files[]"; filename="{}"\r\n\r\n'
+    body = b"".join(head.format(boundary, file.path).encode() + file.content() + b"\r\n" for file in files)
+    return body + f"--{boundary}--\r\n".encode(), {"Content-Type": f"multipart/form-data; boundary={boundary}"}
+
+
+class Visitors:
+    """Threads that run from start() to stop(). `fail(text)` is called for each failed request.
+
+    `media` are uploaded evenly over `seconds`, and small documents in between.
+    """
+
+    def __init__(self, catalogue, media, seconds, fail):
+        self.seconds = collections.defaultdict(list)  # of each good request, by kind
+        self.served_by = collections.Counter()
+        self.no_uploads = threading.Lock()  # whoever holds it delays the next upload
+        self._catalogue, self._media, self._month_s, self._fail = catalogue, media, seconds, fail
+        self._stopped = threading.Event()
+        works = [self._upload, self._view_pages, *[self._read_around] * READERS]
+        self._threads = [threading.Thread(target=self._guarded, args=(work, random.Random(number)), daemon=True)
+                         for number, work in enumerate(works)]
+
+    def start(self):
+        for thread in self._threads:
+            thread.start()
+
+    def stop(self):
+        self._stopped.set()
+        for thread in self._threads:
+            thread.join()
+
+    def _guarded(self, work, source):
+        try:
+            work(source)
+        except Exception as error:  # a visitor that has gone must not pass for a content one
+            self._fail(f"a visitor has ended: {error!r}")
+
+    def _request(self, kind, target, is_good, body=None, headers={}):
+        """Returns whether `is_good(status, content)` holds. Follows the redirect of fetch on miss.
+        """
+        started = time.perf_counter()
+        try:
+            for _ in range(2):
+                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", timeout=REQUEST_S)) as connection:
+                    connection.request("POST" if body else "GET", target, body, headers)
+                    answer = connection.getresponse()
+                    content = answer.read()
+                if answer.status != 307:
+                    break
+        except (OSError, http.client.HTTPException) as error:
+            self._fail(f"{kind} {target}: {error!r}")
+            return False
+        server = answer.getheader("X-Served-By", "the balancer")
+        if not is_good(answer.status, content):
+            said = content[:200].decode(errors="replace") if answer.status == 500 else f"{len(content)} bytes"
+            self._fail(f"{kind} {target}: {answer.status} from {server}, {said}")
+            return False
+        self.seconds[kind].append(time.perf_counter() - started)
+        self.served_by[server] += 1
+        return True
+
+    def read(self, path):
+        with self._catalogue.reading(path) as versions:
+            self._request("read", URI + path,
+                          lambda status, content: status == 200 and any(content == file.content() for file in versions))
+
+    def _read_around(self, source):
+        while not self._stopped.wait(READ_PAUSE_S):
+            self.read(self._catalogue.any_path(source))
+
+    def _view_pages(self, source):
+        for view in itertools.count():
+            if self._stopped.wait(PAGE_PAUSE_S):
+                return
+            visitor = view // VIEWS_A_SESSION + source.randrange(SESSIONS_AT_ONCE)
+            self._request("page", f"/?page={source.randrange(PAGES)}", lambda status, _: status == 200,
+                          headers={"Cookie": f"PHPSESSID=visitor{visitor}"})
+
+    def _upload(self, source):
+        started, done = time.monotonic(), 0
+        for number in itertools.count():
+            if self._stopped.wait(UPLOAD_PAUSE_S):
+                return
+            if done < len(self._media) * min(1, (time.monotonic() - started) / self._month_s):
+                files = model_site.with_thumbnails([self._media[done]])
+                done += 1
+            else:
+                files = [model_site.File(f"documents/{number // 100}/{number}.pdf", source.randrange(10 * KB, 120 * KB))]
+            with self.no_uploads:
+                if not self._request("upload", f"/?upload={files[0].path}", lambda status, _: status == 201, *_form(files)):
+                    continue
+                self._catalogue.add(files)
+            # The browser shows the upload at once, and the balancer picks other servers for that.
+            self.read(files[-1].path)
+            self.read(files[0].path)
