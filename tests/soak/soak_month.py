@@ -159,23 +159,24 @@ class Month:
 
     # The machines.
 
-    def reboot(self, server, meanwhile=lambda: None):
+    def reboot(self, server, new_address=None):
+        old_address = server.host.address
         self._stop_site(server)
         status = server.stop(self.farm.patience)
         server.power_off()
-        meanwhile()
+        server.set_address(new_address or old_address)
         time.sleep(self.day_s / 4)
         server.power_on()
         self.farm.wait_linked(self.farm.patience)
         server.in_service = True
+        if new_address:
+            self.farm.balancer.follow(old_address, new_address)
+        self._wait_for_visitors(server)
         assert status == 0, f"the node of {server.name} ended with status {status}"
 
     def move(self, index):
         server = self.farm.nodes[index]
-        old, new = server.host.address, f"{NETWORK}.{100 + server.number}"
-        self.reboot(server, lambda: server.set_address(new))
-        self.farm.balancer.follow(old, new)
-        self._wait_for_visitors(server)
+        self.reboot(server, f"{NETWORK}.{100 + server.number}")
 
     def replace(self):
         """The only event with commands: `cluster evict`, `invite`, `join` and `lb`."""
@@ -245,7 +246,9 @@ class Month:
             wait_until(has_all, lambda: f"{server.name} has {next(iter(left))}", self.farm.patience)
 
     def _wait_for_visitors(self, server):
-        before = self.visitors.served_by[server.name]
+        """Also outwaits older requests: their retries must not meet the next event's outage."""
+        now, before = time.perf_counter(), self.visitors.served_by[server.name]
+        wait_until(lambda: self.visitors.have_all_begun_after(now), "the older requests end", self.farm.patience)
         wait_until(lambda: self.visitors.served_by[server.name] > before, f"{server.name} gets visitors", self.farm.patience)
 
 

@@ -16,6 +16,7 @@ READERS = 2
 READ_PAUSE_S, PAGE_PAUSE_S, UPLOAD_PAUSE_S = 0.1, 0.1, 0.25
 PAGES = 200
 SESSIONS_AT_ONCE, VIEWS_A_SESSION = 10, 5
+REDIRECTS = 5  # each server may fetch the file and redirect once; browsers follow twenty
 REQUEST_S = 90  # longer than the balancer's own limit
 
 
@@ -77,6 +78,7 @@ class Visitors:
         self.no_uploads = threading.Lock()  # whoever holds it delays the next upload
         self._catalogue, self._media, self._month_s, self._fail = catalogue, media, seconds, fail
         self._stopped = threading.Event()
+        self._began = {}  # by thread: perf_counter() at the start of its latest request
         works = [self._upload, self._view_pages, *[self._read_around] * READERS]
         self._threads = [threading.Thread(target=self._guarded, args=(work, random.Random(number)), daemon=True)
                          for number, work in enumerate(works)]
@@ -90,6 +92,10 @@ class Visitors:
         for thread in self._threads:
             thread.join()
 
+    def have_all_begun_after(self, moment):
+        """Returns whether no request from before that perf_counter() is still open."""
+        return all(began > moment for began in list(self._began.values()))
+
     def _guarded(self, work, source):
         try:
             work(source)
@@ -99,9 +105,9 @@ class Visitors:
     def _request(self, kind, target, is_good, body=None, headers={}):
         """Returns whether `is_good(status, content)` holds. Follows the redirect of fetch on miss.
         """
-        started = time.perf_counter()
+        started = self._began[threading.get_ident()] = time.perf_counter()
         try:
-            for _ in range(2):
+            for _ in range(1 + REDIRECTS):
                 with contextlib.closing(http.client.HTTPConnection("127.0.0.1", timeout=REQUEST_S)) as connection:
                     connection.request("POST" if body else "GET", target, body, headers)
                     answer = connection.getresponse()
