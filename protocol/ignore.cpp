@@ -40,25 +40,14 @@ IgnoreRules IgnoreRules::parse(std::string_view text) {
     text.remove_prefix(end == text.npos ? text.size() : end + 1);
     if (line.ends_with('\r')) line.remove_suffix(1);
     ++number;
-    if (out.rules_.size() + out.problems_.size() >= limits::ignore_rules) {
+    if (out.size() + out.problems_.size() >= limits::ignore_rules) {
       out.problems_.push_back(
           {number, fmt::format("line {} and all below are left out: more than {} rules", number,
                                limits::ignore_rules)});
       break;
     }
-    if (!line.empty() && line.front() != '#' && line.front() != ';') out.take_line(number, line);
-  }
-  return out;
-}
-
-// Returns a pattern that matches only `path`.
-static std::string anchored(std::string_view path) {
-  std::string out = "/";
-  // Without a wildcard, a backslash is literal.
-  const bool has_wildcard = path.find_first_of("*?[") != path.npos;
-  for (const char c : path) {
-    if (has_wildcard && std::string_view("*?[\\").find(c) != path.npos) out += '\\';
-    out += c;
+    if (line.empty() || line.front() == '#' || line.front() == ';') continue;
+    if (!out.take_line(number, line)) break;
   }
   return out;
 }
@@ -66,48 +55,54 @@ static std::string anchored(std::string_view path) {
 IgnoreRules IgnoreRules::without(std::span<const std::string> paths) const {
   IgnoreRules out = *this;
   for (const std::string& path : paths) {
-    auto pattern = IgnorePattern::parse(anchored(path));
-    if (!pattern) continue;  // cannot happen for a valid path
-    out.rules_.insert(out.rules_.begin(), {false, *std::move(pattern)});
+    out.left_out_.insert(path);
     out.text_ += '\0' + path;
   }
   return out;
 }
 
-void IgnoreRules::take_line(std::size_t number, std::string_view line) {
+// Returns false if there is no room for further rules.
+bool IgnoreRules::take_line(std::size_t number, std::string_view line) {
   // Only a lone "!" clears the rules. "- !" names a file, as in rsync 3.5.
-  if (line == "!") return rules_.clear();
+  if (line == "!") return patterns_ = {}, includes_.clear(), true;
   const bool include = line.starts_with("+ ");
   if (include || line.starts_with("- ")) line.remove_prefix(2);
   const auto wrong = [&](std::string_view why) {
     problems_.push_back({number, fmt::format("line {} is left out: the pattern {}", number, why)});
+    return true;
   };
   if (line.size() > limits::ignore_pattern_bytes)
     return wrong(fmt::format("is longer than {} bytes", limits::ignore_pattern_bytes));
-  auto pattern = IgnorePattern::parse(line);
+  const auto pattern = IgnorePattern::parse(line);
   if (!pattern) return wrong(pattern.error().message);
-  rules_.push_back({include, std::move(*pattern)});
+  if (patterns_.add(*pattern)) return includes_.push_back(include), true;
+  problems_.push_back({number, fmt::format("line {} and all below are left out: the rules with "
+                                           "wildcards have more than {} characters",
+                                           number, limits::ignore_states)});
+  return false;
+}
+
+// Reads the walk's next name, and decides the path up to there.
+bool IgnoreRules::excludes_next(PatternSet::Walk& walk) const {
+  const std::size_t rule = walk.next();
+  if (walk.prefix() == kIgnoreFile) return false;
+  return left_out_.contains(walk.prefix()) || (rule != PatternSet::kNone && !includes_[rule]);
 }
 
 bool IgnoreRules::excludes(std::string_view path, bool is_directory) const {
-  if (path.empty() || path == kRootPath || path == kIgnoreFile) return false;
   if (is_own_path(path)) return true;
-  for (const Rule& rule : rules_)
-    if (rule.pattern.matches(path, is_directory)) return !rule.include;
-  return false;
+  if (empty() || path.empty() || path == kRootPath) return false;
+  bool excluded = false;
+  for (PatternSet::Walk walk(patterns_, path, is_directory); !walk.ended();)
+    excluded = excludes_next(walk);
+  return excluded;
 }
 
 bool IgnoreRules::ignores(std::string_view path, bool is_directory) const {
   if (is_own_path(path)) return true;
-  if (path.empty() || path == kRootPath) return false;
-  std::vector<bool> included;  // by the length of the prefix: an earlier rule has decided
-  for (const Rule& rule : rules_) {
-    for (const std::size_t length : rule.pattern.matching_prefixes(path, is_directory)) {
-      included.resize(path.size() + 1);
-      if (rule.include || path.substr(0, length) == kIgnoreFile) included[length] = true;
-      if (!included[length]) return true;
-    }
-  }
+  if (empty() || path.empty() || path == kRootPath) return false;
+  for (PatternSet::Walk walk(patterns_, path, is_directory); !walk.ended();)
+    if (excludes_next(walk)) return true;
   return false;
 }
 

@@ -1,11 +1,12 @@
 #pragma once
 #include <cstddef>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "protocol/ignore_pattern.h"
+#include "protocol/pattern_set.h"
 
 namespace syncline {
 
@@ -52,21 +53,20 @@ class IgnoreRules {
     return ignores(path, false) && ignores(path, true);
   }
 
-  bool empty() const { return rules_.empty(); }
-  std::size_t size() const { return rules_.size(); }
+  bool empty() const { return size() == 0; }
+  std::size_t size() const { return patterns_.size() + left_out_.size(); }
   const std::vector<IgnoreProblem>& problems() const { return problems_; }
   // Returns the text that was parsed.
   const std::string& text() const { return text_; }
 
  private:
-  struct Rule {
-    bool include = false;
-    IgnorePattern pattern;
-  };
-  void take_line(std::size_t number, std::string_view line);
+  bool take_line(std::size_t number, std::string_view line);
+  bool excludes_next(PatternSet::Walk& walk) const;
 
   std::string text_;
-  std::vector<Rule> rules_;
+  PatternSet patterns_;
+  std::vector<bool> includes_;                   // by the number of the pattern
+  std::set<std::string, std::less<>> left_out_;  // see without()
   std::vector<IgnoreProblem> problems_;
 };
 

@@ -13,6 +13,7 @@ inline constexpr std::uint64_t file_bytes = std::uint64_t{1} << 46;  // 64 TiB
 inline constexpr std::size_t ignore_file_bytes = 256 * 1024;         // the rest is skipped
 inline constexpr std::size_t ignore_rules = 1000;
 inline constexpr std::size_t ignore_pattern_bytes = 1024;
+inline constexpr std::size_t ignore_states = 4096;  // characters of all rules with wildcards
 
 // Records and logs.
 inline constexpr std::size_t value_bytes = 4096;      // a payload in the cluster's own folder

@@ -137,6 +137,32 @@ TEST(Ignore, the_deepest_path_is_matched_in_one_pass) {
   EXPECT_LT(std::clock() - start, CLOCKS_PER_SEC / 2);
 }
 
+// Each rule had an automaton of its own. These rules then stalled every node for 8 s.
+TEST(Ignore, many_long_rules_cost_no_more_than_a_few) {
+  std::string rule, text, path;
+  for (int i = 0; i < 195; ++i) rule += "a/**/";
+  for (int i = 0; i < 250; ++i) text += rule + "*b" + std::to_string(i) + "\n";
+  while (path.size() < 4000) path += "a/";
+  const IgnoreRules rules = IgnoreRules::parse(text);
+  ASSERT_THAT(rules.problems(), SizeIs(1));
+  EXPECT_THAT(rules.problems()[0].text, HasSubstr("line 7 and all below are left out"));
+  EXPECT_TRUE(rules.ignores(path + "b5", false));
+  EXPECT_FALSE(rules.ignores(path + "b6", false));
+}
+
+TEST(Ignore, plain_paths_and_names_need_no_room_and_keep_their_order) {
+  std::string text = "+ /2026/a-long-name-of-a-picture-7.jpg\n+ *-8.jpg\n+ keep/\nkeep\n";
+  for (int i = 0; i < 900; ++i)
+    text += "/2026/a-long-name-of-a-picture-" + std::to_string(i) + ".jpg\n";
+  const IgnoreRules rules = IgnoreRules::parse(text + "+ *.jpg\n");
+  EXPECT_THAT(rules.problems(), SizeIs(0));
+  for (const int i : {6, 7, 8, 899, 900})
+    EXPECT_EQ(rules.ignores("2026/a-long-name-of-a-picture-" + std::to_string(i) + ".jpg", false),
+              i == 6 || i == 899);
+  EXPECT_FALSE(rules.ignores("x/keep", true));
+  EXPECT_TRUE(rules.ignores("x/keep", false));
+}
+
 // Many stars must not take many times as long.
 TEST(Ignore, stars_do_not_explode) {
   std::string pattern, path(2000, 'a');
