@@ -15,6 +15,7 @@
 #include "node/home/join.h"
 #include "node/link/transport.h"
 #include "node/loop/allocator.h"
+#include "node/loop/child_process.h"
 #include "node/loop/service_manager.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -104,6 +105,7 @@ int run_command(const CLI::App& app, Arguments& a) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (const auto status = ChildProcess::run_launcher(argc, argv)) return *status;
   prepare_process(argc, argv);
   tune_allocator();
   set_thread_stack_size();

@@ -60,7 +60,8 @@ class Daemon final : private ControlHandler {
   Members members_{home_, driver_};
   Folders folders_{home_, loop_, executor_, driver_};
   EventLog events_{home_, driver_, members_, folders_};
-  Hook hook_{home_.config.hook, loop_, driver_, folders_, events_};
+  Hook hook_{Hook::Lane::files, home_.config.hook, loop_, driver_, folders_, events_};
+  Hook alarm_hook_{Hook::Lane::alarms, home_.config.hook, loop_, driver_, folders_, events_};
   Activity activity_{driver_};
   Admissions admissions_{home_, driver_, members_};
   Links links_{home_, loop_, driver_, members_, admissions_};
@@ -126,7 +127,7 @@ Status Daemon::start_servers() {
 
 Status Daemon::run() {
   if (Status s = driver_.open(home_, kv_options()); !s) return s;
-  events_.open(), hook_.open(), activity_.open();
+  events_.open(), hook_.open(), alarm_hook_.open(), activity_.open();
   folders_.load();
   if (Status s = admissions_.load(); !s) return s;
   if (Status s = links_.listen(); !s) return s;
@@ -172,7 +173,7 @@ void Daemon::turn() {
   verifier_.poll();
   watch_.poll([this] { return status(false); });
   links_.flush(clients_.need_every_member());
-  activity_.poll(), events_.poll(), hook_.poll();  // uploads have gone first
+  activity_.poll(), events_.poll(), alarm_hook_.poll(), hook_.poll();  // uploads have gone first
   if (driver_.has_events() || driver_.has_deferred()) loop_.post([] {});
   const std::uint64_t now = current_time().mono_ms, due = driver_.replica().next_tick_ms();
   tick_.set(Clock::now() + std::chrono::milliseconds(due > now ? due - now : 0));
@@ -180,7 +181,7 @@ void Daemon::turn() {
 
 void Daemon::process_events() {
   for (links_.deliver(); driver_.has_events() || members_.dirty(); links_.deliver()) {
-    if (members_.dirty()) members_.update(), links_.update_peers();
+    if (members_.dirty()) members_.update(), links_.update_peers(), events_.note_members();
     driver_.step();
     if (!commit()) return;
   }
@@ -229,7 +230,7 @@ void Daemon::execute(Effect& effect) {
 
 StatusReply Daemon::status(bool thorough) {
   return status_.report(availability_.ready(), http_->local_address(),
-                        {recovery_.problem(), hook_.problem()}, thorough);
+                        {recovery_.problem(), hook_.problem(), alarm_hook_.problem()}, thorough);
 }
 
 void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {

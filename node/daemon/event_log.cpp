@@ -1,5 +1,7 @@
 #include "node/daemon/event_log.h"
 
+#include <fmt/format.h>
+
 namespace syncline {
 
 constexpr std::uint64_t kJournalBytes = 16 << 20;  // some 200,000 events
@@ -27,6 +29,21 @@ void EventLog::open() {
 void EventLog::raise(NodeEvent event) {
   append(event, current_time().wall_ms);
   driver_.post(Tick{});
+}
+
+void EventLog::note_members() {
+  const auto key = [](const NodeId& node) { return "noted/" + to_hex(node); };
+  // The members that a new index begins with are no news.
+  const bool is_new_index = !driver_.index().meta(key(home_.identity.node));
+  for (const Member& member : members_.all()) {
+    if (member.state != MemberState::joined || driver_.index().meta(key(member.node))) continue;
+    driver_.index().put_meta(key(member.node), "1");
+    if (is_new_index) continue;
+    raise({.type = "joined",
+           .server = member.name,
+           .text = fmt::format("admitted by {}, at {}", members_.name_of(member.admitted_by),
+                               fmt::join(member.addresses, " "))});
+  }
 }
 
 void EventLog::on_entry(FolderId folder, std::string_view path, const PathEntry& was,

@@ -18,6 +18,8 @@ class EventLog final : private IndexListener {
   void open();  // call first, after ReplicaDriver::open()
   // Gives the event its cursor and time. Readers get it after the next commit.
   void raise(NodeEvent event);
+  // Raises "joined" once for each new member. Call it after Members::update().
+  void note_members();
 
   std::uint64_t cursor() const { return journal_->last(); }  // of the present
   // Returns a page of the events after `since`. It begins with "lost" if some have been dropped.

@@ -4,13 +4,14 @@
 
 namespace syncline {
 
-constexpr std::string_view kHookCursor = "hook";
 constexpr unsigned kMaxHookTimeouts = 3;
 constexpr std::chrono::seconds kMinHookPause{1}, kMaxHookPause{60};
 
-Hook::Hook(const HookConfig& config, Loop& loop, ReplicaDriver& driver, const Folders& folders,
-           const EventLog& events)
-    : config_(config),
+Hook::Hook(Lane lane, const HookConfig& config, Loop& loop, ReplicaDriver& driver,
+           const Folders& folders, const EventLog& events)
+    : lane_(lane),
+      cursor_key_(lane == Lane::files ? "hook" : "alarm hook"),
+      config_(config),
       loop_(loop),
       driver_(driver),
       folders_(folders),
@@ -21,8 +22,8 @@ Hook::Hook(const HookConfig& config, Loop& loop, ReplicaDriver& driver, const Fo
       })) {}
 
 void Hook::open() {
-  if (config_.command.empty()) return driver_.index().drop_meta(kHookCursor);
-  const auto saved = driver_.index().meta(kHookCursor);
+  if (config_.command.empty()) return driver_.index().drop_meta(cursor_key_);
+  const auto saved = driver_.index().meta(cursor_key_);
   read_upto_ = saved ? Reader(*saved).u64() : events_.cursor() - 1;  // before "started"
   save(read_upto_);
 }
@@ -30,13 +31,15 @@ void Hook::open() {
 void Hook::save(std::uint64_t cursor) {
   Writer w;
   w.u64(saved_ = cursor);
-  driver_.index().put_meta(kHookCursor, w.data());
+  driver_.index().put_meta(cursor_key_, w.data());
   driver_.post(Tick{});
 }
 
 bool Hook::wants(const NodeEvent& event) const {
-  return config_.events.empty() || event.type == "lost" ||
-         std::ranges::count(config_.events, event.type) > 0;
+  if (event.type == "lost") return true;
+  const bool is_alarm = event.path.empty() && event.type != "started";
+  return is_alarm == (lane_ == Lane::alarms) &&
+         (config_.events.empty() || std::ranges::count(config_.events, event.type) > 0);
 }
 
 void Hook::poll() {

@@ -4,13 +4,17 @@
 
 namespace syncline {
 
-// Runs the program of [hook] for each event: one at a time, in order, and again until it succeeds.
-// The cursor is saved after the program has ended, so a crash repeats an event and skips none.
-// But strangers choose the files: one that makes the program hang must not block it for ever.
+// Runs the program of [hook] for each event of one lane: one at a time, in order, and again until
+// it succeeds. The cursor is saved after the program has ended, so a crash repeats an event and
+// skips none. But strangers choose the files: one that makes the program hang must not block it for
+// ever.
 class Hook {
  public:
-  Hook(const HookConfig& config, Loop& loop, ReplicaDriver& driver, const Folders& folders,
-       const EventLog& events);
+  // Alarms have a lane of their own, so that no upload can hold them up.
+  enum class Lane { files, alarms };
+
+  Hook(Lane lane, const HookConfig& config, Loop& loop, ReplicaDriver& driver,
+       const Folders& folders, const EventLog& events);
 
   void open();  // call after EventLog::open(); a new hook begins with the present
   void poll();  // call every turn
@@ -23,6 +27,8 @@ class Hook {
   void on_ended(const Status& outcome, const std::string& errors = {});
   void save(std::uint64_t cursor);
 
+  const Lane lane_;
+  const std::string_view cursor_key_;  // in the index
   const HookConfig& config_;
   Loop& loop_;
   ReplicaDriver& driver_;

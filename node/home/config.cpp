@@ -136,8 +136,9 @@ Problem strings(const toml::node& node, std::vector<std::string>& into) {
 }
 
 Keys hook_keys(HookConfig& hook) {
-  static constexpr std::array<std::string_view, 9> kTypes{
-      "arrived", "written", "deleted", "conflict", "unwell", "well", "brake", "started", "lost"};
+  static constexpr auto kTypes =
+      std::to_array<std::string_view>({"arrived", "written", "deleted", "conflict", "unwell",
+                                       "well", "brake", "joined", "started", "lost"});
   constexpr std::int64_t kMaxSeconds = 24 * 3600;
   using Node = const toml::node&;
   const auto command = [&hook](Node n) -> Problem {

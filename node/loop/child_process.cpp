@@ -8,7 +8,7 @@
 namespace syncline {
 
 struct ChildProcess::State {
-  static constexpr std::size_t kKeptErrorBytes = 200;
+  static constexpr std::size_t kKeptErrorBytes = 500;
 
   static State& of(auto* handle) { return *static_cast<State*>(handle->data); }
 
@@ -28,6 +28,8 @@ struct ChildProcess::State {
     const Ended tell = std::exchange(ended, {});
     error_text.erase(error_text.find_last_not_of("\r\n") + 1);
     if (status == 0 && signal == 0) return tell({}, error_text);
+    if (status == kNotLaunched && error_text.starts_with(kLauncherSays))
+      return tell(fail(Error::Code::io, error_text.substr(kLauncherSays.size())), "");
     const std::string how =
         signal ? fmt::format("signal {}", signal) : fmt::format("exit status {}", status);
     tell(fail(Error::Code::io, how), error_text);
@@ -51,6 +53,7 @@ static std::vector<char*> null_terminated(std::vector<std::string>& strings) {
 Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, Options options,
                                                           Ended ended) {
   uv_process_options_t spawn{};
+  const std::string program = options.command.front();
   if (const Status s = isolate(options, spawn); !s) return tl::unexpected(s.error());
   std::unique_ptr<ChildProcess> child(new ChildProcess(new State));
   State& state = *child->state_;
@@ -60,14 +63,15 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, Options op
   stdio[2].flags = static_cast<uv_stdio_flags>(UV_CREATE_PIPE | UV_WRITABLE_PIPE);
   stdio[2].data.stream = reinterpret_cast<uv_stream_t*>(&state.errors);
   auto arguments = null_terminated(options.command), names = null_terminated(options.environment);
-  spawn.file = arguments.front(), spawn.args = arguments.data(), spawn.env = names.data();
+  if (!spawn.file) spawn.file = arguments.front();
+  spawn.args = arguments.data(), spawn.env = names.data();
   spawn.stdio = stdio, spawn.stdio_count = 3;
   spawn.exit_cb = [](uv_process_t* p, std::int64_t status, int signal) {
     State::of(p).exited(status, signal);
   };
   if (const int error = uv_spawn(loop.uv(), &state.process, &spawn))
-    return fail(Error::Code::io, fmt::format("cannot run {} as {}: {}", options.command.front(),
-                                             options.user, uv_strerror(error)));
+    return fail(Error::Code::io,
+                fmt::format("cannot run {} as {}: {}", program, options.user, uv_strerror(error)));
   state.ended = std::move(ended);
   state.read_errors();
   return child;

@@ -1,4 +1,5 @@
 #pragma once
+#include <optional>
 #include <string>
 
 #include "node/loop/loop.h"
@@ -19,14 +20,23 @@ class ChildProcess {
   // It may destroy the ChildProcess.
   using Ended = std::function<void(Status, std::string errors)>;
 
-  // Fails if the user is unknown or the program cannot be started; then `ended` is not called.
+  // Never waits for the program or its user. Fails if the user is unknown or no process can be
+  // made; then `ended` is not called.
   static Result<std::unique_ptr<ChildProcess>> start(Loop& loop, Options options, Ended ended);
   ~ChildProcess();  // kills a running program, without calling `ended`
   ChildProcess(const ChildProcess&) = delete;
 
   void kill();  // `ended` follows
 
+  // Call this first in main(). If start() has made this process, it becomes the wanted program, or
+  // returns an exit status. Returns nullopt for any other command line.
+  static std::optional<int> run_launcher(int argc, char** argv);
+
  private:
+  // How the launcher says that it could not run the program: an exit status, and a line's start.
+  static constexpr int kNotLaunched = 127;
+  static constexpr std::string_view kLauncherSays = "synclined: ";
+
   struct State;
   explicit ChildProcess(State* state) : state_(state) {}
   // The part that depends on the system: the user, the basic environment and the descriptors.

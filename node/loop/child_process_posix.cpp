@@ -1,13 +1,20 @@
 #include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
 #include <pwd.h>
 #include <signal.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <cstdio>
+#include <cstring>
 #include <filesystem>
 
 #include "node/loop/child_process.h"
 
 namespace syncline {
+
+constexpr const char* kLaunch = "__launch";  // synclined __launch UID GID PROGRAM ARGUMENT...
 
 // LMDB and cpp-httplib leave their descriptors inheritable. Through them a child of another user
 // could write to the index, or accept requests with tokens.
@@ -29,14 +36,42 @@ Status ChildProcess::isolate(Options& options, uv_process_options_t& spawn) {
   if (!close_all_on_exec()) return fail(Error::Code::io, "cannot read /proc/self/fd");
   spawn.cwd = "/";
   spawn.flags = UV_PROCESS_DETACHED;  // a session of its own
-  if (user->pw_uid != ::geteuid()) {
-    spawn.flags |= UV_PROCESS_SETUID | UV_PROCESS_SETGID;  // libuv also drops the other groups
-    spawn.uid = user->pw_uid, spawn.gid = user->pw_gid;
-  }
+  // uv_spawn() waits for the exec(). The hook's user can delay that for ever, with SIGSTOP or a
+  // lease on the program. So the first exec() is of our own program, and comes before the setuid().
+  spawn.file = "/proc/self/exe";
+  options.command.insert(
+      options.command.begin(),
+      {"synclined", kLaunch, std::to_string(user->pw_uid), std::to_string(user->pw_gid)});
   options.environment.insert(options.environment.end(),
                              {"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8",
                               "USER=" + options.user, std::string("HOME=") + user->pw_dir});
   return {};
+}
+
+// setuid() alone keeps the capabilities of a node that is not root.
+static bool become_user(uid_t uid, gid_t gid) {
+  if (uid != ::geteuid() && (::setgroups(0, nullptr) != 0 || ::setresgid(gid, gid, gid) != 0 ||
+                             ::setresuid(uid, uid, uid) != 0))
+    return false;
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3]{};
+  return uid == 0 || ::syscall(SYS_capset, &header, none) == 0;
+}
+
+std::optional<int> ChildProcess::run_launcher(int argc, char** argv) {
+  if (argc < 5 || std::strcmp(argv[1], kLaunch) != 0) return std::nullopt;
+  const auto id = [&](int at) { return static_cast<uid_t>(std::strtoul(argv[at], nullptr, 10)); };
+  if (become_user(id(2), id(3))) {
+    ::execv(argv[4], argv + 4);
+    std::fprintf(stderr, "%scannot run %s: %s\n", kLauncherSays.data(), argv[4],
+                 std::strerror(errno));
+  } else {
+    std::fprintf(
+        stderr,
+        "%sthe node lacks CAP_SETUID and CAP_SETGID; under systemd, run: syncline restart\n",
+        kLauncherSays.data());
+  }
+  return kNotLaunched;
 }
 
 void ChildProcess::kill_group(uv_process_t& process) { ::kill(-process.pid, SIGKILL); }

@@ -16,6 +16,8 @@ Status ChildProcess::isolate(Options& options, uv_process_options_t& spawn) {
   return {};
 }
 
+std::optional<int> ChildProcess::run_launcher(int, char**) { return std::nullopt; }
+
 void ChildProcess::kill_group(uv_process_t& process) { uv_process_kill(&process, SIGKILL); }
 
 }  // namespace syncline

@@ -1,7 +1,9 @@
 """Events and the hook: nothing is missed, and a name is never a command."""
+import fcntl
 import json
 import os
 import pwd
+import signal
 import subprocess
 
 import e2e_case
@@ -77,15 +79,16 @@ class Events(WatchingTest):
 
 
 class Hook(WatchingTest):
-    def install(self, script, user=pwd.getpwuid(os.geteuid()).pw_name, **settings):
-        """Gives web2 a hook for arrivals, which runs in the returned directory."""
+    def install(self, script, user=pwd.getpwuid(os.geteuid()).pw_name, events=("arrived",),
+                **settings):
+        """Gives web2 a hook, which runs in the returned directory."""
         place = self.farm.directory / "a $place; for the hook"
         place.mkdir()
         place.chmod(0o777)
         (place / "hook").write_text(f'#!/bin/sh\ncd "$1"\n{script}\n')
         (place / "hook").chmod(0o755)
         self.restart(self.farm.nodes[1], command=[str(place / "hook"), str(place)], user=user,
-                     events=["arrived"], **settings)
+                     events=events, **settings)
         return place
 
     def test_it_runs_as_its_user_with_nothing_of_the_node(self):
@@ -119,6 +122,35 @@ class Hook(WatchingTest):
         second.start()
         self.until_match(r"\A(a\n)+(b\n)+c\n", (place / "log").read_text)
         self.assertEqual([], second.status()["problems"])
+
+    def test_a_program_that_is_kept_from_starting_does_not_stop_the_node(self):
+        first, second = self.farm.nodes
+        place = self.install("touch done")
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with open(place / "hook") as program:  # the owner's lease blocks exec() for 45 s
+            fcntl.fcntl(program, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            self.upload(first, "a", nodes=1)
+            self.until(lambda: fcntl.fcntl(program, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "exec() waits")
+            self.assertEqual(200, second.http("/healthz")[0])
+            self.assertFalse((place / "done").exists())
+        self.until((place / "done").exists, "the hook has run")
+        (place / "hook").unlink()
+        self.upload(first, "b")
+        self.until_match("the hook fails.*cannot run .*No such file", lambda: second.command("status"))
+
+    def test_a_join_is_an_alarm_and_overtakes_a_hanging_call(self):
+        first, second = self.farm.nodes
+        place = self.install('echo "$SYNCLINE_EVENT $SYNCLINE_SERVER $SYNCLINE_TEXT" >> log\n'
+                             'test "$SYNCLINE_EVENT" = joined || sleep 600', events=["arrived", "joined"])
+        self.upload(first, "hang")
+        self.until((place / "log").exists, "the hook hangs")
+        self.farm.new_node().join(first.invite())
+        self.until_match(r"joined web3 admitted by web1, at 127\.0\.0\.1", (place / "log").read_text)
+        self.assertEqual(0, second.stop())
+        second.start()
+        second.wait_ready(self.deadline(30))
+        for node, joined in ((first, ["web2", "web3"]), (second, ["web3"])):
+            self.assertEqual(joined, [e["server"] for e in events(node) if e["type"] == "joined"])
 
     def test_bad_settings_are_refused(self):
         node = self.farm.nodes[1]
