@@ -173,10 +173,7 @@ int tell(const Command& command, const InviteReply& reply) {
   const auto status = ask(command.home, StatusRequest{});
   const std::string folder =
       status && !status->folders.empty() ? status->folders.front().path : "FOLDER";
-  print(
-      fmt::format("On the new server, run:\n  syncline join {} {}\n"
-                  "The token is a secret. With - in its place, join asks for it.\n",
-                  printable(reply.token), shell_word(printable(folder))));
+  print(fmt::format("On the new server, run this line. It is a secret.\n  {}\n", join_command(reply.token, folder)));
   return kDone;
 }
 int tell(const Command& command, const RestoreReply& reply) {

@@ -184,7 +184,7 @@ Commands add_commands(CLI::App& app, Values& v) {
       ->capture_default_str();
   c.join =
       c.cluster->add_subcommand("join", "join a cluster with this folder, and start the service");
-  c.join->add_option("TOKEN", v.token, "what `invite` printed; - reads it from standard input")
+  c.join->add_option("TOKEN", v.token, "-: read the token of `invite` from standard input; or the token itself")
       ->required();
   add_setup_options(c.join, v);
   c.join->add_flag("--dry-run", v.dry_run, "only show what would happen to the files");

@@ -55,9 +55,7 @@ Status print_founded(const SetupReport& node, const StatusReply& status) {
   warn_of_rsync_jobs(node.folder);
   const auto invite = ask(node.home, InviteRequest{.uses = kFirstTokenUses});
   if (!invite) return tl::unexpected(invite.error());
-  fmt::print("On each further server, within the hour:\n  syncline join {} {}\n",
-             printable(invite->token), shell_word(folder));
-  fmt::print("Other users can read a command line. With - for the token, join asks for it.\n");
+  fmt::print("On each further server, within the hour:\n  {}\n", join_command(invite->token, node.folder));
   return {};
 }
 
@@ -95,6 +93,10 @@ Status start_new_node(const SetupReport& node, bool quiet) {
 
 }  // namespace
 
+std::string join_command(const std::string& token, const std::string& folder) {
+  return with_secret_input("syncline join - " + shell_word(printable(folder)), printable(token));
+}
+
 void warn_of_rsync_jobs(const std::string& folder) {
   std::fflush(stdout);
   const auto jobs = find_rsync_jobs(folder);
@@ -118,6 +120,11 @@ Result<int> set_up_node(const Command& command, const SetUpNode& setup) {
   uv_os_unsetenv("SYNCLINE_JOIN_TOKEN");
   if (!made) return tl::unexpected(made.error());
   if (made->status != 0) return made->status;  // synclined has said why
+  if (setup.joins && setup.token != "-")
+    fmt::print(stderr,
+               "syncline: warning: other users can read a token in a command line; check `syncline "
+               "members`, and next time run: {}\n",
+               join_command("TOKEN", setup.folder));
   if (setup.dry_run) {
     const auto preview = decode_reply<PreviewReply>(made->output);
     if (!preview) return tl::unexpected(preview.error());

@@ -6,6 +6,9 @@
 // The commands that bring a folder into a cluster. They block, and warn on standard error.
 namespace syncline {
 
+// Returns the line to paste on a new server. It keeps the token out of the list of processes.
+std::string join_command(const std::string& token, const std::string& folder);
+
 // Carries out `init` or `join`: has synclined make the home, starts the service if there is one,
 // and prints what to do next. Returns the exit status, or an error that is not printed yet.
 Result<int> set_up_node(const Command& command, const SetUpNode& setup);

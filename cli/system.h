@@ -16,6 +16,10 @@ bool writes_to_file();
 // standard input. Error::io: the terminal could not be read.
 Status prompt_for_secret_input(const char* prompt);
 
+// Returns a line for this system's shell that gives `secret` to `command` as its standard input,
+// and puts it into no program's arguments. The secret must need no quoting.
+std::string with_secret_input(const std::string& command, const std::string& secret);
+
 // Creates a file that everybody may read. Returns false on failure, also if the name exists.
 bool create_public_file(const std::string& path, std::string_view content);
 

@@ -33,6 +33,11 @@ Status prompt_for_secret_input(const char* prompt) {
   return {};
 }
 
+// `echo SECRET | COMMAND` would show the secret as soon as somebody types sudo in front of it.
+std::string with_secret_input(const std::string& command, const std::string& secret) {
+  return command + " <<< " + secret;
+}
+
 bool create_public_file(const std::string& path, std::string_view content) {
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
   if (fd < 0) return false;

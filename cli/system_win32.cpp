@@ -36,6 +36,10 @@ Status prompt_for_secret_input(const char* prompt) {
   return passed ? Status{} : fail(Error::Code::io, "cannot read from the terminal");
 }
 
+std::string with_secret_input(const std::string& command, const std::string& secret) {
+  return "echo " + secret + " | " + command;
+}
+
 bool create_public_file(const std::string& path, std::string_view content) {
   const auto file = win32::open_path(path, GENERIC_WRITE, CREATE_NEW);
   return file && win32::write_at(file->get(), 0, content, path);

@@ -159,7 +159,7 @@ Result<Home> load_home(const std::string& path) {
     return fail(
         Error::Code::not_found,
         fmt::format("no node in {}; create a cluster with: syncline init FOLDER, or join one with: "
-                    "syncline cluster join TOKEN FOLDER",
+                    "syncline cluster join - FOLDER",
                     path));
   const auto identity = read("identity"), config = read("config.toml");
   const auto members = read_private(path + "/members", limits::members_file_bytes);

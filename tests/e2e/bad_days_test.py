@@ -60,7 +60,7 @@ class BadDay(e2e_case.ClusterTest):
             command = command.replace(shown, real)
         if joins := command.startswith("syncline join"):
             command = " ".join([command, *node._addresses()])
-        done = node.host.run(["sh", "-c", command], self.deadline(60), input="", env={
+        done = node.host.run(["bash", "-c", command], self.deadline(60), input="", env={
             "PATH": f"{self.farm.binaries}:{os.environ['PATH']}", "SYNCLINE_HOME": node.home})
         if not command.startswith(LOOKS):
             self.assertEqual(0, done.returncode, f"{command}: {done.stdout}{done.stderr}")

@@ -1,4 +1,5 @@
 """The command line sends a new user the right way."""
+import json
 import os
 import pathlib
 import pty
@@ -45,10 +46,24 @@ class FirstSteps(e2e_case.ClusterTest):
         self.assertIn("--ttl", node.command("help", "invite"))
         self.assertEqual(node.command("cluster", "members"), node.command("members"))
 
-    def test_invite_prints_the_command_and_join_asks_without_echo(self):
+    def test_the_printed_command_is_one_paste_and_has_the_token_in_no_argument(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
-        self.assertRegex(self.on_terminal("invite", "--home", first.home),
-                         rf"  syncline join syncline-\S+ {first.folder}\r\n")
+        line = self.on_terminal("invite", "--home", first.home).splitlines()[1]
+        # Stands in for sudo, whose arguments everybody can read.
+        sudo = f'sudo() {{ echo "$@"; "$@" --home {second.home} {" ".join(second._addresses())}; }}\n'
+        done = subprocess.run(["bash"], input=sudo + "sudo" + line.replace(str(first.folder), str(second.folder)),
+                              env={"PATH": str(e2e_case.BINARIES) + ":/usr/bin:/bin"}, capture_output=True, text=True)
+        self.assertIn(f"syncline join - {second.folder}\nJoined web1", done.stdout)
+        self.assertEqual("", done.stderr)
+
+    def test_a_token_as_an_argument_works_with_a_warning(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        done = second.cli("join", first.invite(), second.folder, "--json", *second._addresses())
+        self.assertEqual("web1", json.loads(done.stdout)["inviter"])
+        self.assertIn(f"run: syncline join - {second.folder} <<< TOKEN\n", done.stderr)
+
+    def test_join_asks_without_echo(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
         token = first.command("invite").strip()
         screen = self.on_terminal("join", "-", second.folder, "--home", second.home, "--name", "web2",
                                   "--listen", f"127.0.0.1:{second.port}", prompt="shown): ", typed=token)

@@ -70,7 +70,7 @@ class Install(unittest.TestCase):
             for server in servers:
                 answer = self.typed(server, line, input=token + "\r\n")
             if " init " in line:
-                token = answer.split("syncline join ")[1].split()[0]
+                token = answer.split("  echo ")[1].split()[0]
 
     def assert_syncs(self, name):
         for source, target in ((self.app1, self.app2), (self.app2, self.app1)):
