@@ -155,9 +155,9 @@ struct HttpServer::Impl {
                        "the file http-token");
       return Handled;
     }
-    // Events name every file, also in directories that other users of this machine cannot list.
-    if (of_page ? page.knows(token) : path == "/" || (open && path != "/v1/events"))
-      return Unhandled;
+    // These name files in directories that other users of this machine cannot list.
+    const bool is_private = path == "/v1/events" || path == "/v1/conflicts";
+    if (of_page ? page.knows(token) : path == "/" || (open && !is_private)) return Unhandled;
     http_reply_error(
         response, 401, Error::Code::refused,
         of_page ? "open the address that `syncline ui` prints"

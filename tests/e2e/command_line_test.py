@@ -8,6 +8,7 @@ import stat
 import subprocess
 
 import e2e_case
+from watching import http_token, request
 
 ISO_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z")
 
@@ -73,7 +74,7 @@ class CommandLine(e2e_case.ClusterTest):
         self.assertLessEqual({"node", "time"}, conflict["winner"].keys())
         self.assertLessEqual({"node", "time", "size"}, conflict["loser"].keys())
         self.assertRegex(conflict["loser"]["time"], ISO_TIME)
-        self.assertEqual([conflict], json.loads(second.http("/v1/conflicts")[1]))
+        self.assertEqual([conflict], json.loads(request(second, "/v1/conflicts", http_token(second))[1]))
         self.assertIn(conflict["id"], second.command("conflicts"))
 
     def test_usage_errors(self):

@@ -153,7 +153,9 @@ TEST_F(HttpServerTest, health_and_readiness) {
 TEST_F(HttpServerTest, status_and_conflicts_are_those_of_the_command_line) {
   start();
   EXPECT_EQ(json(client().Get("/v1/status"))["node"], "web1");
-  const auto conflicts = client().Get("/v1/conflicts");
+  EXPECT_EQ(client().Get("/v1/conflicts")->status, 401);  // they name private files
+  const auto conflicts =
+      client().Get("/v1/conflicts", {{"Authorization", "Bearer s3cret-token-of-the-node"}});
   EXPECT_EQ(conflicts->status, 200);
   EXPECT_EQ(conflicts->get_header_value("Content-Type"), "application/json");
   EXPECT_TRUE(json(conflicts).is_array());
