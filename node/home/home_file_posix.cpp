@@ -151,7 +151,8 @@ Status check_writable_directory(const std::string& path) {
           part.string() +
               ": is another user's symlink; check where it leads, and name that directory instead");
   }
-  if (::access(path.c_str(), R_OK | W_OK | X_OK) != 0)
+  if (::faccessat(AT_FDCWD, path.c_str(), R_OK | W_OK | X_OK, AT_EACCESS) !=
+      0)  // with capabilities
     return fail(errno == EROFS ? Error::Code::unsupported : Error::Code::refused,
                 fmt::format("{}: not writable: {}{}", path, std::strerror(errno),
                             errno == EROFS ? posix::kReadOnlyAdvice : ""));

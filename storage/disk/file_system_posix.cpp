@@ -19,6 +19,7 @@
 #include "storage/disk/disk_probe.h"
 #include "storage/disk/file_posix.h"
 #include "storage/disk/file_system.h"
+#include "storage/disk/privileges.h"
 #include "storage/disk/resolver_posix.h"
 
 namespace syncline {
@@ -42,7 +43,7 @@ class PosixFileSystem : public FileSystem {
   Status probe() override;
   DiskTraits traits() const override {
     return {.time_grain_ns = time_grain_ns_,
-            .owners = privileged_ ? Owners::name : Owners::off,
+            .owners = privileges_.sets_owners ? Owners::name : Owners::off,
             .acls = true,
             .xattrs = true,
             .holes = true};
@@ -83,7 +84,7 @@ class PosixFileSystem : public FileSystem {
   }
   std::int64_t now_ns() override;
   std::int64_t stamp_tick_ns() const override { return kStampTickNs + time_grain_ns_ - 1; }
-  bool can_set_owner() const override { return privileged_; }
+  bool can_set_owner() const override { return privileges_.sets_owners; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
   bool restricts_hard_links() const override { return restricts_hard_links_; }
 
@@ -104,7 +105,7 @@ class PosixFileSystem : public FileSystem {
   const std::string root_path_;
   const std::shared_ptr<std::atomic<bool>> interrupted_ =
       std::make_shared<std::atomic<bool>>(false);
-  const bool privileged_ = ::geteuid() == 0;
+  const posix::Privileges privileges_ = posix::read_privileges();
   const bool restricts_hard_links_ = read_protected_hardlinks();
   std::int64_t time_grain_ns_ = 1;
   std::mutex mutex_;  // Protects tracker_.
@@ -195,9 +196,9 @@ bool PosixFileSystem::is_site_file(const struct stat& file) const {
 
 // Every read goes through here, so that a hard link to a file like /etc/shadow is never published.
 Result<Fd> PosixFileSystem::open_for_reading(std::string_view path) {
-  auto fd = paths_.open(path, O_RDONLY | (privileged_ ? O_NOATIME : 0), "open");
+  auto fd = paths_.open(path, O_RDONLY | (privileges_.acts_as_owner ? O_NOATIME : 0), "open");
   // The marker is never published, and a backup by `cp -al` gives it a second name.
-  if (!fd || !privileged_ || parent_path(path) == kOwnDirectory) return fd;
+  if (!fd || !privileges_.reads_private_files || parent_path(path) == kOwnDirectory) return fd;
   struct stat raw;
   if (::fstat(fd->get(), &raw) != 0) return os_error(errno, "look at", path);
   if (S_ISDIR(raw.st_mode) || (raw.st_nlink <= 1 && restricts_hard_links_) || is_site_file(raw))

@@ -2,6 +2,7 @@
 import os
 import pwd
 import shlex
+import shutil
 import subprocess
 import sys
 
@@ -60,6 +61,29 @@ class Permissions(e2e_case.ClusterTest):
         for user, expected in {"root": "200 200 200 200", "www-data": "200 404 404 404"}.items():
             answers = subprocess.check_output(command, user=user, cwd="/", text=True)
             self.assertEqual(expected.split(), answers.split(), user)
+
+    def test_capabilities_count_and_not_the_user(self):
+        needs.program("setcap")
+        second, place = self.farm.new_node(), self.farm.directory
+        programs = [shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")]
+        subprocess.check_call(["setcap", "cap_chown,cap_dac_override,cap_fowner,cap_fsetid,cap_lease=ep", programs[1]])
+        self.give_to_site(second.folder)
+        second.home.mkdir(0o700)
+        shutil.chown(second.home, "daemon")
+        as_node = ["setpriv", "--reuid=daemon", "--regid=daemon", "--clear-groups", "--pdeathsig=keep", programs[0]]
+        subprocess.run([*as_node, "join", "-", second.folder, "--home", second.home, *second._addresses()],
+                       input=self.first.invite(), text=True, check=True)
+        second.process = second.host.popen([*as_node, "run", "--home", second.home], stdout=sys.stderr)
+        draft = place / "draft"
+        draft.write_text("x")
+        shutil.chown(draft, "mail", "adm")
+        draft.rename(self.first.folder / "letter")
+        self.wait_for((second.folder / "letter").exists, "the file arrives")
+        self.assertEqual(("mail", "adm"), ((second.folder / "letter").owner(), (second.folder / "letter").group()))
+        (place / "secret").touch(0o600)
+        os.link(place / "secret", second.folder / "link")
+        self.wait_for(lambda: "hard link to a private file" in second.cli("status").stdout, "it is refused")
+        self.assertFalse((self.first.folder / "link").exists())
 
     def test_a_name_cannot_forge_a_log_line(self):
         folder = self.farm.directory / "x\nforged" / "media"
