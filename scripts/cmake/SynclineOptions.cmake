@@ -28,6 +28,19 @@ if(SYNCLINE_SANITIZE)
   add_link_options(-fsanitize=${SYNCLINE_SANITIZE})
 endif()
 
+# Debian's hardening; tests/package/hardening.py reads it from the programs. Debug builds are not
+# shipped, and _FORTIFY_SOURCE hides calls from the sanitizers.
+if(NOT WIN32)
+  add_link_options(LINKER:-z,relro LINKER:-z,now LINKER:-z,noexecstack)
+  if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT SYNCLINE_SANITIZE)
+    include(CheckPIESupported)
+    check_pie_supported()
+    set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+    add_compile_options(-fstack-protector-strong -fstack-clash-protection -Werror=format-security
+                        -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  endif()
+endif()
+
 # Appends to the variable OUT a C++ constant NAME that holds the text of the files named after it.
 function(syncline_embed OUT NAME)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})

@@ -37,6 +37,12 @@ function(syncline_e2e name processors)
     ENVIRONMENT "SYNCLINE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};SYNCLINE_E2E_SLOWER=${slower};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR SYNCLINE_SANITIZE)
+  set(debug --debug)
+endif()
+add_test(NAME e2e.hardening COMMAND ${SYNCLINE_PYTHON} -B ${PROJECT_SOURCE_DIR}/tests/package/hardening.py
+                                    ${debug} $<TARGET_FILE:syncline> $<TARGET_FILE:synclined>)
+
 syncline_e2e(real_tree 2)
 syncline_e2e(three_writers 2)
 syncline_e2e(kill9 2)
