@@ -42,6 +42,11 @@ int run(const Command& command, const SetUpNode& setup) {
   return status ? *status : failed(status.error());
 }
 
+int run(const Command& command, const RestartNode&) {
+  const auto status = restart_node(command.home);
+  return status ? *status : failed(status.error());
+}
+
 // Once --watch has shown something on a terminal, it outlasts restarts of the node.
 int run(const Command& command, const ShowStatus& show) {
   const bool redraws = show.watch && !command.json && writes_to_terminal();
@@ -173,7 +178,8 @@ int tell(const Command& command, const InviteReply& reply) {
   const auto status = ask(command.home, StatusRequest{});
   const std::string folder =
       status && !status->folders.empty() ? status->folders.front().path : "FOLDER";
-  print(fmt::format("On the new server, run this line. It is a secret.\n  {}\n", join_command(reply.token, folder)));
+  print(fmt::format("On the new server, run this line. It is a secret.\n  {}\n",
+                    join_command(reply.token, folder)));
   return kDone;
 }
 int tell(const Command& command, const RestoreReply& reply) {
@@ -274,8 +280,7 @@ int tell(const Command& command, const DrainReply& reply) {
 int run(const Command& command, const AddFolder& add) {
   warn_of_rsync_jobs(add.request.path);
   if (add.dry_run) {
-    constexpr std::uint64_t kWalkMs = 3'600'000;  // millions of files on a slow disk
-    const auto preview = ask(command.home, FolderPreviewRequest{add.request}, kWalkMs);
+    const auto preview = preview_folder_on_node(command.home, add.request);
     return preview ? tell(command, *preview) : failed(preview.error());
   }
   const auto added = add_folder_to_node(command.home, add.request);

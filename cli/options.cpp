@@ -105,9 +105,9 @@ CLI::App* add_command(CLI::App& above, const char* name, const char* help, Value
 }
 
 struct Commands {
-  CLI::App *init, *run, *cluster, *invite, *join, *members, *status, *conflicts, *show, *diff,
-      *restore, *leave, *evict, *address, *verify, *drop, *wait, *drain, *resume, *folder, *folders,
-      *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove, *check;
+  CLI::App *init, *run, *restart, *cluster, *invite, *join, *members, *status, *conflicts, *show,
+      *diff, *restore, *leave, *evict, *address, *verify, *drop, *wait, *drain, *resume, *folder,
+      *folders, *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove, *check;
 };
 
 void add_conflicts(CLI::App& app, Values& v, Commands& c) {
@@ -173,6 +173,7 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.init = app.add_subcommand("init", "create a cluster with this folder, and start the service");
   add_setup_options(c.init, v);
   c.run = app.add_subcommand("run", "run the node in the foreground");
+  c.restart = app.add_subcommand("restart", "restart the service after a change of config.toml");
   c.cluster = app.add_subcommand("cluster", "invite, join, members, address, leave, evict");
   c.cluster->require_subcommand(1);
   c.invite = add_command(*c.cluster, "invite",
@@ -184,7 +185,9 @@ Commands add_commands(CLI::App& app, Values& v) {
       ->capture_default_str();
   c.join =
       c.cluster->add_subcommand("join", "join a cluster with this folder, and start the service");
-  c.join->add_option("TOKEN", v.token, "-: read the token of `invite` from standard input; or the token itself")
+  c.join
+      ->add_option("TOKEN", v.token,
+                   "-: read the token of `invite` from standard input; or the token itself")
       ->required();
   add_setup_options(c.join, v);
   c.join->add_flag("--dry-run", v.dry_run, "only show what would happen to the files");
@@ -238,7 +241,8 @@ Commands add_commands(CLI::App& app, Values& v) {
       ->capture_default_str();
   c.resume = add_command(app, "resume", "put this node back into service after drain", v);
   add_lb_commands(app, v.lb, v.json);
-  for (auto* command : {c.init, c.run, c.cluster, c.join, c.folder}) command->fallthrough();
+  for (auto* command : {c.init, c.run, c.restart, c.cluster, c.join, c.folder})
+    command->fallthrough();
   return c;
 }
 
@@ -261,6 +265,8 @@ Command command_of(const Commands& c, const Values& v) {
     out.what = setup_of(/*joins=*/false, v);
   } else if (c.run->parsed()) {
     out.what = StartNode{{"run", "--home=" + v.home}};
+  } else if (c.restart->parsed()) {
+    out.what = RestartNode{};
   } else if (c.check->parsed()) {
     out.what = StartNode{{"check", fmt::format("--json={}", v.json), absolute_path(v.folder)}};
   } else if (c.join->parsed()) {

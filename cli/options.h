@@ -23,6 +23,7 @@ struct SetUpNode {                     // init and join
   std::string token{};  // "-": read it from standard input
   bool dry_run = false;
 };
+struct RestartNode {};
 struct AddFolder {
   FolderAddRequest request;
   bool dry_run = false;
@@ -63,8 +64,9 @@ struct ImportRsync {
 using Ask = ControlRequest;  // everything else is one request and its answer
 
 struct Command {
-  std::variant<StartNode, SetUpNode, AddFolder, ShowStatus, ShowEvents, PrintMonitoring, RunVerify,
-               RunRewind, RunPurge, ShowFolders, ShowDiff, PrintLb, CheckLb, ImportRsync, Ask>
+  std::variant<StartNode, SetUpNode, RestartNode, AddFolder, ShowStatus, ShowEvents,
+               PrintMonitoring, RunVerify, RunRewind, RunPurge, ShowFolders, ShowDiff, PrintLb,
+               CheckLb, ImportRsync, Ask>
       what;
   std::string home;  // the node's home directory
   bool json = false;

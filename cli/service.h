@@ -15,6 +15,9 @@ bool service_manages(const std::string& home);
 // list of an earlier call. Does nothing if `home` is not the service's.
 Status allow_service_folders(const std::string& home, const std::vector<std::string>& folders);
 
+// Lets the service run this program as another user, from its next start on. "" takes that back.
+Status allow_service_hook(const std::string& home, const std::string& program);
+
 // True if the sandbox explains why the node has refused this existing, canonical folder.
 bool is_sandbox_refusal(const std::string& folder, const Error& refusal);
 

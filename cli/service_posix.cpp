@@ -11,29 +11,49 @@
 namespace syncline {
 namespace {
 
-constexpr const char* kDropIn = "/etc/systemd/system/synclined.service.d/folder.conf";
+constexpr std::string_view kDropIns = "/etc/systemd/system/synclined.service.d/";
 
-// The next three functions must agree with scripts/packaging/synclined.service.
+// The next four functions must agree with scripts/packaging/synclined.service.
 bool is_service_home(const std::string& home) {
   return (std::filesystem::path(home) / "").lexically_normal() == "/var/lib/syncline/";
 }
 bool unit_may_write(const std::string& folder) {
   return (folder + '/').starts_with("/srv/") || (folder + '/').starts_with("/var/www/");
 }
-bool unit_hides(const std::string& folder) {
-  return folder.starts_with("/tmp/") || folder.starts_with("/var/tmp/");
+bool is_temporary(const std::string& path) {
+  return path.starts_with("/tmp/") || path.starts_with("/var/tmp/");
+}
+bool is_in_a_home(const std::string& path) {
+  return (path + '/').starts_with("/home/") || (path + '/').starts_with("/root/") ||
+         path.starts_with("/run/user/");
 }
 
-// Quoted as systemd.syntax(7) says. The '-' lets the node start, and say so, if the folder is
+// Quoted as systemd.syntax(7) says. The '-' lets the node start, and say so, if the path is
 // missing.
-std::string read_write_setting(const std::string& folder) {
-  std::string setting = "ReadWritePaths=\"-";
-  for (const char c : printable(folder)) {
+std::string path_setting(std::string_view name, const std::string& path) {
+  std::string setting = std::string(name) + "=\"-";
+  for (const char c : printable(path)) {
     if (c == '"' || c == '\\') setting += '\\';
     if (c == '%') setting += '%';
     setting += c;
   }
-  return setting + "\"\n" + (unit_hides(folder) ? "PrivateTmp=no\n" : "");
+  return setting + "\"\n";
+}
+
+// Removes the file if there are no settings.
+Status write_drop_in(const std::string& home, std::string_view name, const std::string& settings) {
+  std::error_code ignored;
+  if (!is_service_home(home) || !std::filesystem::exists("/etc/systemd/system", ignored)) return {};
+  const std::string path = fmt::format("{}{}", kDropIns, name), fresh = path + ".new";
+  if (settings.empty()) return std::filesystem::remove(path, ignored), Status();
+  std::filesystem::create_directory(kDropIns, ignored);
+  std::ofstream file(fresh);
+  file << "# Syncline rewrites this file. For your own settings: systemctl edit synclined\n";
+  file << "[Service]\n" << settings << std::flush;
+  if (file && std::rename(fresh.c_str(), path.c_str()) == 0) return {};
+  return fail(Error::Code::io,
+              fmt::format("cannot write {}; add this with `systemctl edit synclined`: {}", path,
+                          settings.substr(0, settings.size() - 1)));
 }
 
 }  // namespace
@@ -47,30 +67,26 @@ bool service_manages(const std::string& home) {
 }
 
 Status allow_service_folders(const std::string& home, const std::vector<std::string>& folders) {
-  std::error_code ignored;
-  if (!is_service_home(home) || !std::filesystem::exists("/etc/systemd/system", ignored)) return {};
   std::string settings;
-  for (const std::string& folder : folders)
-    if (!unit_may_write(folder)) settings += read_write_setting(folder);
-  if (settings.empty()) {
-    std::filesystem::remove(kDropIn, ignored);
-    return {};
+  for (const std::string& folder : folders) {
+    if (unit_may_write(folder)) continue;
+    if (is_in_a_home(folder)) settings += path_setting("BindPaths", folder);
+    settings += path_setting("ReadWritePaths", folder);
+    if (is_temporary(folder)) settings += "PrivateTmp=no\n";
   }
-  std::filesystem::create_directory(std::filesystem::path(kDropIn).parent_path(), ignored);
-  const std::string fresh = std::string(kDropIn) + ".new";
-  std::ofstream file(fresh);
-  file << "# Syncline rewrites this file. For your own settings: systemctl edit synclined\n";
-  file << "[Service]\n" << settings << std::flush;
-  if (file && std::rename(fresh.c_str(), kDropIn) == 0) return {};
-  return fail(Error::Code::io,
-              fmt::format("cannot write {}; add the folder to the service's ReadWritePaths= with: "
-                          "systemctl edit synclined",
-                          kDropIn));
+  return write_drop_in(home, "folder.conf", settings);
+}
+
+Status allow_service_hook(const std::string& home, const std::string& program) {
+  std::string settings;
+  if (!program.empty()) settings = "CapabilityBoundingSet=CAP_SETUID CAP_SETGID CAP_KILL\n";
+  if (is_in_a_home(program)) settings += path_setting("BindReadOnlyPaths", program);
+  return write_drop_in(home, "hook.conf", settings);
 }
 
 bool is_sandbox_refusal(const std::string& folder, const Error& refusal) {
   if (refusal.code == Error::Code::unsupported) return !unit_may_write(folder);
-  return refusal.code == Error::Code::not_found && unit_hides(folder);
+  return refusal.code == Error::Code::not_found && (is_temporary(folder) || is_in_a_home(folder));
 }
 
 Status start_service() {

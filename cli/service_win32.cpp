@@ -11,6 +11,7 @@ bool service_manages(const std::string& home) {
 
 // The service has no sandbox on Windows.
 Status allow_service_folders(const std::string&, const std::vector<std::string>&) { return {}; }
+Status allow_service_hook(const std::string&, const std::string&) { return {}; }
 bool is_sandbox_refusal(const std::string&, const Error&) { return false; }
 
 Status start_service() { return win32::stop_service().and_then(win32::start_service); }

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <sstream>
 #include <thread>
 
 #include "cli/ask.h"
@@ -55,7 +56,8 @@ Status print_founded(const SetupReport& node, const StatusReply& status) {
   warn_of_rsync_jobs(node.folder);
   const auto invite = ask(node.home, InviteRequest{.uses = kFirstTokenUses});
   if (!invite) return tl::unexpected(invite.error());
-  fmt::print("On each further server, within the hour:\n  {}\n", join_command(invite->token, node.folder));
+  fmt::print("On each further server, within the hour:\n  {}\n",
+             join_command(invite->token, node.folder));
   return {};
 }
 
@@ -135,6 +137,39 @@ Result<int> set_up_node(const Command& command, const SetUpNode& setup) {
   if (!node) return tl::unexpected(node.error());
   if (command.json) fmt::print("{}", made->output);
   return start_new_node(*node, command.json).map([] { return 0; });
+}
+
+Result<int> restart_node(const std::string& home) {
+  if (!service_manages(home))
+    return fail(Error::Code::refused,
+                "no service looks after " + home + "; stop the node and run it again");
+  const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
+  if (!needs) return tl::unexpected(needs.error());
+  if (needs->status != 0) return needs->status;  // synclined has said why
+  std::istringstream fields(needs->output);
+  std::string hook;
+  std::getline(fields, hook, '\0');
+  std::vector<std::string> folders;
+  for (std::string folder; std::getline(fields, folder, '\0');) folders.push_back(folder);
+  return allow_service_hook(home, hook)
+      .and_then([&] { return allow_service_folders(home, folders); })
+      .and_then(start_service)
+      .and_then([&] { return await_first_sync(home); })
+      .map([](const StatusReply&) { return 0; });
+}
+
+Result<PreviewReply> preview_folder_on_node(const std::string& home,
+                                            const FolderAddRequest& request) {
+  constexpr std::uint64_t kWalkMs = 3'600'000;  // millions of files on a slow disk
+  auto reply = ask(home, FolderPreviewRequest{request}, kWalkMs);
+  std::error_code missing;
+  const std::string folder = std::filesystem::canonical(request.path, missing).string();
+  if (reply || missing || !is_sandbox_refusal(folder, reply.error()) || !service_manages(home))
+    return reply;
+  return fail(Error::Code::refused,
+              "the service's sandbox hides " + folder +
+                  " until it is added; for a dry run, name it in BindReadOnlyPaths= with "
+                  "`systemctl edit synclined`, and restart");
 }
 
 Result<FolderReply> add_folder_to_node(const std::string& home, const FolderAddRequest& request) {

@@ -19,4 +19,12 @@ Result<FolderReply> add_folder_to_node(const std::string& home, const FolderAddR
 // Names the rsync jobs that touch this absolute folder.
 void warn_of_rsync_jobs(const std::string& folder);
 
+// Carries out `folder add --dry-run`, which never restarts the service.
+Result<PreviewReply> preview_folder_on_node(const std::string& home,
+                                            const FolderAddRequest& request);
+
+// Checks config.toml, fits the service's sandbox to it, and restarts the service. Returns the exit
+// status.
+Result<int> restart_node(const std::string& home);
+
 }  // namespace syncline

@@ -79,6 +79,16 @@ int run_check(const Arguments& a) {
       {Error::Code::unsupported, "this folder cannot be synced; see the lines marked bad"});
 }
 
+// For `syncline restart`: the hook's program, then the folders. A zero byte ends each.
+int print_needs(const std::string& path) {
+  const auto home = load_home(path);
+  if (!home) return failed(home.error());
+  const auto& hook = home->config.hook.command;
+  fmt::print("{}{}", hook.empty() ? "" : hook.front(), '\0');
+  for (const HomeFolder& folder : home->folders) fmt::print("{}{}", folder.config.path, '\0');
+  return kDone;
+}
+
 int run_home(const char* home) { return run_node({home}); }
 
 int run_command(const CLI::App& app, Arguments& a) {
@@ -87,6 +97,7 @@ int run_command(const CLI::App& app, Arguments& a) {
   if (!home) return failed(home.error());
   a.setup.home = *home;
   if (app.got_subcommand("run")) return run_node({*home});
+  if (app.got_subcommand("needs")) return print_needs(*home);
   if (a.dry_run) {
     const auto preview = preview_join(read_token(), a.setup, &Transport::create);
     if (!preview) return failed(preview.error());
@@ -124,6 +135,7 @@ int main(int argc, char** argv) {
   add_setup_options(*join, a);
   join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
   app.add_subcommand("run", "run the node in the foreground");
+  app.add_subcommand("needs", "print what the node needs from a sandbox");
   auto* check = app.add_subcommand("check", "try what a disk and this system can do");
   check->add_option("FOLDER", a.setup.folder, "a folder on that disk")->required();
   check->add_flag("--json", a.json, "print JSON");

@@ -104,7 +104,14 @@ class Install(containers.ServerTest):
         pid = web1.run(NODE_PID)
         web1.run("syncline folder add --dry-run /etc; ! syncline folder add /var/lib")
         self.assertEqual(pid, web1.run(NODE_PID))
+        inside = f"{pid}nsenter -t $MainPID -m"
         self.assertIn("Read-only", web1.run(f"{pid}! nsenter -t $MainPID -m touch /etc/x"))
+        web1.run("mkdir /home/other; touch /home/site/.netrc /root/.netrc")
+        self.assertEqual("/home/site\n/home/site/100% media\n",
+                         web1.run(f"{inside} find /home /root -mindepth 1 -maxdepth 2"))
+        self.assertIn("sandbox hides", web1.run("! syncline folder add --dry-run /home/other"))
+        for before in ("true", "systemctl daemon-reexec"):  # that makes the sockets anew
+            web1.run(f"{before}; {inside} sh -c 'test ! -e /run/systemd/private && ! systemd-run true'")
 
     def test_disks_come_and_go_below_the_sandbox(self):
         web1, web2 = self.pair()
@@ -137,11 +144,16 @@ class Install(containers.ServerTest):
         config = "/var/lib/syncline/config.toml"
         web2.write(config, re.sub(r"(?ms)^\[hook\].*?(?=^\[|\Z)", "", web2.run(f"cat {config}")) + HOOK)
         web2.run("install -d -o nobody /srv/hook; systemctl restart synclined")
+        self.assert_syncs(web1, web2)
+        web2.wait_for("syncline status | grep 'lacks CAP_SETUID.*syncline restart'")
+        web2.run("syncline restart")
         web1.run("install -o mail -g adm -m 640 /etc/passwd /srv/uploads/a; rm /srv/uploads/7.jpg")
         web2.wait_for("test $(stat -c %U /srv/hook/called) = nobody; test ! -e /srv/uploads/7.jpg; "
                       "test $(stat -c %U:%G:%a /srv/uploads/a) = mail:adm:640")
         web1.run("syncline undelete 7.jpg")
         web1.wait_for("grep 7 /srv/uploads/7.jpg")
+        web2.run(f"sed -i '/^command/d' {config}; syncline restart")
+        self.assertNotIn("cap_setuid", web2.run("systemctl show -p CapabilityBoundingSet synclined"))
 
     def test_a_service_that_cannot_start_is_reported(self):
         (web1,) = self.fresh("web1")
