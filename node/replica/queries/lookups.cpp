@@ -3,6 +3,9 @@
 namespace syncline::core {
 
 constexpr std::size_t kMaxQuestions = 4096;
+// A look is dropped if it has raced with another change, such as a chmod of a directory above. The
+// next one mostly succeeds, whereas "unsure" hands a visitor's request to the application.
+constexpr unsigned kMaxUnsureLooks = 3;
 
 using What = LookupAnswer::What;
 
@@ -36,7 +39,9 @@ std::vector<LookupAnswer> Lookups::on_look(FolderId folder, const Observation& s
   for (const Question& question : look.mapped()) {
     answer.id = question.id;
     if (!question.precedes_look && answer.what != What::live)
-      enqueue(look.key(), {question.asker, question.id, true});
+      enqueue(look.key(), {question.asker, question.id, true, question.unsure_looks});
+    else if (answer.what == What::unsure && question.unsure_looks + 1 < kMaxUnsureLooks)
+      enqueue(look.key(), {question.asker, question.id, true, question.unsure_looks + 1});
     else if (question.asker == env_.options.self)
       own.push_back(answer);
     else

@@ -34,6 +34,7 @@ class Lookups {
     NodeId asker;
     std::uint64_t id = 0;
     bool precedes_look = false;
+    unsigned unsure_looks = 0;
   };
   void enqueue(const PathKey& key, Question question);
   LookupAnswer judge(const Tree& tree, const Observation& seen) const;

@@ -217,6 +217,21 @@ TEST_F(FindTest, a_file_that_is_being_written_is_neither_here_nor_nowhere) {
   EXPECT_THAT(farm_.view(1, find).silent, ElementsAre(Farm::node(0)));
 }
 
+TEST_F(FindTest, a_look_that_was_disturbed_is_repeated) {
+  Farm::Machine& uploader = farm_.machines[0];
+  uploader.disk->app_write("p", "bytes");
+  uploader.blind = true;
+  const auto find = farm_.find(1, "p");
+  farm_.run();
+  {
+    const auto writer = uploader.disk->app_open("p");
+    farm_.look_once(0);
+  }
+  uploader.blind = false;
+  farm_.run();
+  EXPECT_EQ(farm_.state(1, find), State::here);
+}
+
 TEST_F(FindTest, a_stopped_folder_cannot_say) {
   farm_.feed(0, FolderStopped{1, "emptied"});
   const auto find = farm_.find(1, "p");
