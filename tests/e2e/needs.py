@@ -36,6 +36,14 @@ def mounts():
     that(_can_mount(["unshare", "--mount"]), "root with the right to mount")
 
 
+def machines():
+    """For servers with a network and a disk of their own."""
+    mounts()
+    veth = ["unshare", "--net", "sh", "-c", "PATH=$PATH:/usr/sbin:/sbin ip link add type veth"]
+    that(subprocess.run(veth, capture_output=True).returncode == 0, "network namespaces")
+    that(os.access("/dev/loop-control", os.W_OK), "loop devices")
+
+
 def user_namespaces():
     """For NAMESPACES."""
     that(_can_mount(NAMESPACES), "user namespaces")

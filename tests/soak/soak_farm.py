@@ -22,7 +22,7 @@ URI = "/wp-content/uploads/"
 NETWORK = "10.78.0"
 FULL_PERCENT = 60
 # This server's folder is a mount of its own. The others have the home and the site on one disk.
-OWN_MOUNT = 3
+OWN_MOUNT = 1
 
 _NGINX = """\
 user {user}; daemon off; pid {run}/nginx.pid; error_log {run}/nginx.log warn;

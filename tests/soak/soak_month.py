@@ -10,7 +10,7 @@ import time
 from farm import model_site
 from farm.cluster import wait_until
 from farm.model_site import CACHE, KB, SESSIONS
-from soak_farm import AS_SITE_USER, NETWORK, SITE_USER, as_site_user
+from soak_farm import AS_SITE_USER, NETWORK, OWN_MOUNT, SITE_USER, as_site_user
 from soak_visitors import PAGES, Catalogue
 
 DAYS = 30
@@ -153,9 +153,13 @@ class Month:
         self._wait_everywhere(self.catalogue.newest())
 
     def back_up(self):
+        """Leaves out the folder that is a mount of its own, where cli/manual/folders.md says that
+        these jobs fail.
+        """
         for command in SITES_JOBS:
             for server in self.farm.nodes:
-                _job(server, command, AS_SITE_USER)
+                if server.number != OWN_MOUNT:
+                    _job(server, command, AS_SITE_USER)
 
     # The machines.
 

@@ -13,10 +13,15 @@ def _needs_administrator(status):
     for folder in status["folders"]:
         if folder["held"] or folder["unapplied"] or folder["unpublished"]:
             yield "holds changes", folder["held"]
-        if folder["alarms"]:
-            yield "has an alarm", folder["alarms"]
+        if alarms := [alarm for alarm in folder["alarms"] if alarm.get("over_quota", True) or alarm["holding"]]:
+            yield "has an alarm that needs a command", alarms
         if folder["state"] == "stopped":
             yield "has stopped its folder", folder["reason"]
+
+
+def _is_well(status):
+    """The warning of a mass change may stand: it ends by itself, unless _needs_administrator()."""
+    return status["ready"] and all(entry["problem"].startswith("mass change: ") for entry in status["problems"])
 
 
 class Watch:
@@ -37,9 +42,9 @@ class Watch:
         self._thread.join()
 
     def check_all_is_well(self):
-        """Raises AssertionError unless every server becomes ready and names no problem."""
+        """Raises AssertionError unless every server becomes ready and has no problem."""
         for server in self._farm.nodes:
-            wait_until(lambda: (status := server.status())["ready"] and not status["problems"],
+            wait_until(lambda: _is_well(server.status()),
                        lambda: f"all is well on {server.name}; it says: {server.cli('status').stdout}", self._farm.patience, PAUSE_S)
 
     def _run(self):
