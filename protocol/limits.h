@@ -114,8 +114,7 @@ inline constexpr std::size_t delta_chunk_bytes = 128 * 1024;          // one lit
 inline constexpr std::size_t delta_lanes = 64;                        // segments scanned at once
 inline constexpr std::size_t signature_bytes = std::size_t{1} << 30;  // encoded
 inline constexpr std::uint64_t signature_min_file_bytes = 64 * 1024;
-inline constexpr std::size_t kept_signature_bytes = 128 * 1024 * 1024;    // in the index
-inline constexpr std::size_t cached_signature_bytes = 256 * 1024 * 1024;  // of staged files
+inline constexpr std::size_t kept_signature_bytes = 128 * 1024 * 1024;  // in the index
 
 // The index.
 inline constexpr std::size_t kv_key_bytes = 511;                  // LMDB's own limit

@@ -32,11 +32,14 @@ void get(Reader& r, Hello& m) {
   if (m.version > 2) m.horizon = read_vector(r, limits::vector_entries);
 }
 
-void put(Writer& w, const Announce& m) { w.id(m.actor), w.u8(m.ready), write(w, m.vector); }
+void put(Writer& w, const Announce& m) {
+  w.id(m.actor), w.u8(m.ready), write(w, m.vector), w.u8(m.behind);
+}
 void get(Reader& r, Announce& m) {
   m.actor = r.id<ActorId>();
   m.ready = r.u8() != 0;
   m.vector = read_vector(r, limits::vector_entries);
+  m.behind = r.u8() != 0;
 }
 
 void put(Writer& w, const Digest& m) { w.id(m.vector_hash); }
@@ -128,7 +131,7 @@ void put(Writer& w, const Want& m) {
     w.varint(i.id), w.varint(i.folder), w.bytes(i.path), w.id(i.hash), w.varint(i.size);
     w.u8(static_cast<std::uint8_t>(i.encoding));
     if (i.encoding == Encoding::delta) w.id(i.base);
-    w.varint(i.offset), w.varint(i.length);
+    w.varint(i.offset), w.varint(i.length), w.u8(i.urgent);
   }
 }
 void get(Reader& r, Want& m) {
@@ -143,6 +146,7 @@ void get(Reader& r, Want& m) {
     if (i.encoding == Encoding::delta) i.base = r.id<Hash128>();
     i.offset = r.count(limits::file_bytes);
     i.length = static_cast<std::uint32_t>(r.count(limits::range_bytes));
+    i.urgent = r.u8() != 0;
     if (i.length == 0 || !is_canonical_path(i.path)) return r.fail();
   }
 }

@@ -36,6 +36,7 @@ struct Announce {
   ActorId actor;
   bool ready = false;
   VersionVector vector;
+  bool behind = false;  // the sender has lacked a change for half of the time that it may
   bool operator==(const Announce&) const = default;
 };
 
@@ -97,6 +98,7 @@ struct Want {
     Encoding encoding = Encoding::raw;
     std::uint64_t offset = 0;
     std::uint32_t length = 0;  // 1..limits::range_bytes
+    bool urgent = false;       // a reader waits: the Piece passes those that are queued
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -53,8 +53,7 @@ static ReplicaOptions replica_options(const Home& home) {
   constexpr std::uint64_t rough_ms = 2'000;  // the hardware clock counts only whole seconds
   const std::uint64_t up_ms = machine_up_ms();
   replica.up_ms = up_ms - std::min(up_ms, rough_ms);
-  replica.limits = {home.config.balancer.changes_behind, home.config.balancer.seconds_behind * 1000,
-                    home.config.ready_without_majority};
+  replica.limits = {home.config.balancer.seconds_behind * 1000, home.config.ready_without_majority};
   return replica;
 }
 

@@ -7,7 +7,8 @@ namespace {
 
 // Returns the signature of a staged file. Kept versions need no signature.
 Result<Staged> staged(Folder& folder, const Hash128& hash, bool to_version) {
-  if (!to_version) return Staged{folder.staged_signature(hash)};
+  auto signature = folder.take_staged_signature(hash);
+  if (!to_version) return Staged{std::move(signature)};
   return folder.stage_to_version(hash).map([] { return Staged{}; });
 }
 
@@ -17,7 +18,6 @@ struct Runner {
   FileOutcome operator()(const ApplyJob& job) { return folder.apply(job.request); }
 
   FileOutcome operator()(const ReadJob& job) {
-    if (job.staged) return folder.read_staged(job.version, job.offset, job.size);
     if (job.path.empty()) return folder.read_version(job.version, job.offset, job.size);
     return folder.read(job.path, job.expect, job.offset, job.size);
   }

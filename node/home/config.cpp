@@ -31,7 +31,7 @@ constexpr std::array<std::string_view, 3> kModes{"send-receive", "receive-only",
 constexpr std::array<std::string_view, 3> kOwners{"name", "number", "off"};
 constexpr std::array<std::string_view, 3> kBrakeModes{"off", "alarm", "hold"};
 constexpr std::int64_t kRescanMin = 10, kRescanMax = 30 * 24 * 3600;
-constexpr std::int64_t kChangesMax = 1'000'000, kBehindMax = 24 * 3600;
+constexpr std::int64_t kBehindMax = 24 * 3600;
 
 // Describes a bad value. nullopt means that the value was stored in the config.
 using Problem = std::optional<std::string>;
@@ -264,8 +264,6 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
   const Keys balancer_keys{
       {"agent",
        [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.balancer.agent); }},
-      {"changes_behind",
-       [&](Node n) { return number(n, 0, kChangesMax, c.balancer.changes_behind); }},
       {"seconds_behind",
        [&](Node n) { return number(n, 1, kBehindMax, c.balancer.seconds_behind); }},
   };
@@ -444,8 +442,7 @@ schedule = [{}]
 [balancer]
 # The TCP HOST:PORT for HAProxy's agent-check, open to anybody who can reach it. "" turns it off.
 agent = {}
-# The node is not ready while it has more pending changes than this, or an older one.
-changes_behind = {}
+# A node that has lacked a change for so long leaves its visitors to the servers that keep up.
 seconds_behind = {}
 )",
       quoted(c.name), quoted(c.listen), example, quoted(c.http),
@@ -453,7 +450,7 @@ seconds_behind = {}
       quoted(c.folder.path), quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]),
       quoted(mode_name(c.folder.mode)), attributes_text(c.attributes), history, c.rescan_seconds,
       c.mass_delete_percent, quoted(c.bandwidth.upload), periods, hook_text(c.hook),
-      quoted(c.balancer.agent), c.balancer.changes_behind, c.balancer.seconds_behind);
+      quoted(c.balancer.agent), c.balancer.seconds_behind);
 }
 
 }  // namespace syncline

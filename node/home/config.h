@@ -24,7 +24,6 @@ enum class Durability : std::uint8_t { group, strict };
 struct BalancerConfig {
   // The TCP HOST:PORT for HAProxy's agent-check. Empty for none; port 0 for any free port.
   std::string agent;
-  std::uint64_t changes_behind = 64;  // not ready with more pending changes; at most 1,000,000
   std::uint64_t seconds_behind = 10;  // not ready with an older pending change; 1 to 86,400
   bool operator==(const BalancerConfig&) const = default;
 };

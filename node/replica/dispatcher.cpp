@@ -26,7 +26,7 @@ void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
   tick();
   gossip.flush();
   lookups.flush();
-  shared.wants.flush();
+  ask_for_contents();
   ledger.clock.save();
 }
 
@@ -168,17 +168,17 @@ void Replica::Dispatcher::on_content(const NodeId& peer, std::uint64_t id, const
   if (!want) return;
   if (auto* concerned = tree(want->folder))
     concerned->contents().fetcher.on_answer(peer, *want, piece);
-  on_credit(peer);
 }
 
 // The folders take turns to be first, or a busy folder would use all the credit.
-void Replica::Dispatcher::on_credit(const NodeId& peer) {
+void Replica::Dispatcher::ask_for_contents() {
   auto next = trees.upper_bound(first_for_credit_);
   for (std::size_t n = 0; n < trees.size(); ++n, ++next) {
     if (next == trees.end()) next = trees.begin();
     if (n == 0) first_for_credit_ = next->first;
-    next->second.contents().fetcher.on_credit(peer);
+    next->second.contents().fetcher.ask();
   }
+  shared.wants.flush();
 }
 
 void Replica::Dispatcher::spread_clock_state() {
@@ -189,9 +189,7 @@ void Replica::Dispatcher::tick() {
   env.ticked_ms = env.now.mono_ms;
   gossip.tick();
   spread_clock_state();
-  if (shared.wants.expire()) {
-    for (const auto& [node, peer] : gossip.peers) on_credit(node);
-  }
+  shared.wants.expire();
   finds.tick();
   for (auto& [id, each] : trees) each.tick();
   deliver_notes();

@@ -46,7 +46,7 @@ class Replica::Dispatcher {
   void on_link_down(const LinkDown& event);
   void on_want(const NodeId& peer, const Want::Item& want);
   void on_content(const NodeId& peer, std::uint64_t id, const Piece* piece);
-  void on_credit(const NodeId& peer);
+  void ask_for_contents();
   void deliver_notes();
   void spread_clock_state();
   void tick();

@@ -60,12 +60,6 @@ Result<SharedBytes> Folder::read_version(const Hash128& hash, std::uint64_t offs
   return unfiled.empty() ? bytes : read_own(impl_->fs, unfiled, offset, size);
 }
 
-Result<SharedBytes> Folder::read_staged(const Hash128& hash, std::uint64_t offset,
-                                        std::size_t size) {
-  auto part = read_own(impl_->fs, names::part(hash), offset, size);
-  return part ? part : read_own(impl_->fs, names::staged(hash), offset, size);
-}
-
 bool Folder::has_version(const Hash128& hash, bool verify) {
   const std::string name = names::version(hash);
   const auto stat = impl_->fs.stat(name);
@@ -146,8 +140,8 @@ Status Folder::stage_to_version(const Hash128& hash) {
                                  : impl_->staging.to_version(hash);
 }
 void Folder::stage_drop(const Hash128& hash) { impl_->staging.drop(hash); }
-std::shared_ptr<const Signature> Folder::staged_signature(const Hash128& hash) {
-  return impl_->staging.signature(hash);
+std::shared_ptr<const Signature> Folder::take_staged_signature(const Hash128& hash) {
+  return impl_->staging.take_signature(hash);
 }
 
 }  // namespace syncline

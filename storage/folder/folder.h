@@ -205,8 +205,6 @@ class Folder {
                            std::size_t size);
   // Reads from a file in versions/ or history/.
   Result<SharedBytes> read_version(const Hash128& hash, std::uint64_t offset, std::size_t size);
-  // Reads from a staging file. The caller must know that the range has arrived.
-  Result<SharedBytes> read_staged(const Hash128& hash, std::uint64_t offset, std::size_t size);
   // Returns whether versions/ has this content. With `verify`, hashes it and removes a corrupt
   // file.
   bool has_version(const Hash128& hash, bool verify = false);
@@ -235,9 +233,8 @@ class Folder {
   // Moves a finished staging file to versions/.
   Status stage_to_version(const Hash128& hash);
   void stage_drop(const Hash128& hash);
-  // Returns the signature that was computed while staging, or null. The cache holds
-  // limits::cached_signature_bytes.
-  std::shared_ptr<const Signature> staged_signature(const Hash128& hash);
+  // Hands over the signature that the last stage_*() of the content has computed, or null.
+  std::shared_ptr<const Signature> take_staged_signature(const Hash128& hash);
 
   // Encodes the file as a delta against the signature `base`. `own` is the file's own signature, or
   // null. Fails with Error::full above `max_bytes`, and with Error::busy if the file has changed.

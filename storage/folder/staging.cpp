@@ -333,28 +333,14 @@ void Staging::drop(const Hash128& hash) {
 
 void Staging::remember(const Hash128& hash, std::shared_ptr<const Signature> signature) {
   if (!signature) return;
-  const auto cost = [](const Signature& s) {
-    return s.blocks() * (Hash128::size + sizeof(std::uint32_t));
-  };
   const std::lock_guard lock(mutex_);
-  std::erase_if(signatures_, [&](const auto& known) {
-    if (known.first == hash) signature_bytes_ -= cost(*known.second);
-    return known.first == hash;
-  });
-  signature_bytes_ += cost(*signature);
-  signatures_.emplace_back(hash, std::move(signature));
-  while (signatures_.size() > 1 && signature_bytes_ > limits::cached_signature_bytes) {
-    signature_bytes_ -= cost(*signatures_.front().second);
-    signatures_.pop_front();
-  }
+  signatures_[hash] = std::move(signature);
 }
 
-std::shared_ptr<const Signature> Staging::signature(const Hash128& hash) {
+std::shared_ptr<const Signature> Staging::take_signature(const Hash128& hash) {
   const std::lock_guard lock(mutex_);
-  for (const auto& [known, signature] : signatures_) {
-    if (known == hash) return signature;
-  }
-  return nullptr;
+  auto known = signatures_.extract(hash);
+  return known ? std::move(known.mapped()) : nullptr;
 }
 
 }  // namespace syncline

@@ -35,7 +35,7 @@ class Staging {
                BytesView delta);
   Status to_version(const Hash128& hash);
   void drop(const Hash128& hash);
-  std::shared_ptr<const Signature> signature(const Hash128& hash);
+  std::shared_ptr<const Signature> take_signature(const Hash128& hash);
 
  private:
   struct Part {
@@ -72,8 +72,7 @@ class Staging {
   std::atomic<std::uint64_t> next_{0};
   std::mutex mutex_;
   std::map<Hash128, Part> parts_;
-  std::deque<std::pair<Hash128, std::shared_ptr<const Signature>>> signatures_;  // oldest first
-  std::size_t signature_bytes_ = 0;
+  std::map<Hash128, std::shared_ptr<const Signature>> signatures_;  // until they are taken
 };
 
 }  // namespace syncline

@@ -102,7 +102,7 @@ class Readiness(e2e_case.ClusterTest):
         first, second, third = self.farm.nodes
         for sender in (first, second):  # so that it lasts long enough to be seen
             self.set_up_agent(sender, upload='"40 MiB/s"')
-        self.set_up_agent(third, changes_behind=5)
+        self.set_up_agent(third)
         third.wait_ready(self.deadline(30))
         third.stop()
         film = first.folder / "film"

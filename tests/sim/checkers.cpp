@@ -449,7 +449,7 @@ void DotRegister::check_claims(World& world, const std::string& node, const Inde
 // The limits on open requests to one peer: small_wants_max, and bulk_credit_bytes plus one piece
 // (node/replica/contents/wants.h).
 constexpr std::size_t kWantsMax = 256;
-constexpr std::uint64_t kWantedBytesMax = (12 << 20) + 256 * 1024;
+constexpr std::uint64_t kWantedBytesMax = (16 + 2) << 20;  // PROTOCOL.md, "Contents"
 
 void DebtRegister::asked(World& world, std::size_t asker, std::size_t of, const Want& want) {
   Debt& debt = open_[{asker, of}];

@@ -59,6 +59,9 @@ class DebtRegister {
  public:
   void asked(World& world, std::size_t asker, std::size_t of, const Want& want);
   void answered(std::size_t asker, std::size_t by, std::uint64_t want);
+  bool is_open(std::size_t asker, std::size_t of) const {
+    return open_.contains({asker, of}) && open_.at({asker, of}).total > 0;
+  }
   // Drops the open requests of a broken link.
   void forget(std::size_t asker, std::size_t of) { open_.erase({asker, of}); }
 

@@ -25,10 +25,8 @@ bool Network::send(std::size_t from, std::size_t to, Lane lane, Bytes message) {
   if (!w.up) return false;
   Queue& q = w.lanes[static_cast<std::size_t>(lane)];
   const std::size_t size = message.size();
-  // The daemon's bulk lane holds all that a peer may have asked for (kWantedBytesMax in
-  // checkers.cpp): pieces are not sent again.
   const std::uint64_t lane_bytes_max =
-      lane == Lane::bulk ? std::max<std::uint64_t>(world_.conditions.lane_bytes_max, 16 << 20)
+      lane == Lane::bulk ? std::max(world_.conditions.lane_bytes_max, kBulkLaneBytes)
                          : world_.conditions.lane_bytes_max;
   if (lane != Lane::control && q.bytes > 0 && q.bytes + size > lane_bytes_max) {
     q.refused = true;
@@ -76,6 +74,12 @@ bool Network::carries_contents() const {
     return !w.lanes[static_cast<std::size_t>(Lane::small)].parcels.empty() ||
            !w.lanes[static_cast<std::size_t>(Lane::bulk)].parcels.empty();
   });
+}
+
+bool Network::carries(std::size_t a, std::size_t b) {
+  const auto is_used = [](const Queue& q) { return !q.parcels.empty(); };
+  return std::ranges::any_of(way(a, b).lanes, is_used) ||
+         std::ranges::any_of(way(b, a).lanes, is_used);
 }
 
 void Network::side_up(std::size_t node, std::size_t peer, std::uint64_t session_id) {

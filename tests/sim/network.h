@@ -13,6 +13,9 @@ namespace syncline::sim {
 // link breaks.
 class Network {
  public:
+  // The daemon's bulk lane holds all that a peer may have asked for: pieces are not sent again.
+  static constexpr std::uint64_t kBulkLaneBytes = 20 << 20;
+
   class User {
    public:
     virtual ~User() = default;
@@ -41,6 +44,8 @@ class Network {
   bool passes(std::size_t a, std::size_t b) { return !way(a, b).blocked && !way(b, a).blocked; }
   // Returns whether file contents are in flight. On a slow link that outlasts all nodes' timers.
   bool carries_contents() const;
+  // Returns whether any message is in flight between the two nodes.
+  bool carries(std::size_t a, std::size_t b);
   std::size_t queued_bytes_max() const { return queued_bytes_max_; }
 
  private:

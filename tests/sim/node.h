@@ -106,6 +106,7 @@ class Node {
   bool begins_anew() const { return process_ && process_->awaits_scan; }
   // Returns whether the node has no work other than gossip.
   bool idle() const;
+  bool has_jobs() const { return process_ && process_->scheduler->running() > 0; }
   // Without leases, a file that nobody was seen to close waits 10 s for its look.
   bool has_waiting_looks() const;
   std::uint64_t pending() const;

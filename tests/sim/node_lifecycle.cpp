@@ -70,7 +70,6 @@ void Node::start() {
   options.random_seed = actor.next();
   options.whole_from_paths = 1;
   if (world_.conditions.history != 0) options.history = {.days = 36'500};  // clocks jump by years
-  if (relays_contents(world_.schedule)) options.relay_from_bytes = 0;
   options.modes[1] = mode_;
   options.up_ms = (world_.queue.now_us() - booted_us_) / 1000;
   if (given_up_) options.folders.clear();

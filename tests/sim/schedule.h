@@ -121,6 +121,7 @@ struct Conditions {
   std::uint64_t next_release = 0;
   // Bit n set: node n has a Windows disk. The other nodes then sync owners.
   std::uint64_t windows = 0;
+  std::uint64_t faultless = 0;  // 1: nothing fails, so the IdlenessChecker watches
 };
 
 struct Schedule {
@@ -131,9 +132,6 @@ struct Schedule {
   // Treats the loss of unsynced writes after a power loss as a failure. Not part of the text form.
   bool strict = false;
 };
-
-// Returns whether members relay large files to each other. They do in every second schedule.
-inline bool relays_contents(const Schedule& schedule) { return schedule.seed % 2 == 1; }
 
 Schedule make_schedule(std::uint64_t seed);
 // Has five to seven nodes and up to 30 steps, where make_schedule() has three to five and 70.
@@ -155,6 +153,8 @@ Schedule make_bad_disk_schedule(std::uint64_t seed);
 Schedule make_outage_schedule(std::uint64_t seed);
 // Has five to seven nodes. Some leave, are evicted, or remove the folder for a while.
 Schedule make_members_schedule(std::uint64_t seed);
+// Has two to seven nodes, some of which join late, and bursts larger than every budget. No faults.
+Schedule make_burst_schedule(std::uint64_t seed);
 // Applies every kind of change with a fault (Verb::crash or glitch) at each operation in turn.
 // `exchange` says whether the disk can exchange two names.
 Schedule make_sweep_schedule(Verb fault, bool exchange);

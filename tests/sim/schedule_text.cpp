@@ -117,6 +117,7 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "signed_logs") return &w.signed_logs;
   if (name == "next_release") return &w.next_release;
   if (name == "one_near") return &w.one_near;
+  if (name == "faultless") return &w.faultless;
   if (name == "history") return &w.history;
   if (name == "rewinds") return &w.rewinds;
   if (name == "owners") return &w.owners;
@@ -189,8 +190,8 @@ std::string to_text(const Schedule& schedule) {
        {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max",   "job_us_max",
         "watch_us_max",   "skew_ms_max",    "drift_ppm_max", "ambush_per_mille", "sync_ms",
         "no_leases",      "no_exchange",    "late_nodes",    "signed_logs",      "next_release",
-        "one_near",       "owners",         "windows",       "receive_only",     "send_only",
-        "modes_end",      "history",        "rewinds"}) {
+        "one_near",       "faultless",      "owners",        "windows",          "receive_only",
+        "send_only",      "modes_end",      "history",       "rewinds"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

@@ -104,9 +104,10 @@ int main(int argc, char** argv) {
   std::uint64_t seed = 0, first = 1, count = 2000, failures = 10, rewinds = 0;
   double minutes = 0;
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
+  bool bursts = false;
   std::string file;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
-  app.add_option("--file", file, "run this schedule");
+  app.add_option("--file", file, "run this schedule; with --count, under so many other seeds");
   app.add_flag("--trace", trace, "print everything that happens, do not shrink");
   app.add_flag("--fair", fair,
                "no loss of power, no application that writes in the midst of an apply");
@@ -115,12 +116,14 @@ int main(int argc, char** argv) {
                "though the disk had kept it");
   for (Choice& profile : profiles) app.add_flag(profile.flag, profile.chosen, profile.what);
   app.add_flag("--mixed", mixed, "each of these profiles, and the common one, in turn");
+  app.add_flag("--bursts", bursts,
+               "instead of a profile: no faults, but more than any queue holds");
   app.add_flag("--windows", windows, "with any profile: some nodes have Windows disks");
   app.add_flag("--history", history, "keep past versions, and rewind; --mixed does so too");
   app.add_option("--rewinds", rewinds,
                  "end every schedule with so many rounds of damage and rewind");
   app.add_option("--from", first, "first seed of many");
-  app.add_option("--count", count, "how many seeds");
+  auto* many = app.add_option("--count", count, "how many seeds");
   app.add_option("--minutes", minutes, "go on for so long instead");
   app.add_option("--failures", failures, "stop after so many failures");
   CLI11_PARSE(app, argc, argv);
@@ -128,12 +131,18 @@ int main(int argc, char** argv) {
     std::ifstream in(file);
     auto schedule = parse_schedule(std::string(std::istreambuf_iterator<char>(in), {}));
     if (schedule) schedule->strict = strict;
+    const auto with_seed = [&](std::uint64_t number) {
+      schedule->seed = number;
+      return *schedule;
+    };
+    if (schedule && many->count() > 0) return run_many(with_seed, first, count, minutes, failures);
     if (schedule) return run_one(*schedule, trace);
     fmt::print(stderr, "{}: {}\n", file, schedule.error().message);
     return 2;
   }
   const auto chosen = std::ranges::find(profiles, true, &Choice::chosen);
   const Make make = [&](std::uint64_t number) {
+    if (bursts) return make_burst_schedule(number);
     const std::size_t turn = mixed ? number % (profiles.size() + 1)
                                    : static_cast<std::size_t>(chosen - profiles.begin());
     Schedule schedule =

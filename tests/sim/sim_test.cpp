@@ -88,6 +88,15 @@ TEST(WindowsSeedTest, EveryInvariantHolds) {
   }
 }
 
+// Two to seven nodes, and each kind of burst.
+TEST(BurstSeedTest, NoNodeIsIdle) {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    for (const Violation& v : simulate(make_burst_schedule(seed)).violations)
+      ADD_FAILURE() << v.checker << ": " << v.text << "; again: scripts/sim --bursts --seed "
+                    << seed;
+  }
+}
+
 // A kill -9, and an error of the disk, at every operation of every kind of apply.
 TEST(SweepTest, EveryInvariantHolds) {
   for (const Verb fault : {Verb::crash, Verb::glitch}) {

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/idleness.h"
 #include "tests/sim/membership.h"
 #include "tests/sim/node.h"
 #include "tests/sim/requests.h"
@@ -54,6 +55,7 @@ class Simulator : private Network::User {
   DotRegister dots_;
   DotRegister::Overwritten is_overwritten_;
   DebtRegister debts_;
+  IdlenessChecker idleness_{world_, network_, debts_, nodes_};
   std::vector<std::uint64_t> claims_checked_;  // Per node, the last start that was checked.
   std::uint64_t stopped_us_ = 0;               // time that settles have taken out of the schedule
   bool quiescent_ = false;                     // Only gossip may be sent.

@@ -28,15 +28,13 @@ struct ApplyJob {
   ApplyRequest request;
   bool waits = false;  // a retry: runs alone, after the looks at its path
 };
-// Reads from `path`; without a path, from the kept or staged content `version`.
-// Result<SharedBytes>.
+// Reads from `path`; without a path, from the kept content `version`. Result<SharedBytes>.
 struct ReadJob {
   std::string path{};
   Fingerprint expect{};
   Hash128 version{};
   std::uint64_t offset = 0;
   std::uint32_t size = 0;
-  bool staged = false;
 };
 // Asks how much of a content is in staging. StageProgress.
 struct StageProgressJob {

@@ -13,8 +13,7 @@ namespace syncline {
 
 // How far a node may be behind and still take readers.
 struct ReadyLimits {
-  std::uint64_t changes = 64;        // pending in one folder, or not heard of yet
-  std::uint64_t behind_ms = 10'000;  // age of the oldest of these changes
+  std::uint64_t behind_ms = 10'000;  // age of the oldest change that is pending or not heard of
   bool without_majority = false;     // stay ready when cut off from the majority
 };
 
@@ -43,7 +42,6 @@ struct ReplicaOptions {
   GossipLimits gossip{};
   HistoryPolicy history = kNoHistory;
   std::map<FolderId, HistoryPolicy> folder_history{};  // default: `history`
-  std::uint64_t relay_from_bytes = 4 << 20;  // members pass contents of this size on in a chain
   std::size_t whole_from_paths = 128;  // a renamed directory with this many paths moves as a whole
 };
 

@@ -11,9 +11,8 @@ namespace syncline {
 struct FolderLag {
   FolderId folder = 0;
   std::uint64_t changes = 0;    // pending paths, without the stuck ones
-  std::uint64_t behind_ms = 0;  // how long the oldest has been known; large files do not count
+  std::uint64_t behind_ms = 0;  // how long the oldest has been known
   std::uint64_t full = 0;       // paths that wait for disk space
-  std::uint64_t promised = 0;   // `changes` without those written by members that are not ready
 };
 
 // Whether the balancer may send readers here.
@@ -28,10 +27,9 @@ struct Readiness {
     stopped,      // needs an administrator
     paused,       // an administrator has paused a folder
   } state = State::starting;
-  std::string reason{};                // empty if ready
-  std::uint64_t missing = 0;           // log entries that peers have and this node lacks
-  std::uint64_t missing_promised = 0;  // `missing` without those of members that are not ready
-  std::uint64_t missing_ms = 0;        // how long some entries have been missing
+  std::string reason{};          // empty if ready
+  std::uint64_t missing = 0;     // log entries that peers have and this node lacks
+  std::uint64_t missing_ms = 0;  // how long some entries have been missing
   std::vector<FolderLag> folders{};
   bool takes_readers() const { return state == State::ready || state == State::draining; }
 };

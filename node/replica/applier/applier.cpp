@@ -33,15 +33,16 @@ Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& co
       power_(power),
       peers_(peers) {}
 
-void Applier::begin(const Record& version, Payload payload, bool bulk, std::uint64_t since_ms) {
+void Applier::begin(const Record& version, Payload payload, TransferGrant grant,
+                    std::uint64_t since_ms) {
   assert(!tasks_.contains(version.path));
   Task& task =
-      tasks_.try_emplace(version.path, budget_, version, std::move(payload), bulk, since_ms)
+      tasks_.try_emplace(version.path, budget_, version, std::move(payload), grant, since_ms)
           .first->second;
   folder_.problems.is_name_taken(version.path) ? check_name(task) : find_content(task);
 }
 
-// A name may be taken for years. Its retries must neither fetch the content nor take a bulk slot.
+// A name may be taken for years. Its retries must not fetch the content.
 // Once the name is free, the path is scheduled like any other.
 void Applier::check_name(Task& task) {
   ApplyRequest request;
@@ -126,11 +127,9 @@ void Applier::fetch(Task& task, bool has_base) {
   FetchRequest request{.path = target.path,
                        .hash = target.content.hash,
                        .size = target.content.size,
-                       .first_peer = task.payload.sender,
-                       .version = target.dot};
-  // A rewind stays with the peer that answered last. That peer's copy may be the damaged one.
-  if (target.dot.actor == folder_.env.options.actor && retries.contains(target.path))
-    request.version = {};
+                       .fresh = task.fresh};
+  // After a failure any peer may be asked: the copy of the likeliest one may be the damaged one.
+  if (!retries.contains(target.path)) request.version = target.dot;
   if (!std::exchange(task.tried_delta, true) && has_base &&
       request.size >= limits::signature_min_file_bytes)
     request.delta_base = target.base;
@@ -191,7 +190,8 @@ bool Applier::try_move(Task& task) {
   if (!intent) return false;
   const std::uint64_t since_ms = retries.since_ms(source, folder_.now_ms());
   Task& removal =
-      tasks_.try_emplace(source, budget_, *entry.live, Payload{}, false, since_ms).first->second;
+      tasks_.try_emplace(source, budget_, *entry.live, Payload{}, TransferGrant{}, since_ms)
+          .first->second;
   removal.applying = true;
   removal.expected = entry.disk->state;
   removal.intent = intent;
@@ -390,6 +390,7 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   if (task.keep_displaced) contents_.kept.drop_later(task.expected.content.hash);
   if (task.to_history) contents_.history.drop_if_unclaimed(task.expected.content.hash);  // purged?
   contents_.kept.unpin(target.content.hash);
+  folder_.progress_ms = folder_.now_ms();
   folder_.problems.clear_stuck(path);
   observer_.races.dirty_parent_time(path);
   if (target.content.kind == Kind::directory) observer_.races.dirty_time(path);
@@ -447,7 +448,6 @@ void Applier::end(Task& task) {
     const PathEntry& entry = folder_.peek(path);
     if (!entry.live || entry.live->content.hash != hash) contents_.fetcher.drop_staged(hash);
   }
-  contents_.server.resume_relays(hash, true);
   observer_.races.on_free(path);
   renames.on_task_ended(path);
   folder_.post(path, TaskEnded{task.target.dot});

@@ -18,7 +18,7 @@ class Applier {
   Renames renames;
 
   // The path must have no task. See Task for the arguments.
-  void begin(const Record& version, Payload payload, bool bulk, std::uint64_t since_ms);
+  void begin(const Record& version, Payload payload, TransferGrant grant, std::uint64_t since_ms);
   void on_lock_granted(const std::string& path) { find_content(tasks_.at(path)); }
   // Ends the path's task if it is fetching another content than `wanted`.
   void cancel_fetch(const std::string& path, const Content& wanted);

@@ -3,36 +3,35 @@
 namespace syncline::core {
 
 constexpr std::size_t kBacklogSlice = 256, kSlicesPerTick = 8;
-constexpr std::uint64_t kBusyPauseMs = 10, kIdlePauseMs = 200;  // between two passes
+constexpr std::uint64_t kBusyPauseMs = 10, kIdlePauseMs = 200;  // before paths are tried again
 
 Backlog::Backlog(FolderScope& folder, const Budget& budget)
     : folder_(folder), budget_(budget), active_(folder.counts().pending > 0) {
-  if (active_) overloaded_ms_ = folder.now_ms();
+  if (active_) waiting_.on_deferred(folder.now_ms(), false);
 }
 
-void Backlog::defer(bool is_large) {
-  active_ = pass_.incomplete = true;
-  if (is_large) return;
-  pass_.overloaded = true;
-  if (!overloaded_ms_) overloaded_ms_ = folder_.now_ms();
+void Backlog::defer() {
+  active_ = pass_.incomplete = pass_.overloaded = true;
+  waiting_.on_deferred(folder_.now_ms(), true);
+}
+
+void Backlog::defer_for_room() {
+  defer();
+  pass_.crowded = true;
+  due_ms_ = 0;
 }
 
 bool Backlog::defer_deletion() {
-  if (!overloaded_ms_ || pass_.deletes) return false;
+  if (waiting_.since_ms() == kNever || pass_.deletes) return false;
   active_ = pass_.skipped_deletions = true;
   return true;
-}
-
-std::optional<std::uint64_t> Backlog::overloaded_since_ms() const {
-  if (!overloaded_ms_) return std::nullopt;
-  return std::max(*overloaded_ms_, folder_.env.started_ms);
 }
 
 void Backlog::tick(const std::function<bool(const std::string&)>& take) {
   if (folder_.now_ms() < next_tick_ms()) return;
   const std::size_t tasks_before = budget_.tasks;
   for (std::size_t slices = 0;; ++slices) {
-    if (slices == kSlicesPerTick || budget_.tasks >= Budget::kMaxTasks * 3 / 4) return;
+    if (slices == kSlicesPerTick || !budget_.has_room_for_backlog()) return;
     const auto slice = folder_.index.pending(folder_.id, pass_.cursor, kBacklogSlice);
     for (const std::string& path : slice) {
       if (!take(path)) pass_.incomplete = true;
@@ -40,12 +39,12 @@ void Backlog::tick(const std::function<bool(const std::string&)>& take) {
     if (slice.size() < kBacklogSlice) break;
     pass_.cursor = slice.back();
   }
-  if (!pass_.overloaded) overloaded_ms_.reset();
+  waiting_.on_pass_ended();
   const bool deletes = pass_.skipped_deletions && !pass_.overloaded;
   active_ = pass_.incomplete || deletes;
+  const std::uint64_t pause_ms = budget_.tasks > tasks_before ? kBusyPauseMs : kIdlePauseMs;
+  due_ms_ = folder_.now_ms() + (pass_.crowded || deletes ? 0 : pause_ms);
   pass_ = {.deletes = deletes};
-  due_ms_ =
-      folder_.now_ms() + (budget_.tasks > tasks_before || deletes ? kBusyPauseMs : kIdlePauseMs);
 }
 
 }  // namespace syncline::core

@@ -1,6 +1,7 @@
 #pragma once
 #include <functional>
 
+#include "node/replica/applier/waiting_time.h"
 #include "node/replica/base/tasks.h"
 #include "node/replica/ledger/folder_scope.h"
 
@@ -18,31 +19,34 @@ class Backlog {
     active_ = true;
     pass_.incomplete |= !pass_.cursor.empty();
   }
-  // Notes that a path has found no capacity. Large files take their time, and are no overload.
-  void defer(bool is_large = false);
+  // Notes that a path could not begin. Another pass follows after a pause.
+  void defer();
+  // Notes that a path has found no room in the Budget. Another pass follows when there is room.
+  void defer_for_room();
   // Returns true if deletions have to wait for their own pass.
   bool defer_deletion();
 
-  bool is_active() const { return active_; }
-  // Since when small changes have been waiting here.
-  std::optional<std::uint64_t> overloaded_since_ms() const;
+  // Returns since when the oldest deferred path may have been waiting, or kNever.
+  std::uint64_t since_ms() const { return std::max(waiting_.since_ms(), folder_.env.started_ms); }
 
   // Offers pending paths to `take`, which returns false if the path needs another pass.
   void tick(const std::function<bool(const std::string& path)>& take);
-  std::uint64_t next_tick_ms() const { return active_ && !folder_.stopped() ? due_ms_ : kNever; }
+  std::uint64_t next_tick_ms() const {
+    return active_ && !folder_.stopped() && budget_.has_room_for_backlog() ? due_ms_ : kNever;
+  }
 
  private:
   struct Pass {
     std::string cursor{};
     bool deletes = false;
-    bool incomplete = false, overloaded = false, skipped_deletions = false;
+    bool incomplete = false, overloaded = false, crowded = false, skipped_deletions = false;
   };
 
   FolderScope& folder_;
   const Budget& budget_;
   bool active_ = false;
   Pass pass_;
-  std::optional<std::uint64_t> overloaded_ms_;
+  WaitingTime waiting_;
   std::uint64_t due_ms_ = 0;
 };
 

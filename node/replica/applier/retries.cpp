@@ -10,8 +10,9 @@ void Retries::add(const std::string& path, std::uint64_t min_delay_ms) {
   Entry& entry = entries_[path];
   entry.backoff_ms = std::clamp(entry.backoff_ms * 2, min_delay_ms, kMaxRetryMs);
   ++entry.failures;
+  entry.queued = false;
   if (const auto task = tasks_.find(path); task != tasks_.end())
-    entry.since_ms = task->second.bulk ? kNever : task->second.since_ms;
+    entry.since_ms = task->second.since_ms;
   timers_.set(path, folder_.now_ms() + entry.backoff_ms);
 }
 
@@ -28,13 +29,18 @@ void Retries::expedite(const std::string& path) {
 
 void Retries::expedite_all() {
   for (auto& [path, entry] : entries_) {
-    entry = {.since_ms = entry.since_ms};
+    entry = {.since_ms = entry.since_ms, .queued = entry.queued};
     if (timers_.is_running(path)) timers_.set(path, folder_.now_ms());
   }
 }
 
+void Retries::set_queued(const std::string& path, bool queued) {
+  if (const auto entry = entries_.find(path); entry != entries_.end())
+    entry->second.queued = queued;
+}
+
 void Retries::rearm(const std::string& path) {
-  if (contains(path) && !timers_.is_running(path) && !tasks_.contains(path))
+  if (is_backing_off(path) && !timers_.is_running(path) && !tasks_.contains(path))
     timers_.set(path, folder_.now_ms() + kRearmMs);
 }
 

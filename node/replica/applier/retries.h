@@ -13,6 +13,10 @@ class Retries {
       : folder_(folder), tasks_(tasks), backlog_(backlog) {}
 
   bool contains(const std::string& path) const { return entries_.contains(path); }
+  // True if the path is listed, and does not just wait for the TransferQueue.
+  bool is_backing_off(const std::string& path) const {
+    return contains(path) && !entries_.at(path).queued;
+  }
   unsigned failures(const std::string& path) const {
     return contains(path) ? entries_.at(path).failures : 0;
   }
@@ -30,6 +34,9 @@ class Retries {
   void expedite(const std::string& path);
   void expedite_all();
 
+  // Notes whether a path's next attempt is up to the TransferQueue. Such a path needs no timer.
+  void set_queued(const std::string& path, bool queued);
+
   // The caller tries each path, and then calls rearm().
   std::vector<std::string> take_due() { return timers_.take_due(folder_.now_ms()); }
   // Restarts the timer of a listed path that has neither a timer nor a task.
@@ -40,7 +47,8 @@ class Retries {
   struct Entry {
     std::uint64_t backoff_ms = 0;
     unsigned failures = 0;
-    std::uint64_t since_ms = kNever;  // kNever for large files
+    std::uint64_t since_ms = kNever;
+    bool queued = false;
   };
 
   const FolderScope& folder_;

@@ -77,18 +77,37 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     return false;
   }
   if (exists(entry) ? awaits_directory(path) : defers_deletion(entry)) return true;
-  const bool has_bytes = same_bytes(disk_state(entry).content, live.content);
-  const bool bulk = live.content.size > limits::range_bytes && !payload.has_data() && !has_bytes &&
-                    !folder_.problems.is_name_taken(path);  // see Applier::check_name()
-  if (!has_capacity(path, bulk, payload.size())) return applier_.backlog.defer(bulk), false;
-  if (!has_bytes && !folder_.problems.is_unholdable(path) &&
-      !applier_.space.reserve(path, live.content))
+  if (!has_capacity(path, payload.size())) {
+    applier_.backlog.defer_for_room();
+    return false;
+  }
+  const auto grant = admit_transfer(entry, payload);
+  if (!grant) {
+    transfers_.defer();
+    applier_.retries.set_queued(path, true);
     return true;
-  const auto queued_ms =
-      payload.sender.is_zero() ? applier_.backlog.overloaded_since_ms() : std::nullopt;
-  applier_.begin(live, std::move(payload), bulk,
-                 applier_.retries.since_ms(path, queued_ms.value_or(folder_.now_ms())));
+  }
+  if (!same_bytes(disk_state(entry).content, live.content) &&
+      !folder_.problems.is_unholdable(path) && !applier_.space.reserve(path, live.content))
+    return true;
+  std::uint64_t since_ms = folder_.now_ms();
+  if (payload.sender.is_zero())
+    since_ms = std::min({since_ms, applier_.backlog.since_ms(), transfers_.since_ms()});
+  applier_.begin(live, std::move(payload), *grant, applier_.retries.since_ms(path, since_ms));
   return true;
+}
+
+// Returns nullopt if the path has to wait for other transfers. A renamed file does not wait: the
+// deletion of its old name would overtake it.
+std::optional<TransferGrant> Scheduler::admit_transfer(const PathEntry& entry,
+                                                       const Payload& payload) {
+  const Record& live = *entry.live;
+  if (!needs_bytes(live.content) || payload.has_data() ||
+      same_bytes(disk_state(entry).content, live.content) ||
+      folder_.problems.is_name_taken(live.path))  // see Applier::check_name()
+    return TransferGrant{};
+  const auto grant = transfers_.admit(live, payload.sender);
+  return grant || folder_.path_with(live.content.hash).empty() ? grant : TransferGrant{};
 }
 
 // A renamed folder arrives as new names and deletions. The new files are copied from the old ones.
@@ -114,17 +133,10 @@ bool Scheduler::awaits_directory(const std::string& path) {
   return false;
 }
 
-bool Scheduler::has_capacity(const std::string& path, bool bulk, std::size_t bytes) const {
+bool Scheduler::has_capacity(const std::string& path, std::size_t bytes) const {
   const std::size_t extra = folder_.urgent.contains(path) ? kMaxUrgentPaths : 0;
   return !folder_.stopped() && budget_.tasks < Budget::kMaxTasks + extra &&
-         (!bulk || budget_.bulk_tasks < Budget::kMaxBulkTasks + extra) &&
          budget_.payload_bytes + bytes <= Budget::kMaxPayloadBytes;
-}
-
-bool Scheduler::is_scheduled(const std::string& path) const {
-  if (folder_.problems.is_unholdable(path)) return false;
-  return tasks_.contains(path) || awaiting_look_.contains(path) ||
-         (applier_.backlog.is_active() && !applier_.retries.contains(path));
 }
 
 void Scheduler::on(const std::string& path, VersionArrived arrival) {
@@ -209,14 +221,20 @@ void Scheduler::tick() {
     for (const std::string& path : folder_.problems.next_unholdable(Budget::kMaxTasks / 2))
       schedule(path);
   }
-  for (const std::string& path : applier_.retries.take_due()) {
-    if (!tasks_.contains(path)) schedule(path);
-    applier_.retries.rearm(path);
-  }
+  for (const std::string& path : applier_.retries.take_due()) try_again(path);
   applier_.backlog.tick([this](const std::string& path) {
     return tasks_.contains(path) || applier_.retries.contains(path) ||
            folder_.problems.is_unholdable(path) || schedule(path);
   });
+  transfers_.tick([this](const std::string& path) {
+    if (!applier_.retries.is_backing_off(path)) try_again(path);
+  });
+}
+
+void Scheduler::try_again(const std::string& path) {
+  applier_.retries.set_queued(path, false);
+  if (!tasks_.contains(path)) schedule(path);
+  applier_.retries.rearm(path);
 }
 
 }  // namespace syncline::core

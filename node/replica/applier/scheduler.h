@@ -3,6 +3,7 @@
 #include <set>
 
 #include "node/replica/applier/applier.h"
+#include "node/replica/applier/transfer_queue.h"
 
 namespace syncline::core {
 
@@ -10,14 +11,15 @@ namespace syncline::core {
 inline constexpr std::size_t kMaxUrgentPaths = 256;
 
 // Decides when a pending path of one folder gets its task. A path that cannot begin stays on the
-// index's pending list, and a look, a retry or the backlog brings it up again.
+// index's pending list, and a look, a retry, the backlog or the transfer queue brings it up again.
 class Scheduler {
  public:
-  Scheduler(FolderScope& folder, const Tasks& tasks, Budget& budget, const StagingLocks& locks,
-            Observer& observer, Applier& applier, const Peers& peers)
+  Scheduler(FolderScope& folder, const Tasks& tasks, Budget& budget, TransferQueue& transfers,
+            const StagingLocks& locks, Observer& observer, Applier& applier, const Peers& peers)
       : folder_(folder),
         tasks_(tasks),
         budget_(budget),
+        transfers_(transfers),
         locks_(locks),
         observer_(observer),
         applier_(applier),
@@ -26,8 +28,6 @@ class Scheduler {
   // Begins the path's task if the path is pending and may begin. Returns false if the backlog has
   // to offer the path again.
   bool schedule(const std::string& path, Payload payload = {});
-  // True if a pending path has its task, or will get it without a back-off.
-  bool is_scheduled(const std::string& path) const;
 
   // Collects a message's versions until schedule_arrived(): the two paths of a renamed file must
   // both be known before either begins.
@@ -58,11 +58,14 @@ class Scheduler {
   bool begin(const PathEntry& entry, Payload payload);
   bool defers_deletion(const PathEntry& entry);
   bool awaits_directory(const std::string& path);
-  bool has_capacity(const std::string& path, bool bulk, std::size_t bytes) const;
+  bool has_capacity(const std::string& path, std::size_t bytes) const;
+  std::optional<TransferGrant> admit_transfer(const PathEntry& entry, const Payload& payload);
+  void try_again(const std::string& path);
 
   FolderScope& folder_;
   const Tasks& tasks_;
   Budget& budget_;
+  TransferQueue& transfers_;
   const StagingLocks& locks_;
   Observer& observer_;
   Applier& applier_;

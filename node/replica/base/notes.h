@@ -55,10 +55,6 @@ struct RenameEnded {
 struct ContentSuperseded {
   Hash128 hash;
 };
-// More of a content is in staging.
-struct ContentProgressed {
-  Hash128 hash;
-};
 // A conflict was opened or resolved.
 struct ConflictChanged {
   Conflict conflict;
@@ -75,7 +71,7 @@ struct LagChanged {};
 struct Note {
   using Body = std::variant<PathChanged, VersionArrived, VersionReplaced, ChildRemoved,
                             PathInspected, TaskEnded, LockGranted, RenameEnded, ContentSuperseded,
-                            ContentProgressed, ConflictChanged, LoserArrived, LagChanged>;
+                            ConflictChanged, LoserArrived, LagChanged>;
   FolderId folder = 0;
   std::string path;
   Body body;

@@ -30,32 +30,48 @@ class Charge {
 // What the tasks of all folders use together, and the bounds.
 struct Budget {
   static constexpr std::size_t kMaxTasks = 4096;
-  static constexpr std::size_t kMaxBulkTasks = 4;
   static constexpr std::size_t kMaxPayloadBytes = 64 << 20;
   static constexpr std::size_t kMaxWritingBytes = 16 << 20;  // see Replica::is_full()
 
-  std::size_t tasks = 0, bulk_tasks = 0;
+  std::size_t tasks = 0;
   std::size_t payload_bytes = 0;  // contents and deltas in memory
   std::size_t writing_bytes = 0;  // contents that apply jobs are writing
+
+  // The last quarter of the tasks is kept for fresh versions.
+  bool has_room_for_backlog() const {
+    return tasks < kMaxTasks * 3 / 4 && payload_bytes <= kMaxPayloadBytes;
+  }
+};
+
+// A share of a TransferQueue's bytes in flight.
+struct TransferGrant {
+  std::size_t* account = nullptr;  // null: the task needs no transfer
+  std::size_t bytes = 0;
+  bool fresh = false;  // passes the backlog
 };
 
 // Brings one path to one version.
 struct Task {
-  Task(Budget& budget, Record version, Payload data, bool is_bulk, std::uint64_t pending_since_ms)
+  Task(Budget& budget, Record version, Payload data, TransferGrant grant,
+       std::uint64_t pending_since_ms)
       : target(std::move(version)),
         payload(std::move(data)),
-        bulk(is_bulk),
+        bulk(target.content.size > limits::range_bytes && !payload.has_data()),
+        fresh(grant.fresh),
         since_ms(pending_since_ms),
         slot(budget.tasks, 1),
-        bulk_slot(budget.bulk_tasks, is_bulk),
         payload_bytes(budget.payload_bytes, payload.size()),
-        writing_bytes(budget.writing_bytes) {}
+        writing_bytes(budget.writing_bytes) {
+    if (grant.account) transfer_bytes.emplace(*grant.account, grant.bytes);
+  }
 
   const Record target;
   Payload payload;
   const bool bulk;  // the content is too large for one message
+  const bool fresh;
   const std::uint64_t since_ms;
-  Charge slot, bulk_slot, payload_bytes, writing_bytes;
+  Charge slot, payload_bytes, writing_bytes;
+  std::optional<Charge> transfer_bytes;
 
   // The search for the content.
   std::optional<std::vector<std::string>> local_copies;  // not tried yet; nullopt: not listed yet

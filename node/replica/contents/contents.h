@@ -6,11 +6,11 @@ namespace syncline::core {
 // The parts that handle one folder's bytes by hash.
 struct Contents {
   Contents(FolderScope& folder, const Peers& peers, Wants& wants, const DeltaCache& deltas,
-           const Tasks& tasks, ContentServer::IsScheduled is_scheduled)
+           const Tasks& tasks)
       : fetcher(folder, peers, wants, locks),
         history(folder),
         kept(folder, fetcher, history, tasks),
-        server(folder, fetcher, locks, kept, deltas, std::move(is_scheduled)) {}
+        server(folder, kept, deltas) {}
 
   StagingLocks locks;
   Fetcher fetcher;

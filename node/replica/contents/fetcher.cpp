@@ -4,9 +4,11 @@ namespace syncline::core {
 
 constexpr std::uint64_t kAskBytes = 1 << 20;  // waking a peer costs as much as reading a piece
 constexpr std::size_t kWriteJobBytes = 2 << 20;
-constexpr std::size_t kMaxUnwrittenBytes = 32 << 20;  // the link may be faster than the disk
-constexpr std::uint64_t kStarvationMs = 60'000, kRelayTimeoutMs = 3'000, kTimeoutCheckMs = 500;
-constexpr std::uint32_t kRelayDetourMs = 10;
+constexpr std::size_t kMaxUnwrittenBytes = 16 << 20;  // the link may be faster than the disk
+constexpr std::size_t kMaxAheadBytes = 32 << 20;      // asked for behind a piece that is missing
+// A larger content takes turns with the others, so that no photo waits for a whole video.
+constexpr std::uint64_t kMaxInOneGoBytes = 16 << 20;
+constexpr std::uint64_t kStarvationMs = 60'000, kTimeoutCheckMs = 500;
 
 template <class Outcome>
 void Fetcher::start_job(const Fetch& fetch, bool bulk, Jobs::Work work,
@@ -16,7 +18,8 @@ void Fetcher::start_job(const Fetch& fetch, bool bulk, Jobs::Work work,
     const auto it = fetches_.find(hash);
     if (it != fetches_.end() && it->second.serial == serial) (this->*done)(it->second, outcome);
   };
-  folder_.jobs.start<Outcome>(content_strand(hash), bulk, std::move(work), handler);
+  folder_.jobs.start<Outcome>(content_strand(hash), bulk && fetch.priority != Priority::reader,
+                              std::move(work), handler);
 }
 
 bool Fetcher::start(FetchRequest request) {
@@ -25,94 +28,108 @@ bool Fetcher::start(FetchRequest request) {
   Fetch& fetch = it->second = {
       .request = std::move(request), .serial = ++last_serial_, .progress_ms = folder_.now_ms()};
   fetch.total = fetch.is_delta() ? limits::range_bytes : fetch.request.size;
-  fetch.peer = relay_predecessor(fetch);
-  fetch.relayed = !fetch.peer.is_zero();
-  if (!fetch.relayed && peers_.greeted(fetch.request.first_peer))
-    fetch.peer = fetch.request.first_peer;
+  fetch.priority = priority_of(fetch.request, folder_.urgent.contains(fetch.request.path));
+  choose_peer(fetch);
   resume(fetch);
   return true;
 }
 
-// A large content travels down a chain of members, so that its writer sends one copy. The order
-// follows from the hash and the members' ids, and needs no agreement. Returns zero at the head.
-NodeId Fetcher::relay_predecessor(const Fetch& fetch) const {
-  const Peer* source = peers_.greeted(fetch.request.first_peer);
-  if (fetch.is_delta() || fetch.request.size < folder_.env.options.relay_from_bytes || !source ||
-      source->rtt_ms == Peer::kRttUnknown)
-    return {};
-  const auto rank = [&](const NodeId& node) {
-    return unkeyed_hash(Bytes(fetch.request.hash.view()).append(node.view()));
-  };
-  const Hash128 own_rank = rank(folder_.env.options.self);
-  NodeId best;
-  for (const auto& [node, peer] : peers_) {
-    if (&peer == source || !peer.greeted || peer.rtt_ms > source->rtt_ms + kRelayDetourMs) continue;
-    if (rank(node) < own_rank && (best.is_zero() || rank(best) < rank(node))) best = node;
-  }
-  return best;
+Fetcher::Priority Fetcher::priority_of(const FetchRequest& request, bool urgent) const {
+  if (request.size > kMaxInOneGoBytes) return urgent ? Priority::fresh : Priority::backlog;
+  return urgent ? Priority::reader : request.fresh ? Priority::fresh : Priority::backlog;
 }
 
+void Fetcher::expedite(const Hash128& hash) {
+  const auto found = fetches_.find(hash);
+  if (found == fetches_.end()) return;
+  Fetch& fetch = found->second;
+  const Priority priority = priority_of(fetch.request, true);
+  if (std::exchange(fetch.priority, priority) == priority || !fetch.place) return;
+  dequeue(fetch);
+  enqueue(fetch);
+}
+
+// Knowing a version is not having its bytes. The writer has them, and so has a peer that knew the
+// version when it took readers at the start of its link. Only the writer has a delta.
 void Fetcher::choose_peer(Fetch& fetch) {
-  fetch.relayed = false;
-  fetch.peer = fetch.request.first_peer;
-  if (peers_.greeted(fetch.peer) && !fetch.tried.contains(fetch.peer)) return;
-  std::vector<NodeId> likely, possible;
+  const Dot& version = fetch.request.version;
+  const NodeId writer = folder_.ledger.members.node_of(version.actor);
+  const auto rank = [&](const Peer& peer) {
+    const bool has_bytes = peer.node == writer ||
+                           (!fetch.is_delta() && peer.ready && peer.catch_up_goal.covers(version));
+    const Wants::Service service = wants_.service(peer.node);
+    const std::size_t queued = queues_.contains(peer.node) ? queues_.at(peer.node).size() : 0;
+    return std::tuple(service.silent, !has_bytes, !peer.vector.covers(version), queued,
+                      service.owed_bytes);
+  };
+  std::vector<const Peer*> best;
   for (const auto& [node, peer] : peers_) {
-    if (peer.greeted && !fetch.tried.contains(node))
-      (peer.vector.covers(fetch.request.version) ? likely : possible).push_back(node);
+    if (!peer.greeted || fetch.tried.contains(node)) continue;
+    if (version.seq > 0 && !best.empty() && rank(peer) != rank(*best.front())) {
+      if (rank(peer) > rank(*best.front())) continue;
+      best.clear();
+    }
+    best.push_back(&peer);
   }
-  auto& candidates = likely.empty() ? possible : likely;
-  // A rewind has few fetches open. A silent peer would cost it a timeout for every few files.
-  if (fetch.request.version.actor == folder_.env.options.actor) {
-    const auto heard_ms = [&](const NodeId& node) {
-      return wants_.progress_ms(node, fetch.is_bulk());
-    };
-    std::uint64_t latest_ms = 0;
-    for (const NodeId& node : candidates) latest_ms = std::max(latest_ms, heard_ms(node));
-    std::erase_if(candidates, [&](const NodeId& node) {
-      return heard_ms(node) + kRequestTimeoutMs < latest_ms;
-    });
-  }
-  fetch.peer = candidates.empty() ? NodeId{} : candidates[folder_.env.random() % candidates.size()];
+  fetch.peer = best.empty() ? NodeId{} : best[folder_.env.random() % best.size()]->node;
 }
 
 // An earlier attempt may have left a part of a large content in staging.
 void Fetcher::resume(Fetch& fetch) {
-  if (!fetch.is_bulk()) return ask(fetch);
+  if (!fetch.is_bulk()) return enqueue(fetch);
   fetch.phase = Fetch::Phase::resuming;
   start_job(fetch, false, StageProgressJob{fetch.request.hash}, &Fetcher::on_resumed);
 }
 
-// Asks for as much as the credit allows.
-void Fetcher::ask(Fetch& fetch) {
-  if (fetch.phase != Fetch::Phase::receiving) return;
-  if (!peers_.greeted(fetch.peer)) choose_peer(fetch);
-  if (fetch.peer.is_zero()) return;  // tick() ends the fetch
+// Queues the fetch if it may ask for more. Without a peer, tick() ends the fetch.
+void Fetcher::enqueue(Fetch& fetch) {
+  if (fetch.place || fetch.peer.is_zero() || fetch.asked >= fetch.total ||
+      (fetch.is_bulk() && fetch.asked + kAskBytes > fetch.written + kMaxAheadBytes))
+    return;
+  fetch.place =
+      Place{fetch.priority, fetch.total > kMaxInOneGoBytes ? ++last_serial_ : fetch.serial};
+  queues_[fetch.peer].emplace(*fetch.place, fetch.request.hash);
+}
+
+void Fetcher::dequeue(Fetch& fetch) {
+  if (fetch.place) queues_.at(fetch.peer).erase(*std::exchange(fetch.place, std::nullopt));
+}
+
+void Fetcher::ask() {
+  for (auto& [node, queue] : queues_) {
+    const Peer* peer = peers_.greeted(node);
+    // Readers have their own credit: where it is used up, the others may still have some.
+    for (const Priority first : {Priority::reader, Priority::fresh}) {
+      auto next = queue.lower_bound({first, 0});
+      while (peer && next != queue.end() && take_turn(fetches_.at(next->second), *peer))
+        next = queue.lower_bound({first, 0});
+    }
+  }
+  std::erase_if(queues_, [](const auto& queue) { return queue.second.empty(); });
+}
+
+// Asks for the next kAskBytes of a queued fetch. Returns false if there is no credit for them.
+bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
   const FetchRequest& request = fetch.request;
-  const bool urgent = folder_.urgent.contains(request.path);
-  const bool worthwhile =
-      wants_.has_credit(fetch.peer, std::min(fetch.total - fetch.asked, kAskBytes), urgent);
-  const std::uint64_t end =
-      fetch.is_delta() ? fetch.total : std::min(fetch.total, fetch.written + kMaxUnwrittenBytes);
-  while (worthwhile && fetch.asked < end && wants_.has_credit(fetch.peer, 1, urgent)) {
-    const auto length = static_cast<std::uint32_t>(
-        std::min<std::uint64_t>(fetch.total - fetch.asked, limits::range_bytes));
-    wants_.add(fetch.peer,
-               {0, folder_.id, request.path, request.hash, request.size, request.delta_base,
-                fetch.is_delta() ? Encoding::delta : Encoding::raw, fetch.asked, length});
+  const bool urgent = fetch.priority == Priority::reader;
+  const std::uint64_t end = std::min(fetch.total, fetch.asked + kAskBytes);
+  if (!wants_.has_credit(peer, end - fetch.asked, urgent) ||
+      (!urgent && unwritten_ >= kMaxUnwrittenBytes))
+    return false;
+  if (fetch.unanswered == 0) fetch.progress_ms = folder_.now_ms();
+  while (fetch.asked < end) {
+    const auto length =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(end - fetch.asked, limits::range_bytes));
+    fetch.last_want = wants_.add(
+        peer.node,
+        {0, folder_.id, request.path, request.hash, request.size, request.delta_base,
+         fetch.is_delta() ? Encoding::delta : Encoding::raw, fetch.asked, length, urgent});
     fetch.asked += length;
     ++fetch.unanswered;
   }
-  if (fetch.asked < fetch.total) throttled_.insert(request.hash);
-}
-
-void Fetcher::on_credit(const NodeId& peer) {
-  for (auto it = throttled_.begin(); it != throttled_.end() && wants_.has_credit(peer);) {
-    const auto fetch = fetches_.find(*it);
-    const bool gone = fetch == fetches_.end();
-    if (!gone && fetch->second.peer == peer) ask(fetch->second);
-    it = gone || fetch->second.asked >= fetch->second.total ? throttled_.erase(it) : std::next(it);
-  }
+  dequeue(fetch);
+  enqueue(fetch);
+  return true;
 }
 
 void Fetcher::on_answer(const NodeId& peer, const Wants::Outstanding& want, const Piece* piece) {
@@ -122,13 +139,16 @@ void Fetcher::on_answer(const NodeId& peer, const Wants::Outstanding& want, cons
   --fetch.unanswered;
   if (fetch.phase != Fetch::Phase::receiving) return;
   if (piece) return take_piece(fetch, want, *piece);
-  if (!fetch.is_delta() && !fetch.relayed) fetch.denied.insert(peer);
+  if (!fetch.is_delta()) fetch.denied.insert(peer);
   fail_over(fetch);
 }
 
 void Fetcher::take_piece(Fetch& fetch, const Wants::Outstanding& want, const Piece& piece) {
   fetch.progress_ms = folder_.now_ms();
-  wants_.note_progress(fetch.peer, fetch.is_bulk());
+  if (!piece.bytes.empty()) {
+    wants_.note_piece(fetch.peer, piece.id, want.urgent || fetch.is_delta());
+    folder_.progress_ms = folder_.now_ms();
+  }
   if (fetch.is_delta()) {
     if (want.offset != fetch.delta.size() || piece.total > DeltaCache::kMaxBytes ||
         piece.bytes.empty())
@@ -139,11 +159,12 @@ void Fetcher::take_piece(Fetch& fetch, const Wants::Outstanding& want, const Pie
       return finish(fetch,
                     {.ok = true, .bytes = SharedBytes(std::move(fetch.delta)), .is_delta = true});
     fetch.asked = std::max<std::uint64_t>(fetch.asked, fetch.delta.size());
-    return ask(fetch);
+    return enqueue(fetch);
   }
   if (piece.total != fetch.total || piece.bytes.size() != want.length) return fail_over(fetch);
   if (!fetch.is_bulk()) return finish(fetch, {.ok = true, .bytes = piece.bytes});
-  fetch.arrived.insert_or_assign(want.offset, piece.bytes);
+  if (fetch.arrived.try_emplace(want.offset, piece.bytes).second)
+    fetch.unwritten += want.length, unwritten_ += want.length;
   if (fetch.writing.empty()) write_arrived(fetch);
 }
 
@@ -175,18 +196,22 @@ void Fetcher::on_written(Fetch& fetch, const Result<Staged>& result) {
     return finish(fetch, {.disk_error = result.error()});
   }
   fetch.progress_ms = folder_.now_ms();
-  fetch.beyond_gap.insert(offsets.begin(), offsets.end());
+  for (const std::uint64_t offset : offsets) {
+    const std::uint64_t bytes = std::min<std::uint64_t>(fetch.total - offset, limits::range_bytes);
+    fetch.unwritten -= bytes, unwritten_ -= bytes;
+    fetch.beyond_gap.insert(offset);
+  }
   while (fetch.beyond_gap.erase(fetch.written) > 0)
     fetch.written = std::min(fetch.total, fetch.written + limits::range_bytes);
-  folder_.post({}, ContentProgressed{fetch.request.hash});
   if (fetch.arrived.empty()) return proceed(fetch);
   write_arrived(fetch);
-  if (!fetch.peer.is_zero()) ask(fetch);
+  enqueue(fetch);
 }
 
 // Takes the next step of a bulk fetch that has no job running.
 void Fetcher::proceed(Fetch& fetch) {
-  if (fetch.written < fetch.total) return fetch.peer.is_zero() ? fail_over(fetch) : ask(fetch);
+  if (fetch.written < fetch.total) return fetch.peer.is_zero() ? fail_over(fetch) : enqueue(fetch);
+  dequeue(fetch);
   fetch.phase = Fetch::Phase::verifying;
   start_job(fetch, true,
             StageFinishJob{fetch.request.hash, fetch.total, fetch.request.for_conflict},
@@ -206,12 +231,10 @@ void Fetcher::fail_over(Fetch& fetch) {
   if (fetch.is_delta()) {
     FetchRequest whole = std::move(fetch.request);
     whole.delta_base = {};
-    whole.first_peer = fetch.peer;
     fetches_.erase(whole.hash);
     return void(start(std::move(whole)));
   }
-  // Our predecessor in the relay chain may still be receiving the file: do not rule it out.
-  if (!fetch.relayed) fetch.tried.insert(fetch.peer);
+  fetch.tried.insert(fetch.peer);
   fetch.peer = {};
   fetch.asked = fetch.written;
   fetch.progress_ms = folder_.now_ms();
@@ -233,6 +256,7 @@ void Fetcher::fail_over_where(Predicate holds) {
 }
 
 void Fetcher::cancel_wants(Fetch& fetch) {
+  dequeue(fetch);
   if (std::exchange(fetch.unanswered, 0) > 0)
     wants_.cancel(fetch.peer, folder_.id, fetch.request.hash);
 }
@@ -247,7 +271,10 @@ void Fetcher::finish(Fetch& fetch, FetchResult result) {
 }
 
 void Fetcher::cancel(const Hash128& hash) {
-  if (auto fetch = fetches_.extract(hash)) cancel_wants(fetch.mapped());
+  auto fetch = fetches_.extract(hash);
+  if (!fetch) return;
+  cancel_wants(fetch.mapped());
+  unwritten_ -= fetch.mapped().unwritten;
 }
 
 void Fetcher::cancel_all() {
@@ -277,13 +304,23 @@ void Fetcher::tick() {
   if (now_ms < next_timeouts_ms_) return;
   next_timeouts_ms_ = now_ms + kTimeoutCheckMs;
   fail_over_where([&](const Fetch& fetch) {
-    if (fetch.phase != Fetch::Phase::receiving || !fetch.writing.empty()) return false;
-    // A lane is one queue: while pieces of other contents arrive, ours may be behind them.
-    const std::uint64_t lane_ms = wants_.progress_ms(fetch.peer, fetch.is_bulk());
-    return fetch.peer.is_zero() ||
-           now_ms > std::max(fetch.progress_ms, lane_ms) + kRequestTimeoutMs ||
-           now_ms > fetch.progress_ms + (fetch.relayed ? kRelayTimeoutMs : kStarvationMs);
+    const bool timed_out = has_timed_out(fetch);
+    if (timed_out && !fetch.peer.is_zero()) wants_.note_timeout(fetch.peer);
+    return timed_out;
   });
+}
+
+// A lane is one queue: while pieces of other contents arrive, ours may be behind them. A request
+// that later ones have long overtaken is lost.
+bool Fetcher::has_timed_out(const Fetch& fetch) const {
+  if (fetch.phase != Fetch::Phase::receiving || !fetch.writing.empty()) return false;
+  if (fetch.peer.is_zero()) return true;
+  if (fetch.unanswered == 0 && unwritten_ >= kMaxUnwrittenBytes) return false;  // our own disk
+  const Wants::Service service = wants_.service(fetch.peer);
+  const std::uint64_t now_ms = folder_.now_ms();
+  const bool overtaken = fetch.unanswered > 0 && service.served_id > fetch.last_want;
+  return now_ms > std::max(fetch.progress_ms, service.piece_ms) + kRequestTimeoutMs ||
+         (overtaken && now_ms > fetch.progress_ms + kStarvationMs);
 }
 
 const FetchRequest* Fetcher::find(const Hash128& hash) const {

@@ -25,13 +25,15 @@ struct FetchRequest {
   Hash128 hash;
   std::uint64_t size = 0;
   Hash128 delta_base{};       // not zero: try a delta first
-  NodeId first_peer{};        // zero: any
-  Dot version{};              // peers that know this version are preferred
+  Dot version{};              // peers that have this version's bytes are asked first; zero: any
+  bool fresh = false;         // passes the backlog
   bool for_conflict = false;  // a large content goes to the kept versions instead of staging
   std::function<void(const FetchResult&)> done{};  // called in a later step, unless cancelled
 };
 
-// Pulls the contents of one folder from the peers, trying one peer after the other.
+// Pulls the contents of one folder from the peers, trying one peer after the other. The fetches
+// from one peer queue for that peer's credit: first those that a reader waits for, then fresh
+// uploads, then the backlog.
 class Fetcher {
  public:
   Fetcher(FolderScope& folder, const Peers& peers, Wants& wants, const StagingLocks& locks)
@@ -43,6 +45,8 @@ class Fetcher {
   const FetchRequest* find(const Hash128& hash) const;
   void cancel(const Hash128& hash);
   void cancel_all();
+  // Moves the content's fetch, if there is one, to the front: a reader waits for it.
+  void expedite(const Hash128& hash);
   // Removes the content's staging file, unless something still needs it.
   void drop_staged(const Hash128& hash);
   // Returns how many bytes from the start of the content are in staging.
@@ -55,8 +59,8 @@ class Fetcher {
 
   // `piece` is null if the peer has answered Unavailable.
   void on_answer(const NodeId& peer, const Wants::Outstanding& want, const Piece* piece);
-  // Call when the peer may have credit again.
-  void on_credit(const NodeId& peer);
+  // Asks the peers for as much as their credit allows. Call at the end of each step.
+  void ask();
   void on_link_up();
   void on_link_down(const NodeId& peer);
   void tick();
@@ -66,19 +70,26 @@ class Fetcher {
   void append_to(std::vector<TransferView>& views) const;
 
  private:
+  enum class Priority : std::uint8_t { reader, fresh, backlog };
+  using Place = std::pair<Priority, std::uint64_t>;  // the number ascends with time
+  using Queue = std::map<Place, Hash128>;
+
   struct Fetch {
     enum class Phase : std::uint8_t { resuming, receiving, verifying };
 
     FetchRequest request;
     std::uint64_t serial = 0;  // tells this fetch's jobs from those of an earlier one
     Phase phase = Phase::receiving;
-    NodeId peer{};         // being asked
-    bool relayed = false;  // `peer` is our predecessor in the relay chain
+    Priority priority = Priority::backlog;
+    NodeId peer{};                 // being asked
+    std::optional<Place> place{};  // in the queue for `peer`
     std::set<NodeId> tried{}, denied{};
     std::uint64_t total = 0;    // bytes of the content or of the delta
     std::uint64_t asked = 0;    // bytes from the start
     std::uint64_t written = 0;  // bytes from the start, without a gap
     std::size_t unanswered = 0;
+    std::uint64_t last_want = 0;                     // the id of the latest request
+    std::uint64_t unwritten = 0;                     // bytes in `arrived` and `writing`
     std::map<std::uint64_t, SharedBytes> arrived{};  // by offset; they wait for `writing`
     std::vector<std::uint64_t> writing{};            // offsets
     std::set<std::uint64_t> beyond_gap{};            // offsets of written pieces
@@ -94,10 +105,13 @@ class Fetcher {
                  void (Fetcher::*done)(Fetch&, const Outcome&));
   template <class Predicate>
   void fail_over_where(Predicate holds);
-  NodeId relay_predecessor(const Fetch& fetch) const;
+  Priority priority_of(const FetchRequest& request, bool urgent) const;
   void choose_peer(Fetch& fetch);
   void resume(Fetch& fetch);
-  void ask(Fetch& fetch);
+  void enqueue(Fetch& fetch);
+  void dequeue(Fetch& fetch);
+  bool take_turn(Fetch& fetch, const Peer& peer);
+  bool has_timed_out(const Fetch& fetch) const;
   void take_piece(Fetch& fetch, const Wants::Outstanding& want, const Piece& piece);
   void write_arrived(Fetch& fetch);
   void on_resumed(Fetch& fetch, const StageProgress& progress);
@@ -113,7 +127,8 @@ class Fetcher {
   Wants& wants_;
   const StagingLocks& locks_;
   std::map<Hash128, Fetch> fetches_;
-  std::set<Hash128> throttled_;  // fetches that may have more to ask for
+  std::map<NodeId, Queue> queues_;  // the fetches that have more to ask for
+  std::uint64_t unwritten_ = 0;     // bytes, of all fetches
   std::map<Hash128, unsigned> denials_;
   std::uint64_t last_serial_ = 0, next_timeouts_ms_ = 0;
 };

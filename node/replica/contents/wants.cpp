@@ -4,30 +4,40 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxWantsPerPeer = 256;
+constexpr std::size_t kMaxWantsPerPeer = 256, kWantsKeptForUrgent = 32;
 // With this on top, the credit still stays below what the daemon queues for a full lane.
 constexpr std::size_t kUrgentCreditBytes = 2 << 20;
+// A fresh upload waits behind all that its writer owes us. So a near peer gets only the credit that
+// keeps both sides' workers busy. Each millisecond of the round trip adds that of 2 Gbit/s.
+constexpr std::uint64_t kMinCreditBytes = 6 << 20, kCreditBytesPerMs = 256 << 10;
 
-bool Wants::has_credit(const NodeId& peer, std::uint64_t bytes, bool urgent) const {
-  const auto account = accounts_.find(peer);
-  if (account == accounts_.end()) return true;
-  return account->second.wants.size() < kMaxWantsPerPeer &&
-         account->second.owed_bytes + bytes <= kCreditBytes + (urgent ? kUrgentCreditBytes : 0);
+bool Wants::has_credit(const Peer& peer, std::uint64_t bytes, bool urgent) const {
+  const auto found = accounts_.find(peer.node);
+  if (found == accounts_.end()) return true;
+  const Account& account = found->second;
+  const std::uint64_t count =
+      account.wants.size() + (bytes + limits::range_bytes - 1) / limits::range_bytes;
+  if (urgent)
+    return count <= kMaxWantsPerPeer && account.urgent_bytes + bytes <= kUrgentCreditBytes;
+  const std::uint64_t credit =
+      std::min<std::uint64_t>(kMaxCreditBytes, kMinCreditBytes + peer.rtt_ms * kCreditBytesPerMs);
+  return count <= kMaxWantsPerPeer - kWantsKeptForUrgent && account.owed_bytes + bytes <= credit;
 }
 
-void Wants::add(const NodeId& peer, Want::Item item) {
+std::uint64_t Wants::add(const NodeId& peer, Want::Item item) {
   Account& account = accounts_[peer];
   item.id = ++last_id_;
-  account.wants[item.id] = {item.folder, item.hash, item.offset, item.length};
-  account.owed_bytes += item.length;
+  account.wants[item.id] = {item.folder, item.hash, item.offset, item.length, item.urgent};
+  (item.urgent ? account.urgent_bytes : account.owed_bytes) += item.length;
   account.unsent.push_back(std::move(item));
+  return last_id_;
 }
 
 std::optional<Wants::Outstanding> Wants::take(const NodeId& peer, std::uint64_t id) {
   Account& account = accounts_[peer];
   const auto want = account.wants.extract(id);
   if (!want) return std::nullopt;
-  account.owed_bytes -= want.mapped().length;
+  (want.mapped().urgent ? account.urgent_bytes : account.owed_bytes) -= want.mapped().length;
   return want.mapped();
 }
 
@@ -45,8 +55,8 @@ void Wants::cancel(const NodeId& peer, FolderId folder, const Hash128& hash) {
   }
 }
 
-bool Wants::expire() {
-  if (env_.now.mono_ms < next_expiry_ms_) return false;
+void Wants::expire() {
+  if (env_.now.mono_ms < next_expiry_ms_) return;
   next_expiry_ms_ = kNever;
   std::vector<std::pair<NodeId, std::uint64_t>> expired;
   for (const auto& [peer, account] : accounts_) {
@@ -58,7 +68,6 @@ bool Wants::expire() {
     }
   }
   for (const auto& [peer, id] : expired) take(peer, id);
-  return !expired.empty();
 }
 
 void Wants::flush() {
@@ -78,9 +87,16 @@ void Wants::flush() {
   }
 }
 
-std::uint64_t Wants::progress_ms(const NodeId& peer, bool bulk) const {
+Wants::Service Wants::service(const NodeId& peer) const {
   const auto account = accounts_.find(peer);
-  return account == accounts_.end() ? 0 : account->second.progress_ms[bulk];
+  return account == accounts_.end() ? Service{} : static_cast<const Service&>(account->second);
+}
+
+void Wants::note_piece(const NodeId& peer, std::uint64_t id, bool urgent) {
+  Account& account = accounts_[peer];
+  account.piece_ms = env_.now.mono_ms;
+  account.silent = false;
+  if (!urgent) account.served_id = std::max(account.served_id, id);
 }
 
 }  // namespace syncline::core

@@ -30,6 +30,7 @@ void Health::tick(DrainView::Phase drain) {
     fit = judge_fitness(drain);
   }
   if (fit != was_fit) set_fit(fit);
+  tell_lag();
   if (fit && !ready_) confirm();
   if (ready_ != was_ready)
     env_.info(ready_ ? "readers may come" : "readers may not come: " + readiness_.reason);
@@ -105,19 +106,46 @@ std::optional<Health::Verdict> Health::find_lag() const {
         return Verdict{State::catching_up, "catching up with " + peer.name};
     }
   }
-  const auto exceeds = [&limits = env_.options.limits](std::uint64_t changes, std::uint64_t ms) {
-    return changes > limits.changes || (changes > 0 && ms > limits.behind_ms);
-  };
-  if (exceeds(readiness_.missing_promised, readiness_.missing_ms))
+  const bool too_old = lag_ms() > env_.options.limits.behind_ms && are_others_better();
+  if (too_old && readiness_.missing_ms == lag_ms())
     return Verdict{State::catching_up,
                    fmt::format("{} changes not heard of yet, {} s behind", readiness_.missing,
                                readiness_.missing_ms / 1000)};
   for (const FolderLag& lag : readiness_.folders) {
-    if ((!fit && !lag_.has_caught_up() && lag.changes > 0) || exceeds(lag.promised, lag.behind_ms))
+    if ((!fit && !lag_.has_caught_up() && lag.changes > 0) ||
+        (too_old && lag.behind_ms == lag_ms()))
       return Verdict{State::catching_up, fmt::format("{} files on their way, {} s behind",
                                                      lag.changes, lag.behind_ms / 1000)};
   }
   return std::nullopt;
+}
+
+// Returns the age of the oldest change that this node lacks.
+std::uint64_t Health::lag_ms() const {
+  std::uint64_t oldest = readiness_.missing_ms;
+  for (const FolderLag& lag : readiness_.folders) oldest = std::max(oldest, lag.behind_ms);
+  return oldest;
+}
+
+// While bytes arrive, a missing file is fetched when a reader asks for it. Such a node leaves its
+// readers only to a majority. A node that gets nothing leaves them to any member that keeps up.
+bool Health::are_others_better() const {
+  const auto level = static_cast<std::size_t>(std::ranges::count_if(
+      gossip_.peers, [](auto& link) { return link.second.ready && !link.second.behind; }));
+  const bool advances = any_tree(trees_, [&](const Tree& tree) {
+    return env_.now.mono_ms < tree.folder().progress_ms + env_.options.limits.behind_ms;
+  });
+  return advances ? level * 2 > members_.ids().size() : level > 0;
+}
+
+// Tells at half of the limit. So the receivers of a burst know of each other before one decides.
+void Health::tell_lag() {
+  Announcer& announcer = gossip_.announcer;
+  const bool behind = lag_ms() > env_.options.limits.behind_ms / 2;
+  if (std::exchange(announcer.behind, behind) == behind) return;
+  for (auto& [node, peer] : gossip_.peers) {
+    if (peer.greeted) announcer.announce(peer);
+  }
 }
 
 void Health::set_fit(bool fit) {
@@ -132,7 +160,8 @@ void Health::set_fit(bool fit) {
 
 void Health::on_link_up(Peer& peer) {
   if (gossip_.announcer.fit && !ready_) offer(peer);
-  if (peer.told.fit != gossip_.announcer.fit) gossip_.announcer.announce(peer);
+  if (peer.told.fit != gossip_.announcer.fit || peer.told.behind != gossip_.announcer.behind)
+    gossip_.announcer.announce(peer);
   lag_.measure_soon();
 }
 

@@ -10,6 +10,9 @@ namespace syncline::core {
 // A node is *fit* when it has caught up by its own account. It is *ready* once every peer has
 // confirmed that its waits count on this node, and what those waits passed before is here. So a
 // file that `wait` has confirmed is on every ready node.
+//
+// Lag ends fitness only if the other members are better for the readers. A burst puts all its
+// receivers behind, and the writer alone could not take their readers.
 class Health {
  public:
   Health(Env& env, const Members& members, Gossip& gossip, Trees& trees, const PowerLoss& power);
@@ -37,6 +40,9 @@ class Health {
   std::optional<Verdict> find_stop() const;
   std::optional<Verdict> find_isolation();
   std::optional<Verdict> find_lag() const;
+  std::uint64_t lag_ms() const;
+  bool are_others_better() const;
+  void tell_lag();
   void set_fit(bool fit);
   void offer(Peer& peer);
   void confirm();

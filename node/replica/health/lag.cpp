@@ -3,19 +3,6 @@
 namespace syncline::core {
 
 constexpr std::uint64_t kReadyIntervalMs = 250, kUnreadyIntervalMs = 50;
-constexpr std::size_t kMaxAttributed = 4096;
-constexpr std::size_t kMaxRewindPending = 1024;  // a paced rewind stays far below
-
-// Counts the pending paths, except those known to come from `unready` writers or from a rewind.
-// All members lack what a rewind has not reached yet, so its readers are no better off elsewhere.
-static std::uint64_t count_promised(const FolderScope& folder, const std::set<ActorId>& unready) {
-  std::uint64_t count = folder.counts().pending;
-  for (const std::string& path : folder.index.pending(folder.id, "", kMaxAttributed)) {
-    const auto& live = folder.peek(path).live;
-    count -= live && (unready.contains(live->dot.actor) || live->base == kRestoredBase);
-  }
-  return count;
-}
 
 void LagMeter::tick(bool ready) {
   stale_ = true;
@@ -25,7 +12,6 @@ void LagMeter::tick(bool ready) {
 void LagMeter::measure(bool ready) {
   stale_ = false;
   due_ms_ = env_.now.mono_ms + (ready ? kReadyIntervalMs : kUnreadyIntervalMs);
-  const std::set<ActorId> unready = unready_writers();
   samples_.clear();
   for (auto& [id, tree] : trees_) {
     const Problems& problems = tree.folder().problems;
@@ -34,23 +20,9 @@ void LagMeter::measure(bool ready) {
     sample.stuck = problems.stuck_count();
     sample.lacking_space =
         std::max<std::size_t>(problems.lacking_space_count(), !tree.disk_refusal().empty());
-    const std::uint64_t pending = tree.folder().counts().pending;
-    const bool may_be_rewind =
-        pending > env_.options.limits.changes && pending <= kMaxRewindPending;
-    if (!unready.empty() || may_be_rewind) sample.promised = count_promised(tree.folder(), unready);
   }
   caught_up_ = !ready && !has_pending_goal();
-  measure_missing(unready);
-}
-
-// No reader was promised what an unready member writes. Otherwise a member that joins with a large
-// tree would make all others unready.
-std::set<ActorId> LagMeter::unready_writers() const {
-  std::set<ActorId> actors;
-  for (const auto& [node, peer] : gossip_.peers) {
-    if (!peer.ready && !peer.actor.is_zero()) actors.insert(peer.actor);
-  }
-  return actors;
+  measure_missing();
 }
 
 bool LagMeter::has_pending_goal() const {
@@ -61,7 +33,7 @@ bool LagMeter::has_pending_goal() const {
   return any_tree(trees_, [&](const Tree& tree) { return tree.has_pending(goal, false); });
 }
 
-void LagMeter::measure_missing(const std::set<ActorId>& unready) {
+void LagMeter::measure_missing() {
   const VersionVector& own = env_.index.vector();
   VersionVector missing;
   for (const auto& [node, peer] : gossip_.peers) {
@@ -72,11 +44,8 @@ void LagMeter::measure_missing(const std::set<ActorId>& unready) {
         missing.raise(actor, peer.vector.get(actor));
     }
   }
-  missing_ = missing_promised_ = 0;
-  for (const auto& [actor, seq] : missing.entries()) {
-    missing_ += seq - own.get(actor);
-    if (!unready.contains(actor)) missing_promised_ += seq - own.get(actor);
-  }
+  missing_ = 0;
+  for (const auto& [actor, seq] : missing.entries()) missing_ += seq - own.get(actor);
   VersionVector rest;
   for (const auto& [actor, seq] : watermark_.entries()) {
     if (own.get(actor) < seq) rest.raise(actor, std::min(seq, missing.get(actor)));
@@ -87,14 +56,13 @@ void LagMeter::measure_missing(const std::set<ActorId>& unready) {
 
 Readiness LagMeter::figures() const {
   Readiness figures{.missing = missing_,
-                    .missing_promised = missing_promised_,
                     .missing_ms = watermark_.empty() ? 0 : env_.now.mono_ms - watermark_ms_};
   for (const auto& [id, tree] : trees_) {
     const Sample sample = samples_.contains(id) ? samples_.at(id) : Sample{};
     const std::uint64_t pending = tree.folder().counts().pending;
     const std::uint64_t changes = pending - std::min(pending, sample.stuck);
-    figures.folders.push_back({id, changes, changes > 0 ? sample.delay_ms : 0, sample.lacking_space,
-                               std::min(sample.promised, changes)});
+    figures.folders.push_back(
+        {id, changes, changes > 0 ? sample.delay_ms : 0, sample.lacking_space});
   }
   return figures;
 }

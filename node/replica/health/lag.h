@@ -1,6 +1,5 @@
 #pragma once
 #include <map>
-#include <set>
 
 #include "node/replica/peers/gossip.h"
 #include "node/replica/tree/tree.h"
@@ -32,11 +31,10 @@ class LagMeter {
 
  private:
   struct Sample {
-    std::uint64_t stuck = 0, lacking_space = 0, delay_ms = 0, promised = UINT64_MAX;
+    std::uint64_t stuck = 0, lacking_space = 0, delay_ms = 0;
   };
-  std::set<ActorId> unready_writers() const;
   bool has_pending_goal() const;
-  void measure_missing(const std::set<ActorId>& unready);
+  void measure_missing();
 
   const Env& env_;
   const Gossip& gossip_;
@@ -45,7 +43,7 @@ class LagMeter {
   std::uint64_t due_ms_ = 0;
   bool stale_ = false, caught_up_ = false;
   std::map<FolderId, Sample> samples_;
-  std::uint64_t missing_ = 0, missing_promised_ = 0;
+  std::uint64_t missing_ = 0;
   VersionVector watermark_;  // what was missing at watermark_ms_, and still is
   std::uint64_t watermark_ms_ = 0;
 };

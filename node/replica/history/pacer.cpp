@@ -2,15 +2,7 @@
 
 namespace syncline::core {
 
-// Three batches fill three quarters of ReadyLimits::changes. The rest is for uploads.
-constexpr std::uint64_t kBatchesInFlight = 3, kMaxBatchSize = 128;
 constexpr std::uint64_t kCreditPerVersionMs = 10, kRepeatProbeMs = 1'000;
-
-Pacer::Pacer(FolderScope& folder, const Peers& peers)
-    : folder_(folder),
-      peers_(peers),
-      batch_size_(std::clamp<std::uint64_t>(
-          folder.env.options.limits.changes / (kBatchesInFlight + 1), 1, kMaxBatchSize)) {}
 
 void Pacer::on_written(const Record& version) {
   if (latest_.id == 0) start_seq_ = version.dot.seq - 1;
@@ -32,9 +24,8 @@ void Pacer::on_answer(const NodeId& node, const ProbeAnswer& answer) {
 // A Probe may expire, or be lost with its link. A member without credit gets only the repeats.
 void Pacer::probe(const NodeId& node, Progress& member) {
   const std::uint64_t seq = latest_.dot.seq;
-  const bool has_news = member.credit_ms > 0 && seq >= member.probed + batch_size_;
-  const bool repeats =
-      seq >= member.confirmed + batch_size_ && folder_.now_ms() >= member.repeat_ms;
+  const bool has_news = member.credit_ms > 0 && seq >= member.probed + kBatchSize;
+  const bool repeats = seq >= member.confirmed + kBatchSize && folder_.now_ms() >= member.repeat_ms;
   if (!has_news && !repeats) return;
   member.probed = seq;
   member.repeat_ms = folder_.now_ms() + kRepeatProbeMs;
@@ -52,7 +43,7 @@ bool Pacer::begin_batch() {
     if (member.is_awaited) member.credit_ms -= std::min(member.credit_ms, waited_ms);
     probe(node, member);
     member.is_awaited = member.credit_ms > 0 &&
-                        latest_.dot.seq > member.confirmed + (kBatchesInFlight - 1) * batch_size_;
+                        latest_.dot.seq > member.confirmed + (kBatchesInFlight - 1) * kBatchSize;
     may_write &= !member.is_awaited;
   }
   return may_write;

@@ -5,7 +5,7 @@
 namespace syncline::core {
 
 // Back-pressure for a rewind: keeps it within a window of the slowest linked member. So no member
-// exceeds its ReadyLimits, and an upload finds short queues. Members confirm by answering Probes.
+// falls behind, and an upload finds short queues. Members confirm by answering Probes.
 //
 // A member earns the time that it is waited for by confirming versions. So a stuck or hostile
 // member cannot stall the rewind.
@@ -14,14 +14,16 @@ class Pacer {
   // Set in the ids of the pacer's Probes, and in no others. The rest is a position in our log.
   static constexpr std::uint64_t kProbeBit = std::uint64_t{1} << 62;
 
-  Pacer(FolderScope& folder, const Peers& peers);
+  static constexpr std::uint64_t kBatchSize = 32, kBatchesInFlight = 3;  // the window, in versions
+
+  Pacer(FolderScope& folder, const Peers& peers) : folder_(folder), peers_(peers) {}
 
   // Call with each version that the rewind has written.
   void on_written(const Record& version);
   void on_answer(const NodeId& node, const ProbeAnswer& answer);
   // Sends the Probes that are due. Returns whether another batch may be written, and begins it.
   bool begin_batch();
-  bool is_batch_full() const { return in_batch_ >= batch_size_; }
+  bool is_batch_full() const { return in_batch_ >= kBatchSize; }
 
  private:
   static constexpr std::uint64_t kMaxCreditMs = 20'000;
@@ -34,7 +36,6 @@ class Pacer {
 
   FolderScope& folder_;
   const Peers& peers_;
-  const std::uint64_t batch_size_;
   std::uint64_t in_batch_ = 0, start_seq_ = 0, polled_ms_ = 0;
   Probe latest_;  // for the last version written
   std::map<NodeId, Progress> members_;

@@ -31,10 +31,12 @@ class FolderScope {
   Jobs jobs;
 
   // Only the Tree changes these four.
-  std::string stop_reason;       // empty while the folder is synced
-  bool paused = false;           // an administrator has stopped it
-  bool scanned = false;          // a scan has ended since the start, or since the last stop
-  std::set<std::string> urgent;  // paths that readers wait for
+  std::string stop_reason;            // empty while the folder is synced
+  bool paused = false;                // an administrator has stopped it
+  bool scanned = false;               // a scan has ended since the start, or since the last stop
+  std::multiset<std::string> urgent;  // paths that readers wait for, once for each wait
+
+  std::uint64_t progress_ms = 0;  // when a peer's bytes last arrived, or a version was applied
 
   bool stopped() const { return !stop_reason.empty(); }
   static std::string scanned_key(FolderId folder) { return "scanned/" + std::to_string(folder); }

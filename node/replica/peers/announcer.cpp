@@ -71,7 +71,7 @@ void Announcer::schedule(Peer& peer, std::uint64_t at_ms) {
 }
 
 void Announcer::announce(Peer& peer, bool everything) {
-  Announce message{ledger_.log.actor(), fit, {}};
+  Announce message{ledger_.log.actor(), fit, {}, behind};
   for (const auto& [actor, seq] : env_.index.vector().entries()) {
     if (everything || peer.told.vector.get(actor) < seq) message.vector.raise(actor, seq);
   }
@@ -79,6 +79,7 @@ void Announcer::announce(Peer& peer, bool everything) {
   peer.told.vector = env_.index.vector();
   peer.told.actor = message.actor;
   peer.told.fit = fit;
+  peer.told.behind = behind;
   env_.send(peer.node, Lane::control, message);
 }
 

@@ -15,6 +15,7 @@ class Announcer {
 
   // Fit for readers by our own account. The peers' waits count on a node that says so.
   bool fit = false;
+  bool behind = false;  // see Announce
 
   void on_link_up(Peer& peer);
   // Call when a peer has greeted or is gone.

@@ -92,6 +92,7 @@ std::string Gossip::exclusion() const {
 
 void Gossip::on(Peer& peer, const Announce& announce) {
   peers.set_ready(peer, announce.ready);
+  peer.behind = announce.behind;
   peer.actor = announce.actor;
   for (const auto& [actor, seq] : announce.vector.entries()) receiver.learn(peer, actor, seq);
   sender.on_acknowledged(peer);

@@ -27,6 +27,7 @@ struct Peer {
   bool greeted = false;                // its Hello has arrived
   std::uint32_t protocol_version = 0;  // negotiated by the Hellos
   bool ready = false;
+  bool behind = false;  // see Announce
   std::uint32_t rtt_ms = kRttUnknown;
   ActorId actor{};
   VersionVector vector{};         // what the peer holds
@@ -43,7 +44,7 @@ struct Peer {
   struct Told {
     VersionVector vector{};
     ActorId actor{};
-    bool fit = false;
+    bool fit = false, behind = false;
     bool is_neighbour = false;  // hears at once of what third nodes write
     std::uint64_t announce_ms = kNever, digest_ms = 0, digest_deadline_ms = 0;
     std::size_t unacknowledged_bytes = 0;  // received since our last announcement

@@ -14,11 +14,22 @@ static bool shows(const PathEntry& entry, const Probe& probe) {
 
 void Probes::on_probe(const NodeId& peer, Probe probe) {
   if (open_.size() < kMaxProbes) {  // otherwise the peer asks again, or times out
-    Open& open = open_[{peer, probe.id}];
+    const auto [place, fresh] = open_.try_emplace({peer, probe.id});
+    Open& open = place->second;
+    set_urgent(probe, true);
+    if (!fresh) set_urgent(open.probe, false);
     open = {std::move(probe), env_.now.mono_ms + kProbeLifetimeMs};
     inspect(open);
   }
   check_all();
+}
+
+void Probes::set_urgent(const Probe& probe, bool urgent) {
+  Tree* tree = find_tree(trees_, probe.folder);
+  if (!tree) return;
+  tree->set_urgent(probe.path, urgent);
+  if (urgent && !tree->has_task(probe.path) && tree->folder().peek(probe.path).pending())
+    tree->expedite(probe.path, false);
 }
 
 void Probes::on_path_changed(const PathKey& key) {
@@ -55,12 +66,17 @@ void Probes::check_all() {
                                  unsynced_.is_durable({probe.folder, probe.path}, *open.shown)));
     if (answered)
       env_.send(entry.first.first, Lane::control, ProbeAnswer{probe.id, never, open.unholdable});
-    return answered || env_.now.mono_ms > open.expires_ms;
+    const bool over = answered || env_.now.mono_ms > open.expires_ms;
+    if (over) set_urgent(probe, false);
+    return over;
   });
 }
 
 void Probes::on_link_down(const NodeId& peer) {
-  std::erase_if(open_, [&](const auto& entry) { return entry.first.first == peer; });
+  std::erase_if(open_, [&](const auto& entry) {
+    if (entry.first.first == peer) set_urgent(entry.second.probe, false);
+    return entry.first.first == peer;
+  });
 }
 
 }  // namespace syncline::core

@@ -9,9 +9,10 @@ inline constexpr std::size_t kMaxProbes = 4096;
 inline constexpr std::uint64_t kProbeLifetimeMs = 60'000;
 
 // The answering side of `wait`: tells a peer when this node shows a version, or that it never will.
+// A probed path passes the backlog.
 class Probes {
  public:
-  Probes(Env& env, const Trees& trees, Durability& durability, UnsyncedFiles& unsynced)
+  Probes(Env& env, Trees& trees, Durability& durability, UnsyncedFiles& unsynced)
       : env_(env), trees_(trees), durability_(durability), unsynced_(unsynced) {}
 
   void on_probe(const NodeId& peer, Probe probe);
@@ -28,9 +29,10 @@ class Probes {
     bool never = false, unholdable = false;
   };
   void inspect(Open& open);
+  void set_urgent(const Probe& probe, bool urgent);
 
   Env& env_;
-  const Trees& trees_;
+  Trees& trees_;
   Durability& durability_;
   UnsyncedFiles& unsynced_;
   std::map<std::pair<NodeId, std::uint64_t>, Open> open_;

@@ -9,12 +9,13 @@ Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, 
            FolderMode mode)
     : power_(shared.power),
       folder_(env, ledger, id, mode),
-      contents_(folder_, peers, shared.wants, shared.deltas, tasks_,
-                [this](const std::string& path) { return scheduler_.is_scheduled(path); }),
+      transfers_(folder_, shared.budget),
+      contents_(folder_, peers, shared.wants, shared.deltas, tasks_),
       observer_(folder_, tasks_, peers, shared.deltas, shared.intents, shared.power),
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
                shared.durability, shared.power, peers),
-      scheduler_(folder_, tasks_, shared.budget, contents_.locks, observer_, applier_, peers),
+      scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
+                 peers),
       directory_times_(folder_, tasks_, applier_.renames, observer_.races.dirty_times) {
   contents_.kept.recheck();
 }
@@ -50,7 +51,6 @@ void Tree::deliver(Note& note) {
       [&](ContentSuperseded& body) {
         if (!has_task(path)) contents_.fetcher.drop_staged(body.hash);
       },
-      [&](ContentProgressed& body) { contents_.server.resume_relays(body.hash, false); },
       [&](ConflictChanged& body) { contents_.kept.on(body); },
       [&](LoserArrived& body) { contents_.kept.on(body); },
       [](LagChanged&) {},
@@ -131,7 +131,6 @@ void Tree::tick() {
   directory_times_.tick();
   folder_.problems.tick();
   contents_.fetcher.tick();
-  contents_.server.tick();
   contents_.kept.tick(power_.recovering() || folder_.index.after_power_loss());
   if (observer_.holds.tick()) applier_.backlog.request_pass();
   applier_.space.tick();
@@ -142,7 +141,7 @@ void Tree::tick() {
 std::uint64_t Tree::next_tick_ms() const {
   if (!observer_.holds.idle()) return 0;
   return std::min({observer_.races.dirty_times.next_ms(), folder_.problems.next_tick_ms(),
-                   contents_.server.next_tick_ms(), applier_.retries.next_tick_ms(),
+                   transfers_.next_tick_ms(), applier_.retries.next_tick_ms(),
                    applier_.backlog.next_tick_ms(), applier_.renames.next_tick_ms()});
 }
 
@@ -168,15 +167,18 @@ bool Tree::idle() const {
 }
 
 void Tree::set_urgent(const std::string& path, bool urgent) {
-  if (urgent)
-    folder_.urgent.insert(path);
-  else
-    folder_.urgent.erase(path);
+  if (!urgent) {
+    folder_.urgent.extract(path);
+    return;
+  }
+  folder_.urgent.insert(path);
+  if (const auto task = tasks_.find(path); task != tasks_.end())
+    contents_.fetcher.expedite(task->second.target.content.hash);
 }
 
 void Tree::expedite(const std::string& path, bool skip_backoff) {
   if (skip_backoff) applier_.retries.erase(path);
-  if (!applier_.retries.contains(path)) scheduler_.schedule(path);
+  if (!applier_.retries.is_backing_off(path)) scheduler_.schedule(path);
 }
 
 bool Tree::has_pending(const VersionVector& vector, bool count_stuck) const {
@@ -201,9 +203,9 @@ std::uint64_t Tree::measure_delay_ms() {
   folder_.problems.prune_stuck();
   if (folder_.counts().pending == 0) return 0;
   std::uint64_t oldest = std::min({folder_.now_ms(), applier_.retries.oldest_ms(),
-                                   applier_.backlog.overloaded_since_ms().value_or(kNever)});
+                                   applier_.backlog.since_ms(), transfers_.since_ms()});
   for (const auto& [path, task] : tasks_) {
-    if (!task.bulk && !folder_.problems.is_stuck(path)) oldest = std::min(oldest, task.since_ms);
+    if (!folder_.problems.is_stuck(path)) oldest = std::min(oldest, task.since_ms);
   }
   return folder_.now_ms() - oldest;
 }

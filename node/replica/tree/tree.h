@@ -62,7 +62,7 @@ class Tree {
   bool is_busy() const;
   bool idle() const;
 
-  // Notes whether a reader waits for the path.
+  // Notes that a reader begins or ends to wait for the path.
   void set_urgent(const std::string& path, bool urgent);
   // Begins a pending path out of its turn.
   void expedite(const std::string& path, bool skip_backoff);
@@ -79,7 +79,7 @@ class Tree {
   bool is_publishing() const { return observer_.is_publishing(); }
   // True if a version that `vector` covers, or a successor of one, may be pending.
   bool has_pending(const VersionVector& vector, bool count_stuck) const;
-  // Returns how long the oldest small change has been pending. Costs O(tasks + retries).
+  // Returns how long the oldest change has been pending. Costs O(tasks + retries).
   std::uint64_t measure_delay_ms();
   std::string disk_refusal() const { return applier_.space.refusal(); }
 
@@ -88,6 +88,7 @@ class Tree {
 
   PowerLoss& power_;
   FolderScope folder_;
+  TransferQueue transfers_;
   Tasks tasks_;
   Contents contents_;
   Observer observer_;

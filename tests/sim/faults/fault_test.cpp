@@ -120,6 +120,13 @@ nodes 2
 )");
 }
 
+// Two nodes on a fast link, where the budget is fetched in a moment.
+Schedule album(std::uint64_t) {
+  Schedule out = make_burst_schedule(12);
+  out.conditions.rate_bytes_ms = Conditions{}.rate_bytes_ms;
+  return out;
+}
+
 // A file rots, and a failed look makes the node read it again. Random schedules seldom do that.
 Schedule rot_then_read(std::uint64_t seed) {
   return *parse_schedule("seed " + std::to_string(seed) + R"(
@@ -152,6 +159,7 @@ constexpr Planted kPlanted[] = {
     {"tombstone_dropped", Fault::tombstone_dropped, "no resurrection", 1000},
     {"retry_forgotten", Fault::retry_forgotten, "liveness", 100},
     {"credit_ignored", Fault::credit_ignored, "bounded queues", 1, much_to_fetch},
+    {"transfers_by_timer", Fault::transfers_by_timer, "no idle node", 1, album},
     {"rescan_publishes", Fault::rescan_publishes, "quiescence", 10},
     {"silence_is_no", Fault::silence_is_no, "honest answers", 300, with_requests},
     {"known_is_had", Fault::known_is_had, "honest answers", 300, with_requests},

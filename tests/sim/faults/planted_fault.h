@@ -25,6 +25,7 @@ enum class Fault : std::uint8_t {
   tombstone_dropped,      // a tombstone is forgotten as soon as it is carried out here
   retry_forgotten,        // failed work is not retried
   credit_ignored,         // a peer is asked for everything at once
+  transfers_by_timer,     // the end of a transfer does not start the next one
   rescan_publishes,       // an unchanged file becomes a new version
   // requests
   silence_is_no,       // a member that could not be asked counts as one without the file

@@ -184,10 +184,10 @@ TEST_F(FindTest, bytes_that_do_not_come) {
 }
 
 TEST_F(FindTest, what_a_reader_waits_for_overtakes_the_backlog) {
+  constexpr std::size_t kBigBytes = 2 << 20;  // twelve are more than a peer's credit
   hold<Piece>();
   for (int i = 0; i < 12; ++i)
-    farm_.upload(0, "big" + std::to_string(i),
-                 std::string(limits::range_bytes * 2, static_cast<char>('a' + i)));
+    farm_.upload(0, "big" + std::to_string(i), std::string(kBigBytes, static_cast<char>('a' + i)));
   farm_.run();
   const auto wanted = [&](const std::string& path) {
     return std::any_of(farm_.packets.begin(), farm_.packets.end(), [&](const Farm::Packet& p) {
@@ -206,7 +206,7 @@ TEST_F(FindTest, what_a_reader_waits_for_overtakes_the_backlog) {
   };
   farm_.run();
   EXPECT_EQ(farm_.state(1, find), State::here);
-  EXPECT_NE(farm_.shown(1, "big0").size(), limits::range_bytes * 2);
+  EXPECT_NE(farm_.shown(1, "big0").size(), kBigBytes);
 }
 
 TEST_F(FindTest, a_file_that_is_being_written_is_neither_here_nor_nowhere) {

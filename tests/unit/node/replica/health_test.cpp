@@ -52,14 +52,15 @@ TEST_F(Ready, one_that_has_caught_up_may_be_some_changes_behind_for_some_time) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, more_changes_behind_than_allowed) {
+TEST_F(Ready, the_number_of_missing_files_does_not_count) {
   start();
   farm_.cut(0, 1);
-  upload_many(0, 65);
+  upload_many(0, 500);
   hold_contents();
   farm_.link_all();
-  EXPECT_EQ(of(1).state, State::catching_up);
-  EXPECT_THAT(of(1).reason, HasSubstr("65 files"));
+  EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
+  farm_.advance(11'000);
+  EXPECT_THAT(of(1).reason, HasSubstr("500 files on their way, 11 s behind"));
 }
 
 TEST_F(Ready, records_that_have_not_come_count_too) {
@@ -70,6 +71,7 @@ TEST_F(Ready, records_that_have_not_come_count_too) {
   farm_.link_all();
   farm_.advance(300);
   EXPECT_GE(of(1).missing, 65u);
+  farm_.advance(10'300);
   EXPECT_EQ(of(1).state, State::catching_up);
   farm_.held = nullptr;
   farm_.run();
@@ -78,14 +80,15 @@ TEST_F(Ready, records_that_have_not_come_count_too) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, a_large_file_on_its_way_keeps_no_reader_away) {
+TEST_F(Ready, a_large_file_that_does_not_come_counts_like_a_small_one) {
   start();
   hold_contents();
   farm_.upload(0, "film", std::string(600 * 1024, 'x'));
   farm_.run();
   farm_.advance(30'000);
   EXPECT_EQ(of(1).folders.at(0).changes, 1u);
-  EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
+  EXPECT_GE(of(1).folders.at(0).behind_ms, 30'000u);
+  EXPECT_EQ(of(1).state, State::catching_up);
 }
 
 TEST_F(Ready, a_full_disk_is_told_until_there_is_room) {
@@ -310,7 +313,7 @@ TEST_F(CutOff, a_member_that_catches_up_can_complete_the_majority_of_a_wait) {
   hold_contents();
   upload_many(0, 100, 300 * 1024);
   farm_.run();
-  for (int second = 0; second < 5; ++second) farm_.advance(1000);
+  for (int second = 0; second < 15; ++second) farm_.advance(1000);
   ASSERT_EQ(of(1).state, State::catching_up);
   farm_.upload(0, "awaited", "bytes");
   Replica& writer = *farm_.machines[0].replica;

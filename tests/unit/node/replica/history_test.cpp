@@ -1,6 +1,7 @@
 // The history's policy and the brake. tests/e2e/history_test.py has the commands.
 #include <gmock/gmock.h>
 
+#include "node/replica/history/pacer.h"
 #include "protocol/control/control.h"
 #include "storage/folder/names.h"
 #include "storage/index/history_table.h"
@@ -347,7 +348,7 @@ TEST_F(HistoryTest, ARewindKeepsPaceWithTheSlowestMember) {
   farm.held = [](const auto& packet) { return packet.template is<Probe>(); };
   pass(10), pass(10);
   EXPECT_GT(view.restored, 0u);
-  EXPECT_LT(view.restored, ReadyLimits{}.changes);
+  EXPECT_LE(view.restored, core::Pacer::kBatchesInFlight * core::Pacer::kBatchSize);
   farm.held = nullptr;
   pass(10);
   EXPECT_TRUE(view.over);
@@ -374,7 +375,7 @@ TEST_F(HistoryTest, TheNodeThatRewindsStaysReady) {
   start(), start_large_rewind();
   farm.held = [](const auto& packet) { return packet.template is<Piece>(); };
   pass(10);
-  EXPECT_GT(farm.machines[0].index->counts(1).pending, ReadyLimits{}.changes);
+  EXPECT_GT(farm.machines[0].index->counts(1).pending, 64u);
   EXPECT_TRUE(is_ready(0));
 }
 

@@ -357,8 +357,9 @@ TEST_P(FolderTest, PiecesMayComeInAnyOrder) {
   EXPECT_EQ(folder->stage_progress(hash).have_bytes, 0u);
   for (const std::size_t i : {3u, 2u, 1u, 0u}) ASSERT_TRUE(put_piece(i));
   ASSERT_TRUE(folder->stage_finish(hash, whole.size()));
-  ASSERT_TRUE(folder->staged_signature(hash));
-  EXPECT_EQ(folder->staged_signature(hash)->file_hash, hash);
+  const auto signature = folder->take_staged_signature(hash);
+  ASSERT_TRUE(signature);
+  EXPECT_EQ(signature->file_hash, hash);
   EXPECT_EQ(put("big", file(whole)).outcome, Outcome::applied);
   EXPECT_EQ(world->read("big"), whole);
 }

@@ -1,0 +1,49 @@
+#include "node/replica/applier/transfer_queue.h"
+
+#include "node/replica/contents/wants.h"
+
+namespace syncline::core {
+
+// Twice a peer's credit: one half is on the link while the other is verified and applied.
+constexpr std::size_t kBacklogBytes = 2 * kMaxCreditBytes, kFreshBytesPerPeer = kMaxCreditBytes;
+// A large file never has all its bytes in flight. A small one costs more than its bytes.
+constexpr std::uint64_t kMinChargeBytes = 32 << 10, kMaxChargeBytes = 4 << 20;
+// The walk goes on once this much is free, so that one read of the index starts several transfers.
+constexpr std::size_t kRefillBytes = 2 << 20;
+constexpr std::size_t kQueueSlice = 64, kQueueSlicesPerTick = 32;
+
+std::optional<TransferGrant> TransferQueue::admit(const Record& version, const NodeId& sender) {
+  const auto bytes =
+      static_cast<std::size_t>(std::clamp(version.content.size, kMinChargeBytes, kMaxChargeBytes));
+  if (folder_.urgent.contains(version.path)) return TransferGrant{.fresh = true};
+  if (!sender.is_zero() && fresh_bytes_[sender] < kFreshBytesPerPeer)
+    return TransferGrant{&fresh_bytes_[sender], bytes, true};
+  if (backlog_bytes_ < kBacklogBytes) return TransferGrant{&backlog_bytes_, bytes};
+  return std::nullopt;
+}
+
+void TransferQueue::defer() { waiting_.on_deferred(folder_.now_ms(), !cursor_.empty()); }
+
+bool TransferQueue::has_room(std::size_t spare_bytes) const {
+  return backlog_bytes_ + spare_bytes < kBacklogBytes && budget_.has_room_for_backlog();
+}
+
+bool TransferQueue::is_due() const {
+  return since_ms() != kNever && !folder_.stopped() && has_room(kRefillBytes);
+}
+
+void TransferQueue::tick(const std::function<void(const std::string&)>& take) {
+  for (std::size_t slices = 0; slices < kQueueSlicesPerTick && is_due(); ++slices) {
+    const auto slice = folder_.index.pending(folder_.id, cursor_, kQueueSlice);
+    for (const std::string& path : slice) {
+      if (!has_room(0)) return;
+      cursor_ = path;
+      take(path);
+    }
+    if (slice.size() == kQueueSlice) continue;
+    cursor_.clear();
+    waiting_.on_pass_ended();
+  }
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,45 @@
+#pragma once
+#include <functional>
+#include <map>
+
+#include "node/replica/applier/waiting_time.h"
+#include "node/replica/base/tasks.h"
+#include "node/replica/ledger/folder_scope.h"
+
+namespace syncline::core {
+
+// Bounds the bytes that one folder's tasks fetch at once, and starts the next transfer as soon as
+// one has ended. The paths that wait are not in memory: a cursor walks the index's pending list.
+//
+// The backlog has one budget, and the fresh versions of each peer have another. So an upload does
+// not wait for a server to fill, nor for another server's burst. Must outlive the folder's tasks.
+class TransferQueue {
+ public:
+  TransferQueue(const FolderScope& folder, const Budget& budget)
+      : folder_(folder), budget_(budget) {}
+
+  // Returns nullopt if there is no room. `sender` has just sent the version; zero if nobody has.
+  // A path that a reader waits for always gets room.
+  std::optional<TransferGrant> admit(const Record& version, const NodeId& sender);
+  // Notes that a pending path has to be offered again when there is room.
+  void defer();
+  // Returns since when the oldest deferred path may have been waiting, or kNever.
+  std::uint64_t since_ms() const { return waiting_.since_ms(); }
+
+  // Offers pending paths to `take` while there is room. Call at the end of each step.
+  void tick(const std::function<void(const std::string& path)>& take);
+  std::uint64_t next_tick_ms() const { return is_due() ? 0 : kNever; }
+
+ private:
+  bool has_room(std::size_t spare_bytes) const;
+  bool is_due() const;
+
+  const FolderScope& folder_;
+  const Budget& budget_;
+  std::size_t backlog_bytes_ = 0;
+  std::map<NodeId, std::size_t> fresh_bytes_;  // by sender
+  std::string cursor_;
+  WaitingTime waiting_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,25 @@
+#pragma once
+#include <algorithm>
+
+#include "node/replica/base/env.h"
+
+namespace syncline::core {
+
+// The age of the oldest path that waits for a pass over the pending list, without state per path.
+// A pass serves every path that was deferred before the pass began.
+class WaitingTime {
+ public:
+  // `in_pass`: the running pass may be past the path.
+  void on_deferred(std::uint64_t now_ms, bool in_pass) {
+    std::uint64_t& since_ms = in_pass ? next_pass_ms_ : this_pass_ms_;
+    since_ms = std::min(since_ms, now_ms);
+  }
+  void on_pass_ended() { this_pass_ms_ = std::exchange(next_pass_ms_, kNever); }
+  // Returns kNever if no path waits.
+  std::uint64_t since_ms() const { return std::min(this_pass_ms_, next_pass_ms_); }
+
+ private:
+  std::uint64_t this_pass_ms_ = kNever, next_pass_ms_ = kNever;
+};
+
+}  // namespace syncline::core

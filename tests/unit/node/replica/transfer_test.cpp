@@ -1,0 +1,194 @@
+#include "node/replica/contents/wants.h"
+#include "tests/unit/node/replica/ready_support.h"
+
+// Who is asked for contents, and in which order. Time stands still unless a test advances it, so
+// whatever arrives has not waited for a timer.
+namespace syncline::testing::transfer_cases {
+namespace {
+
+using Packet = ReplicaFarm::Packet;
+
+// More than the budgets of the backlog and of a peer's fresh versions together.
+constexpr std::size_t kPhotos = 60, kPhotoBytes = 1 << 20;
+
+class Transfers : public Ready {
+ protected:
+  Transfers() : Ready(3) { start(); }
+
+  std::uint64_t files(std::size_t n) { return farm_.machines[n].index->counts(1).files; }
+  std::uint64_t pending(std::size_t n) { return farm_.machines[n].index->counts(1).pending; }
+  // Leaves node 1 with an album to fetch, and a bulk lane on which nothing arrives.
+  void fall_behind() {
+    farm_.cut(0, 2), farm_.cut(1, 2);
+    farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
+    upload_many(0, kPhotos, kPhotoBytes);
+    farm_.run();
+    ASSERT_EQ(pending(1), kPhotos);
+  }
+  // Delivers the oldest message of the bulk lane.
+  void pass_one_piece() {
+    bool passed = false;
+    farm_.held = [&](const Packet& p) {
+      return p.lane == Lane::bulk && std::exchange(passed, true);
+    };
+    farm_.run();
+    farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
+  }
+  // Returns how many bytes node 1 receives until it shows the path.
+  std::size_t bytes_until(const std::string& path) {
+    std::size_t bytes = 0;
+    for (farm_.run(); pending(1) > 0 && !farm_.machines[1].disk->app_stat(path); pass_one_piece())
+      bytes += limits::range_bytes;
+    return bytes;
+  }
+};
+
+TEST_F(Transfers, an_album_comes_from_its_writer_without_a_timer) {
+  std::set<std::size_t> asked;
+  farm_.held = [&](const Packet& p) {
+    if (p.lane == Lane::control && p.is<Want>()) asked.insert(p.to);
+    return false;
+  };
+  upload_many(0, kPhotos, kPhotoBytes);
+  farm_.run();
+  EXPECT_EQ(pending(1) + pending(2), 0u);
+  EXPECT_EQ(files(1) + files(2), 2 * kPhotos);
+  EXPECT_THAT(asked, ::testing::ElementsAre(0));
+}
+
+TEST_F(Transfers, who_lacks_the_bytes_refuses_at_once) {
+  farm_.cut(0, 2);
+  farm_.held = [](const Packet& p) { return p.from == 0 && p.lane == Lane::bulk; };
+  farm_.upload(0, "photo", std::string(kPhotoBytes, 'x'));
+  farm_.run();
+  farm_.cut(1, 2);
+  farm_.link(1, 2);
+  farm_.run();
+  ASSERT_EQ(pending(2), 1u);
+  EXPECT_THAT(replica(2).transfers(), ::testing::IsEmpty()) << "it must not wait for node 1";
+  farm_.held = nullptr;
+  farm_.run();
+  farm_.advance(100);
+  EXPECT_EQ(farm_.shown(2, "photo").size(), kPhotoBytes);
+}
+
+TEST_F(Transfers, a_miss_passes_the_backlog) {
+  fall_behind();
+  const std::uint64_t find = farm_.find(1, "f59");
+  farm_.run();
+  EXPECT_EQ(farm_.state(1, find), FindView::State::here);
+}
+
+TEST_F(Transfers, a_miss_passes_those_that_have_begun) {
+  fall_behind();
+  const std::uint64_t find = farm_.find(1, "f30");
+  farm_.run();
+  EXPECT_EQ(farm_.state(1, find), FindView::State::here);
+}
+
+TEST_F(Transfers, a_wait_passes_the_backlog) {
+  fall_behind();
+  const auto wait = replica(0).start_wait(1, "f59", {}, farm_.now());
+  farm_.feed(0, Tick{});
+  farm_.run();
+  EXPECT_THAT(replica(0).wait_state(*wait).have, ::testing::Contains(farm_.node(1)));
+}
+
+TEST_F(Transfers, a_fresh_upload_waits_only_for_what_is_on_the_link) {
+  farm_.feed(1, LinkPath{farm_.node(0), 1});
+  fall_behind();
+  bytes_until("f16");
+  farm_.upload(0, "new", std::string(kPhotoBytes, '!'));
+  EXPECT_LE(bytes_until("new"), 10u << 20);
+  EXPECT_GT(pending(1), kPhotos / 2);
+}
+
+TEST_F(Transfers, a_photo_does_not_wait_for_a_video) {
+  farm_.feed(1, LinkPath{farm_.node(0), 1});
+  farm_.cut(0, 2), farm_.cut(1, 2);
+  farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
+  farm_.upload(0, "video", std::string(24 << 20, 'v'));
+  farm_.run();
+  farm_.upload(0, "photo", std::string(kPhotoBytes, 'p'));
+  EXPECT_LE(bytes_until("photo"), 8u << 20);
+}
+
+TEST_F(Transfers, a_deletion_and_a_rename_do_not_wait_for_the_backlog) {
+  farm_.upload(0, "secret", "x");
+  farm_.upload(0, "old", std::string(kPhotoBytes, 'o'));
+  farm_.run();
+  fall_behind();
+  farm_.machines[0].disk->app_remove("secret");
+  farm_.machines[0].disk->app_rename("old", "renamed");
+  for (const char* path : {"secret", "renamed", "old"}) farm_.observe(0, path);
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "secret"), "(nothing)");
+  EXPECT_EQ(farm_.shown(1, "renamed").size(), kPhotoBytes);
+}
+
+// Whoever is asked is woken by each message.
+TEST_F(Transfers, a_large_content_is_asked_for_by_the_mebibyte) {
+  std::size_t messages = 0;
+  farm_.held = [&](const Packet& p) {
+    messages += p.from == 1 && p.lane == Lane::control && p.is<Want>();
+    return false;
+  };
+  farm_.upload(0, "video", std::string(core::kMaxCreditBytes + (4 << 20), 'v'));
+  farm_.run();
+  EXPECT_EQ(pending(1), 0u);
+  EXPECT_LE(messages, 1 + 4u);
+}
+
+// A slow link: one piece a second.
+class SlowTransfers : public Transfers {
+ protected:
+  void trickle(int seconds, std::set<std::size_t> slow) {
+    for (int second = 0; second < seconds; ++second) {
+      std::set<std::size_t> served;
+      farm_.held = [&](const Packet& p) {
+        return p.lane == Lane::bulk && slow.contains(p.to) && !served.insert(p.to).second;
+      };
+      farm_.advance(1'000);
+    }
+    hold_contents();
+  }
+};
+
+TEST_F(SlowTransfers, a_long_burst_takes_no_server_out) {
+  upload_many(0, 10, kPhotoBytes);
+  trickle(20, {1, 2});
+  for (const std::size_t n : {1u, 2u}) {
+    EXPECT_EQ(of(n).state, State::ready) << of(n).reason;
+    EXPECT_GE(of(n).folders.at(0).behind_ms, 19'000u);
+  }
+}
+
+TEST_F(SlowTransfers, the_one_slow_server_leaves_its_readers_to_the_others) {
+  upload_many(0, 10, kPhotoBytes);
+  trickle(9, {1});
+  EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
+  trickle(3, {1});
+  EXPECT_EQ(of(1).state, State::catching_up);
+  EXPECT_EQ(of(2).state, State::ready) << of(2).reason;
+}
+
+TEST_F(SlowTransfers, the_age_counts_for_paths_that_have_not_begun) {
+  farm_.cut(0, 2), farm_.cut(1, 2);
+  upload_many(0, kPhotos, kPhotoBytes);
+  trickle(5, {1});
+  bytes_until("f50");
+  ASSERT_GT(pending(1), 0u);
+  farm_.advance(300);
+  EXPECT_GE(of(1).folders.at(0).behind_ms, 4'000u);
+}
+
+TEST_F(SlowTransfers, servers_that_all_get_nothing_do_not_all_leave) {
+  hold_contents();
+  for (std::size_t n = 0; n < 3; ++n)
+    farm_.upload(n, "photo" + std::to_string(n), std::string(kPhotoBytes + n, 'x'));
+  for (int second = 0; second < 15; ++second) farm_.advance(1'000);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(of(n).state, State::ready) << of(n).reason;
+}
+
+}  // namespace
+}  // namespace syncline::testing::transfer_cases
