@@ -91,6 +91,11 @@ int run(const Command& command, const RunPurge& purge) {
   return done ? kDone : failed(done.error());
 }
 
+int run(const Command& command, const ShowDeleted& show) {
+  const Status shown = show_deleted(command, show);
+  return shown ? kDone : failed(shown.error());
+}
+
 int run(const Command& command, const ShowDiff& show) {
   const auto conflict = ask(command.home, ConflictShowRequest{show.id});
   if (!conflict) return failed(conflict.error());

@@ -8,4 +8,7 @@ namespace syncline {
 Status run_rewind(const Command& command, const RunRewind& rewind);
 Status run_purge(const Command& command, const RunPurge& purge);
 
+// Without a folder and a pattern, lists all folders.
+Status show_deleted(const Command& command, const ShowDeleted& show);
+
 }  // namespace syncline

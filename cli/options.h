@@ -43,6 +43,9 @@ struct RunPurge {
   PurgeRequest request;
   bool asks = false;
 };
+struct ShowDeleted {
+  DeletedRequest request;
+};
 struct ShowFolders {};
 struct ShowDiff {
   std::string id;
@@ -65,8 +68,8 @@ using Ask = ControlRequest;  // everything else is one request and its answer
 
 struct Command {
   std::variant<StartNode, SetUpNode, RestartNode, AddFolder, ShowStatus, ShowEvents,
-               PrintMonitoring, RunVerify, RunRewind, RunPurge, ShowFolders, ShowDiff, PrintLb,
-               CheckLb, ImportRsync, Ask>
+               PrintMonitoring, RunVerify, RunRewind, RunPurge, ShowDeleted, ShowFolders, ShowDiff,
+               PrintLb, CheckLb, ImportRsync, Ask>
       what;
   std::string home;  // the node's home directory
   bool json = false;

@@ -26,7 +26,7 @@ void HistoryOptions::add_to(CLI::App& app, bool& json) {
     command->add_option("--folder", request_.folder, "the folder of this name");
     return command;
   };
-  constexpr const char* kPath = "absolute, or relative to the folder";
+  constexpr const char* kPath = "absolute, FOLDER/PATH, or relative to the folder";
   list_ = add(app, "history", "list the versions of a path that any server still has");
   list_->require_subcommand(0, 1)->add_option("PATH", request_.path, kPath);
   list_->callback([this] {
@@ -44,10 +44,13 @@ void HistoryOptions::add_to(CLI::App& app, bool& json) {
     if (request_.version.empty() && request_.to.ms == 0)
       throw CLI::RequiredError("--at or --version");
   });
+  deleted_ = add(app, "deleted", "list the files that were deleted or replaced");
+  deleted_->add_option("PATTERN", request_.path, "a path, or a pattern like '*.jpg'");
+  add_time(deleted_, "--since", request_.to);
   undelete_ = add(app, "undelete", "bring back deleted files, on all servers");
   undelete_->add_option("PATTERN", request_.path, "a path, or a pattern like '*.jpg'")->required();
   rewind_ = add(app, "rewind", "put a folder back as it was at some time, on all servers");
-  rewind_->add_option("PATH", request_.path, "FOLDER[/PATH], by name or absolute")->required();
+  rewind_->add_option("PATH", request_.path, kPath)->required();
   add_time(rewind_, "--to", request_.to)->required();
   rewind_->add_flag("--remove-new", request_.remove_new, "also remove what was uploaded since");
 
@@ -72,6 +75,8 @@ bool HistoryOptions::take(Command& out) const {
     out.what = RunPurge{{request_.folder, request_.path}, !yes_};
   else if (list_->parsed())
     out.what = Ask(HistoryRequest{request_.folder, request_.path});
+  else if (deleted_->parsed())
+    out.what = ShowDeleted{{request_.folder, request_.path, request_.to}};
   else if (approve_->parsed())
     out.what = Ask(ApproveRequest{request_.folder, request_.server});
   else if (restore_->parsed() || undelete_->parsed())

@@ -16,7 +16,8 @@ class HistoryOptions {
   bool take(Command& out) const;
 
  private:
-  CLI::App *list_{}, *purge_{}, *restore_{}, *undelete_{}, *rewind_{}, *approve_{}, *reject_{};
+  CLI::App *list_{}, *purge_{}, *restore_{}, *deleted_{}, *undelete_{}, *rewind_{}, *approve_{},
+      *reject_{};
   RewindRequest request_;
   bool yes_ = false;
 };

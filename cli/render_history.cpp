@@ -30,23 +30,40 @@ std::string render(const HistoryReply& history) {
                v.restorable ? fmt::format("{}", fmt::join(v.kept_on, " ")) : "no server"});
   std::string out =
       history.versions.empty() ? "no version of " + printable(history.path) + '\n' : table.text();
-  if (history.versions.empty() && history.path.starts_with(history.folder + '/'))
-    out += "give the path without the folder's name\n";
   if (history.more) out += "and older ones: syncline restore PATH --at TIME\n";
   out += history.since.ms == 0 ? "no server keeps a history\n"
                                : "the history reaches back to " + iso8601(history.since) + '\n';
   return out + without_answer(history.absent);
 }
 
-static std::string some_paths(const std::vector<RewindReply::Line>& lines, std::uint64_t total) {
-  constexpr std::size_t kShown = 10;
-  std::string out;
-  for (std::size_t i = 0; i < std::min(lines.size(), kShown); ++i)
-    out += fmt::format("  {}: {}\n", printable(lines[i].path), printable(lines[i].what));
-  return total > kShown ? out + fmt::format("  and {} more\n", human_count(total - kShown)) : out;
+std::string render(const DeletedReply& deleted, bool names_folders) {
+  if (deleted.files.empty())
+    return deleted.since.ms == 0
+               ? "this server keeps no history\n"
+               : "nothing found; this server's history begins at " + iso8601(deleted.since) + '\n';
+  Table table({{"when"}, {"on"}, {"what"}, {"size", kRight}, {"version"}, {"path"}});
+  for (const DeletedEntry& file : deleted.files)
+    table.row({iso8601(file.time), file.server, file.replaced ? "replaced" : "deleted",
+               human_size(file.size), file.id,
+               names_folders ? file.folder + '/' + file.path : file.path});
+  return table.text() + "to bring one back: syncline restore PATH --version VERSION\n";
 }
 
-std::string render(const RewindReply& r) {
+static std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_t total,
+                              bool lists_all, const char* hint) {
+  constexpr std::size_t kFew = 10;
+  const std::size_t shown = lists_all ? lines.size() : std::min(lines.size(), kFew);
+  std::string out;
+  for (std::size_t i = 0; i < shown; ++i)
+    out += fmt::format("  {}: {}\n", printable(lines[i].path), printable(lines[i].what));
+  return total > shown ? out + fmt::format("  and {} more{}\n", human_count(total - shown), hint)
+                       : out;
+}
+
+std::string render(const RewindReply& r, bool lists_all) {
+  const auto some_paths = [&](const auto& lines, std::uint64_t total) {
+    return path_lines(lines, total, lists_all, r.dry_run ? "; --dry-run lists all" : "");
+  };
   std::string out;
   if (!r.server.empty())
     out = fmt::format("the changes of {} in {} since {}:\n", printable(r.server),

@@ -5,6 +5,7 @@
 #include "node/daemon/availability.h"
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
+#include "node/daemon/deleted_files.h"
 #include "node/daemon/history_commands.h"
 #include "node/daemon/hook.h"
 #include "node/daemon/previews.h"
@@ -74,6 +75,7 @@ class Daemon final : private ControlHandler {
   Availability availability_{loop_, driver_, members_, folders_, links_};
   ConflictCommands conflicts_{driver_, members_, folders_};
   HistoryCommands history_{driver_, members_, folders_};
+  DeletedFiles deleted_{driver_, members_, folders_};
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_, activity_};
@@ -250,6 +252,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
                           [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
                           [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
                           [&](const HistoryRequest& r) { history_.list(r, answer); },
+                          [&](const DeletedRequest& r) { answer(deleted_.list(r)); },
                           [&](const RewindRequest& r) { history_.rewind(r, answer); },
                           [&](const PurgeRequest& r) { history_.purge(r, answer); },
                           [&](const ApproveRequest& r) { history_.approve(r, answer); },

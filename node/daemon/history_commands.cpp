@@ -2,62 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <filesystem>
-
-#include "protocol/control/native_path.h"
-#include "storage/index/history_table.h"
-
 namespace syncline {
 
-// Returns the ignore pattern that matches this path. A line break can only be matched by '?'.
-static std::string literal_pattern(const std::string& path) {
-  if (path.find_first_of("*?[\r\n") == std::string::npos) return '/' + path;  // '\' is literal then
-  std::string pattern = "/";
-  for (const char c : path) {
-    if (std::string_view("*?[\\").find(c) != std::string_view::npos) pattern += '\\';
-    pattern += c == '\r' || c == '\n' ? '?' : c;
-  }
-  return pattern;
-}
-
-// True if this node has a version, a tombstone or a past at the path.
-bool HistoryCommands::is_known(FolderId folder, const std::string& path) const {
-  return path.empty() || driver_.index().get(folder, path) ||
-         !HistoryTable(driver_.index(), folder).list(path, true, "", 1).empty();
-}
-
-// Like Folders::locate(), but also takes a folder's root, whose path is "".
-Result<Folders::Location> HistoryCommands::locate(const std::string& name,
-                                                  const std::string& path) const {
-  const auto inside = folders_.locate(name, path);
-  if (inside || !is_absolute_path(path)) return inside;
-  for (const auto& f : folders_.all()) {
-    std::error_code error;
-    if (!f->home.removing && std::filesystem::equivalent(path, f->path(), error))
-      return Folders::Location{f.get(), ""};
-  }
-  return inside;
-}
-
-Result<Folders::Location> HistoryCommands::locate(const RewindRequest& request) const {
-  const std::string& path = request.path;
-  const auto at = [&](const std::string& name, const std::string& inside) {
-    return folders_.named(name).map([&](auto* f) { return Folders::Location{f, inside}; });
-  };
-  if (request.action == RewindRequest::Action::undelete) {
-    const auto inside = locate(request.folder, path);
-    if (inside && !inside->path.empty() && is_known(inside->folder->id(), inside->path))
-      return at(inside->folder->home.name, literal_pattern(inside->path));
-    if (!inside || !is_absolute_path(path)) return at(request.folder, path);
-    return at(inside->folder->home.name, inside->path.empty() ? "*" : '/' + inside->path);
-  }
-  const std::string first = path.substr(0, path.find('/'));
-  if (request.action != RewindRequest::Action::rewind || !request.folder.empty() || first.empty() ||
-      !folders_.id_of(first))
-    return locate(request.folder, path);
-  const std::size_t rest = path.find_first_not_of('/', first.size());
-  return rest == std::string::npos ? at(first, "") : locate(first, path.substr(rest));
-}
+constexpr std::chrono::seconds kNextLinesPatience{30};
 
 Result<HistoryCommands::Alarm> HistoryCommands::find_alarm(const std::string& folder,
                                                            const std::string& server) const {
@@ -85,7 +32,9 @@ Result<HistoryCommands::Alarm> HistoryCommands::find_alarm(const std::string& fo
 
 Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) const {
   using What = HistoryOrder::What;
-  HistoryOrder order{.remove_new = request.remove_new, .dry_run = request.dry_run};
+  HistoryOrder order{.remove_new = request.remove_new,
+                     .dry_run = request.dry_run,
+                     .lists_all = request.all && request.dry_run};
   if (request.action == RewindRequest::Action::reject) {
     const auto alarm = find_alarm(request.folder, request.server);
     if (!alarm) return tl::unexpected(alarm.error());
@@ -96,7 +45,9 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
                   "the alarm has changed meanwhile; run `syncline reject` again");
     return order;
   }
-  const auto place = locate(request);
+  const auto place = request.action == RewindRequest::Action::undelete
+                         ? paths_.locate_pattern(request.folder, request.path)
+                         : paths_.locate(request.folder, request.path);
   if (!place) return tl::unexpected(place.error());
   order.folder = place->folder->id();
   if (request.action == RewindRequest::Action::undelete) {
@@ -110,10 +61,12 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
   order.what = request.version.empty() ? What::rewind : What::version;
   order.path = place->path, order.at_ms = request.to.ms, order.match = request.version;
   if (request.as.empty()) return order;
-  return folders_.locate(place->folder->home.name, request.as).map([&](const auto& target) {
-    order.as = target.path;
-    return order;
-  });
+  const auto target = paths_.locate(place->folder->home.name, request.as);
+  if (!target) return tl::unexpected(target.error());
+  if (target->path.empty())
+    return fail(Error::Code::invalid, "--as must name a new path inside the folder");
+  order.as = target->path;
+  return order;
 }
 
 // A command is about the disk as it is now, even if the watcher has not reported that yet.
@@ -132,8 +85,12 @@ void HistoryCommands::start(Client client) {
 }
 
 void HistoryCommands::list(const HistoryRequest& request, ControlAnswer answer) {
-  const auto place = folders_.locate(request.folder, request.path);
+  const auto place = paths_.locate(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));
+  if (place->path.empty())
+    return answer(fail(Error::Code::invalid,
+                       "name a path in the folder; for the whole folder, see: syncline deleted " +
+                           shell_word(request.path)));
   start(
       {0, {.folder = place->folder->id(), .path = place->path}, Clock::time_point::max(), answer});
 }
@@ -143,6 +100,11 @@ void HistoryCommands::rewind(const RewindRequest& request, ControlAnswer answer)
                 {.what = HistoryOrder::What::rewind, .dry_run = request.dry_run},
                 Clock::now() + std::chrono::milliseconds(request.timeout_ms),
                 answer};
+  if (const auto run = unattended_.find(request.run); run != unattended_.end()) {
+    if (Clock::now() > run->second)
+      return answer(fail(Error::Code::timed_out, "the list was not read in time; run it again"));
+    unattended_.erase(run);
+  }
   if (request.run != 0) return clients_.push_back(std::move(client));
   const auto order = order_of(request);
   if (!order) return answer(tl::unexpected(order.error()));
@@ -161,16 +123,16 @@ void HistoryCommands::confirm(ControlAnswer answer) {
 }
 
 void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
-  const auto place = locate(request.folder, request.path);
+  const auto place = paths_.locate(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));
   const FolderId id = place->folder->id();
   after_look(id, place->path, [this, id, path = place->path, answer] {
-    if (!is_known(id, path))
-      return answer(
-          fail(Error::Code::not_found,
-               fmt::format("this server knows no {} in the folder {}; give the path without the "
-                           "folder's name, or run this on a server that knows it",
-                           shell_word(path), folders_.name_of(id))));
+    LocalFolder* folder = folders_.find(id);
+    if (!folder || !paths_.is_known({folder, path}))
+      return answer(fail(Error::Code::not_found,
+                         fmt::format("this server knows no {} in the folder {}; see `syncline "
+                                     "deleted`, or run this on a server that knows it",
+                                     shell_word(path), folders_.name_of(id))));
     const Status ordered = driver_.replica().purge_history(id, path, current_time());
     ordered ? confirm(answer) : answer(tl::unexpected(ordered.error()));
   });
@@ -220,26 +182,46 @@ RewindReply HistoryCommands::progress_of(const Client& client, const HistoryView
     reply.server = members_.name_of(view.order.writer);
     reply.since = {view.order.at_ms}, reply.spared = view.spared;
   }
-  if (!view.over) return reply;
+  if (!view.over && !view.order.lists_all) return reply;
   for (const auto& line : view.spared_paths) reply.spared_paths.push_back({line.path, line.what});
   for (const auto& line : view.changes) reply.changes.push_back({line.path, line.what});
   for (const auto& line : view.failures) reply.failures.push_back({line.path, line.what});
   return reply;
 }
 
+void HistoryCommands::send_progress(const Client& client, const HistoryView& view) {
+  client.answer(progress_of(client, view));
+  if (view.over || !view.order.lists_all) return;
+  unattended_[client.run] = Clock::now() + kNextLinesPatience;
+  driver_.replica().take_history_lines(client.run);
+  driver_.post(Tick{});
+}
+
+// A run whose client has gone must still end, or it would keep its place for ever.
+void HistoryCommands::drain_abandoned_runs() {
+  std::erase_if(unattended_, [this](const auto& run) {
+    const HistoryView* view = driver_.replica().history_state(run.first);
+    if (view && Clock::now() > run.second && view->has_many_lines())
+      driver_.replica().take_history_lines(run.first), driver_.post(Tick{});
+    return !view;
+  });
+}
+
 void HistoryCommands::poll() {
+  drain_abandoned_runs();
   for (Client& client : std::exchange(clients_, {})) {
     const HistoryView* view = driver_.replica().history_state(client.run);
     if (!view)
       client.answer(fail(Error::Code::not_found, "the node has lost track of it; see its log"));
-    else if (!view->over && Clock::now() < client.deadline)
+    else if (!view->over && Clock::now() < client.deadline &&
+             !(view->order.lists_all && view->has_many_lines()))
       clients_.push_back(std::move(client));
     else if (view->error)
       client.answer(tl::unexpected(*view->error));
     else if (client.order.what == HistoryOrder::What::list)
       client.answer(versions_of(client.order, *view));
     else
-      client.answer(progress_of(client, *view));
+      send_progress(client, *view);
   }
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-#include "node/daemon/folders.h"
+#include "node/daemon/history_paths.h"
 #include "node/daemon/members.h"
 
 namespace syncline {
@@ -28,13 +28,12 @@ class HistoryCommands {
     FolderId folder;
     MassChange change;
   };
-  Result<Folders::Location> locate(const std::string& name, const std::string& path) const;
-  Result<Folders::Location> locate(const RewindRequest& request) const;
   Result<Alarm> find_alarm(const std::string& folder, const std::string& server) const;
-  bool is_known(FolderId folder, const std::string& path) const;
   Result<HistoryOrder> order_of(const RewindRequest& request) const;
   void after_look(FolderId folder, const std::string& path, std::function<void()> then);
   void start(Client client);
+  void send_progress(const Client& client, const HistoryView& view);
+  void drain_abandoned_runs();
   void confirm(ControlAnswer answer);
   HistoryReply versions_of(const HistoryOrder& order, const HistoryView& view) const;
   RewindReply progress_of(const Client& client, const HistoryView& view) const;
@@ -42,7 +41,10 @@ class HistoryCommands {
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
+  const HistoryPaths paths_{driver_, folders_};
   std::vector<Client> clients_;
+  std::map<std::uint64_t, Clock::time_point>
+      unattended_;  // runs that list all: when they are given up
 };
 
 }  // namespace syncline

@@ -96,6 +96,10 @@ Result<std::uint64_t> Replica::start_history(HistoryOrder order, Now now) {
 const HistoryView* Replica::history_state(std::uint64_t id) const {
   return core_->histories.view(id);
 }
+void Replica::take_history_lines(std::uint64_t id) {
+  if (HistoryView* view = core_->histories.view(id))
+    view->changes.clear(), view->failures.clear(), view->spared_paths.clear();
+}
 
 Status Replica::purge_history(FolderId folder, const std::string& path, Now now) {
   core::FolderHistory* history = at(now).histories.find(folder);

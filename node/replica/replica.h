@@ -79,6 +79,8 @@ class Replica {
   Result<std::uint64_t> start_history(HistoryOrder order, Now now);
   // Valid until the next call. Null once later orders have pushed out a finished one.
   const HistoryView* history_state(std::uint64_t id) const;
+  // Empties the lists of paths in history_state(). A run that waits for that goes on at a Tick.
+  void take_history_lines(std::uint64_t id);
   // Erases the past versions and conflicts at and below `path` ("": everywhere) on all members.
   Status purge_history(FolderId folder, const std::string& path, Now now);
   // Ends the writer's alarm on all members, which then apply what they have held.

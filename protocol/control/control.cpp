@@ -17,7 +17,7 @@ std::string_view request_name(const ControlRequest& request) {
       "restore",        "drop",          "wait",    "revert", "drain",      "resume",
       "leave",          "evict",         "address", "verify", "folder_add", "folder_remove",
       "folder_pause",   "folder_resume", "history", "rewind", "purge",      "approve",
-      "folder_preview", "events",        "ui"};
+      "folder_preview", "events",        "ui",      "deleted"};
   return words[request.index()];
 }
 
@@ -190,7 +190,15 @@ template Result<VerifyReply> decode_reply(std::string_view);
 template Result<FolderReply> decode_reply(std::string_view);
 template Result<HistoryReply> decode_reply(std::string_view);
 template Result<RewindReply> decode_reply(std::string_view);
+template Result<DeletedReply> decode_reply(std::string_view);
 template Result<OrderReply> decode_reply(std::string_view);
+
+std::string json_text(const std::vector<DeletedEntry>& files) {
+  std::string text;
+  for (const DeletedEntry& file : files)
+    text += (text.empty() ? "\n  " : ",\n  ") + json::to_json(file).dump();
+  return '[' + text + (text.empty() ? "]" : "\n]");
+}
 
 std::string json_text(const ControlReply& reply, int indent) {
   Json object = std::visit([](const auto& r) { return json::to_json(r); }, reply);

@@ -316,12 +316,13 @@ using ControlRequest =
                  RevertRequest, DrainRequest, ResumeRequest, LeaveRequest, EvictRequest,
                  AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
                  FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
-                 PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest>;
+                 PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
+                 DeletedRequest>;
 using ControlReply =
     std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply, ConflictsReply,
                  ConflictShowReply, RestoreReply, WaitReply, RevertReply, DrainReply, EvictReply,
                  AddressReply, VerifyReply, FolderReply, HistoryReply, RewindReply, OrderReply,
-                 PreviewReply, EventsReply, UiReply>;
+                 PreviewReply, EventsReply, UiReply, DeletedReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

@@ -6,7 +6,7 @@
 #include "protocol/record.h"
 
 // The requests about past versions and mass changes. `folder` is a name, and may be left out.
-// `path` is absolute, or relative to the folder.
+// `path` is absolute, begins with a folder's name, or is relative to the folder.
 namespace syncline {
 
 struct VersionEntry {
@@ -40,6 +40,35 @@ struct HistoryRequest {
   bool operator==(const HistoryRequest&) const = default;
 };
 
+// A past file or symlink whose bytes are not at its path any more.
+struct DeletedEntry {
+  std::string folder, path;
+  std::string id;  // of the version
+  std::uint64_t size = 0;
+  WallTime time;          // when it was deleted or replaced
+  std::string server;     // where that happened
+  bool replaced = false;  // false: deleted
+  bool operator==(const DeletedEntry&) const = default;
+};
+struct DeletedReply {
+  std::vector<DeletedEntry> files{};  // at most limits::history_listed
+  Bytes next{};                       // `after` for the next request; empty at the end
+  WallTime since{};                   // how far back this node's history reaches
+  bool operator==(const DeletedReply&) const = default;
+};
+// Lists a page of this node's history of one folder, the oldest first. Even a page that is not the
+// last may be empty.
+struct DeletedRequest {
+  using Reply = DeletedReply;
+  std::string folder{}, pattern{};  // as in .synclineignore, or a path; "" matches all
+  WallTime since{};
+  Bytes after{};
+  bool recent = false;  // lists one page of the latest instead, the newest first
+  bool operator==(const DeletedRequest&) const = default;
+};
+// Returns a bare array.
+std::string json_text(const std::vector<DeletedEntry>& files);
+
 // The progress or the result of a RewindRequest. A dry run says what would happen.
 struct RewindReply {
   struct Line {
@@ -64,7 +93,7 @@ struct RewindReply {
 struct RewindRequest {
   using Reply = RewindReply;
   enum class Action : std::uint8_t {
-    rewind,    // `path`, which may begin with a folder's name, to the time `to`
+    rewind,    // `path` to the time `to`
     restore,   // `path` to the time `to`, or to `version`
     undelete,  // `path` is a pattern, as in .synclineignore
     reject,    // the one alarm that fits `folder`, `server` and `to` (its start), where given
@@ -78,6 +107,7 @@ struct RewindRequest {
   std::uint64_t run = 0;              // from an earlier reply; 0 starts a run
   std::uint64_t timeout_ms = 10'000;  // until a progress reply; at most limits::wait_timeout_ms
   std::string server{};
+  bool all = false;  // each reply of a dry run brings the next lines, so that none is left out
   bool operator==(const RewindRequest&) const = default;
 };
 

@@ -32,6 +32,22 @@ void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
 }
 
+template <class Io, json::Is<DeletedEntry> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder), io("path", v.path, limits::path_bytes), io("id", v.id),
+      io("size", v.size);
+  io("time", v.time), io("server", v.server), io("replaced", v.replaced);
+}
+template <class Io, json::Is<DeletedReply> T>
+void fields(Io& io, T& v) {
+  io("files", v.files, limits::history_listed), io("next", v.next), io("since", v.since);
+}
+template <class Io, json::Is<DeletedRequest> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder, limits::name_bytes), io("pattern", v.pattern, limits::control_path_bytes);
+  io("since", v.since), io("after", v.after, limits::kv_key_bytes), io("recent", v.recent);
+}
+
 template <class Io, json::Is<RewindReply::Line> T>
 void fields(Io& io, T& v) {
   io("path", v.path, limits::path_bytes), io("what", v.what);
@@ -53,7 +69,7 @@ void fields(Io& io, T& v) {
   io("version", v.version, limits::name_bytes), io("as", v.as, limits::control_path_bytes);
   io("remove_new", v.remove_new), io("dry_run", v.dry_run), io("run", v.run);
   io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
-  io("server", v.server, limits::name_bytes);
+  io("server", v.server, limits::name_bytes), io("all", v.all);
 }
 
 template <class Io, json::Is<OrderReply> T>

@@ -75,6 +75,47 @@ class HistoryTest(e2e_case.ClusterTest):
                    "only b.jpg is kept")
         self.assertEqual([], three.json("history", "private/a.txt")["versions"])
 
+    def test_all_commands_take_the_same_paths(self):
+        one = self.farm.nodes[0]
+        self.write(one, {"d/a": "a"})
+        then = mark()
+        (one.folder / "d/a").unlink()
+        self.expect({})
+        for path in ("d/a", "./d/a", "uploads/d/a", one.folder / "d/a"):
+            self.assertEqual(1, len(one.json("history", path)["versions"]), path)
+            self.assertEqual(["d/a"], [e["path"] for e in one.json("deleted", path)], path)
+            for command in (["undelete"], ["restore", "--at", then], ["rewind", "--to", then]):
+                self.assertEqual(1, one.json(*command, path, "--dry-run")["restored"], (command, path))
+        for pattern in (".", "uploads", "uploads/d/*", one.folder):
+            self.assertEqual(1, one.json("undelete", pattern, "--dry-run")["restored"], pattern)
+        one.command("restore", "d/a", "--at", then, "--as", "uploads/uploads/d/a")
+        self.expect({"uploads/d/a": "a"})
+        self.assert_refused(one.cli("history", "purge", "uploads/d/a", "--yes"), 1, "two meanings")
+        self.assertTrue(one.json("history", "./uploads/d/a")["versions"][0]["live"])
+
+    def test_deleted_and_previews_list_everything(self):
+        one, two, _ = self.farm.nodes
+        pictures = [f"2026/{n:04}.jpg" for n in range(2100)]
+        self.write(one, {**dict.fromkeys(pictures, ""), "a.pdf": "first", "b.pdf": "b"})
+        then = mark()
+        (one.folder / "b.pdf").chmod(0o600)
+        self.write(two, {"a.pdf": "second"})
+        later = mark()
+        shutil.rmtree(one.folder / "2026")
+        self.expect({"a.pdf": "second", "b.pdf": "b"})
+        self.assertEqual(pictures, sorted(e["path"] for e in two.json("deleted", "--since", later)))
+        (replaced,) = one.json("deleted", "*.pdf")
+        self.assertIn(f"web2  replaced   5 B  {replaced['id']}  a.pdf", one.command("deleted", "--since", then))
+        self.assert_refused(one.cli("deleted", "[a"), 1, "pattern")
+
+        rewind = ("rewind", "uploads", "--to", then)
+        self.assertEqual([*pictures, "a.pdf", "b.pdf"],
+                         [c["path"] for c in one.json(*rewind, "--dry-run")["changes"]])
+        self.assertEqual(2100, one.command(*rewind, "--dry-run").count(".jpg: back\n"))
+        self.assertIn("and 2,092 more; --dry-run lists all", one.cli(*rewind).stdout)
+        one.command("restore", "a.pdf", "--version", replaced["id"])
+        self.assertEqual([len("second")], [e["size"] for e in one.json("deleted", "*.pdf")])
+
     def test_rewind_asks_keeps_uploads_and_can_be_rewound(self):
         one, two, _ = self.farm.nodes
         good = {"a": "a", "d/b": "b", "d/c": "c"}

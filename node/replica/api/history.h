@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "protocol/error.h"
+#include "protocol/limits.h"
 #include "protocol/past_version.h"
 
 namespace syncline {
@@ -25,6 +26,7 @@ struct HistoryOrder {
   NodeId writer{};
   bool remove_new = false;  // a rewind also removes what did not exist at `at_ms`
   bool dry_run = false;
+  bool lists_all = false;  // a dry run pauses rather than drop lines: see take_history_lines()
 
   bool writes() const { return what != What::list && !dry_run; }
 };
@@ -53,6 +55,11 @@ struct HistoryView {
   std::uint64_t directories = 0, failed = 0;
   std::uint64_t spared = 0;  // files that a reject leaves as another member has changed them
   std::vector<Line> changes, failures, spared_paths;  // the first limits::history_listed of each
+
+  // True if the next slice of the run might have to drop lines.
+  bool has_many_lines() const {
+    return changes.size() + failures.size() + spared_paths.size() >= limits::history_listed / 2;
+  }
 };
 
 // A mass change that nobody has approved or rejected yet.

@@ -91,7 +91,7 @@ void Histories::end_writing() {
                         view.restored, view.reverted, view.removed, view.failed));
 }
 
-const HistoryView* Histories::view(std::uint64_t run) const {
+HistoryView* Histories::view(std::uint64_t run) {
   return runs_.contains(run) ? &runs_.at(run).view() : nullptr;
 }
 

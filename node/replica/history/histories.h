@@ -17,7 +17,7 @@ class Histories {
 
   // See Replica::start_history() and the methods that follow it.
   Result<std::uint64_t> start(HistoryOrder order);
-  const HistoryView* view(std::uint64_t run) const;
+  HistoryView* view(std::uint64_t run);
 
   void deliver(const Note& note);
   void on_query(const NodeId& asker, const HistoryQuery& query);

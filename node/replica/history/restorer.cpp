@@ -138,7 +138,9 @@ void Restorer::count_permissions(const Record& directory, const Content& live) {
 }
 
 void Restorer::report_failure(const std::string& path, std::string why) {
-  if (++view_.failed <= limits::history_listed) view_.failures.push_back({path, std::move(why)});
+  ++view_.failed;
+  if (view_.failures.size() < limits::history_listed)
+    view_.failures.push_back({path, std::move(why)});
 }
 
 // A member that trickles the bytes, or keeps the path pending, never makes it count as stuck.

@@ -56,7 +56,7 @@ void Run::on_link_up(const Peer& peer) {
 bool Run::may_go_on() {
   const FolderScope& folder = history_.folder;
   if (order.what == Action::list) return true;
-  return (folder.scanned || order.dry_run) &&
+  return (folder.scanned || order.dry_run) && !(order.lists_all && view_.has_many_lines()) &&
          (folder.index.vector().covers(awaited_) || folder.now_ms() >= await_until_ms_) &&
          restorer_.poll_unapplied() <= kMaxUnapplied;
 }
@@ -167,7 +167,7 @@ void Run::spare(const Record& version) {
       has_same_bytes(version, history_.folder.peek(version.path).live))
     return;
   trail_.state = Trail::State::closed;
-  if (++view_.spared <= limits::history_listed)
+  if (++view_.spared, view_.spared_paths.size() < limits::history_listed)
     view_.spared_paths.push_back({version.path, "another server has changed it since"});
 }
 

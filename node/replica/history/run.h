@@ -16,7 +16,7 @@ class Run {
   Survey survey;
   Pacer pacer;
 
-  const HistoryView& view() const { return view_; }
+  HistoryView& view() { return view_; }
   void on_link_up(const Peer& peer);
   void tick();
   std::uint64_t next_tick_ms() const { return has_more_ ? 0 : kNever; }
