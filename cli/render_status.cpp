@@ -112,11 +112,13 @@ std::string progress_table(const std::vector<PeerStatus>& servers,
   Table table({{"on its way"}, {"of", kRight}, {"left", kRight}, {""}});
   bool any = !transfers.empty();
   for (const PeerStatus& p : servers) {
-    const auto [done, left, seconds] = p.progress;
+    const auto [done, left, seconds, bytes_done, bytes_left] = p.progress;
     if (left == 0 || (p.ready && seconds <= 2)) continue;  // ordinary uploads
     any = true;
-    table.row({progress_bar(done, done + left), human_count(done + left), estimate(seconds),
-               "changes for " + p.name});
+    const std::uint64_t bytes = bytes_done + bytes_left;
+    table.row({bytes_left > 0 ? progress_bar(bytes_done, bytes) : progress_bar(done, done + left),
+               human_count(done + left), estimate(seconds),
+               "changes for " + p.name + (bytes_left > 0 ? ", " + human_size(bytes) : "")});
   }
   for (std::size_t i = 0; i < std::min(transfers.size(), kMaxTransfers); ++i) {
     const TransferStatus& t = transfers[i];

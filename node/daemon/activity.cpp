@@ -1,6 +1,7 @@
 #include "node/daemon/activity.h"
 
 #include "node/daemon/event_log.h"
+#include "node/daemon/median.h"
 #include "protocol/control/report.h"
 
 namespace syncline {
@@ -21,7 +22,10 @@ static std::chrono::milliseconds time_since_write(const Fingerprint& print, std:
 
 void Activity::on_entry(FolderId folder, std::string_view path, const PathEntry& was,
                         const PathEntry& is) {
-  applied_ += was.pending() && !is.pending();
+  if (was.pending() && !is.pending()) {
+    ++applied_;
+    if (was.live->content.kind == Kind::file) applied_bytes_ += was.live->content.size;
+  }
   if (!has_new_bytes(was, is) || is.disk->dot.seq == 0) return;
   const std::uint64_t wall_ms = current_time().wall_ms;
   const std::uint64_t age_ms = wall_ms - std::min(wall_ms, is.disk->hlc.ms());
@@ -90,7 +94,7 @@ std::uint64_t Activity::changes_left() const {
 
 void Activity::measure_rate(Clock::time_point now) {
   if (!applied_at_.empty() && now - applied_at_.back().first < std::chrono::seconds(1)) return;
-  if (changes_left() == 0) applied_ = 0, applied_at_.clear();
+  if (changes_left() == 0) applied_ = applied_bytes_ = 0, applied_at_.clear();
   applied_at_.emplace_back(now, applied_);
   if (applied_at_.size() > kRateSeconds) applied_at_.pop_front();
 }
@@ -98,21 +102,39 @@ void Activity::measure_rate(Clock::time_point now) {
 Progress Activity::progress() const {
   const std::uint64_t left = changes_left();
   if (left == 0) return {};
-  if (applied_at_.size() < 2) return {applied_, left, 0};
+  Progress progress{applied_, left};
+  count_bytes(progress);
+  if (applied_at_.size() < 2) return progress;
   const auto& [from, before] = applied_at_.front();
   const auto ms = static_cast<std::uint64_t>((Clock::now() - from) / std::chrono::milliseconds(1));
-  return {applied_, left, applied_ == before ? 0 : 1 + left * ms / (applied_ - before) / 1000};
+  if (applied_ > before) progress.seconds_left = 1 + left * ms / (applied_ - before) / 1000;
+  return progress;
+}
+
+// Changes that this node has not received yet have no size.
+void Activity::count_bytes(Progress& progress) const {
+  const Readiness& readiness = driver_.replica().readiness();
+  if (2 * readiness.missing > progress.left) return;
+  std::uint64_t pending = 0, fetched = 0;
+  for (const FolderLag& lag : readiness.folders)
+    pending += driver_.index().counts(lag.folder).pending_bytes;
+  for (const TransferView& transfer : driver_.replica().transfers()) fetched += transfer.done;
+  fetched = std::min(fetched, pending);
+  progress.bytes_done = applied_bytes_ + fetched, progress.bytes_left = pending - fetched;
 }
 
 void Activity::add_to(StatusReply& s) const {
   s.uploads = UploadTotals{own_uploads_, everywhere_, arrival_};
   const std::uint64_t present = s.now.ms / kMinuteMs;
+  std::vector<Samples> hour;
   for (const auto& [number, m] : minutes_) {
     if (number > present || present - number >= MinuteStatus::kKept) continue;
     const auto& sorted = m.latencies_us;
     s.minutes.push_back({WallTime{number * kMinuteMs}, m.uploads, m.bytes,
                          sorted.empty() ? 0 : sorted[sorted.size() / 2], m.slowest_us});
+    hour.push_back({sorted, m.uploads});
   }
+  s.median_us = median_of(hour);
 }
 
 }  // namespace syncline

@@ -40,6 +40,7 @@ class Activity final : private IndexListener {
                 const PathEntry& is) override;
   Minute& minute_at(std::uint64_t wall_ms);
   std::uint64_t changes_left() const;
+  void count_bytes(Progress& progress) const;
   void measure_rate(Clock::time_point now);
 
   ReplicaDriver& driver_;
@@ -52,7 +53,7 @@ class Activity final : private IndexListener {
   std::map<std::uint64_t, Clock::time_point> waits_;  // by id, so the oldest comes first
   std::vector<std::uint64_t> unreported_us_;
 
-  std::uint64_t applied_ = 0;  // changes, since this node last lacked nothing
+  std::uint64_t applied_ = 0, applied_bytes_ = 0;  // since this node last lacked nothing
   std::deque<std::pair<Clock::time_point, std::uint64_t>> applied_at_;  // of the last seconds
 };
 

@@ -6,6 +6,7 @@
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
 #include "node/daemon/deleted_files.h"
+#include "node/daemon/disk_gauge.h"
 #include "node/daemon/history_commands.h"
 #include "node/daemon/hook.h"
 #include "node/daemon/previews.h"
@@ -78,6 +79,7 @@ class Daemon final : private ControlHandler {
   DeletedFiles deleted_{driver_, members_, folders_};
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
+  DiskGauge disks_{scheduler_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_, activity_};
   ServerWatch watch_{driver_, folders_, links_, activity_, events_};
   std::unique_ptr<ControlServer> control_;
@@ -231,8 +233,11 @@ void Daemon::execute(Effect& effect) {
 }
 
 StatusReply Daemon::status(bool thorough) {
-  return status_.report(availability_.ready(), http_->local_address(),
-                        {recovery_.problem(), hook_.problem(), alarm_hook_.problem()}, thorough);
+  StatusReply reply =
+      status_.report(availability_.ready(), http_->local_address(),
+                     {recovery_.problem(), hook_.problem(), alarm_hook_.problem()}, thorough);
+  reply.disk = disks_.read();
+  return reply;
 }
 
 void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {

@@ -118,7 +118,7 @@ void StatusReporter::describe(PeerStatus& p) const {
   if (!report) return;
   if (report->state != "ready") p.state = report->state, p.reason = report->reason;
   p.ready = p.ready && (p.state == "ready" || p.state == "draining");
-  p.progress = report->progress;
+  p.progress = report->progress, p.disk = report->disk;
   p.problem_count = report->problem_count, p.problems = report->problems;
 }
 

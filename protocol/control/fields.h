@@ -43,6 +43,7 @@ void fields(Io& io, T& v) {
   io("sent_bytes", v.sent_bytes), io("received_bytes", v.received_bytes),
       io("since_seconds", v.since_seconds);
   io("state", v.state), io("reason", v.reason), io("version", v.version), io("pending", v.pending);
+  io("disk", v.disk);
   io("progress", v.progress), io("problem_count", v.problem_count);
   io("problems", v.problems, PeerStatus::kMaxProblems);
 }
@@ -50,6 +51,12 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<Progress> T>
 void fields(Io& io, T& v) {
   io("done", v.done), io("left", v.left), io("seconds_left", v.seconds_left);
+  io("bytes_done", v.bytes_done), io("bytes_left", v.bytes_left);
+}
+
+template <class Io, json::Is<DiskRoom> T>
+void fields(Io& io, T& v) {
+  io("free", v.free), io("total", v.total);
 }
 
 template <class Io, json::Is<MinuteStatus> T>
@@ -129,7 +136,7 @@ void fields(Io& io, T& v) {
       io("problems", v.problems, limits::status_problems);
   io("totals", v.totals);
   io("summary", v.summary), io("address", v.address), io("progress", v.progress);
-  io("minutes", v.minutes, MinuteStatus::kKept);
+  io("minutes", v.minutes, MinuteStatus::kKept), io("median_us", v.median_us), io("disk", v.disk);
 }
 
 template <class Io, json::Is<FolderBehind> T>

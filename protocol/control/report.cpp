@@ -5,6 +5,8 @@
 
 namespace syncline {
 
+constexpr std::size_t kMaxReportNumber = std::size_t{1} << 48;  // so that sums cannot overflow
+
 Bytes encode_report(const Report& report) {
   Writer w;
   const auto text = [&w](BytesView v) { w.bytes(v.substr(0, limits::error_text_bytes)); };
@@ -21,14 +23,16 @@ Bytes encode_report(const Report& report) {
     text(p.folder), text(p.path), text(p.problem), w.varint(p.since.ms);
   });
   list(report.latencies_us, Report::kMaxLatencies, [&](std::uint64_t us) { w.varint(us); });
+  for (const std::uint64_t bytes : {report.progress.bytes_done, report.progress.bytes_left,
+                                    report.disk.free, report.disk.total})
+    w.varint(std::min<std::uint64_t>(bytes, kMaxReportNumber));
   return w.take();
 }
 
 std::optional<Report> decode_report(BytesView message) {
-  constexpr std::size_t kMaxNumber = std::size_t{1} << 48;  // so that sums cannot overflow
   Reader r(message);
   const auto text = [&r] { return std::string(r.bytes(limits::error_text_bytes)); };
-  const auto number = [&r] { return r.count(kMaxNumber); };
+  const auto number = [&r] { return r.count(kMaxReportNumber); };
   if (r.u8() != Report::kType) return std::nullopt;
   Report report;
   report.state = text(), report.reason = text(), report.version = text();
@@ -40,6 +44,8 @@ std::optional<Report> decode_report(BytesView message) {
     report.problems.push_back({text(), text(), text(), WallTime{number()}});
   for (std::size_t n = r.count(Report::kMaxLatencies); n > 0; --n)
     report.latencies_us.push_back(number());
+  report.progress.bytes_done = number(), report.progress.bytes_left = number();
+  report.disk = {number(), number()};
   read_trailing_extensions(r);
   return r.done() ? std::optional(std::move(report)) : std::nullopt;
 }

@@ -17,6 +17,7 @@ struct Report {
   std::vector<ProblemStatus> problems;
   // How long the node's sampled uploads took to reach everybody, since its last report.
   std::vector<std::uint64_t> latencies_us;
+  DiskRoom disk{};
   bool operator==(const Report&) const = default;
 };
 

@@ -23,9 +23,16 @@ struct ProblemStatus {
 
 // How far a server has got in catching up. All zero while it lacks nothing.
 struct Progress {
-  std::uint64_t done = 0, left = 0;  // changes
-  std::uint64_t seconds_left = 0;    // an estimate; 0 if there is none
+  std::uint64_t done = 0, left = 0;              // changes
+  std::uint64_t seconds_left = 0;                // an estimate; 0 if there is none
+  std::uint64_t bytes_done = 0, bytes_left = 0;  // both 0 while most changes are not known yet
   bool operator==(const Progress&) const = default;
+};
+
+// The room on a disk, in bytes. Both are 0 if it is not known.
+struct DiskRoom {
+  std::uint64_t free = 0, total = 0;
+  bool operator==(const DiskRoom&) const = default;
 };
 
 struct PeerStatus {
@@ -50,6 +57,7 @@ struct PeerStatus {
   Progress progress{};
   std::uint64_t problem_count = 0;
   std::vector<ProblemStatus> problems{};  // the first kMaxProblems
+  DiskRoom disk{};
 
   std::optional<std::uint64_t> lacks() const { return behind ? *behind + pending : behind; }
   bool operator==(const PeerStatus&) const = default;
@@ -170,6 +178,8 @@ struct StatusReply {
   std::string address{};  // the first one that peers dial
   Progress progress{};
   std::vector<MinuteStatus> minutes{};    // of the last hour, ascending, without the idle ones
+  std::uint64_t median_us = 0;            // of all those minutes together
+  DiskRoom disk{};                        // of the folder with the least free space
   std::optional<UploadTotals> uploads{};  // only for /metrics: not part of the JSON
   bool operator==(const StatusReply&) const = default;
 };

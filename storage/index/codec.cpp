@@ -282,8 +282,9 @@ std::optional<LogTarget> decode_target(BytesView value) {
 
 Bytes encode_counts(const IndexCounts& c) {
   Writer w;
-  for (const std::uint64_t v : {c.files, c.bytes, c.directories, c.symlinks, c.tombstones,
-                                c.pending, c.open_conflicts, c.unapplied, c.unpublished})
+  for (const std::uint64_t v :
+       {c.files, c.bytes, c.directories, c.symlinks, c.tombstones, c.pending, c.open_conflicts,
+        c.unapplied, c.unpublished, c.pending_bytes})
     w.varint(v);
   return w.take();
 }
@@ -297,6 +298,7 @@ std::optional<IndexCounts> decode_counts(BytesView value) {
   }
   if (r.left() > 0)
     c.unapplied = r.varint(), c.unpublished = r.varint();  // schema 1 ends before them
+  if (r.left() > 0) c.pending_bytes = r.varint();
   return r.done() ? std::optional(c) : std::nullopt;
 }
 

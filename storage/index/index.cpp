@@ -73,7 +73,7 @@ IndexCounts count(const PathEntry& e) {
       c.tombstones = 1;
       break;
     case Kind::file:
-      c.files = 1, c.bytes = e.live->content.size;
+      c.files = 1, c.bytes = e.live->content.size, c.pending_bytes = c.pending * c.bytes;
       break;
     case Kind::directory:
       c.directories = 1;
@@ -94,6 +94,8 @@ void shift(IndexCounts& c, const IndexCounts& minus, const IndexCounts& plus) {
   c.tombstones += plus.tombstones - minus.tombstones, c.pending += plus.pending - minus.pending;
   c.unapplied += plus.unapplied - minus.unapplied,
       c.unpublished += plus.unpublished - minus.unpublished;
+  c.pending_bytes += plus.pending_bytes;
+  c.pending_bytes -= std::min(c.pending_bytes, minus.pending_bytes);  // an older index lacks them
 }
 
 bool is_directory(const PathEntry& e) {

@@ -62,6 +62,7 @@ struct IndexCounts {
   std::uint64_t pending = 0;  // paths whose live version is not on disk yet
   std::uint64_t open_conflicts = 0;
   std::uint64_t unapplied = 0, unpublished = 0;  // paths held for these reasons
+  std::uint64_t pending_bytes = 0;               // the size of the pending files
   bool operator==(const IndexCounts&) const = default;
 };
 

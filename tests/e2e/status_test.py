@@ -65,6 +65,10 @@ class Status(WatchingTest):
         configure(first, upload="5 MiB/s")
         first.start()
         self.says(second, r"\] +[1-9]\d? % +50 MiB +\d+[sm].* film.mp4 from web1, .*B/s")
+        self.until(lambda: second.status()["totals"]["pending"] == 1, "only the film is left")
+        before = second.status()["progress"]["bytes_left"]
+        self.until(lambda: 0 < first.status()["peers"][0]["progress"]["bytes_left"] < before,
+                   "the sender sees the film advance")
 
     def test_metrics_and_the_files_for_prometheus(self):
         needs.program("promtool")

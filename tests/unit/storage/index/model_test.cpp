@@ -36,6 +36,7 @@ struct Model {
       c.tombstones += kind == Kind::deleted, c.directories += kind == Kind::directory,
           c.symlinks += kind == Kind::symlink;
       if (kind == Kind::file) ++c.files, c.bytes += e.live->content.size;
+      if (kind == Kind::file && e.pending()) c.pending_bytes += e.live->content.size;
     }
     for (const auto& [dot, conflict] : conflicts)
       c.open_conflicts += conflict.loser.folder == folder && !conflict.resolved;
