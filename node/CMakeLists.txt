@@ -19,7 +19,7 @@ endif()
 
 target_compile_definitions(syncline_node PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
 
-set(scripts base.js overview.js diff.js conflicts.js history.js main.js)
+set(scripts base.js overview.js diff.js conflicts.js history.js recovery.js main.js)
 list(TRANSFORM scripts PREPEND server/page/)
 syncline_embed(page kPageHtml server/page/page.html)
 syncline_embed(page kPageStyle server/page/page.css)

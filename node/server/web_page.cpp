@@ -22,11 +22,11 @@ bool page_may_ask(const ControlRequest& request) {
   if (const auto* rewind = std::get_if<RewindRequest>(&request)) {
     using Action = RewindRequest::Action;
     const bool one_version = rewind->action == Action::restore && !rewind->version.empty();
-    return (one_version || rewind->action == Action::reject) && rewind->as.empty() &&
-           !rewind->remove_new;
+    return (one_version || rewind->action == Action::reject || rewind->action == Action::rewind) &&
+           rewind->as.empty() && !rewind->remove_new;
   }
-  static constexpr std::string_view kAllowed[] = {"status", "events",  "conflicts",
-                                                  "drop",   "history", "approve"};
+  static constexpr std::string_view kAllowed[] = {"status",  "events",  "conflicts", "drop",
+                                                  "history", "deleted", "approve"};
   return std::ranges::count(kAllowed, request_name(request)) > 0;
 }
 

@@ -4,6 +4,7 @@ import os
 import shutil
 import struct
 import tempfile
+import time
 import zlib
 
 import e2e_case
@@ -38,7 +39,8 @@ class Access(WatchingTest):
             self.assertEqual(401, request(node, "/ui/ask", wrong, {"request": "drop", "id": conflict})[0])
         self.assertEqual((200, "loser"), request(node, side, token))
         for more in ({"request": "invite"}, {"request": "ui"}, {"request": "folder_add", "path": "/nowhere"},
-                     {"request": "restore", "id": conflict, "as": "x.php"}, {"request": "rewind", "path": "uploads"}):
+                     {"request": "restore", "id": conflict, "as": "x.php"},
+                     {"request": "rewind", "path": "uploads", "remove_new": True}):
             self.assertIn("use the command line", request(node, "/ui/ask", token, more)[1])
         for path in ("/", side, "/v1/status", "/v1/file/secret", "/metrics"):
             self.assertEqual(403, request(node, path, token, Host="127.0.0.1.evil.example")[0], path)
@@ -108,6 +110,7 @@ class Page(WatchingTest):
         self.shows("#verdict", "web3 is down")
         self.shows(".server.bad", "(?s)web3.*no link")
         self.shows("#transfers", "(?s)tour.mp4.*about .* left")
+        self.shows(".disk", r"(?s)iB free of .*iB free of ")
         self.shows("#charts", r"(?s)In the hour\n[1-9].*Typical\n[\d.]+ m?s")
         self.browser.choose("uploads/banner.png")
         self.until_pictures(2)
@@ -155,6 +158,34 @@ class Page(WatchingTest):
         for n in range(20):
             self.until_everywhere(f"{n}.jpg", b"picture %d" % n)
         self.shows("#verdict", "All is well")
+        self.assert_no_errors()
+
+    def test_undelete_and_rewind(self):
+        first, second, _ = self.farm.nodes
+        for name in ("2026/a.jpg", "2026/b.jpg", "terms.txt"):
+            self.upload(second, name, name.encode())
+        then = int(time.time()) + 1  # the form takes whole seconds
+        self.until(lambda: time.time() > then + 0.02, "the clock has moved on")
+        self.upload(second, "terms.txt", b"noise")
+        self.upload(second, "new.jpg")
+        self.open(first.command("ui"))
+        for name in ("2026/a.jpg", "2026/b.jpg"):
+            (second.folder / name).unlink()
+            self.shows("#deleted", rf"\A{name}\s+10 B · deleted on web2")
+        self.confirm("Undelete")
+        self.until_everywhere("2026/b.jpg", b"2026/b.jpg")
+        self.shows("#deleted", r"\A2026/a.jpg[^/]*\Z")
+
+        self.browser.value(f"document.getElementById('rewind-time').value = '{time.strftime('%FT%T', time.localtime(then))}'")
+        self.browser.choose("Preview")
+        self.shows("#preview", r"(?s)Come back\n1.*Change back\n1.*stay\n1.*a.jpg\sback.*terms.txt\schanged back")
+        self.assertFalse((first.folder / "2026/a.jpg").exists())
+        for width in (360, 1280):
+            self.assertEqual(width, self.browser.screenshot(SCREENSHOTS / f"rewind-{width}.png", width))
+        self.confirm("Rewind now")
+        for name in ("2026/a.jpg", "terms.txt"):
+            self.until_everywhere(name, name.encode())
+        self.assertTrue((first.folder / "new.jpg").exists())
         self.assert_no_errors()
 
     def test_names_and_uploads_never_run(self):

@@ -6,10 +6,16 @@ const EVENT_MOODS = new Map([
   ["unwell", "bad"], ["brake", "bad"],
 ]);
 
-// Runs a rewind request to its end. Throws if a file could not be brought back.
-async function rewind(fields) {
+// Runs a rewind request to its end.
+async function followRewind(fields) {
   let reply = {run: 0};
   while (!reply.done) reply = await ask("rewind", {...fields, run: reply.run, timeout_ms: 5000});
+  return reply;
+}
+
+// Like followRewind(), but throws if a file could not be brought back.
+async function rewind(fields) {
+  const reply = await followRewind(fields);
   const [first] = reply.failures;
   if (first)
     throw new Error(`${counted(reply.failed, "file")} not restored. ${first.path}: ${first.what}`);
@@ -69,8 +75,10 @@ function eventRow({cursor, time, type, folder, path, path_hex, server, text}) {
 }
 
 async function showEvents(folders) {
-  show("folder", folders.map(({name}) => el("option", {value: name}, name)));
-  $("folder").hidden = folders.length < 2;
+  for (const id of ["folder", "rewind-folder"]) {
+    show(id, folders.map(({name}) => el("option", {value: name}, name)));
+    $(id).hidden = folders.length < 2;
+  }
   if ($("events").querySelector("button:hover, button:focus")) return;  // somebody is choosing
   const {events} = await ask("events", {tail: LATEST_EVENTS});
   show("events", events.reverse().map(eventRow));

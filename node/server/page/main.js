@@ -21,7 +21,8 @@ async function refresh() {
     showOverview(status);
     showAlarms(status.folders);
     if (hasToken())
-      await Promise.all([showConflicts(status.totals.conflicts), showEvents(status.folders)]);
+      await Promise.all([showConflicts(status.totals.conflicts), showEvents(status.folders),
+                         showDeleted(status.folders)]);
     document.body.classList.remove("stale");
     $("content").hidden = false;
   } catch (error) {

@@ -48,6 +48,13 @@ function showVerdict(mood, headline, detail) {
   if ($("icon").href !== icon) $("icon").href = icon;
 }
 
+function diskGauge({free, total}) {
+  const mood = free < total * 0.05 ? "bad" : free < total * 0.15 ? "warn" : "calm";
+  return el(`div.disk.${mood}`,
+    el("progress", {max: total, value: total - free, ariaLabel: "Disk in use"}),
+    el("p.quiet", el("b", size(free)), ` free of ${size(total)}`));
+}
+
 function serverCard(server) {
   const mood = moodOf(server.state);
   return el(`article.card.stack.server.${mood}`,
@@ -59,6 +66,7 @@ function serverCard(server) {
       [server.state === "down" ? "Down" : "Up"]: duration(server.since_seconds),
       Ping: server.linked && latency(server.rtt_us),
     }),
+    server.disk.total > 0 && diskGauge(server.disk),
     server.reason && el("p.note", withCommands(server.reason)));
 }
 
@@ -88,14 +96,20 @@ function progressRow(title, done, total, detail, seconds) {
     el("p.quiet", detail, seconds > 0 && ` · about ${duration(seconds)} left`));
 }
 
+function catchingUpRow({name, progress: {done, left, bytes_done, bytes_left, seconds_left}}) {
+  const title = `${name} is catching up`, bytes = bytes_done + bytes_left;
+  const changes = `${number(done)} of ${counted(done + left, "change")}`;
+  if (bytes_left === 0) return progressRow(title, done, done + left, changes, seconds_left);
+  return progressRow(title, bytes_done, bytes, `${size(bytes_done)} of ${size(bytes)} · ${changes}`,
+                     seconds_left);
+}
+
 function transferRows(status, servers) {
   // An ordinary upload is on its way for a moment. That must not make the page jump.
   const catchingUp = servers.filter(({progress, ready, self}) =>
     progress.left > (self ? status.transfers.length : 0) && (!ready || progress.seconds_left > 2));
   return [
-    ...catchingUp.map(({name, progress: {done, left, seconds_left}}) =>
-      progressRow(`${name} is catching up`, done, done + left,
-                  `${number(done)} of ${counted(done + left, "change")}`, seconds_left)),
+    ...catchingUp.map(catchingUpRow),
     ...status.transfers.slice(0, MAX_ROWS).map((t) =>
       progressRow(fileName(t.path), t.done, t.size,
                   `${size(t.done)} of ${size(t.size)}${t.peer && " from " + t.peer} · ` +
@@ -130,7 +144,6 @@ function charts(status) {
     status.minutes.find((m) => Date.parse(m.start) === start) ??
       {start, uploads: 0, bytes: 0, median_us: 0, slowest_us: 0});
   const sum = (field) => minutes.reduce((total, m) => total + m[field], 0);
-  const medians = minutes.map((m) => m.median_us).filter(Boolean).sort((a, b) => a - b);
   const measured = (us) => (us ? latency(us) : "–");
   return [
     chart({
@@ -146,7 +159,7 @@ function charts(status) {
       title: "Time to reach every server", mood: "good", minutes, solid: "median_us",
       pale: "slowest_us", format: measured,
       figures: {
-        Typical: measured(medians[medians.length >> 1]),
+        Typical: measured(status.median_us),
         Slowest: measured(Math.max(...minutes.map((m) => m.slowest_us))),
       },
     }),
