@@ -63,6 +63,9 @@ bool Policy::has_synced_child(const std::string& directory) const {
   if (!index_.has_live_child(folder_, directory)) return false;
   return !has_rules() ||
          any_below(index_, folder_, directory, [&](const auto& path, const auto& entry) {
+           // Every deleted directory above asks again, so a verdict is reused. If it is stale, the
+           // sweep of the new rules repairs the directories when it reaches the path.
+           if (entry.held == Held::ignored && !entry.behind() && !awaits_scan) return false;
            return exists(entry) && !ignores(path, live_kind(entry));
          });
 }

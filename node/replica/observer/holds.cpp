@@ -2,6 +2,9 @@
 
 namespace syncline::core {
 
+// Of one tick. A deep path costs more than a short one, and the application chooses the paths.
+constexpr std::size_t kSweepEntries = 256, kSweepPathBytes = 8 << 10;
+
 template <class Visit>
 void Holds::for_each_held_below(const std::string& directory, Visit visit) {
   std::string after = directory;
@@ -42,7 +45,11 @@ void Holds::on_scan_finished() {
 bool Holds::tick() {
   if (!sweep_) return false;
   const bool releases = sweep_->releases;
-  const auto page = folder_.index.below(folder_.id, "", sweep_->cursor, kPageEntries);
+  auto page = folder_.index.below(folder_.id, "", sweep_->cursor, kSweepEntries);
+  std::size_t taken = 0;
+  for (std::size_t bytes = 0; taken < page.size() && bytes < kSweepPathBytes; ++taken)
+    bytes += page[taken].first.size();
+  page.resize(taken);
   for (const auto& [path, entry] : page) {
     if (entry.held == Held::ignored ? releases
                                     : folder_.policy.hold_for(path, entry) == Held::ignored)
