@@ -234,7 +234,7 @@ class HistoryTest(e2e_case.ClusterTest):
         for path in one.folder.glob("*.jpg"):
             path.unlink()
         self.expect({})
-        self.assert_refused(one.cli("history", "purge", "uploads/p1.jpg", "--yes"), 1, "knows no")
+        self.assert_refused(one.cli("history", "purge", "media/p1.jpg", "--yes"), 1, "knows no")
         one.command("undelete", one.folder / "p[1].jpg")
         self.expect({"p[1].jpg": "meant"})
         one.command("undelete", "p[0-9].jpg")
