@@ -148,11 +148,18 @@ void ClientRequests::find(const std::string& name, const std::string& path, Find
   driver_.post(Tick{});  // carries out the request's effects
 }
 
+// Counts as readiness does. Readiness itself may notice a silent member later than a find.
+bool ClientRequests::is_cut_off(std::size_t silent) const {
+  const std::size_t members = members_.peers().size() + 1;
+  return driver_.replica().readiness().state == Readiness::State::cut_off ||
+         (!home_.config.ready_without_majority && members >= 3 && silent * 2 >= members);
+}
+
 void ClientRequests::end_find(std::uint64_t id) {
   const FindView view = driver_.replica().find_state(id);
   driver_.replica().end_find(id);
   FoundFile found;
-  found.member_silent = !view.silent.empty();
+  found.minority_silent = !view.silent.empty() && !is_cut_off(view.silent.size());
   if (view.state == FindView::State::here) {
     found.where = FoundFile::Where::here;
   } else if (view.state == FindView::State::nowhere) {

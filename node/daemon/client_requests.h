@@ -36,6 +36,7 @@ class ClientRequests final : public FileSource {
   void on_looked(const Place& place, Waits waits, bool conclusive);
   void look_again();
   void expire_waits();
+  bool is_cut_off(std::size_t silent) const;
 
   const Home& home_;
   ReplicaDriver& driver_;

@@ -20,8 +20,9 @@ struct OpenedFile {
 
 struct FoundFile {
   enum class Where : std::uint8_t { here, nowhere, unavailable } where = Where::unavailable;
-  std::string reason;          // one line, if unavailable
-  bool member_silent = false;  // unavailable because a member could not be asked
+  std::string reason;  // one line, if unavailable
+  // Unavailable only because some members could not be asked. Other servers would know no more.
+  bool minority_silent = false;
 };
 using FindAnswer = std::function<void(FoundFile)>;
 

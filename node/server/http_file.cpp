@@ -224,7 +224,9 @@ void HttpFiles::answer_fetch(const httplib::Request& request, httplib::Response&
     const FoundFile found = find(folder, path);
     if (found.where == FoundFile::Where::nowhere) return count(missed);
     if (found.where == FoundFile::Where::unavailable) {
-      response.status = found.member_silent ? 504 : 503;
+      response.status = found.minority_silent ? 504 : 503;
+      // nginx keeps this header across X-Accel-Redirect, so the site's answer gets it.
+      response.set_header("Cache-Control", "no-store");
       return count(unavailable);
     }
   }

@@ -29,8 +29,9 @@ class HttpFiles {
   void answer(httplib::Request& request, httplib::Response& response);
 
   // Answers GET /v1/fetch/NAME/PATH, by which a web server has a missing file brought to its disk.
-  // 204: the disk is up to date at that path; 504: a member could not be asked; 503: the file did
-  // not arrive. Tells neither the content nor whether the file exists, so it needs no permission.
+  // 204: the disk is up to date at that path; 504: a member could not be asked; 503: no majority
+  // could be asked, or the file did not arrive. Tells neither the content nor whether the file
+  // exists, so it needs no permission.
   static constexpr std::string_view kFetchPrefix = "/v1/fetch/";
   void answer_fetch(const httplib::Request& request, httplib::Response& response);
 

@@ -194,7 +194,10 @@ class SiteRules(e2e_case.ClusterTest):
 
     def check_without_node(self, before, after):
         self.slow.stop()
-        self.assertEqual(ask(before, "/uploads/nowhere.txt"), ask(after, "/uploads/nowhere.txt"))
+        self.put_on_disk(UPLOADS)
+        for target in ("/uploads/a.txt", "/uploads/dump.sql", "/page?x=1"):
+            self.assertEqual(ask(before, target), ask(after, target), target)
+        self.assertEqual(503, ask(after, "/uploads/nowhere.txt")[0], "another server may have it")
 
     def test_nginx(self):
         self.check_without_node(*self.check("nginx", NGINX))
