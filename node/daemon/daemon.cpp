@@ -80,7 +80,8 @@ class Daemon final : private ControlHandler {
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
   DiskGauge disks_{scheduler_, folders_};
-  StatusReporter status_{home_, driver_, members_, folders_, links_, activity_};
+  UnsetOwners owners_{scheduler_, driver_, folders_};
+  StatusReporter status_{home_, driver_, members_, folders_, links_, activity_, owners_};
   ServerWatch watch_{driver_, folders_, links_, activity_, events_};
   std::unique_ptr<ControlServer> control_;
   std::unique_ptr<HttpServer> http_;
@@ -131,7 +132,7 @@ Status Daemon::start_servers() {
 
 Status Daemon::run() {
   if (Status s = driver_.open(home_, kv_options()); !s) return s;
-  events_.open(), hook_.open(), alarm_hook_.open(), activity_.open();
+  events_.open(), hook_.open(), alarm_hook_.open(), activity_.open(), owners_.open();
   folders_.load();
   if (Status s = admissions_.load(); !s) return s;
   if (Status s = links_.listen(); !s) return s;

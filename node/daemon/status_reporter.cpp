@@ -12,6 +12,20 @@ static std::uint64_t seconds_since(Clock::time_point time) {
   return static_cast<std::uint64_t>((Clock::now() - time) / std::chrono::seconds(1));
 }
 
+// Returns what a one-way folder holds back, or "". What the brake holds, its alarm tells.
+static std::string held_text(const FolderStatus& f) {
+  if (f.unpublished > 0)
+    return fmt::format(
+        "receive-only, and differs from the other servers in paths that were changed here: {}; "
+        "see `syncline folder list` and `revert` on this server",
+        f.unpublished);
+  if (f.unapplied == 0 || f.mode != mode_name(FolderMode::send_only)) return "";
+  return fmt::format(
+      "send-only, and differs from the other servers in paths that were changed there: {}; see "
+      "`syncline folder list` on this server",
+      f.unapplied);
+}
+
 StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
                                    const std::vector<std::string>& problems, bool thorough) {
   StatusReply s;
@@ -40,6 +54,8 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
       s.problems.push_back({f.name, "", f.reason, s.now});
     for (const AlarmStatus& alarm : f.alarms)
       s.problems.push_back({f.name, "", alarm_text(alarm), alarm.since});
+    if (std::string held = held_text(f); !held.empty())
+      s.problems.push_back({f.name, "", std::move(held), s.now});
   }
   s.progress = activity_.progress();
   activity_.add_to(s);
@@ -167,6 +183,8 @@ void StatusReporter::add_problems(StatusReply& s, const std::vector<std::string>
     if (thorough || is_first || !warning->second.empty())
       warning->second = folder_owner_warning(home_.path, f->home);
     add(name, "", warning->second, s.now);
+    if (auto closed = owners_.closed_directories(f->id()))
+      add(name, std::move(closed->path), std::move(closed->text), s.now);
     for (const std::string& path : f->runner->elsewhere())
       add(name, path, "it is on another file system: nothing in it is synced", s.now);
   }

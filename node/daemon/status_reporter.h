@@ -2,6 +2,7 @@
 #include "node/daemon/activity.h"
 #include "node/daemon/folders.h"
 #include "node/daemon/links.h"
+#include "node/daemon/unset_owners.h"
 #include "node/replica/api/path_key.h"
 
 namespace syncline {
@@ -10,13 +11,15 @@ namespace syncline {
 class StatusReporter {
  public:
   StatusReporter(const Home& home, const ReplicaDriver& driver, const Members& members,
-                 const Folders& folders, const Links& links, const Activity& activity)
+                 const Folders& folders, const Links& links, const Activity& activity,
+                 const UnsetOwners& owners)
       : home_(home),
         driver_(driver),
         members_(members),
         folders_(folders),
         links_(links),
-        activity_(activity) {}
+        activity_(activity),
+        owners_(owners) {}
 
   // `http` is the HOST:PORT bound. Transfer rates are measured from one call to the next.
   // `problems` are those of other parts; empty ones do not count. Without `thorough` the report is
@@ -44,6 +47,7 @@ class StatusReporter {
   const Folders& folders_;
   const Links& links_;
   const Activity& activity_;
+  const UnsetOwners& owners_;
   const Clock::time_point started_ = Clock::now();
   std::map<PathKey, Rate> rates_;
   std::map<FolderId, std::string> owner_warnings_;

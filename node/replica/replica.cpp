@@ -137,6 +137,11 @@ Status Replica::repair(FolderId folder, const std::string& path, const DiskState
   return tree ? tree->repair(path, known, found) : no_such_folder();
 }
 
+bool Replica::reapply_owner(FolderId folder, const std::string& path, Now now) {
+  core::Tree* tree = core::find_tree(at(now).trees, folder);
+  return tree && tree->reapply_owner(path);
+}
+
 void Replica::mark_unsynced(FolderId folder, const std::string& path) {
   core_->unsynced.add({folder, path});
 }

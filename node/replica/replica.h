@@ -97,6 +97,8 @@ class Replica {
   // Error::refused: the path has changed meanwhile.
   Status repair(FolderId folder, const std::string& path, const DiskState& known,
                 const Hash128& found, Now now);
+  // Applies the owner of the path's version again. Returns false if the path is being changed.
+  bool reapply_owner(FolderId folder, const std::string& path, Now now);
   // Reports that a sync has failed, so the disk may lack bytes of this file.
   void mark_unsynced(FolderId folder, const std::string& path);
   // Reports what such a file hashes to when read past the page cache. Repairs it if needed.

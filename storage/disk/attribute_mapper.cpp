@@ -72,7 +72,8 @@ Status put_xattrs(File& file, Xattrs& shown, const Xattrs& wanted) {
 }  // namespace
 
 std::string AttributeMapper::name_of(std::uint32_t id, bool is_group, Status& lookups) {
-  if (traits.owners == Owners::number) return std::to_string(id);
+  if (traits.owners == Owners::number || traits.named_owners == Owners::number)
+    return std::to_string(id);
   const auto name = names_(id, is_group);
   if (!name) lookups = tl::unexpected(name.error());
   return !name || name->empty() || name->size() > limits::name_bytes ? std::to_string(id) : *name;
@@ -133,7 +134,8 @@ Result<DiskState> AttributeMapper::read(const FileStat& stat, File* file, std::s
   metadata.acl = with_names(std::move(metadata.acl), lookups);
   metadata.default_acl = with_names(std::move(metadata.default_acl), lookups);
   metadata.mode_assumed = !traits.modes;
-  if (traits.owners != Owners::off) {
+  if (traits.owners != Owners::off ||
+      (traits.named_owners != Owners::off && stat.uid != traits.own_uid)) {
     metadata.user = name_of(stat.uid, false, lookups);
     metadata.group = name_of(stat.gid, true, lookups);
   }

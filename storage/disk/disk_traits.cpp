@@ -49,6 +49,7 @@ bool stays_in_folder(std::string_view link, std::string_view target) {
 DiskTraits DiskTraits::with(const AttributeOptions& options) const {
   DiskTraits out = *this;
   if (owners != Owners::off) out.owners = options.owners;
+  if (named_owners != Owners::off) out.named_owners = options.owners;
   if (symlinks == Symlinks::all && options.safe_links) out.symlinks = Symlinks::safe;
   out.acls &= options.acls, out.xattrs &= options.xattrs, out.holes &= options.holes;
   return out;

@@ -27,6 +27,10 @@ struct DiskTraits {
   bool windows_names = false;      // see windows_name_problem()
   Symlinks symlinks = Symlinks::all;
   Owners owners = Owners::off;
+  // Where `owners` is off for lack of the right to set them: how the owners of new entries are
+  // named all the same. Not of those that belong to `own_uid`, who may only stand in for another.
+  Owners named_owners = Owners::off;
+  std::uint32_t own_uid = 0;
   bool acls = false, xattrs = false, holes = false;
   // If false, new directories are made in place. ASP.NET restarts a site below which a directory is
   // renamed. Only for disks without modes and owners.

@@ -44,6 +44,8 @@ class PosixFileSystem : public FileSystem {
   DiskTraits traits() const override {
     return {.time_grain_ns = time_grain_ns_,
             .owners = privileges_.sets_owners ? Owners::name : Owners::off,
+            .named_owners = privileges_.sets_owners ? Owners::off : Owners::name,
+            .own_uid = ::geteuid(),
             .acls = true,
             .xattrs = true,
             .holes = true};

@@ -116,6 +116,13 @@ class Modes(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: self.held(node) == expected, lambda: f"kept back: {expected}; {self.held(node)}",
                             self.deadline(30))
 
+    def wait_told(self, node, words):
+        """The status of `node` names a problem with these words, or with None no problem."""
+        def is_so():
+            text = node.cli("status").stdout
+            return words in text if words else "problem" not in text
+        e2e_case.wait_until(is_so, lambda: node.cli("status").stdout, self.deadline(20))
+
     def test_receive_only(self):
         a, b = self.form("receive-only")
         for path in ("one", "two"):
@@ -128,6 +135,7 @@ class Modes(e2e_case.ClusterTest):
         changed = {("one", True), ("two", True), ("new", True), ("new/file", True)}
         self.wait_held(b, changed)
         self.assertIn("receive-only", b.command("status"))
+        self.wait_told(a, "! on web2: receive-only, and differs from the other servers in paths that were changed here: 4")
         self.assertEqual(changed, {(h["path"], h["changed_here"]) for h in b.json("folder", "list")[0]["held"]})
         (a.folder / "three").write_text("theirs")
         a.command("wait", "three")
@@ -142,6 +150,7 @@ class Modes(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: (b.folder / "one").read_text() == "theirs", "the others' version is there", self.deadline(30))
         b.command("folder", "revert")
         self.wait_held(b, set())
+        self.wait_told(a, None)
         self.wait_equal(30)
         self.assert_refused(b.cli("folder", "revert"), 1, "nothing was changed")
 
@@ -163,6 +172,7 @@ class Modes(e2e_case.ClusterTest):
         (a.folder / "two").write_text("theirs")
         (a.folder / "one").write_text("theirs")
         self.wait_held(b, {("one", False), ("two", False)})
+        self.wait_told(a, "! on web2: send-only, and differs")
         a.command("wait", "two")  # b is not waited for
         self.assertEqual({"one": tree.digest(b"mine")}, tree.contents(b.folder))
         self.restart(b, "send-receive")

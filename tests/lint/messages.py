@@ -19,6 +19,7 @@ SOURCES = {
     "node/daemon/": r"problem_? =",
     "node/daemon/alarms": r"return",
     "node/daemon/status_reporter": r".",
+    "node/daemon/unset_owners": r"reason =",
     "node/daemon/sync_recovery": r".",
     "node/home/folder_owner": r"return fmt",
     "storage/": r"[pP]roblem_? =|Outcome::(busy|unsupported|failed)",

@@ -105,9 +105,12 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
   std::optional<Content> unseen_directory;
   if (live_kind(entry) == Kind::directory && !record.context.covers(entry.live->dot))
     unseen_directory = entry.live->content;
+  const Content replaced =
+      entry.held == Held::unpublished && entry.live ? entry.live->content : Content{};
   const bool wins = merge_into(entry, record);
   if (wins) {
     const Policy policy = policy_of(record.folder);
+    release_if_outdated(entry, replaced);
     if (!release_if_equal(entry) && !policy.adopt_directory_time(entry))
       entry.held = policy.hold_for(record.path, entry);
     store(record, entry);

@@ -95,6 +95,14 @@ bool Policy::adopt_directory_time(PathEntry& entry) const {
   return true;
 }
 
+bool release_if_outdated(PathEntry& entry, const Content& original) {
+  if (entry.held != Held::unpublished || !is_on_disk(entry) || !entry.live) return false;
+  const Content& here = entry.disk->state.content;
+  if (!same_data(here, original) || same_data(here, entry.live->content)) return false;
+  entry.held = Held::no;
+  return true;
+}
+
 bool release_if_equal(PathEntry& entry) {
   if (entry.held != Held::unpublished || !entry.disk) return false;
   if (!is_on_disk(entry) && !exists(entry))

@@ -50,6 +50,10 @@ class Policy {
   FolderMode mode_;
 };
 
+// Ends the hold of an unpublished change that has left the data of `original` as it was, if the
+// live version has other data. So a chown holds back no edit or deletion. Returns whether it did.
+bool release_if_outdated(PathEntry& entry, const Content& original);
+
 // Ends the hold of an unpublished change that equals the live version but for its time. Returns
 // whether it did.
 bool release_if_equal(PathEntry& entry);

@@ -175,7 +175,9 @@ void Publisher::hold_unpublished(const Finding& finding) {
   entry.disk->context.raise(before.dot);
   entry.disk->hlc = std::max(before.hlc, finding.interrupted.value_or(Hlc{}));
   entry.held = Held::unpublished;
-  release_if_equal(entry);
+  if (!release_if_equal(entry) && finding.entry.held != Held::unpublished &&
+      release_if_outdated(entry, before.state.content))
+    entry.held = folder_.policy.hold_for(finding.path(), entry);
   folder_.set(finding.path(), entry);
 }
 

@@ -157,6 +157,21 @@ Status Tree::repair(const std::string& path, const DiskState& known, const Hash1
   return {};
 }
 
+// Records the entry as a placeholder without an owner. Its apply changes only the attributes.
+bool Tree::reapply_owner(const std::string& path) {
+  PathEntry entry = folder_.get(path);
+  if (!exists(entry) || entry.behind() || entry.held != Held::no || is_changing(path) ||
+      folder_.stopped() || folder_.is_distrusted(path))
+    return false;
+  Content& shown = entry.disk->state.content;
+  Metadata metadata = metadata_of(shown);
+  metadata.user.clear(), metadata.group.clear();
+  set_metadata(shown, std::move(metadata));
+  entry.disk->context.raise(std::exchange(entry.disk->dot, {}));
+  folder_.set(path, entry);
+  return true;
+}
+
 bool Tree::is_busy() const {
   return !tasks_.empty() || is_publishing() || contents_.kept.has_jobs();
 }

@@ -59,6 +59,7 @@ class Tree {
   // See the methods of Replica with these names.
   Result<std::size_t> revert(const std::string& path) { return observer_.holds.revert(path); }
   Status repair(const std::string& path, const DiskState& known, const Hash128& found);
+  bool reapply_owner(const std::string& path);
   bool is_busy() const;
   bool idle() const;
 

@@ -269,6 +269,21 @@ TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
       << "it has written nothing at all";
 }
 
+TEST_F(ReceiveOnly, attributes_changed_here_hold_back_no_edit_or_deletion) {
+  const auto chmod = [&](const char* path) { farm_.machines[1].disk->app_chmod(path, 0600); };
+  for (const char* path : {"edited", "late", "left", "removed"}) upload(farm_, 0, path, "first");
+  for (const char* path : {"edited", "left", "removed"}) chmod(path), farm_.observe(1, path);
+  EXPECT_EQ(listed(farm_, 1).size(), 3u);
+  chmod("late");  // seen only when the edit is known
+  for (const char* path : {"edited", "late"}) upload(farm_, 0, path, "second");
+  remove(farm_, 0, "removed");
+  farm_.advance(2'000);
+  EXPECT_EQ(farm_.shown(1, "edited"), "second");
+  EXPECT_EQ(farm_.shown(1, "late"), "second");
+  EXPECT_EQ(farm_.shown(1, "removed"), "(nothing)");
+  EXPECT_THAT(listed(farm_, 1), ElementsAre("left (changed here)"));
+}
+
 TEST_F(ReceiveOnly, a_change_here_is_not_overwritten_from_elsewhere) {
   upload(farm_, 0, "a", "first");
   upload(farm_, 1, "a", "mine");
