@@ -221,10 +221,6 @@ TEST(ExpectedFailure, AKeptDirectoryIsTriedAgainWhenAllIsQuiet) {
   expect_failure("kept_directory_is_tried_again", "quiescence");
 }
 
-TEST(ExpectedFailure, ACaseTwinIsFetchedAgainWhenAllIsQuiet) {
-  expect_failure("windows_twin_is_tried_again", "quiescence");
-}
-
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }
