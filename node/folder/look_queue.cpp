@@ -14,6 +14,7 @@ constexpr std::size_t kLooksRunningMax = 32;
 constexpr std::size_t kDueLooksAtOnce = 128, kScanLooksAtOnce = 256;
 constexpr std::size_t kOwnLooksInline = 8;  // from this number on a worker does the stats
 constexpr std::size_t kNewFilesPerTask = 16;
+constexpr std::size_t kSlowLooksRunningMax = 8;  // a fresh upload waits for these
 constexpr std::size_t kRecheckedPathsMax = 512;  // a scan takes care of more
 constexpr std::size_t kJustFoundMax = 1024;      // more than one turn of the loop reports
 constexpr std::size_t kProblemPathsMax = 1000;   // as many as the replica keeps
@@ -113,8 +114,9 @@ bool LookQueue::overdue() {
     context_.scheduler.set_timer(timer_, now);
     return true;
   }
-  const auto due = intake_.next_deadline();
-  return due && *due + kOverdue < now;
+  return std::min(intake_.next_deadline().value_or(now), intake_.slow_since().value_or(now)) +
+             kOverdue <
+         now;
 }
 
 void LookQueue::pump() {
@@ -126,6 +128,7 @@ void LookQueue::pump() {
     if (context_.options.is_held_up() || (!condition_.scan_awaited && context_.options.is_ahead()))
       return scheduler.set_timer(timer_, now + kBackPressureRetry);
     start_due(now);
+    start_slow();
     const auto next =
         start_scan_looks() ? now : intake_.next_deadline().value_or(Scheduler::kNever);
     scheduler.set_timer(timer_, running_.size() < kLooksRunningMax ? next : Scheduler::kNever);
@@ -155,6 +158,17 @@ void LookQueue::start_due(Clock::time_point now) {
     look_at_new_files(std::exchange(new_files, {}));
   }
   look_at_own_changes(std::move(own));
+}
+
+// Reads the large ones among many new files. In the order of their events, an album of 300 photos
+// kept the next upload waiting for 300 ms.
+void LookQueue::start_slow() {
+  while (slow_looks_running_ < kSlowLooksRunningMax) {
+    auto look = intake_.take_slow();
+    if (!look) return;
+    ++slow_looks_running_;
+    start(*std::move(look), Cause::change, [this](bool) { --slow_looks_running_; });
+  }
 }
 
 // Returns true if it stopped only to give the loop a turn.
@@ -347,7 +361,7 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
       if (all[i])
         report((*batch)[i], Cause::change, *std::move(all[i]), as_of);
       else
-        start(std::move((*batch)[i]), Cause::change);
+        intake_.put_back_as_slow((*batch)[i], context_.scheduler.now());
     }
     pump();
   });

@@ -63,7 +63,7 @@ class LookQueue {
   const RunningLooks& running() const { return running_; }
   // Returns the number of looks from scans that wait or are running.
   std::size_t scan_backlog() const { return scan_looks_.size() + scan_looks_running_; }
-  bool has_waiting() const { return intake_.next_deadline().has_value(); }
+  bool has_waiting() const { return intake_.waiting() > 0; }
   // Returns whether a look was wasted on a stopped folder since the last call.
   bool take_missed() { return std::exchange(missed_, false); }
 
@@ -77,6 +77,7 @@ class LookQueue {
   void recheck(const std::string& path);
   void recheck_below(const std::string& directory);
   void start_due(Clock::time_point now);
+  void start_slow();
   bool start_scan_looks();
   bool is_new(const Look& look) const;
   bool may_be_own(const Look& look) { return own_changes_.take_recent(look.path) && !look.force; }
@@ -99,7 +100,7 @@ class LookQueue {
   std::deque<std::string> just_found_;  // reported as present, and perhaps not in the index yet
   std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
-  std::size_t scan_looks_running_ = 0;
+  std::size_t scan_looks_running_ = 0, slow_looks_running_ = 0;
   bool leader_running_ = false;  // a new or renamed directory is reported before its entries
   bool missed_ = false;
   bool has_leases_ = true;  // until a look finds otherwise

@@ -37,6 +37,7 @@ Intake::Intake(IntakeDelays delays, std::size_t paths_max)
 void Intake::clear() {
   entries_.clear();
   schedule_.clear();
+  slow_.clear();
   deferred_.clear();
   collapsed_.reset();
 }
@@ -47,7 +48,8 @@ bool Intake::covered(std::string_view path) const {
 
 void Intake::reschedule(Entries::value_type& item, TimePoint due) {
   Entry& entry = item.second;
-  if (entry.order != 0) schedule_.erase({entry.due, entry.order, &item.first});
+  const Slot old{entry.due, entry.order, &item.first};
+  if (entry.order != 0 && schedule_.erase(old) == 0) slow_.erase(old);
   entry.due = due;
   entry.order = ++last_order_;
   schedule_.insert({due, entry.order, &item.first});
@@ -58,7 +60,10 @@ Look* Intake::schedule(const std::string& path, TimePoint due) {
   if (covered(path)) return nullptr;
   auto& item = *entries_.try_emplace(path).first;
   Entry& entry = item.second;
-  if (entry.order == 0 || due < entry.due) reschedule(item, due);
+  if (entry.order == 0 || due < entry.due)
+    reschedule(item, due);
+  else if (auto slot = slow_.extract({entry.due, entry.order, &item.first}))
+    schedule_.insert(std::move(slot));
   entry.lazy_since.reset();
   entry.look.only_attributes = false;
   if (entries_.size() <= paths_max_) return &entry.look;
@@ -240,38 +245,58 @@ void Intake::on_event(const WatchEvent& event, TimePoint now) {
 void Intake::again(const Look& look, TimePoint now) {
   auto delay = delays_.busy_first;
   for (std::uint32_t i = 0; i < look.attempts && delay < delays_.busy_max; ++i) delay *= 2;
+  if (Look* waiting = merge(look, now + std::min(delay, delays_.busy_max))) ++waiting->attempts;
+}
+
+void Intake::put_back_as_slow(const Look& look, TimePoint now) {
+  if (!merge(look, now)) return;
+  const auto& [path, entry] = *entries_.find(look.path);
+  slow_.insert(schedule_.extract({entry.due, entry.order, &path}));
+}
+
+// Makes a look wait again. Returns it, unless another look at the path or above stands for it.
+Look* Intake::merge(const Look& look, TimePoint due) {
   const bool fresh = !entries_.contains(look.path);
-  Look* waiting = is_deferred(look.path)
-                      ? &entries_.at(look.path).look
-                      : schedule(look.path, now + std::min(delay, delays_.busy_max));
-  if (waiting == nullptr) return;
+  Look* waiting = is_deferred(look.path) ? &entries_.at(look.path).look : schedule(look.path, due);
+  if (waiting == nullptr) return nullptr;
   waiting->force = waiting->force || look.force;
   waiting->written = waiting->written || look.written;
   waiting->whole = waiting->whole || look.whole;
-  if (!fresh) return;
+  if (!fresh) return nullptr;
   waiting->directory = look.directory;
   waiting->moved_from = look.moved_from;
-  waiting->attempts = look.attempts + 1;
+  waiting->attempts = look.attempts;
+  return waiting;
+}
+
+Look Intake::take_first(std::set<Slot>& slots) {
+  auto item = entries_.find(*slots.begin()->path);
+  slots.erase(slots.begin());
+  Look look = std::move(item->second.look);
+  look.path = item->first;
+  if (collapsed_ && *collapsed_ == look.path) collapsed_.reset();
+  entries_.erase(item);
+  deferred_.erase(look.path);
+  return look;
 }
 
 std::vector<Look> Intake::take(TimePoint now, std::size_t max) {
   std::vector<Look> out;
-  while (out.size() < max && !schedule_.empty() && schedule_.begin()->due <= now) {
-    auto item = entries_.find(*schedule_.begin()->path);
-    schedule_.erase(schedule_.begin());
-    Look look = std::move(item->second.look);
-    look.path = item->first;
-    if (collapsed_ && *collapsed_ == look.path) collapsed_.reset();
-    entries_.erase(item);
-    deferred_.erase(look.path);
-    out.push_back(std::move(look));
-  }
+  while (out.size() < max && !schedule_.empty() && schedule_.begin()->due <= now)
+    out.push_back(take_first(schedule_));
   return out;
 }
 
+std::optional<Look> Intake::take_slow() {
+  return slow_.empty() ? std::nullopt : std::optional(take_first(slow_));
+}
+
 std::optional<Intake::TimePoint> Intake::next_deadline() const {
-  if (schedule_.empty()) return std::nullopt;
-  return schedule_.begin()->due;
+  return schedule_.empty() ? std::nullopt : std::optional(schedule_.begin()->due);
+}
+
+std::optional<Intake::TimePoint> Intake::slow_since() const {
+  return slow_.empty() ? std::nullopt : std::optional(slow_.begin()->due);
 }
 
 }  // namespace syncline

@@ -47,6 +47,9 @@ class Intake {
   void on_event(const WatchEvent& event, TimePoint now);
   // Retries a look that found its file busy: after a back-off, or at the file's next event.
   void again(const Look& look, TimePoint now);
+  // Puts a look back that will take long. It then waits for take_slow(), so that it holds no other
+  // look up, or for the path's next event.
+  void put_back_as_slow(const Look& look, TimePoint now);
   // Reports Observation::read_bytes of a forced look. Large files that keep changing are deferred.
   void was_read(const std::string& path, std::uint64_t bytes, TimePoint now);
   // Returns whether a forced look at `path` is waiting for its ReadBackoff.
@@ -58,8 +61,12 @@ class Intake {
   bool hurry(TimePoint now);
   // Removes and returns at most `max` looks that are due, oldest first.
   std::vector<Look> take(TimePoint now, std::size_t max);
-  // Returns when the next look is due, which may be in the past; nullopt if none waits.
+  // Removes and returns the oldest slow look.
+  std::optional<Look> take_slow();
+  // Returns when take() has the next look, which may be in the past; nullopt if none waits.
   std::optional<TimePoint> next_deadline() const;
+  // Returns since when the oldest slow look has been waiting.
+  std::optional<TimePoint> slow_since() const;
 
   // Sets whether File::open_for_writing() can answer in this folder. The default is true.
   void set_lease_known(bool known) { lease_known_ = known; }
@@ -86,6 +93,8 @@ class Intake {
   Look* schedule(const std::string& path, TimePoint due);
   Look* schedule_quiet(const std::string& path, TimePoint now);
   void reschedule(Entries::value_type& item, TimePoint due);
+  Look* merge(const Look& look, TimePoint due);
+  Look take_first(std::set<Slot>& slots);
   void touch_directory(const std::string& directory, TimePoint now);
   void touch_parent(const std::string& path, TimePoint now);
   void on_moved(const WatchEvent& event, TimePoint now);
@@ -101,7 +110,7 @@ class Intake {
   bool lease_known_ = true;
   std::uint64_t last_order_ = 0;
   Entries entries_;
-  std::set<Slot> schedule_;
+  std::set<Slot> schedule_, slow_;  // each entry is in one of them
   ReadBackoff backoff_;
   std::set<std::string> deferred_;  // keys of entries_
   std::set<std::string> hurried_;   // deferred when hurry() came, and not read yet

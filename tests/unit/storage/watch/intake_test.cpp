@@ -38,6 +38,23 @@ std::vector<std::string> paths(const std::vector<Look>& looks) {
   return out;
 }
 
+TEST(Intake, ASlowLookHoldsNoOtherUpAndIsNotLost) {
+  Intake intake;
+  for (const char* path : {"a", "b", "c"})
+    intake.on_event(file(EventKind::closed_write, path), kStart);
+  for (const Look& look : intake.take(kStart, kAll)) intake.put_back_as_slow(look, kStart);
+  EXPECT_EQ(intake.next_deadline(), std::nullopt);
+  EXPECT_EQ(intake.slow_since(), kStart);
+  for (const char* path : {"upload", "b"})
+    intake.on_event(file(EventKind::closed_write, path), kStart + 1ms);
+  EXPECT_THAT(paths(intake.take(kStart + 1ms, kAll)), ElementsAre("b", "upload"));
+  const auto first = intake.take_slow();
+  ASSERT_TRUE(first && first->written);
+  EXPECT_EQ(first->path, "a");
+  EXPECT_EQ(intake.take_slow()->path, "c");
+  EXPECT_EQ(intake.waiting(), 0u);
+}
+
 TEST(Intake, AFileThatKeepsGrowingIsReadAFewTimesAndAtItsEnd) {
   for (const auto gap : {1ms, 30ms, 500ms, 4000ms}) {
     Intake intake;
