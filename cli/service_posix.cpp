@@ -28,6 +28,19 @@ bool is_in_a_home(const std::string& path) {
          path.starts_with("/run/user/");
 }
 
+// The store lies outside a folder only if it is on the folder's mount, and each writable path is a
+// mount of its own. So the parent becomes writable, unless it is a user's home or the system's.
+std::string writable_for(const std::string& folder) {
+  const std::filesystem::path parent = std::filesystem::path(folder).parent_path();
+  if (parent.parent_path() == "/home" || folder.starts_with("/run/")) return folder;
+  for (const char* shared :
+       {"/", "/home", "/opt", "/root", "/tmp", "/var", "/var/cache", "/var/lib", "/var/log",
+        "/var/spool", "/var/tmp", "/usr", "/usr/lib", "/usr/local", "/usr/share", "/etc"}) {
+    if (parent == shared) return folder;
+  }
+  return parent;
+}
+
 // Quoted as systemd.syntax(7) says. The '-' lets the node start, and say so, if the path is
 // missing.
 std::string path_setting(std::string_view name, const std::string& path) {
@@ -70,8 +83,8 @@ Status allow_service_folders(const std::string& home, const std::vector<std::str
   std::string settings;
   for (const std::string& folder : folders) {
     if (unit_may_write(folder)) continue;
-    if (is_in_a_home(folder)) settings += path_setting("BindPaths", folder);
-    settings += path_setting("ReadWritePaths", folder);
+    if (is_in_a_home(folder)) settings += path_setting("BindPaths", writable_for(folder));
+    settings += path_setting("ReadWritePaths", writable_for(folder));
     if (is_temporary(folder)) settings += "PrivateTmp=no\n";
   }
   return write_drop_in(home, "folder.conf", settings);

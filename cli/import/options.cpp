@@ -33,7 +33,7 @@ constexpr const char* kDelta = "deltas are made where they are worth it; nothing
 constexpr const char* kCompression =
     "small files and deltas are compressed where it pays (zstd); large files travel as they are";
 constexpr const char* kResume =
-    "always: parts wait in FOLDER/.syncline and transfers go on where they were";
+    "always: parts wait in the node's store and transfers go on where they were";
 constexpr const char* kCompare =
     "versions are known by their contents' hashes and logical clocks, not by time and size";
 constexpr const char* kLinks = "UDP links of its own: listen and advertise in config.toml";
@@ -195,7 +195,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"partial-dir", 0, true, true, kNot, kResume},
     {"P", 'P', false, false, kNot, kResume},
     {"temp-dir", 'T', true, true, kNot,
-     "files on their way wait in FOLDER/.syncline, on the same file system"},
+     "files on their way wait in the node's store, on the same file system"},
     {"fsync", 0, false, false, kTaken, "durability = \"strict\" in config.toml"},
     {"timeout", 0, true, true, kNot,
      "links notice by themselves when a peer is gone, and come back"},

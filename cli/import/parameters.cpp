@@ -70,7 +70,7 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"ignore nonreadable", true, kNot, none,
      "the node reads everything; what it cannot is a line in syncline status"},
     {"temp dir", true, kNot, none,
-     "files on their way wait in FOLDER/.syncline, on the same file system"},
+     "files on their way wait in the node's store, on the same file system"},
     {"open noatime", true, kNot, none, "a file is read once, when it changes"},
     {"dont compress", true, kNot, none, "small files and deltas are compressed where it pays"},
     {"refuse options", true, kNot, none, "members ask for nothing but files of the folder"},

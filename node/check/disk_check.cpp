@@ -36,7 +36,7 @@ Result<std::vector<CheckFinding>> check_disk(const std::string& folder) {
   const auto fs = open_file_system(folder);
   if (!fs) return tl::unexpected(fs.error());
   const std::string name =
-      fmt::format("{}{}check-{:08x}", kOwnDirectory, (*fs)->stat(kOwnDirectory) ? '/' : '-',
+      fmt::format("{}{}check-{:08x}", kOwnDirectory, (*fs)->stat(kOwnDirectory) ? "/folder." : "-",
                   randombytes_random());
   if (const Status made = (*fs)->make_directory(name, 0700); !made)
     return tl::unexpected(made.error());

@@ -48,9 +48,8 @@ std::string Availability::unhealthy() const {
   for (const auto& f : folders_.all()) {
     if (!f->runner || f->runner->paused()) continue;
     const std::string stopped = driver_.replica().folder_stopped(f->id());
-    const std::string why = stopped.empty() ? f->runner->blind() : "stopped: " + stopped;
-    if (!why.empty())
-      return folders_.all().size() == 1 ? why : fmt::format("{}: {}", f->home.name, why);
+    if (stopped.empty()) continue;
+    return (folders_.all().size() == 1 ? "" : f->home.name + ": ") + "stopped: " + stopped;
   }
   return "";
 }

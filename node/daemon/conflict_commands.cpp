@@ -1,6 +1,7 @@
 #include "node/daemon/conflict_commands.h"
 
 #include "protocol/limits.h"
+#include "storage/folder/names.h"
 
 namespace syncline {
 
@@ -69,7 +70,9 @@ Result<ControlReply> ConflictCommands::show(const ConflictShowRequest& request) 
     reply.winner_file = root + "/" + conflict->loser.path;
   const Hash128& hash = conflict->loser.content.hash;
   if (folder && conflict->loser.content.kind == Kind::file && folder->folder->has_version(hash)) {
-    reply.loser_file = root + "/.syncline/versions/" + to_hex(hash);
+    const std::string store = folder->fs->store_path();
+    reply.loser_file = folder_names::located(store.empty() ? root + "/.syncline" : store,
+                                             folder_names::version(hash));
   }
   return reply;
 }

@@ -134,6 +134,7 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.id = f.id();
   options.name = f.home.name;
   options.path = f.path();
+  options.store_in_home = fmt::format("{}/work/{:08x}", real_path(home_.path), f.id());
   options.identity = {home_.cluster.cluster, f.id()};
   options.key = &hash_key_;
   options.strict = f.home.config.durability == Durability::strict;
@@ -247,10 +248,8 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   if (!f) return tl::unexpected(f.error());
   // The application may have replaced the folder by a symlink to any directory.
   const Status safe = request.refill ? check_writable_directory((*f)->path()) : Status{};
-  const auto restored = safe.and_then([&] {
-    return restore_marker((*f)->path(), {home_.cluster.cluster, (*f)->id()}, driver_.index(),
-                          request.refill);
-  });
+  const auto restored = safe.and_then(
+      [&] { return restore_marker((*f)->runner->options(), driver_.index(), request.refill); });
   if (restored.value_or(false)) (*f)->runner->pause();  // it may not have noticed the loss yet
   (*f)->runner->resume(request.accept_deletions && restored);
   if (!restored) return tl::unexpected(restored.error());

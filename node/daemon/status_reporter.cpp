@@ -179,6 +179,7 @@ void StatusReporter::add_problems(StatusReply& s, const std::vector<std::string>
     if (!f->runner) continue;
     const std::string name = folders_.all().size() > 1 ? f->home.name : "";
     add(name, "", f->runner->watch_problem(), s.now);
+    add(name, std::string(kIgnoreFile), f->runner->ignore_problem(), s.now);
     const auto [warning, is_first] = owner_warnings_.try_emplace(f->id());
     if (thorough || is_first || !warning->second.empty())
       warning->second = folder_owner_warning(home_.path, f->home);

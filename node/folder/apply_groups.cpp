@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/folder/names.h"
+
 namespace syncline {
 
 static const ApplyJob& apply_of(const FileJob& job) { return std::get<ApplyJob>(job.work); }
@@ -82,7 +84,7 @@ void ApplyGroups::begin(const std::shared_ptr<Waiting>& waiting) {
   const auto apply = [worker = worker_, waiting] {
     const OpenFolder& in = *waiting->group.folder;
     const auto watch = [&](const std::string& made, const std::string& path) {
-      in.watch_ahead->watch(made, path);
+      in.watch_ahead->watch(folder_names::located(in.fs->store_path(), made), path);
     };
     return worker->run_group(
         *in.folder, [&] { return next(*waiting); },

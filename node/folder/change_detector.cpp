@@ -6,7 +6,6 @@
 #include "node/folder/leftovers.h"
 #include "node/folder/tree_origin.h"
 #include "protocol/control/text.h"
-#include "storage/folder/ignore_file.h"
 
 namespace syncline {
 
@@ -16,6 +15,7 @@ constexpr std::chrono::seconds kCheckSoon{1}, kCheckIdle{10};
 
 constexpr std::chrono::milliseconds kCloseRetry{50}, kForgetRetry{100};
 constexpr std::size_t kEventsAtOnce = 512;
+constexpr std::size_t kUnwatchedScansMax = 256;  // a full scan takes care of more
 constexpr const char* kPaused = "by an administrator; to go on: ";
 
 Look look_at(std::string_view path, bool force) {
@@ -27,13 +27,17 @@ Look look_at(std::string_view path, bool force) {
 
 // What no watcher reports.
 struct CheckUp {
-  Status marker;  // fails if something was mounted over the folder
+  Status root;  // fails if something was mounted over the folder
+  Result<Marker> marker{};
   std::vector<std::string> unmounted{};
   std::vector<OrphanedWrite> orphaned_writes{};
 };
 
-CheckUp check_folder(const OpenFolder& open, const std::vector<std::string>& mounts) {
-  CheckUp found{open.folder->check_marker()};
+CheckUp check_folder(const OpenFolder& open, const Folder::Identity& identity,
+                     const std::vector<std::string>& mounts) {
+  CheckUp found{open.fs->check_root()};
+  if (found.root) (void)open.fs->mend_store();  // whatever needs the store reports its errors
+  found.marker = read_marker(*open.fs, identity);
   for (const std::string& path : mounts) {
     const auto here = open.fs->open(path);
     if (here || here.error().code == Error::Code::not_found) found.unmounted.push_back(path);
@@ -47,12 +51,15 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
     : context_(std::move(context)),
       platform_(platform),
       exclusions_(context_),
+      ignore_file_(context_, exclusions_, [this] { look("", true); }),
+      marker_(context_, condition_, [this] { request_scan(""); }),
       looks_(context_, condition_,
              {.scan_needed = std::bind_front(&ChangeDetector::request_scan, this),
-              .marker_lost = [this](const std::string& reason) { stop(reason); },
-              .ignore_file_touched = [this] { reread_ignore_file(); },
+              .absence_doubted = [this] { on_absence_doubted(); },
+              .ignore_file_touched = [this] { ignore_file_.reread(); },
               .progressed = [this] { on_progress(); }}),
       scans_(context_, looks_, exclusions_, std::bind_front(&ChangeDetector::on_slice, this)),
+      blind_scans_(context_.scheduler, [this] { return scan_unwatched(); }),
       period_timer_(context_.scheduler.add_timer([this] { on_period(); })),
       check_timer_(context_.scheduler.add_timer([this] { check_up(); })),
       forget_timer_(context_.scheduler.add_timer([this] { forget_slice(); })),
@@ -81,7 +88,7 @@ void ChangeDetector::pause() {
 
 void ChangeDetector::resume(bool accept_deletions) {
   accept_deletions_ = accept_deletions;
-  if (stopped().empty()) return request_scan("");
+  if (stopped().empty()) return rescan();
   if (paused()) {
     condition_.pause = Pause::resuming;
     condition_.stopped = "the scan after its pause is under way";
@@ -103,8 +110,7 @@ void ChangeDetector::cannot_sync(const std::string& why) {
 }
 
 void ChangeDetector::remember_tree() {
-  const auto folder = open();
-  if (folder && !forget_cursor_) mark_tree_known(context_.index, options().id, *folder->folder);
+  if (!forget_cursor_) marker_.renew();
 }
 
 // Opens everything anew, because the path may name another directory by now.
@@ -112,41 +118,42 @@ void ChangeDetector::try_open() {
   if (forget_cursor_) return;
   auto disk = platform_.open_disk();
   if (!disk) return stop(disk.error().message);
-  auto folder = Folder::open(**disk, *options().key, options().identity);
-  if (!folder) return stop(folder.error().message);
-  const auto opened =
-      std::make_shared<OpenFolder>(OpenFolder{*std::move(disk), *std::move(folder)});
-  const TreeOrigin origin = tree_origin(context_.index, options().id, *opened->folder);
+  const auto origin = tree_origin(context_.index, **disk, options());
+  if (!origin) return stop(origin.error().message);
   if (origin != TreeOrigin::known && options().is_busy())
     return stop("it was replaced, and work in the old one is under way");
-  if (origin == TreeOrigin::unsynced) return probe_disk(opened);
+  if (origin == TreeOrigin::unsynced) return probe_disk(*std::move(disk));
   if (origin == TreeOrigin::replaced) return forget_tree("replaced by a copy or a backup");
   // Only the old Folder would know the files that its running applies retire. on_period() retries.
-  if (!stopped().empty() && looks_.own_changes().any_under_way()) return;
+  if (stopped().empty() || !looks_.own_changes().any_under_way()) serve(*std::move(disk));
+}
+
+void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
+  auto folder = marker_.open(*disk).and_then(
+      [&] { return Folder::open(*disk, *options().key, options().identity); });
+  if (!folder) return stop(folder.error().message);
+  const auto opened = std::make_shared<OpenFolder>(OpenFolder{std::move(disk), *std::move(folder)});
   opened->folder->sync_before_showing(options().strict);
   opened->folder->sync_attributes(options().attributes);
   context_.tell(DiskOpened{options().id, opened->folder->traits()});
-  const auto rules = read_ignore_file(*opened->fs);
-  if (!rules) return stop(fmt::format("{}: {}", kIgnoreFile, rules.error().message));
-  exclusions_.set_file_rules(IgnoreRules::parse(*rules));
+  if (const Status rules = ignore_file_.open(*opened->fs); !rules)
+    return stop(rules.error().message);
   condition_.scan_awaited = true;
   clean_leftovers(context_, *opened->folder);
   stop_watching();
   start_watching(*opened);
   if (watcher_) opened->watch_ahead = watcher_->ahead();
   options().slot->put(opened);
-  remember_tree();
   request_scan("");
   drain_watcher();
   check_up_soon();  // an application may have written to a file that a crash left aside
 }
 
 // The kernel reports a failed sync only once. Only a new write shows that the disk works again.
-void ChangeDetector::probe_disk(std::shared_ptr<OpenFolder> opened) {
+void ChangeDetector::probe_disk(std::shared_ptr<FileSystem> disk) {
   forget_cursor_ = "";
-  const auto write_and_sync = [opened] {
-    return opened->folder->renew_marker({}).and_then(
-        [&](const Fingerprint&) { return opened->folder->sync(); });
+  const auto write_and_sync = [disk, identity = options().identity] {
+    return date_marker(*disk, identity, disk->now_ns()).and_then([&] { return disk->sync_all(); });
   };
   context_.scheduler.run("", Scheduler::Queue::bulk, write_and_sync, [this](const Status& synced) {
     forget_cursor_.reset();
@@ -191,6 +198,8 @@ void ChangeDetector::stop(const std::string& reason, bool needs_full_scan) {
   condition_.scanning = accept_deletions_ = false;
   scans_.cancel();
   looks_.clear_scan_looks();
+  marker_.cancel();
+  blind_scans_.on_scans_ended();
   context_.tell(FolderStopped{options().id, reason, is_paused()});
   set_timer(period_timer_, reopen_delay_);
 }
@@ -234,10 +243,26 @@ void ChangeDetector::on_period() {
   set_timer(period_timer_, stopped().empty() ? options().rescan : reopen_delay_);
 }
 
+void ChangeDetector::on_absence_doubted() {
+  const auto folder = open();
+  if (!folder) return;
+  const Status usable =
+      stopped().empty() ? folder->fs->check_root() : folder->folder->check_marker();
+  if (!usable) return stop(usable.error().message);
+  if (!stopped().empty()) return;
+  if (!condition_.doubts_absences) {
+    scans_.cancel();
+    looks_.clear_scan_looks();
+  }
+  marker_.on_absence();
+}
+
 // Runs often while a replaced file may still be written to, or a directory waits to be watched.
 void ChangeDetector::check_up() {
   const auto folder = open();
   if (folder && !watcher_ && stopped().empty()) start_watching(*folder);
+  if (watcher_) watcher_->retry_unwatched();
+  if (is_blind()) blind_scans_.plan();
   const bool watcher_has_work = watcher_ && !watcher_->settled();
   if (watcher_has_work) drain_watcher();
   checks_soon_ = checking_ || watcher_has_work || (folder && folder->folder->retired_count() > 0);
@@ -245,13 +270,17 @@ void ChangeDetector::check_up() {
   if (!folder || std::exchange(checking_, true)) return;
   context_.scheduler.run(
       "", Scheduler::Queue::bulk,
-      [folder, mounts = exclusions_.mounts()] { return check_folder(*folder, mounts); },
+      [folder, identity = options().identity, mounts = exclusions_.mounts()] {
+        return check_folder(*folder, identity, mounts);
+      },
       [this, folder](const CheckUp& found) {
         checking_ = false;
         for (const OrphanedWrite& write : found.orphaned_writes)
           context_.tell(OrphanedWriteFound{options().id, write});
         if (open() != folder || !stopped().empty()) return;
-        if (!found.marker) return stop(found.marker.error().message);
+        if (!found.root) return stop(found.root.error().message);
+        if (!found.marker && !condition_.doubts_absences) on_absence_doubted();
+        if (found.marker) marker_.on_seen(*found.marker);
         if (!exclusions_.remove_mounts(found.unmounted)) return;
         condition_.scan_awaited = true;
         rescan();
@@ -329,6 +358,7 @@ std::size_t ChangeDetector::drain_watcher() {
 void ChangeDetector::on_event(WatchEvent event) {
   using Kind = WatchEvent::Kind;
   if (event.kind == Kind::root_lost) return stop(event.reason);
+  if (event.path == kOwnDirectory) return check_up_soon();
   if (event.kind == Kind::rescan && event.path.empty() && std::exchange(watcher_starting_, false))
     return request_scan("");
   // The replica orders a scan after each of its own renames.
@@ -343,27 +373,24 @@ std::string ChangeDetector::watch_problem() const {
   return open() ? "changes are found by scans only: " + watch_error_ : "";
 }
 
-std::string ChangeDetector::blind() const {
-  return watcher_ && watcher_->health().unwatched == 0 ? "" : watch_problem();
-}
-
 // ---- scans
 
-// If the file cannot be read, the rules stay. The look at the file reports the error.
-void ChangeDetector::reread_ignore_file() {
-  const auto folder = open();
-  if (!folder) return;
-  const auto read = [folder] {
-    return read_ignore_file(*folder->fs).map([](const auto& text) {
-      return IgnoreRules::parse(text);
-    });
-  };
-  context_.scheduler.run(std::string(kIgnoreFile), Scheduler::Queue::normal, read,
-                         [this](Result<IgnoreRules> rules) {
-                           if (!rules || rules->text() == exclusions_.file_rules().text()) return;
-                           exclusions_.set_file_rules(*std::move(rules));
-                           look("", true);
-                         });
+bool ChangeDetector::is_blind() const {
+  return watcher_ ? watcher_->health().unwatched > 0 : open() != nullptr;
+}
+
+bool ChangeDetector::scan_unwatched() {
+  if (!is_blind() || !stopped().empty()) return false;
+  const auto paths =
+      watcher_ ? watcher_->unwatched(kUnwatchedScansMax) : std::vector<std::string>{};
+  for (const std::string& path : paths) request_scan(path);
+  if (paths.empty()) request_scan("");
+  return true;
+}
+
+bool ChangeDetector::overdue() {
+  const bool scans = condition_.doubts_absences || (is_blind() && blind_scans_.hurry());
+  return looks_.overdue() || scans;
 }
 
 // Scans everything, and watches the directories that could not be watched before.
@@ -378,8 +405,9 @@ void ChangeDetector::request_scan(const std::string& subtree, const std::string&
   if (!folder) return;
   condition_.scanning = true;
   if (watcher_starting_ && subtree.empty()) return;  // on_event() asks again
+  if (marker_.delays_scans()) return;                // it asks for a full one
   if (subtree.empty()) looks_.retry_problems();
-  scans_.add({folder, subtree, moved_from, accept_deletions_});
+  scans_.add({folder, subtree, moved_from, accept_deletions_, !condition_.doubts_absences});
   looks_.start(look_at(kRootPath, false), LookQueue::Cause::scan);  // no scan reports the root
 }
 
@@ -393,7 +421,12 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   looks_.add_scan_looks(std::move(slice.looks));
   for (ScanProblem& problem : slice.problems)
     looks_.report_problem(std::move(problem.path), std::move(problem.reason), problem.unreadable);
-  if (slice.state == State::refused) stop(slice.reason);
+  if (slice.state == State::refused) {
+    const auto folder = open();
+    const bool lacks_marker = folder && stopped().empty() && !condition_.doubts_absences &&
+                              !folder->folder->check_marker();
+    lacks_marker ? on_absence_doubted() : stop(slice.reason);
+  }
   if (slice.state == State::emptied || slice.state == State::missing)
     stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",
          slice.state == State::missing);
@@ -403,8 +436,12 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
 void ChangeDetector::on_progress() {
   scans_.advance();
   if (!scanning() || watcher_starting_ || !scans_.empty() || looks_.scan_backlog() > 0) return;
+  if (marker_.delays_scans()) return;
   condition_.scanning = accept_deletions_ = false;
-  if (stopped().empty() && std::exchange(condition_.scan_awaited, false))
+  blind_scans_.on_scans_ended();
+  if (is_blind()) blind_scans_.plan();
+  if (const Status marked = marker_.on_scans_ended(); !marked) return stop(marked.error().message);
+  if (!scanning() && stopped().empty() && std::exchange(condition_.scan_awaited, false))
     context_.tell(ScanFinished{options().id});
 }
 

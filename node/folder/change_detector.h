@@ -1,7 +1,10 @@
 #pragma once
 
+#include "node/folder/blind_scans.h"
 #include "node/folder/exclusions.h"
+#include "node/folder/ignore_follower.h"
 #include "node/folder/look_queue.h"
+#include "node/folder/marker_keeper.h"
 #include "node/folder/scan_queue.h"
 
 namespace syncline {
@@ -76,19 +79,20 @@ class ChangeDetector {
   const std::vector<std::string>& elsewhere() const { return exclusions_.mounts(); }
   // Returns why some changes are found by scans only; empty if none are.
   std::string watch_problem() const;
-  // Returns watch_problem() if it affects writes made on this machine, else nothing.
-  std::string blind() const;
-  // See LookQueue::overdue().
-  bool overdue() { return looks_.overdue(); }
+  // See IgnoreFollower::problem().
+  const std::string& ignore_problem() const { return ignore_file_.problem(); }
+  // True if a change on the disk may not have been told yet. Hurries the looks and scans for it.
+  bool overdue();
+  const Options& options() const { return context_.options; }
 
  private:
   using Pause = FolderCondition::Pause;
-  const Options& options() const { return context_.options; }
   bool is_paused() const { return condition_.pause == Pause::paused; }
   void set_timer(Scheduler::Timer timer, Clock::duration delay);
 
   void try_open();
-  void probe_disk(std::shared_ptr<OpenFolder> opened);
+  void serve(std::shared_ptr<FileSystem> disk);
+  void probe_disk(std::shared_ptr<FileSystem> disk);
   void forget_tree(std::string_view why);
   void forget_slice();
   void stop(const std::string& reason, bool needs_full_scan = false);
@@ -96,6 +100,7 @@ class ChangeDetector {
   void close();
   std::string resume_command() const;
   void on_period();
+  void on_absence_doubted();
   void check_up();
   void check_up_soon();
 
@@ -104,7 +109,8 @@ class ChangeDetector {
   std::size_t drain_watcher();
   void on_event(WatchEvent event);
 
-  void reread_ignore_file();
+  bool is_blind() const;
+  bool scan_unwatched();
   void rescan();
   void request_scan(const std::string& subtree, const std::string& moved_from = "");
   void on_slice(ScanSlice slice, bool is_full_scan);
@@ -114,8 +120,11 @@ class ChangeDetector {
   FolderPlatform& platform_;
   FolderCondition condition_;
   Exclusions exclusions_;
+  IgnoreFollower ignore_file_;
+  MarkerKeeper marker_;
   LookQueue looks_;
   ScanQueue scans_;
+  BlindScans blind_scans_;
   bool accept_deletions_ = false;  // until the scans have ended
 
   Watcher* watcher_ = nullptr;

@@ -16,6 +16,7 @@ struct FolderOptions {
   FolderId id = 1;
   std::string name;
   std::string path;
+  std::string store_in_home;  // see FileSystem::open_store(); "" keeps the store in the folder
   Folder::Identity identity;
   const HashKey* key = nullptr;  // must outlive the folder's tasks
   bool strict = false;           // Folder::sync_before_showing()
@@ -48,7 +49,10 @@ struct FolderContext {
 struct FolderCondition {
   enum class Pause : std::uint8_t { no, paused, resuming };
   Pause pause = Pause::no;
-  std::string stopped;       // why nothing is synced; empty while the folder is in service
+  std::string stopped;  // why nothing is synced; empty while the folder is in service
+  // The marker has gone from the open folder. Perhaps everything is being removed, so only a full
+  // scan may report absences.
+  bool doubts_absences = false;
   bool scanning = false;     // a scan is wanted or running, or its looks are
   bool scan_awaited = true;  // the replica waits for a ScanFinished
 };

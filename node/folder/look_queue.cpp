@@ -31,6 +31,7 @@ struct LookQueue::Order {
   DiskState known{};
   bool moved = false;  // `known` is that of look.moved_from
   bool read_marks = false;
+  bool doubts_absences = false;
   std::uint64_t number = 0, as_of = 0;
 };
 
@@ -206,6 +207,7 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   const auto order = std::make_shared<Order>();
   order->cause = cause;
   order->known = known_at(look.path);
+  order->doubts_absences = condition_.doubts_absences;
   order->read_marks = context_.options.recovering();
   order->moved =
       !look.moved_from.empty() && !look.force && !order->read_marks && !order->known.present();
@@ -242,7 +244,13 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
     out.seen = folder.observe(look.path, order.known, look.force, order.read_marks, look.file);
   out.half_written = may_be_half_written(*open.fs, look, order.known, out.seen);
   if (out.half_written) out.seen.state = Observation::State::busy;
-  if (out.seen.state == Observation::State::absent) out.marker = folder.check_marker();
+  if (out.seen.state != Observation::State::absent) return out;
+  if (!order.doubts_absences)
+    out.marker = folder.check_marker();
+  else if (order.cause == Cause::scan)
+    out.marker = open.fs->check_root();
+  else
+    out.marker = fail(Error::Code::busy, "only a full scan may report an absence");
   return out;
 }
 
@@ -253,9 +261,15 @@ void LookQueue::finish(const Order& order, Finding finding) {
     finding.seen.vacated.clear();
   scan_looks_running_ -= order.cause == Cause::scan;
   if (finding.half_written) do_without_leases();
-  if (finding.marker) return report(order.look, order.cause, std::move(finding.seen), order.as_of);
-  listener_.marker_lost(finding.marker.error().message);
-  if (order.cause == Cause::question) answer_unknown(order.look.path);
+  if (!finding.marker) {
+    const bool is_deletion = known_at(order.look.path).present();
+    if (is_deletion || !condition_.doubts_absences) listener_.absence_doubted();
+    if (is_deletion || !condition_.stopped.empty()) {
+      if (order.cause == Cause::question) answer_unknown(order.look.path);
+      return;
+    }
+  }
+  report(order.look, order.cause, std::move(finding.seen), order.as_of);
 }
 
 void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uint64_t as_of) {

@@ -22,7 +22,7 @@ class LookQueue {
  public:
   struct Listener {
     std::function<void(const std::string& subtree, const std::string& moved_from)> scan_needed;
-    std::function<void(const std::string& reason)> marker_lost;
+    std::function<void()> absence_doubted;  // a path is missing, and so is the marker
     std::function<void()> ignore_file_touched;
     std::function<void()> progressed;  // looks have begun or ended
   };

@@ -1,21 +1,19 @@
 #pragma once
 #include <string>
 
-#include "storage/folder/folder.h"
-#include "storage/index/index.h"
+#include "node/folder/folder_context.h"
 
 namespace syncline {
 
-// For `folder resume`: writes a lost marker again if the index recognises the files at `path`. The
+// For `folder resume`: replaces a lost or doubtful marker if the index recognises the files. The
 // folder is then treated like a restored backup, so its gaps delete nothing on other nodes. Returns
 // true after a repair and false if none was needed. An error names the cure. Runs on the index's
 // thread; a repair waits for the disk. `refill`: the administrator vouches for the directory.
-Result<bool> restore_marker(const std::string& path, const Folder::Identity& identity,
-                            const Index& index, bool refill);
+Result<bool> restore_marker(const FolderOptions& options, const Index& index, bool refill);
 
 inline constexpr const char* kMarkerRestored =
-    "Repaired: .syncline/ had lost its marker, but the index recognises the files. Stop the "
-    "program that removed it, such as an old `rsync --delete` job.";
+    "Repaired: the marker was lost, but the index recognises the files. What is missing or older "
+    "here now comes from the other servers.";
 inline constexpr const char* kRefilling =
     "Missing files now come from the other servers. Follow it with: syncline status --watch";
 

@@ -62,7 +62,14 @@ void ScanQueue::await_index() {
     options.accept_deletions = request.accept_deletions;
     options.missing_percent = context_.options.missing_percent;
     options.ignore = exclusions_.rules();
-    options.check_marker = [&folder = *request.folder->folder] { return folder.check_marker(); };
+    Folder& folder = *request.folder->folder;
+    options.check_marker = [&folder, needs_marker = request.needs_marker] {
+      return needs_marker ? folder.check_marker() : folder.file_system().check_root();
+    };
+    options.hash_of = [&folder](const std::string& path) {
+      const Content content = folder.observe(path, {}, true).disk.content;
+      return content.kind == Kind::file ? std::optional(content.hash) : std::nullopt;
+    };
     scan->scanner.emplace(*request.folder->fs, scan->index, std::move(options));
     run_slice();
   });

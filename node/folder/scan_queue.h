@@ -18,6 +18,7 @@ class ScanQueue {
     std::shared_ptr<OpenFolder> folder;
     std::string subtree, moved_from;  // as in ScanOptions
     bool accept_deletions = false;
+    bool needs_marker = true;
   };
   // Gets each slice, and whether its scan covers the whole folder. Must lead to advance().
   using SliceDone = std::function<void(ScanSlice slice, bool is_full_scan)>;

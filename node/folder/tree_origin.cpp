@@ -3,10 +3,16 @@
 #include "protocol/codec.h"
 
 namespace syncline {
+namespace {
 
-static std::string tree_name(FolderId folder) { return "tree/" + std::to_string(folder); }
+constexpr std::size_t kSampledFiles = 500, kSampledPagesMax = 20;
+// Some file systems and archives store times in steps of one or two seconds.
+constexpr std::int64_t kCoarsestTimeNs = 2'000'000'000;
 
-static std::optional<Fingerprint> known_tree(const Index& index, FolderId folder) {
+std::string tree_name(FolderId folder) { return "tree/" + std::to_string(folder); }
+std::string oldest_name(FolderId folder) { return "marker/" + std::to_string(folder); }
+
+std::optional<Fingerprint> known_tree(const Index& index, FolderId folder) {
   const auto value = index.meta(tree_name(folder));
   if (!value || value->empty()) return std::nullopt;
   Reader r(*value);
@@ -15,28 +21,99 @@ static std::optional<Fingerprint> known_tree(const Index& index, FolderId folder
   return r.done() ? std::optional(print) : std::nullopt;
 }
 
-static void put_tree(Index& index, FolderId folder, const Fingerprint& print) {
+void put_tree(Index& index, FolderId folder, const Fingerprint& print) {
   Writer w;
   w.u64(print.inode), w.u64(static_cast<std::uint64_t>(print.mtime_ns));
   index.put_meta(tree_name(folder), w.data());
 }
 
-TreeOrigin tree_origin(const Index& index, FolderId id, Folder& folder) {
-  const auto known = known_tree(index, id);
-  const auto found = folder.marker_print();
-  if (!known || !found) return TreeOrigin::known;
+// A job that removes the marker leaves the other files as they are. A restore does not.
+bool has_only_lost_its_marker(const Index& index, FileSystem& fs, FolderId id) {
+  const FileSample files = sample_files(index, fs, id);
+  if (files.known == 0) return fs.stat(kOwnDirectory).has_value();
+  return 2 * files.untouched > files.present && files.older == 0;
+}
+
+}  // namespace
+
+FileSample sample_files(const Index& index, FileSystem& fs, FolderId id) {
+  FileSample sample;
+  std::string after;
+  for (std::size_t pages = 0; pages < kSampledPagesMax && sample.present < kSampledFiles; ++pages) {
+    const auto page = index.below(id, "", after, kSampledFiles);
+    if (page.empty()) break;
+    after = page.back().first;
+    for (const auto& [path, entry] : page) {
+      if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;
+      const Fingerprint& known = entry.disk->state.print;
+      ++sample.known;
+      const auto stat = fs.stat(path);
+      if (!stat) continue;
+      Fingerprint found = stat->print;
+      if (known.racy()) found.ctime_ns = known.ctime_ns;
+      ++sample.present;
+      sample.same_inode += found.inode == known.inode && found.size == known.size;
+      sample.untouched += found == known;
+      sample.older += found.mtime_ns < known.mtime_ns;
+    }
+  }
+  return sample;
+}
+
+std::int64_t oldest_marker_ns(const Index& index, FolderId id) {
+  const Bytes value = index.meta(oldest_name(id)).value_or("");
+  return value.empty() ? 0 : static_cast<std::int64_t>(Reader(value).u64());
+}
+
+Result<TreeOrigin> tree_origin(const Index& index, FileSystem& fs, const FolderOptions& options) {
+  const auto known = known_tree(index, options.id);
+  const auto found = read_marker(fs, options.identity);
+  if (!found) {
+    const bool is_lost = found.error().code == Error::Code::not_found && known && known->inode != 0;
+    if (is_lost && has_only_lost_its_marker(index, fs, options.id)) return TreeOrigin::known;
+    return tl::unexpected(found.error());
+  }
+  if (!known) return TreeOrigin::known;
   if (known->inode == 0) return TreeOrigin::unsynced;
-  // A loss of power may have taken the marker's latest mtime. But 0 is restore_marker()'s: on a new
-  // disk, the new marker may well have the inode number of the old one.
-  const bool is_older =
-      found->mtime_ns < known->mtime_ns && (found->mtime_ns == 0 || !index.after_power_loss());
-  return found->inode != known->inode || is_older ? TreeOrigin::replaced : TreeOrigin::known;
+  // A loss of power may have taken the marker's latest mtime. But the oldest is restore_marker()'s:
+  // on a new disk, the new marker may well have the inode number of the old one.
+  const std::int64_t oldest_ns = oldest_marker_ns(index, options.id);
+  const bool is_older = found->print.mtime_ns < known->mtime_ns &&
+                        (found->print.mtime_ns == oldest_ns || !index.after_power_loss());
+  if (found->print.inode == known->inode && !is_older) return TreeOrigin::known;
+  const bool is_genuine = found->is_ours && found->print.mtime_ns >= oldest_ns;
+  // A newer marker may be one that the node wrote just before a crash.
+  const bool is_backup = is_genuine && found->print.mtime_ns <= known->mtime_ns;
+  if (!is_backup && has_only_lost_its_marker(index, fs, options.id)) return TreeOrigin::known;
+  if (is_genuine) return TreeOrigin::replaced;
+  return fail(Error::Code::refused,
+              "the marker is not the one that this node left, and files have changed: if you have "
+              "restored a backup, run `syncline folder resume --refill`");
+}
+
+bool is_marker_intact(const Index& index, FolderId id, const Result<Marker>& found) {
+  const auto known = known_tree(index, id);
+  return found && found->fits && (!known || known->inode == found->print.inode);
 }
 
 // The marker changes before the index does: a marker younger than the index knows is no copy.
-void mark_tree_known(Index& index, FolderId id, Folder& folder) {
-  const auto print = folder.renew_marker(known_tree(index, id).value_or(Fingerprint{}));
-  if (print) put_tree(index, id, *print);
+Status mark_tree_known(Index& index, FileSystem& fs, const FolderOptions& options) {
+  const auto known = known_tree(index, options.id);
+  std::int64_t mtime_ns = std::max(
+      {fs.now_ns(), known.value_or(Fingerprint{}).mtime_ns, oldest_marker_ns(index, options.id)});
+  const auto next_time = [&] { return mtime_ns += kCoarsestTimeNs - mtime_ns % kCoarsestTimeNs; };
+  if (!is_marker_intact(index, options.id, read_marker(fs, options.identity))) {
+    // An application may have put the last marker aside. It must never pass for a backup's.
+    const Status written = write_marker(fs, options.identity, next_time());
+    Writer w;
+    w.u64(static_cast<std::uint64_t>(next_time()));
+    index.put_meta(oldest_name(options.id), w.data());
+    if (!written && !read_marker(fs, options.identity)) return written;
+  }
+  (void)date_marker(fs, options.identity, next_time());  // a full or read-only disk may refuse
+  return read_marker(fs, options.identity).map([&](const Marker& marker) {
+    put_tree(index, options.id, {marker.print.inode, 0, std::min(marker.print.mtime_ns, mtime_ns)});
+  });
 }
 
 void mark_tree_unsynced(Index& index, FolderId id) { put_tree(index, id, Fingerprint{}); }

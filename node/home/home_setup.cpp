@@ -108,10 +108,8 @@ Status HomeSetup::check_marker() {
   if (!pending) return in_use;
   auto files = open_file_system(config_.folder.path);
   if (!files) return tl::unexpected(files.error());
-  const HashKey key(pending->hash_key);
-  if (!Folder::open(**files, key, {pending->cluster, pending->folders.front().id})) return in_use;
-  fs::remove(marker, error);
-  if (error) return fail(Error::Code::io, fmt::format("{}: {}", marker, error.message()));
+  if (!Folder::remove_marker(**files, {pending->cluster, pending->folders.front().id}))
+    return in_use;
   return {};
 }
 
@@ -166,8 +164,7 @@ HomeSetup::~HomeSetup() {
   if (marked_) {
     if (const auto files = open_file_system(config_.folder.path)) {
       (*files)->remove_file(folder_names::kMarker);
-      for (const auto directory : {folder_names::kStaging, folder_names::kVersions, kOwnDirectory})
-        (*files)->remove_directory(directory);
+      (*files)->remove_directory(kOwnDirectory);
     }
   }
   for (auto file = written_.rbegin(); file != written_.rend(); ++file) fs::remove(*file, ignored);

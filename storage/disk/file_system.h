@@ -85,9 +85,20 @@ class File {
 // Paths are relative to the folder's root and separated by '/'; "" is the root. No operation
 // follows a symlink. Usual errors are not_found, exists, busy, full, unsupported and io.
 // Error::refused means that the operation would be unsafe (SECURITY.md).
+//
+// Paths below ".syncline/" name the node's working files, wherever open_store() has put them. Only
+// those that begin with ".syncline/folder" are always in the tree: they belong to the marker.
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
+  // Finds or makes the *store*, the directory of the working files, and keeps it in order from now
+  // on. `in_home` is its absolute path if the node's home is on the folder's mount. Call it before
+  // other threads use this object.
+  virtual Status open_store(const std::string& /*in_home*/) { return {}; }
+  // Returns the store's absolute path, or "" if it is the folder's own .syncline.
+  virtual std::string store_path() const { return {}; }
+  // Restores the store if a program has removed, renamed or opened it.
+  virtual Status mend_store() { return {}; }
   // Tries what this disk can keep, where the platform alone does not tell (disk_probe.h). Fails
   // with Error::refused if a folder cannot be synced here. Call it before other threads use this
   // object.
@@ -145,6 +156,8 @@ class FileSystem {
   virtual std::int64_t now_ns();
   // Two writes closer together than this may leave equal timestamps.
   virtual std::int64_t stamp_tick_ns() const { return kStampTickNs; }
+  // True if the entry belongs to this process's user.
+  virtual bool is_own(const FileStat&) const { return true; }
   // True if this process may give files to other users.
   virtual bool can_set_owner() const { return false; }
   // True if users can make hard links only to files that they may change (fs.protected_hardlinks).

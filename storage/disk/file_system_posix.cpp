@@ -40,6 +40,11 @@ class PosixFileSystem : public FileSystem {
   PosixFileSystem(Fd root, std::string path, bool use_openat2)
       : paths_(std::move(root), use_openat2), root_path_(std::move(path)) {}
 
+  Status open_store(const std::string& in_home) override {
+    return paths_.open_store(root_path_, in_home);
+  }
+  std::string store_path() const override { return paths_.store_path(); }
+  Status mend_store() override { return paths_.mend_store(); }
   Status probe() override;
   DiskTraits traits() const override {
     return {.time_grain_ns = time_grain_ns_,
@@ -86,6 +91,7 @@ class PosixFileSystem : public FileSystem {
   }
   std::int64_t now_ns() override;
   std::int64_t stamp_tick_ns() const override { return kStampTickNs + time_grain_ns_ - 1; }
+  bool is_own(const FileStat& stat) const override { return stat.uid == ::geteuid(); }
   bool can_set_owner() const override { return privileges_.sets_owners; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
   bool restricts_hard_links() const override { return restricts_hard_links_; }
@@ -130,6 +136,8 @@ Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw,
                                                std::string_view path) const {
   if (S_ISDIR(raw.st_mode) && raw.st_dev != paths_.device())
     return os_error(EXDEV, "look into", path);
+  if (S_ISDIR(raw.st_mode) && paths_.is_inner_store(raw.st_ino) && path != kOwnDirectory)
+    return os_error(ENOENT, "look at", path);
   return posix::to_file_stat(raw);
 }
 
@@ -432,8 +440,6 @@ Result<std::uint64_t> PosixFileSystem::total_bytes() {
 }
 
 Status PosixFileSystem::check_root() {
-  // If .syncline was removed or replaced, later operations must notice.
-  paths_.close_private_directories();
   struct stat held, named;
   if (::fstat(paths_.root(), &held) != 0) return os_error(errno, "look at", root_path_);
   if (::stat(root_path_.c_str(), &named) != 0) {

@@ -21,6 +21,8 @@ class WindowsFileSystem final : public FileSystem {
   WindowsFileSystem(std::shared_ptr<Resolver> paths, std::string root, std::string volume)
       : paths_(std::move(paths)), root_(std::move(root)), volume_(std::move(volume)) {}
 
+  Status open_store(const std::string&) override;
+  Status mend_store() override;
   DiskTraits traits() const override { return kWindowsDisk; }
   Status check_spelling(std::string_view path) override { return paths_->check_spelling(path); }
   Result<FileStat> stat(std::string_view path) override {
@@ -99,7 +101,35 @@ class WindowsFileSystem final : public FileSystem {
     std::string path, at;
   };
   std::map<DWORD, MovedAside> moved_aside_;
+  std::optional<NtFile> pinned_store_;  // set by open_store()
 };
+
+// The store is the folder's own .syncline. While it is held open, no program can rename or remove
+// it. One that was renamed earlier must not be published.
+Status WindowsFileSystem::open_store(const std::string&) {
+  for (const DirectoryItem& item : list("").value_or(std::vector<DirectoryItem>{})) {
+    if (item.type != FileType::directory || is_own_name(item.name)) continue;
+    const auto directory = paths_->open(item.name, {READ_CONTROL, FILE_DIRECTORY_FILE});
+    if (directory && Security(directory->get()).is_private() && stat(item.name + "/staging") &&
+        stat(item.name + "/versions"))
+      return fail(Error::Code::refused,
+                  fmt::format("'{}' holds the node's working files: rename it to {}, or remove it",
+                              item.name, kOwnDirectory));
+  }
+  (void)make_directory(kOwnDirectory, 0700);
+  auto pinned = paths_->open(
+      kOwnDirectory, {FILE_TRAVERSE, FILE_DIRECTORY_FILE, FILE_SHARE_READ | FILE_SHARE_WRITE},
+      NtFile::Oplock::none);
+  if (!pinned) return tl::unexpected(pinned.error());
+  pinned_store_.emplace(*std::move(pinned));
+  paths_->remake_own_directories();
+  return {};
+}
+
+Status WindowsFileSystem::mend_store() {
+  if (pinned_store_ && !stat(kOwnDirectory)) return make_directory(kOwnDirectory, 0700);
+  return {};
+}
 
 Status WindowsFileSystem::make_directory(std::string_view path, std::uint32_t) {
   const auto made = paths_->create(path, {.options = FILE_DIRECTORY_FILE,

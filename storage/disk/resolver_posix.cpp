@@ -35,7 +35,7 @@ thread_local HeldDirectories* HeldDirectories::current = nullptr;
 // True for .syncline, .syncline/staging and .syncline/staging/3f. False for directories that only
 // pass through staging: they have longer names, and belong to the application.
 bool is_fixed_private_directory(std::string_view path) {
-  if (!is_private_path(path)) return false;
+  if (!is_private_path(path)) return path == kOwnDirectory;
   const auto depth = std::ranges::count(path, '/');
   return depth < 2 || (depth == 2 && path.substr(path.rfind('/') + 1).size() <= 2);
 }
@@ -43,7 +43,7 @@ bool is_fixed_private_directory(std::string_view path) {
 }  // namespace
 
 bool is_private_path(std::string_view path) {
-  return path.substr(0, path.find('/')) == kOwnDirectory;
+  return path.starts_with(".syncline/") && !path.starts_with(".syncline/folder");
 }
 
 Resolver::Resolver(Fd root, bool use_openat2)
@@ -52,21 +52,71 @@ Resolver::Resolver(Fd root, bool use_openat2)
       user_(::geteuid()),
       has_openat2_(use_openat2) {}
 
+Status Resolver::open_store(const std::string& root_path, const std::string& in_home) {
+  root_path_ = root_path, store_in_home_ = in_home;
+  private_directories_.clear();
+  return mend_store();
+}
+
+std::string Resolver::store_path() const {
+  const std::lock_guard lock(store_mutex_);
+  return store_ ? store_->path() : "";
+}
+
+Status Resolver::mend_store() {
+  if (root_path_.empty()) return {};
+  return store().and_then(&Store::mend).and_then([this] {
+    return private_directory(kOwnDirectory).map([](const auto&) {});
+  });
+}
+
+Result<std::shared_ptr<const Store>> Resolver::store() {
+  const std::lock_guard lock(store_mutex_);
+  if (store_ && !store_->is_removed()) return store_;
+  inner_store_ = 0;  // a new directory may get its number
+  auto opened = Store::open(root(), root_path_, store_in_home_);
+  if (!opened) return tl::unexpected(opened.error());
+  if (opened->is_inside()) inner_store_ = opened->inode();
+  return store_ = std::make_shared<const Store>(*std::move(opened));
+}
+
 Result<Fd> Resolver::open(std::string_view path, int flags, std::string_view verb) {
-  std::shared_ptr<Fd> base = root_;
+  std::shared_ptr<Fd> base;
   std::string_view rest = path;
-  if (std::string_view above = parent_path(path); is_private_path(above)) {
+  if (is_private_path(path)) {
+    std::string_view above = parent_path(path);
     while (!is_fixed_private_directory(above)) above = parent_path(above);
     auto checked = private_directory(above);
     if (!checked) return tl::unexpected(checked.error());
     base = *std::move(checked);
     rest.remove_prefix(above.size() + 1);
   }
-  int fd = open_beneath(base->get(), rest, flags);
+  const auto open_with = [&](int with) {
+    return base ? open_beneath(base->get(), rest, with) : open_outside_store(path, with);
+  };
+  int fd = open_with(flags);
   // Root in a container may not use O_NOATIME on the files of unmapped users.
-  if (fd < 0 && errno == EPERM) fd = open_beneath(base->get(), rest, flags & ~O_NOATIME);
+  if (fd < 0 && errno == EPERM) fd = open_with(flags & ~O_NOATIME);
   if (fd < 0) return os_error(errno, verb, path);
   return Fd(fd);
+}
+
+// The application can rename a store inside the folder. Its files must not be published then.
+int Resolver::open_outside_store(std::string_view path, int flags) {
+  if (inner_store_ == 0 || path.substr(0, path.find('/')) == kOwnDirectory)
+    return open_beneath(root(), path, flags);
+  for (Fd at;;) {
+    const std::size_t slash = path.find('/');
+    const bool is_last = slash == path.npos;
+    Fd next(open_beneath(at.valid() ? at.get() : root(), path.substr(0, slash),
+                         is_last ? flags : O_PATH | O_DIRECTORY));
+    struct stat raw;
+    if (!next.valid() || ::fstat(next.get(), &raw) != 0) return -1;
+    if (S_ISDIR(raw.st_mode) && is_inner_store(raw.st_ino)) return errno = ENOENT, -1;
+    if (is_last) return next.release();
+    at = std::move(next);
+    path.remove_prefix(slash + 1);
+  }
 }
 
 int Resolver::open_beneath(int base, std::string_view path, int flags) {
@@ -128,41 +178,29 @@ Result<std::shared_ptr<Fd>> Resolver::private_directory(std::string_view path) {
     const auto found = private_directories_.find(path);
     if (found != private_directories_.end()) fd = found->second.fd;
   }
-  const bool was_open = fd != nullptr;
-  if (!was_open) {
-    auto opened = open(path, O_RDONLY | O_DIRECTORY, "open");
-    if (!opened) return tl::unexpected(opened.error());
-    fd = std::make_shared<Fd>(*std::move(opened));
-  }
   struct stat raw;
-  if (::fstat(fd->get(), &raw) != 0) return os_error(errno, "look at", path);
-  if (raw.st_uid != user_ || (raw.st_mode & 077) != 0) {
-    if (const Status taken = take_back(fd->get(), raw.st_uid, path); !taken)
-      return tl::unexpected(taken.error());
-  }
-  if (!was_open) {
+  if (!fd || ::fstat(fd->get(), &raw) != 0 || raw.st_nlink == 0) {
+    auto opened = open_private_directory(path);
+    if (!opened) return opened;
+    fd = *std::move(opened);
+    if (::fstat(fd->get(), &raw) != 0) return os_error(errno, "look at", path);
     const std::lock_guard lock(mutex_);
     private_directories_[std::string(path)] = {fd, raw.st_ino};
   }
-  return fd;
+  if (raw.st_uid == user_ && (raw.st_mode & 077) == 0) return fd;
+  return take_back(fd->get(), root(), path).map([&] { return fd; });
 }
 
-Status Resolver::take_back(int directory, uid_t owner, std::string_view path) const {
-  struct stat folder, after;
-  if (::fstat(root(), &folder) != 0) return os_error(errno, "look at", ".");
-  // In a sticky directory such as /var/tmp anybody can plant a marker. Accepting it would give that
-  // user the files of all others.
-  const bool is_stranger =
-      (folder.st_mode & S_ISVTX) != 0 && owner != user_ && owner != folder.st_uid;
-  // The owner changes first, or the old owner could change the mode back.
-  if (!is_stranger && ::fchown(directory, user_, static_cast<gid_t>(-1)) == 0)
-    (void)::fchmod(directory, 0700);
-  if (::fstat(directory, &after) != 0) return os_error(errno, "look at", path);
-  if (after.st_uid == user_ && (after.st_mode & 022) == 0) return {};
-  return fail(Error::Code::refused,
-              fmt::format("other users can write to '{0}' (owner {1}, mode {2:o}); in the folder, "
-                          "run: chown -h {3} {0} && chmod 700 {0}",
-                          path, after.st_uid, after.st_mode & 07777, user_));
+Result<std::shared_ptr<Fd>> Resolver::open_private_directory(std::string_view path) {
+  const auto share = [](Fd fd) { return std::make_shared<Fd>(std::move(fd)); };
+  if (root_path_.empty()) return open(path, O_RDONLY | O_DIRECTORY, "open").map(share);
+  if (path == kOwnDirectory) {
+    return store().map(
+        [&](const auto& found) { return share(Fd(::fcntl(found->fd(), F_DUPFD_CLOEXEC, 0))); });
+  }
+  // A job such as `find -empty -delete` may have removed it.
+  if (const auto at = place(path)) (void)::mkdirat(at->fd(), at->c_name(), 0700);
+  return open(path, O_RDONLY | O_DIRECTORY, "open").map(share);
 }
 
 bool Resolver::is_private_directory(ino_t inode) {
@@ -171,18 +209,14 @@ bool Resolver::is_private_directory(ino_t inode) {
                              [&](const auto& item) { return item.second.inode == inode; });
 }
 
-void Resolver::close_private_directories() {
-  const std::lock_guard lock(mutex_);
-  for (auto& [path, directory] : private_directories_) directory.fd.reset();
-}
-
 Result<Place> Resolver::place(std::string_view path) {
   const std::string_view parent = parent_path(path);
   if (parent.empty()) return Place{root_, std::string(path.empty() ? "." : path)};
   const auto in = [&](std::shared_ptr<Fd> directory) {
     return Place{std::move(directory), std::string(path.substr(parent.size() + 1))};
   };
-  if (is_fixed_private_directory(parent)) return private_directory(parent).map(in);
+  if (is_private_path(path) && is_fixed_private_directory(parent))
+    return private_directory(parent).map(in);
   HeldDirectories* held = HeldDirectories::current;
   if (held && &held->of != this) held = nullptr;
   if (held) {

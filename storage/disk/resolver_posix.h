@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/disk/file_posix.h"
+#include "storage/disk/store_posix.h"
 
 namespace syncline::posix {
 
@@ -18,23 +18,33 @@ struct Place {
   const char* c_name() const { return name.c_str(); }
 };
 
-// Returns true for ".syncline" at the folder's root and for every path below it.
+// Returns true for the paths of working files. The marker's paths are in the tree.
 bool is_private_path(std::string_view path);
 
 // Turns paths of a folder into descriptors. Never follows a symlink and never enters another file
 // system. Thread-safe.
 //
 // Directories of the tree are opened for each operation, because an application may rename them.
-// The private directories (.syncline and its fixed subdirectories) stay open. Whoever can write
+// The private directories (the store and its fixed subdirectories) stay open. Whoever can write
 // there chooses what root renames and gives away, so their owner and mode are checked at every use.
 // A private directory that fails the check is taken back, as after `chown -R` of the folder. Where
 // that is impossible, the operation fails with Error::refused.
+//
+// After open_store(), a private directory that is missing is made again. A store inside the folder
+// is Error::not_found under every other name.
 class Resolver {
  public:
   Resolver(Fd root, bool use_openat2);
 
   int root() const { return root_->get(); }
   dev_t device() const { return device_; }
+
+  // See FileSystem.
+  Status open_store(const std::string& root_path, const std::string& in_home);
+  std::string store_path() const;
+  Status mend_store();
+  // True if `inode` is that of a store inside the folder.
+  bool is_inner_store(ino_t inode) const { return inode != 0 && inode == inner_store_; }
 
   // Opens `path` with the flags of open(2). An error reads "cannot VERB 'PATH': ...".
   Result<Fd> open(std::string_view path, int flags, std::string_view verb);
@@ -45,8 +55,6 @@ class Resolver {
 
   // Returns true if `inode` is a private directory in use, under whatever name it has by now.
   bool is_private_directory(ino_t inode);
-  // Makes later operations look up the private directories by name again.
-  void close_private_directories();
 
  private:
   struct PrivateDirectory {
@@ -54,8 +62,11 @@ class Resolver {
     ino_t inode = 0;
   };
   Result<std::shared_ptr<Fd>> private_directory(std::string_view path);
-  Status take_back(int directory, uid_t owner, std::string_view path) const;
-  // These three return a descriptor, or -1 and set errno.
+  Result<std::shared_ptr<Fd>> open_private_directory(std::string_view path);
+  // Returns the store, after making it again if it was removed.
+  Result<std::shared_ptr<const Store>> store();
+  // These four return a descriptor, or -1 and set errno.
+  int open_outside_store(std::string_view path, int flags);
   int open_beneath(int base, std::string_view path, int flags);
   int open_step_by_step(int base, std::string_view path, int flags) const;
   int unless_mounted(int fd, int base, std::string_view path);
@@ -64,7 +75,11 @@ class Resolver {
   const dev_t device_;
   const uid_t user_;
   std::atomic<bool> has_openat2_;
-  std::mutex mutex_;
+  std::string root_path_, store_in_home_;  // empty before open_store()
+  std::atomic<ino_t> inner_store_ = 0;
+  mutable std::mutex store_mutex_;
+  std::shared_ptr<const Store> store_;
+  std::mutex mutex_;  // protects private_directories_
   std::map<std::string, PrivateDirectory, std::less<>> private_directories_;  // by path
 };
 

@@ -71,14 +71,14 @@ Result<NtFile> Resolver::reopen(std::string_view path, const OpenMode& mode) {
 }
 
 Result<NtFile> Resolver::open_parent(std::string_view path) {
-  if (is_in_own_directory(path)) return open_own(parent_path(path), kAsParent);
+  if (is_in_own_directory(path)) return open_own_for(path, parent_path(path), kAsParent);
   if (const std::string problem = path_problem(path); !problem.empty())
     return fail(Error::Code::unsupported, fmt::format("'{}': {}", path, problem));
   return open(parent_path(path), kAsParent, NtFile::Oplock::none);
 }
 
 Result<NtFile> Resolver::create(std::string_view path, const OpenMode& mode) {
-  if (is_in_own_directory(path)) return open_own(path, mode);
+  if (is_in_own_directory(path)) return open_own_for(path, path, mode);
   if (const Status free = check_spelling(path); !free) return tl::unexpected(free.error());
   const auto parent = open_parent(path);
   if (!parent) return tl::unexpected(parent.error());
@@ -115,6 +115,21 @@ Result<NtFile> Resolver::open_own(std::string_view path, const OpenMode& mode) {
   return NtFile::open((*directory)->get(),
                       path.substr(std::min(path.size(), kOwnDirectory.size() + 1)), mode,
                       may_leave ? NtFile::Oplock::if_possible : NtFile::Oplock::none, path);
+}
+
+// A job that removes empty directories may have been here. The fixed ones are ".syncline/staging"
+// and its like, and their subdirectories with names of up to two characters.
+Result<NtFile> Resolver::open_own_for(std::string_view entry, std::string_view path,
+                                      const OpenMode& mode) {
+  auto file = open_own(path, mode);
+  if (file || file.error().code != Error::Code::not_found || !remakes_) return file;
+  const OpenMode make{.options = FILE_DIRECTORY_FILE, .disposition = FILE_OPEN_IF};
+  const std::size_t first = entry.find('/', kOwnDirectory.size() + 1);
+  if (first == entry.npos) return file;
+  (void)open_own(entry.substr(0, first), make);
+  if (const std::size_t second = entry.find('/', first + 1); second <= first + 3)
+    (void)open_own(entry.substr(0, second), make);
+  return open_own(path, mode);
 }
 
 void Resolver::close_own_directory() {

@@ -1,4 +1,5 @@
 #pragma once
+#include <atomic>
 #include <mutex>
 
 #include "storage/disk/nt_file_win32.h"
@@ -34,13 +35,18 @@ class Resolver {
   const NtFile& root() const { return root_; }
   // Makes the next use open and check .syncline again.
   void close_own_directory();
+  // From now on, makes a fixed subdirectory of .syncline again when it is needed and missing.
+  void remake_own_directories() { remakes_ = true; }
 
  private:
   Result<std::shared_ptr<NtFile>> own_directory();
   Result<NtFile> open_own(std::string_view path, const OpenMode& mode);
+  // Like open_own(), but first makes the fixed directories on the way to `entry` if it must.
+  Result<NtFile> open_own_for(std::string_view entry, std::string_view path, const OpenMode& mode);
 
   const NtFile root_;
   const std::string real_root_;
+  std::atomic<bool> remakes_ = false;
   std::mutex mutex_;  // protects own_
   std::shared_ptr<NtFile> own_;
 };

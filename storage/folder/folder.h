@@ -119,7 +119,7 @@ struct StageProgress {
   std::uint64_t have_bytes = 0;  // contiguous from the start
 };
 
-// A synced folder, and the only code that changes its tree. Keeps its own files in .syncline/
+// A synced folder, and the only code that changes its tree. Keeps its own files in the store
 // (FORMAT.md). Paths are canonical and relative to the root; offsets and sizes are in bytes. Calls
 // block on the disk and pass on the errors of FileSystem.
 //
@@ -150,10 +150,6 @@ class Folder {
 
   // Checks that root and marker are in place. Call it before taking a missing file for deleted.
   Status check_marker();
-  // Returns the marker's fingerprint, which tells this tree from a copy or a restored backup.
-  Result<Fingerprint> marker_print();
-  // Gives the marker a later mtime than `last`, and returns the new fingerprint.
-  Result<Fingerprint> renew_marker(const Fingerprint& last);
 
   // Returns whether the path is still as `known`. Costs one stat.
   bool is_unchanged(std::string_view path, const DiskState& known);

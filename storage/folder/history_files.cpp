@@ -21,9 +21,11 @@ bool HistoryFiles::forget(const Hash128& hash, const std::string& at) {
 }
 
 // The application may hold a descriptor for reading. As the owner it could reopen that for writing.
+// The mtime lies ahead, so that a job that removes old files finds none here.
 void HistoryFiles::seal(File& file) {
   if (fs_.can_set_owner()) (void)file.set_owner(0, 0);
-  (void)file.set_attributes(0600, std::nullopt);
+  constexpr std::int64_t kYearNs = 366 * 86'400'000'000'000;
+  (void)file.set_attributes(0600, fs_.now_ns() + kYearNs);
 }
 
 Status HistoryFiles::take(const Hash128& hash, const std::string& at, File& file,

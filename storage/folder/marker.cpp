@@ -1,4 +1,6 @@
 // Creates and checks the marker, and opens a Folder.
+#include "storage/folder/marker.h"
+
 #include <fmt/format.h>
 
 #include <charconv>
@@ -14,92 +16,174 @@ namespace names = folder_names;
 namespace {
 
 constexpr std::size_t kMarkerBytesMax = 256;
+// No node makes such a link for an application: see DiskTraits::refusal().
+constexpr std::string_view kSealTarget = "../.syncline/folder";
 
 std::string marker_text(const Folder::Identity& identity) {
   return fmt::format("cluster {}\nfolder {}\n", to_hex(identity.cluster), identity.folder);
 }
 
-Result<Folder::Identity> parse_marker(std::string_view text) {
-  const auto broken = [] {
-    return fail(
-        Error::Code::refused,
-        fmt::format("the marker '{}' is damaged: remove it and run `syncline folder resume`",
-                    names::kMarker));
-  };
+std::optional<Folder::Identity> parse_marker(std::string_view text) {
   constexpr std::string_view cluster = "cluster ", folder = "\nfolder ";
   constexpr std::size_t hex_bytes = 2 * ClusterId::size;
   if (text.size() < cluster.size() + hex_bytes + folder.size() || !text.starts_with(cluster))
-    return broken();
+    return std::nullopt;
   const auto id = from_hex(text.substr(cluster.size(), hex_bytes));
   text.remove_prefix(cluster.size() + hex_bytes);
-  if (!id || !text.starts_with(folder) || !text.ends_with('\n')) return broken();
+  if (!id || !text.starts_with(folder) || !text.ends_with('\n')) return std::nullopt;
   text.remove_prefix(folder.size());
   Folder::Identity identity{ClusterId::from(*id), 0};
   const char* const last = text.data() + text.size() - 1;
   const auto [end, error] = std::from_chars(text.data(), last, identity.folder);
-  if (error != std::errc{} || end != last) return broken();
+  if (error != std::errc{} || end != last) return std::nullopt;
   return identity;
 }
 
-Result<Folder::Identity> read_marker(FileSystem& fs) {
-  auto file = fs.open(names::kMarker);
-  if (!file) return tl::unexpected(file.error());
-  std::string text(kMarkerBytesMax, '\0');
-  auto got = (*file)->read_at(0, text);
-  if (!got) return tl::unexpected(got.error());
-  text.resize(*got);
-  return parse_marker(text);
-}
-
-Status no_marker() {
-  return fail(Error::Code::refused,
+tl::unexpected<Error> no_marker() {
+  return fail(Error::Code::not_found,
               fmt::format("the marker '{}' is missing, so nothing is synced: mount the folder's "
-                          "file system; or, if a program such as `rsync --delete` removed the "
-                          "marker, stop that program and run `syncline folder resume`",
+                          "file system; or, if it is mounted, run `syncline folder resume`",
                           names::kMarker));
 }
 
-Status check_identity(FileSystem& fs, const Folder::Identity& wanted) {
-  const auto found = read_marker(fs);
-  if (!found && found.error().code == Error::Code::not_found) return no_marker();
-  if (!found) return tl::unexpected(found.error());
-  if (*found == wanted) return {};
+// Fails like read_marker().
+Result<std::unique_ptr<File>> open_marker(FileSystem& fs, const Folder::Identity& wanted) {
+  const auto stat = fs.stat(names::kMarker);
+  if (stat && stat->type != FileType::file) return no_marker();
+  auto file = stat.and_then([&](const FileStat&) { return fs.open(names::kMarker); });
+  if (!file) return file.error().code == Error::Code::not_found ? no_marker() : std::move(file);
+  std::string text(kMarkerBytesMax, '\0');
+  const auto got = (*file)->read_at(0, text);
+  if (!got) return tl::unexpected(got.error());
+  const auto found = parse_marker(text.substr(0, *got));
+  if (!found) return no_marker();
+  if (*found == wanted) return file;
   return fail(Error::Code::refused,
-              fmt::format("the folder belongs to cluster {} (folder {}), not to this one",
-                          to_hex(found->cluster), found->folder));
+              fmt::format("the folder belongs to cluster {} (folder {}), not to this one; remove "
+                          "'{}' in it if that cluster is gone",
+                          to_hex(found->cluster), found->folder, kOwnDirectory));
+}
+
+Status check_identity(FileSystem& fs, const Folder::Identity& wanted) {
+  const auto file = open_marker(fs, wanted);
+  if (file) return {};
+  if (file.error().code != Error::Code::not_found) return tl::unexpected(file.error());
+  return fail(Error::Code::refused, file.error().message);
+}
+
+// Returns the user to whom the marker is to be given, if it does not stay the node's.
+std::optional<FileStat> site_owner(FileSystem& fs) {
+  const auto root = fs.stat("");
+  if (!root || fs.store_path().empty() || !fs.can_set_owner() || fs.is_own(*root))
+    return std::nullopt;
+  return *root;
+}
+
+Result<std::unique_ptr<File>> write_marker_file(FileSystem& fs, const std::string& path,
+                                                const Folder::Identity& identity) {
+  (void)fs.remove_file(path);
+  auto file = fs.open_new(path, 0600);
+  if (!file) return file;
+  const Status written = (*file)->write_at(0, marker_text(identity));
+  return written ? std::move(file) : tl::unexpected(written.error());
+}
+
+// The directory gets its owner in the store, where no application can put another in its place.
+Status build_marker(FileSystem& fs, const std::string& at, const Folder::Identity& identity,
+                    std::int64_t mtime_ns) {
+  if (const Status made = fs.make_directory(at, 0700); !made) return made;
+  const auto file = write_marker_file(fs, at + "/folder", identity);
+  if (!file) return tl::unexpected(file.error());
+  Status done = (*file)->set_attributes(0644, mtime_ns);
+  if (const auto site = site_owner(fs)) {
+    const std::string seal = at + "/folder.seal";
+    if (done) done = fs.make_symlink(seal, kSealTarget);
+    if (done) done = fs.set_attributes(seal, std::nullopt, mtime_ns);
+    if (done) done = (*file)->set_owner(site->uid, site->gid);
+    if (done) done = fs.set_owner(at, site->uid, site->gid);
+  }
+  return done ? fs.set_attributes(at, 0755, std::nullopt) : done;
+}
+
+// What else an application has put there stays in the store: removing it could take any time.
+void discard_marker(FileSystem& fs, const std::string& at) {
+  for (const char* name : {"/folder", "/folder.seal", ""}) (void)fs.remove_file(at + name);
+  (void)fs.remove_directory(at);
 }
 
 }  // namespace
 
+Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
+  const auto opened = open_marker(fs, identity);
+  const auto file = opened.and_then(&File::stat);
+  if (!file) return tl::unexpected(file.error());
+  // A file with a version's mark came from another server, where an application may have made it.
+  const bool is_closed = !fs.traits().modes || (file->mode & 022) == 0;
+  Marker marker{file->print, fs.is_own(*file) && is_closed && !(*opened)->mark()};
+  if (const auto seal = fs.stat(names::kSeal); seal && !marker.is_ours) {
+    marker = {seal->print, fs.is_own(*seal) && fs.read_link(names::kSeal) == kSealTarget};
+  }
+  const auto site = site_owner(fs);
+  const auto directory = fs.stat(kOwnDirectory);
+  const auto has_owner = [&](const FileStat& stat) {
+    return site ? stat.uid == site->uid : fs.is_own(stat);
+  };
+  // `init` and `folder resume` leave a closed directory, as they do not know where the store is.
+  const bool is_open = fs.store_path().empty() || (directory && (directory->mode & 077) != 0);
+  marker.fits =
+      marker.is_ours && has_owner(*file) && (site || is_open) && directory && has_owner(*directory);
+  return marker;
+}
+
+Status write_marker(FileSystem& fs, const Folder::Identity& identity, std::int64_t mtime_ns) {
+  if (const Status mended = fs.mend_store(); !mended) return mended;
+  if (fs.store_path().empty()) {
+    const std::string unfinished = fmt::format("{}/marker.new", kOwnDirectory);
+    (void)fs.remove_file(names::kSeal);
+    return write_marker_file(fs, unfinished, identity)
+        .and_then([&](const auto& file) { return file->set_attributes(0600, mtime_ns); })
+        .and_then([&] { return fs.replace(unfinished, names::kMarker); });
+  }
+  const std::string built = fmt::format("{}/marker-{:x}", names::kStaging, fs.now_ns());
+  const std::string old = built + "-old";
+  Status done = build_marker(fs, built, identity, mtime_ns);
+  if (done && !fs.exchange(built, kOwnDirectory)) {
+    (void)fs.rename_new(kOwnDirectory, old);
+    done = fs.rename_new(built, kOwnDirectory);
+  }
+  discard_marker(fs, built);
+  discard_marker(fs, old);
+  return done;
+}
+
+Status date_marker(FileSystem& fs, const Folder::Identity& identity, std::int64_t mtime_ns) {
+  const auto file = open_marker(fs, identity);
+  if (!file) return tl::unexpected(file.error());
+  if (fs.stat(names::kSeal)) (void)fs.set_attributes(names::kSeal, std::nullopt, mtime_ns);
+  return (*file)->set_attributes(std::nullopt, mtime_ns);
+}
+
 Status Folder::remove_marker(FileSystem& fs, const Identity& identity) {
   if (const Status ours = check_identity(fs, identity); !ours) return ours;
-  return fs.remove_file(names::kMarker);
+  const Status removed = fs.remove_file(names::kMarker);
+  (void)fs.remove_file(names::kSeal);
+  (void)fs.remove_directory(kOwnDirectory);  // fails if it is the store
+  return removed;
 }
 
 Status Folder::create_marker(FileSystem& fs, const Identity& identity) {
-  const auto found = read_marker(fs);
-  if (found && *found == identity) return {};
-  if (found) {
-    return fail(
-        Error::Code::exists,
-        fmt::format("the folder belongs to cluster {} (folder {}) already; remove '{}' in it "
-                    "if that cluster is gone",
-                    to_hex(found->cluster), found->folder, kOwnDirectory));
-  }
+  const auto found = open_marker(fs, identity);
+  if (found) return {};
+  if (found.error().code == Error::Code::refused)
+    return fail(Error::Code::exists, found.error().message);
   if (found.error().code != Error::Code::not_found) return tl::unexpected(found.error());
-  for (const std::string_view directory : {kOwnDirectory, names::kStaging, names::kVersions}) {
-    auto made = fs.make_directory(directory, 0700);
-    if (!made && made.error().code != Error::Code::exists) return made;
-  }
+  const Status made = fs.make_directory(kOwnDirectory, 0700);
+  if (!made && made.error().code != Error::Code::exists) return made;
   if (auto usable = fs.probe(); !usable) return usable;
   const std::string unfinished = fmt::format("{}.new", names::kMarker);
-  auto file = fs.open_write(unfinished);
-  if (!file) return tl::unexpected(file.error());
-  return (*file)
-      ->truncate(0)
-      .and_then([&] { return (*file)->write_at(0, marker_text(identity)); })
-      .and_then([&] { return (*file)->sync(); })
-      .and_then([&] { return fs.rename_new(unfinished, names::kMarker); })
+  return write_marker_file(fs, unfinished, identity)
+      .and_then(&File::sync)
+      .and_then([&] { return fs.replace(unfinished, names::kMarker); })
       .and_then([&] { return fs.sync_all(); });
 }
 
@@ -120,22 +204,6 @@ Folder::~Folder() = default;
 Status Folder::check_marker() {
   if (auto root = impl_->fs.check_root(); !root) return root;
   return check_identity(impl_->fs, impl_->identity);
-}
-
-Result<Fingerprint> Folder::marker_print() {
-  return impl_->fs.stat(names::kMarker).map([](const FileStat& stat) { return stat.print; });
-}
-
-Result<Fingerprint> Folder::renew_marker(const Fingerprint& last) {
-  // Some file systems store times in steps of one or two seconds.
-  constexpr std::int64_t coarsest_ns = 2'000'000'000;
-  const std::int64_t younger = std::max(impl_->fs.now_ns(), last.mtime_ns + coarsest_ns);
-  return impl_->fs
-      .open(names::kMarker)  // open_write() would recreate a missing marker
-      .and_then([&](const std::unique_ptr<File>& file) {
-        return file->set_attributes(std::nullopt, younger);
-      })
-      .and_then([&] { return marker_print(); });
 }
 
 Status Folder::sync() { return impl_->fs.sync_all(); }

@@ -8,6 +8,11 @@
 
 namespace syncline::folder_names {
 
+std::string located(std::string_view store, std::string_view name) {
+  return store.empty() ? std::string(name)
+                       : fmt::format("{}{}", store, name.substr(name.find('/')));
+}
+
 std::string staged(const Hash128& hash) { return fmt::format("{}/{}", kStaging, to_hex(hash)); }
 std::string part(const Hash128& hash) { return fmt::format("{}/{}.part", kStaging, to_hex(hash)); }
 std::string progress(const Hash128& hash) {

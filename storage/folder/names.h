@@ -10,9 +10,14 @@
 namespace syncline::folder_names {
 
 inline constexpr std::string_view kMarker = ".syncline/folder";
+inline constexpr std::string_view kSeal = ".syncline/folder.seal";
 inline constexpr std::string_view kStaging = ".syncline/staging";
 inline constexpr std::string_view kVersions = ".syncline/versions";
 inline constexpr std::string_view kHistory = ".syncline/history";
+
+// Returns where other programs find the working file `name`: an absolute path, or one relative to
+// the folder. `store` is FileSystem::store_path().
+std::string located(std::string_view store, std::string_view name);
 
 // New entries are built in this many subdirectories of staging/, in turn. That spreads them over an
 // ext4 disk, and keeps workers from waiting for one directory's lock.

@@ -13,7 +13,8 @@
 namespace syncline {
 namespace {
 
-constexpr std::size_t kPage = 512;  // entries of the index read at once
+constexpr std::size_t kPage = 512;              // entries of the index read at once
+constexpr std::uint64_t kBytesPerEntry = 4096;  // hashing so many costs as much as one stat
 
 // Longer paths have a hash in their key, so the index does not hold them in the order of the tree:
 // they are looked up one by one.
@@ -25,6 +26,10 @@ bool is_below(std::string_view path, std::string_view directory) {
 }
 
 bool is_present(const PathEntry& entry) { return entry.disk && entry.disk->state.present(); }
+
+bool is_file(const PathEntry& entry) {
+  return entry.disk && entry.disk->state.content.kind == Kind::file;
+}
 
 // A racy fingerprint (ctime 0) differs from everything.
 bool same_print(const Fingerprint& known, const Fingerprint& found) {
@@ -67,7 +72,7 @@ ScanSlice Scanner::step(std::size_t budget) {
     giving_absences_ = full && believed_;
   }
   if (ended_ || !giving_absences_) return slice;
-  if (!believed_ && !believes(slice)) return slice;
+  if (!believed_ && !believes(budget, slice)) return slice;
   if (counting_)
     begin_again();
   else
@@ -75,21 +80,47 @@ ScanSlice Scanner::step(std::size_t budget) {
   return slice;
 }
 
-// Runs before any absence is reported. Ends the scan and returns false if too much is missing.
-bool Scanner::believes(ScanSlice& slice) {
-  const auto& [entries, indexed, changed, present, absent, problems] = totals_;
-  const bool too_much = absent >= kMassDelete &&
-                        absent * 100 > present * options_.missing_percent &&
-                        options_.missing_percent < 100;
-  believed_ = !too_much;
-  if (believed_) return true;
+bool Scanner::is_too_much_gone() const {
+  const std::uint64_t gone = missing_contents_.gone();
+  return gone >= kMassDelete && gone * 100 > known_files_ * options_.missing_percent;
+}
+
+// Walks the folder once more, and reads only the new files that have the size of a missing one.
+void Scanner::search_contents(std::size_t budget) {
+  for (std::uint64_t spent = 0; spent < budget && search_->current() && is_too_much_gone();
+       ++spent, search_->advance()) {
+    const WalkEntry& entry = *search_->current();
+    const Fingerprint& print = entry.stat.print;
+    if (entry.state != WalkEntry::State::found || entry.stat.type != FileType::file ||
+        !missing_contents_.wants(print.size))
+      continue;
+    std::optional<Hash128> hash = missing_contents_.renamed_to(print);
+    if (const auto known = index_.get(options_.folder, entry.path);
+        known && is_present(*known) && same_print(known->disk->state.print, print))
+      hash = known->disk->state.content.hash;
+    if (!hash && options_.hash_of) {
+      hash = options_.hash_of(entry.path);
+      spent += print.size / kBytesPerEntry;
+    }
+    if (hash) missing_contents_.found(*hash);
+  }
+}
+
+// Runs before any absence is reported. Returns false while it searches for the missing contents,
+// and after it has ended the scan because too much is gone.
+bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
+  if (is_too_much_gone()) {
+    if (!search_) (void)search_.emplace(fs_, "", options_.ignore.get()).open();
+    search_contents(budget);
+  }
+  believed_ = !is_too_much_gone();
+  if (believed_ || search_->current()) return believed_;
   if (const Status marker = options_.check_marker(); !marker)
     end(slice, ScanSlice::State::refused, marker.error().message);
   else
     end(slice, ScanSlice::State::missing,
-        fmt::format("{} of {} files and directories are missing since they were last looked at: "
-                    "nothing is deleted",
-                    absent, present));
+        fmt::format("{} of {} files are missing since they were last looked at: nothing is deleted",
+                    missing_contents_.gone(), known_files_));
   return false;
 }
 
@@ -192,6 +223,7 @@ void Scanner::out_of_order(const Indexed& item) {
 void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& slice) {
   ++totals_.entries;
   totals_.present += known != nullptr && is_present(*known);
+  known_files_ += known != nullptr && is_file(*known);
   if (entry.state == WalkEntry::State::elsewhere) {
     blocked_ = entry.path;
     return slice.elsewhere.push_back(entry.path);
@@ -227,7 +259,11 @@ void Scanner::missing(const Indexed& item) {
   // The node may have been killed while it applied the deletion.
   const bool was_to_go = item.second.live && item.second.live->content.kind == Kind::deleted;
   const bool was_ignored = item.second.held == Held::ignored;  // its absence is not a deletion
-  if (!was_to_go && !was_ignored) ++totals_.absent, ++totals_.present;
+  if (!was_to_go && !was_ignored) {
+    ++totals_.absent, ++totals_.present;
+    if (!believed_ && is_file(item.second))
+      ++known_files_, missing_contents_.add(item.second.disk->state);
+  }
   if (counting_) return;
   Look look;
   look.path = item.first;

@@ -11,6 +11,7 @@
 #include "protocol/ignore.h"
 #include "storage/index/index.h"
 #include "storage/watch/look.h"
+#include "storage/watch/missing_contents.h"
 #include "storage/watch/scanner_walk.h"
 
 namespace syncline {
@@ -23,8 +24,11 @@ struct ScanOptions {
   std::shared_ptr<const IgnoreRules> ignore;
   // Folder::check_marker. Called between finding a path missing and reporting it.
   std::function<Status()> check_marker;
+  // Reads a file and returns its hash, if it can. Called only if many files are missing.
+  std::function<std::optional<Hash128>(const std::string& path)> hash_of;
   // Accepts any number of missing paths. Otherwise a full scan stops if the folder is empty, or if
-  // more than `missing_percent` of at least kMassDelete paths are missing.
+  // more than `missing_percent` of the files, and at least kMassDelete, are gone. A file whose
+  // content is under another name is not gone.
   bool accept_deletions = false;
   std::uint32_t missing_percent = 50;  // 100 turns this limit off.
 };
@@ -42,7 +46,7 @@ struct ScanSlice {
     more,  // call step() again
     done,
     emptied,  // ended: the folder is empty, but the index has files
-    missing,  // ended: more than ScanOptions::missing_percent of the paths are missing
+    missing,  // ended: more than ScanOptions::missing_percent of the files are gone
     refused,  // ended: the marker is missing or foreign, or the root cannot be read
   };
   State state = State::more;
@@ -82,7 +86,9 @@ class Scanner {
 
   void begin(ScanSlice& slice);
   void begin_again();
-  bool believes(ScanSlice& slice);
+  bool is_too_much_gone() const;
+  void search_contents(std::size_t budget);
+  bool believes(std::size_t budget, ScanSlice& slice);
   bool index_has_files() const;
   const Indexed* indexed();
   void join_one(ScanSlice& slice);
@@ -109,6 +115,9 @@ class Scanner {
   bool believed_ = false;  // The mass-deletion check has passed.
   bool counting_ = false;  // This walk only counts missing paths.
   bool ended_ = false;
+  std::uint64_t known_files_ = 0;
+  MissingContents missing_contents_;
+  std::optional<TreeWalk> search_;  // for the missing contents
   ScanTotals totals_;
 };
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "protocol/error.h"
 
@@ -48,8 +49,8 @@ struct WatchHealth {
 class WatchAhead {
  public:
   virtual ~WatchAhead() = default;
-  // Announces that `directory`, in .syncline, is complete and will move to `path`. Does nothing if
-  // it cannot be watched.
+  // Announces that `directory`, in the store, is complete and will move to `path`. It is absolute
+  // or relative to the root. Does nothing if it cannot be watched.
   virtual void watch(const std::string& directory, const std::string& path) = 0;
 };
 
@@ -74,6 +75,11 @@ class Watcher {
   // Asks drain() to list all directories again and to watch those that are not watched yet, after a
   // limit was raised for example. Call it before each periodic scan.
   virtual void refresh() = 0;
+  // Like refresh(), but cheap as long as the unwatched directories still cannot be watched.
+  virtual void retry_unwatched() {}
+  // Returns the directories at and below which changes cause no events. Returns none if they are
+  // unknown, or more than `most`.
+  virtual std::vector<std::string> unwatched(std::size_t /*most*/) const { return {}; }
   virtual std::shared_ptr<WatchAhead> ahead() const = 0;
   // For FileSystem::track_writes(). Empty where other machines may write without events.
   virtual std::weak_ptr<WriteTracker> write_tracker() const { return {}; }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "storage/disk/file_posix.h"
 #include "storage/watch/watcher_ahead.h"
@@ -43,6 +44,9 @@ class DirectoryWatches {
   void forgotten(int watch);
   // Queues a listing of the subtree at `id`. Only newly found directories cause events.
   void list_again(Id id) { queue_walk(id, WatchTree::Walk::again); }
+  // See Watcher.
+  void retry_unwatched();
+  std::vector<std::string> unwatched_paths(std::size_t most) const;
 
   // Works on the queued listings for about `budget` entries. Returns true if work is left.
   bool walk(std::size_t budget, const Sink& sink);

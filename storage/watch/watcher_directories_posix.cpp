@@ -25,6 +25,7 @@ using EventKind = WatchEvent::Kind;
 constexpr int kOpenDirectory = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK;
 // Opening or watching a directory (10 us) costs as much as listing this many entries.
 constexpr std::size_t kDirectoryCost = 8;
+constexpr std::size_t kRetriedDirectories = 64;
 constexpr int kMountedTwice = -1;  // in the place of an errno
 
 bool is_gone(int error) { return error == ENOENT || error == ENOTDIR || error == ELOOP; }
@@ -256,6 +257,25 @@ void DirectoryWatches::drop(Id id, const Sink& sink) {
 
 void DirectoryWatches::drop_at(const Name& at, const Sink& sink) {
   if (const Id here = tree_.find(at.parent, at.name); here != WatchTree::none) drop(here, sink);
+}
+
+// A full listing is costly, so it waits until one of a few directories can be watched again.
+void DirectoryWatches::retry_unwatched() {
+  for (const Id id : tree_.list_unwatchable(kRetriedDirectories)) {
+    if (tree_.node(id).watch >= 0) continue;  // it cannot be listed, which no limit explains
+    const Fd directory = open_path(root_.get(), tree_.path(id));
+    const int watch = directory.valid() ? calls_.add(directory.get(), false) : -1;
+    if (watch < 0 || tree_.find_watch(watch) != WatchTree::none) continue;
+    calls_.remove(watch);
+    return list_again(WatchTree::root);
+  }
+}
+
+std::vector<std::string> DirectoryWatches::unwatched_paths(std::size_t most) const {
+  std::vector<std::string> paths;
+  if (starved_ || tree_.unwatchable() > most) return paths;
+  for (const Id id : tree_.list_unwatchable(most)) paths.push_back(tree_.path(id));
+  return paths;
 }
 
 void DirectoryWatches::forgotten(int watch) {

@@ -93,6 +93,10 @@ class InotifyWatcher final : public Watcher {
   }
   WatchHealth health() const override;
   void refresh() override { directories_.list_again(WatchTree::root); }
+  void retry_unwatched() override { directories_.retry_unwatched(); }
+  std::vector<std::string> unwatched(std::size_t most) const override {
+    return directories_.unwatched_paths(most);
+  }
   std::shared_ptr<WatchAhead> ahead() const override { return ahead_; }
   std::weak_ptr<WriteTracker> write_tracker() const override {
     return foreign_ == nullptr ? calls_ : nullptr;
@@ -142,7 +146,7 @@ WatchHealth InotifyWatcher::health() const {
   WatchHealth out{tree.watched(), directories_.unwatched(), {}};
   if (out.unwatched > 0) {
     out.problem = std::to_string(out.unwatched) +
-                  " directories are not watched, changes there wait for the next scan: " +
+                  " directories are not watched, so scans find their changes some seconds late: " +
                   directories_.problem();
   } else if (foreign_ != nullptr) {
     out.problem = std::string(foreign_) +
@@ -210,18 +214,16 @@ void InotifyWatcher::handle(const Raw& raw, const Sink& sink) {
   handle_name(id, raw, sink);
 }
 
-// rmdir of a root that somebody holds open (as this node does) gives no IN_DELETE_SELF, but
-// .syncline goes before it.
+// rmdir of a root that somebody holds open (as this node does) gives no IN_DELETE_SELF. But
+// .syncline goes before it, and that is reported as a change of its attributes.
 void InotifyWatcher::handle_root(const Raw& raw, const Sink& sink) {
   if (raw.name.empty() && (raw.mask & IN_ATTRIB))
     sink({EventKind::attributes, "", {}, true, false, {}});
   const char* reason = nullptr;
   if (raw.mask & IN_DELETE_SELF) reason = "the folder was deleted";
   if (raw.mask & IN_MOVE_SELF) reason = "the folder was renamed";
-  if (raw.name == kOwnDirectory && (raw.mask & (IN_DELETE | IN_MOVED_FROM)))
-    reason =
-        "the folder's .syncline was removed: stop what removed it, and run `syncline folder "
-        "resume`";
+  if (raw.name == kOwnDirectory && (raw.mask & (IN_DELETE | IN_MOVED_FROM | IN_ATTRIB)))
+    sink({EventKind::attributes, std::string(kOwnDirectory), {}, true, false, {}});
   if (reason != nullptr) sink({EventKind::root_lost, "", {}, true, false, reason});
 }
 

@@ -117,6 +117,13 @@ void WatchTree::set_walk(Id id, Walk walk) {
   if (walk == Walk::initial) ++initial_walks_;
 }
 
+std::vector<WatchTree::Id> WatchTree::list_unwatchable(std::size_t most) const {
+  std::vector<Id> found;
+  for (Id id = 0; id < nodes_.size() && found.size() < std::min(most, unwatchable_); ++id)
+    if (nodes_[id].unwatchable) found.push_back(id);
+  return found;
+}
+
 void WatchTree::set_unwatchable(Id id, bool unwatchable) {
   Node& node = nodes_[id];
   if (node.unwatchable == unwatchable) return;

@@ -39,6 +39,8 @@ class WatchTree {
   bool is_below(Id id, Id ancestor) const;  // true also for ancestor itself
   std::uint64_t watched() const { return watches_.size(); }
   std::uint64_t unwatchable() const { return unwatchable_; }
+  // Returns up to `most` of the unwatchable directories.
+  std::vector<Id> list_unwatchable(std::size_t most) const;
   std::uint64_t initial_walks() const { return initial_walks_; }
 
   // Adds a directory. `parent` must have no child of this name.

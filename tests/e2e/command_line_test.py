@@ -118,7 +118,7 @@ class CommandLine(e2e_case.ClusterTest):
     def test_files_nobody_else_may_read(self):
         for node in self.farm.nodes:
             self.assertEqual(0o700, stat.S_IMODE(node.home.stat().st_mode))
-            self.assertEqual(0o700, stat.S_IMODE((node.folder / ".syncline").stat().st_mode))
+            self.assertEqual(0o700, stat.S_IMODE(node.store().stat().st_mode))
 
     def test_stop_and_start(self):
         first, second, _ = self.farm.nodes

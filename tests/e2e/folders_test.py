@@ -77,7 +77,7 @@ class Folders(e2e_case.ClusterTest):
         second.kill9()
         second.start()
         second.wait_ready(self.deadline(30))
-        shutil.rmtree(self.media(second) / ".syncline")
+        self.assertFalse((self.media(second) / ".syncline").exists())
         (self.media(second) / "m5").unlink()  # is no deletion: nobody synced it
         self.add(second)
         expected["mine"] = tree.digest(b"written while it was nobody's")
@@ -126,6 +126,23 @@ class Folders(e2e_case.ClusterTest):
         second.json("folder", "resume", "media")
         self.wait_same([first, second], {"a": tree.digest(b"2"), "b": tree.digest(b"of a paused folder")})
         second.wait_ready(self.deadline(30))
+
+    def test_contents_under_new_names_are_no_mass_delete(self):
+        first, second, _ = self.farm.nodes
+        for i in range(300):
+            path = first.folder / ("moved" if i % 2 else "copied") / f"f{i}"
+            path.parent.mkdir(exist_ok=True)
+            path.write_bytes(os.urandom(100))
+        self.wait_equal(30)
+        first.stop()
+        (first.folder / "moved").rename(first.folder / "a")
+        shutil.copytree(first.folder / "copied", first.folder / "b", copy_function=shutil.copyfile)
+        shutil.rmtree(first.folder / "copied")
+        config = first.home / "config.toml"
+        config.write_text(config.read_text().replace("mass_delete_percent = 50", "mass_delete_percent = 40"))
+        first.start()
+        self.wait_equal(30)
+        self.assertEqual(150, len(list(second.folder.glob("b/*"))))
 
     def test_mass_delete(self):
         first, second, _ = self.farm.nodes

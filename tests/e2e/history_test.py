@@ -15,7 +15,7 @@ from history_drills import alarms, configure, mark  # noqa: E402
 
 
 def kept_files(node):
-    return list((node.folder / ".syncline" / "history").glob("*/*"))
+    return list((node.store() / "history").glob("*/*"))
 
 
 class HistoryTest(e2e_case.ClusterTest):

@@ -31,6 +31,33 @@ class Ignore(e2e_case.ClusterTest):
             e2e_case.wait_until(lambda: (status(node)["folders"][0]["rules"], status(node)["folders"][0]["state"]) == (count, "ok"),
                                 lambda: f"{node.name} has {count} rules: {status(node)['folders']}", self.deadline(30))
 
+    def test_the_rules_outlast_the_replacement_of_their_file(self):
+        a, b, _ = self.farm.nodes
+        rules = a.folder / ".synclineignore"
+        rules.write_text("/local.php\n")
+        self.wait_rules(1)
+        for node in a, b:
+            self.write(node, "local.php", node.name.encode())
+
+        def assert_still_ignored():
+            self.write(a, "later", self.random.randbytes(9))
+            a.command("wait", "later")
+            self.assertEqual([1, 1], [status(node)["folders"][0]["rules"] for node in (a, b)])
+            self.assertEqual(["web1", "web2"], [(node.folder / "local.php").read_text() for node in (a, b)])
+
+        rules.unlink()
+        e2e_case.wait_until(lambda: not (b.folder / rules.name).exists(), "it is gone", self.deadline(20))
+        assert_still_ignored()
+        rules.touch()
+        assert_still_ignored()
+        rules.unlink()
+        rules.symlink_to("/etc/rules")
+        e2e_case.wait_until(lambda: "symlink" in b.cli("status").stdout, "status says so", self.deadline(20))
+        b.stop()
+        b.start()
+        self.farm.wait_linked(self.deadline(30))
+        assert_still_ignored()
+
     def test_the_cluster_shares_the_rules(self):
         a, b, c = self.farm.nodes
         for path in ("cache/old", "keep/a.jpg", "top.tmp"):

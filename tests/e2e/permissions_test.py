@@ -144,8 +144,8 @@ class Permissions(e2e_case.ClusterTest):
 
     def test_init_lets_the_service_write_to_the_folder(self):
         needs.mounts()
-        folder = self.farm.directory / "100% html"
-        folder.mkdir()
+        folder = self.farm.directory / "100% html" / "uploads"
+        folder.mkdir(parents=True)
         init = shlex.join([str(self.farm.binaries / "syncline"), "init", str(folder),
                            "--home", "/var/lib/syncline"])
         script = ("mount -t tmpfs none /var/lib && mount -t tmpfs none /etc/systemd && "

@@ -238,24 +238,31 @@ class Health(e2e_case.ClusterTest):
         os.rename(aside, index)
         e2e_case.wait_until(lambda: first.http("/healthz")[0] == 200, "it goes on", self.deadline(30))
 
-    def test_a_folder_that_cannot_be_watched(self):
+    def test_a_folder_beyond_the_limit_of_watches(self):
+        self.serves_without_watching("max_inotify_watches", 4, "not watched")
+
+    def test_a_folder_beyond_the_limit_of_instances(self):
+        self.serves_without_watching("max_inotify_instances", 0, "scans only")
+
+    def serves_without_watching(self, name, value, warning):
         first, second = self.farm.nodes
         for i in range(10):
             (first.folder / f"directory-{i}").mkdir()
         self.wait_equal(30)
-        self.run_in_namespace(second, "echo 4 > /proc/sys/user/max_inotify_watches")
-        e2e_case.wait_until(lambda: self.unhealthy(second, "not watched"),
-                            lambda: f"it says so: {second.http('/healthz')}", self.deadline(30))
-
-    def test_a_folder_that_can_be_watched_later(self):
-        first, second = self.farm.nodes
-        limit = "/proc/sys/user/max_inotify_instances"
-        self.run_in_namespace(second, f"echo 0 > {limit}")
-        e2e_case.wait_until(lambda: self.unhealthy(second, "scans only"),
-                            lambda: f"it says so: {second.http('/healthz')}", self.deadline(30))
-        subprocess.run(["nsenter", "--target", str(second.process.pid), "--user", "--mount", "--preserve-credentials", "sh", "-c", f"echo 9 > {limit}"],
-                       check=True)
+        limit = f"/proc/sys/user/{name}"
+        self.run_in_namespace(second, f"echo {value} > {limit}")
         second.wait_ready(self.deadline(30))
+        self.assertIn(warning, second.cli("status").stdout)
+        for i in range(10):
+            (second.folder / f"directory-{i}" / "upload").write_text("found by a scan")
+        self.wait_equal(15)
+        for i in range(10):
+            (second.folder / f"directory-{i}" / "last").write_text("found by the drain")
+        second.command("drain")
+        self.assertEqual(10, len(list(first.folder.glob("*/last"))))
+        subprocess.run(["nsenter", "--target", str(second.process.pid), "--user", "--mount", "--preserve-credentials", "sh", "-c", f"echo 99 > {limit}"],
+                       check=True)
+        e2e_case.wait_until(lambda: not second.status()["problems"], "the new limit is noticed", self.deadline(30))
         (second.folder / "upload").write_text("noticed")
         e2e_case.wait_until((first.folder / "upload").exists, "it is noticed", self.deadline(10))
 

@@ -128,10 +128,13 @@ class Refusal(e2e_case.ClusterTest):
         self.assertEqual("second", (second.folder / "disk" / "1").read_text())
         self.assertEqual([], second.status()["problems"])
 
-    def test_resume_repairs_what_an_old_rsync_job_removed(self):
+    def test_resume_repairs_a_restored_folder_without_a_marker(self):
         first = self.farm.nodes[0]
+        first.stop()
         shutil.rmtree(first.folder / tree.OWN_DIRECTORY)
         (first.folder / "picture-7").unlink()
+        os.utime(first.folder / "picture-8", (9, 9))
+        first.start()
         self.wait_stopped(first)
         self.assertIn("syncline folder resume", first.status()["folders"][0]["reason"])
         self.nothing_is_deleted_and_sync_goes_on(

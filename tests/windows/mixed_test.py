@@ -217,7 +217,7 @@ class Mixed(e2e_case.ClusterTest):
         wanted = {"half-written files": "ok", "replacing a file": "limit", "times": "ok",
                   "case": "limit", "modes": "limit", "unusual names": "limit"}
         self.assertEqual(wanted, {question: grades[question] for question in wanted})
-        self.assertEqual([], list(self.windows.folder.glob(".syncline/check-*")))
+        self.assertEqual([], list(self.windows.folder.glob(".syncline/folder.check-*")))
 
     def test_latency(self):
         """Prints the time from the start of a 64 KiB upload until the other server shows it."""

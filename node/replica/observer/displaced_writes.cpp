@@ -39,7 +39,7 @@ void write_from_kept(FolderScope& folder, KeptVersions& kept, Draft draft) {
   folder.problems.report(
       path, "another server's version replaced a local change, and this folder only receives; " +
                 (hash.is_zero() ? "the local link is gone"
-                                : "the bytes are kept in .syncline/versions/" + to_hex(hash)));
+                                : "the bytes are kept in the store, as versions/" + to_hex(hash)));
 }
 
 }  // namespace

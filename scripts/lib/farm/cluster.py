@@ -57,6 +57,12 @@ class Node:
         self.process = None
         self.folder.mkdir(parents=True)
 
+    def store(self):
+        """The directory of the first folder's working files and history, as the log names it."""
+        named = f"{self.folder.resolve()}: the store is /"
+        lines = [line for line in self.log.read_text(errors="replace").splitlines() if named in line]
+        return pathlib.Path("/" + lines[-1].split(named)[1]) if lines else self.folder / ".syncline"
+
     # Commands.
 
     def cli(self, *arguments, **options):

@@ -67,7 +67,7 @@ class LookQueueTest : public ::testing::Test {
                            told_[seen.path] = seen;
                          }};
   FolderCondition condition_;
-  LookQueue looks_{context_, condition_, {[](auto&, auto&) {}, [](auto&) {}, [] {}, [] {}}};
+  LookQueue looks_{context_, condition_, {[](auto&, auto&) {}, [] {}, [] {}, [] {}}};
 };
 
 TEST_F(LookQueueTest, AScanReportsANewDirectoryBeforeItsFiles) {

@@ -28,6 +28,11 @@ TEST(DiskTraits, SafeLinksStayInTheFolder) {
     EXPECT_FALSE(is_safe(target)) << target;
 }
 
+TEST(DiskTraits, NoDiskMakesACopyOfASeal) {
+  EXPECT_NE(DiskTraits{}.refusal("d/a", {.kind = Kind::symlink, .target = "../.syncline/folder"}),
+            "");
+}
+
 TEST(DiskTraits, TimesAreRoundedDown) {
   EXPECT_EQ(kWindowsDisk.rounded(1789), 1700);
   EXPECT_EQ(kWindowsDisk.rounded(-1), -100);

@@ -1,3 +1,4 @@
+#include "storage/folder/marker.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
 namespace syncline::testing::attributes_cases {
@@ -54,13 +55,14 @@ TEST_P(FolderAttributesTest, TheRightToRunAsItsOwnerStaysWhereAFileIs) {
 
 // Nothing makes a marker where it is gone: that says that the folder is not what it was.
 TEST_P(FolderAttributesTest, OnlyAMarkerThatIsThereIsRenewed) {
-  const auto before = folder->marker_print();
-  const auto after = folder->renew_marker(*before);
-  ASSERT_TRUE(after);
-  EXPECT_GT(after->mtime_ns, before->mtime_ns);
-  EXPECT_EQ(after->inode, before->inode);
+  const Fingerprint before = read_marker(world->fs(), identity)->print;
+  const std::int64_t later_ns = before.mtime_ns + 2'000'000'000;
+  ASSERT_TRUE(date_marker(world->fs(), identity, later_ns));
+  const Fingerprint after = read_marker(world->fs(), identity)->print;
+  EXPECT_GT(after.mtime_ns, before.mtime_ns);
+  EXPECT_EQ(after.inode, before.inode);
   ASSERT_TRUE(world->fs().remove_file(".syncline/folder"));
-  EXPECT_FALSE(folder->renew_marker(*after));
+  EXPECT_FALSE(date_marker(world->fs(), identity, later_ns));
   EXPECT_EQ(world->fs().stat(".syncline/folder").error().code, Error::Code::not_found);
 }
 

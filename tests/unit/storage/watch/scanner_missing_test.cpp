@@ -1,6 +1,7 @@
 // The scanner must tell deleted paths from paths that it cannot see.
 #include <gmock/gmock.h>
 
+#include "protocol/content_hash.h"
 #include "protocol/limits.h"
 #include "tests/unit/storage/watch/scanner_support.h"
 
@@ -108,6 +109,24 @@ TEST(Scanner, AMassDeleteIsNotBelieved) {
   EXPECT_THAT(world.scan(options).absent, SizeIs(126));
   world.marker_ok = false;
   EXPECT_EQ(world.scan().state, State::refused) << "the marker comes first";
+}
+
+TEST(Scanner, DirectoriesAreNoMassDelete) {
+  World world;
+  world.write("file");
+  for (int i = 0; i < 250; ++i) world.make("d" + std::to_string(i));
+  world.learn_all();
+  for (int i = 0; i < 250; ++i) ASSERT_TRUE(world.fs.remove_directory("d" + std::to_string(i)));
+  EXPECT_THAT(world.scan().absent, SizeIs(250));
+}
+
+TEST(MissingContents, EstimatesFromASampleOfMany) {
+  const HashKey key{Key32{}};
+  MissingContents missing;
+  for (int i = 0; i < 40'000; ++i) missing.add({{.hash = key.hash(std::to_string(i))}, {}});
+  EXPECT_EQ(missing.gone(), 40'000u);
+  for (int i = 0; i < 30'000; ++i) missing.found(key.hash(std::to_string(i)));
+  EXPECT_NEAR(static_cast<double>(missing.gone()), 10'000, 500);
 }
 
 // A node that was killed while it took them away, or moved them, finds that done.

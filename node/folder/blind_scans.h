@@ -1,0 +1,32 @@
+#pragma once
+#include "node/folder/folder_context.h"
+
+namespace syncline {
+
+// Paces the scans that stand in for a watcher where there is none, as at the limit of inotify. They
+// take at most a fifth of the time, unless a drain waits for them. Loop thread.
+class BlindScans {
+ public:
+  // `scan` starts a round, and returns false if everything is watched or the folder has stopped.
+  BlindScans(Scheduler& scheduler, std::function<bool()> scan);
+
+  // Plans the next round, unless one is planned or running.
+  void plan();
+  // To be called when the folder's scans have ended or were cancelled.
+  void on_scans_ended();
+  // Starts a round at once. Returns false when such a round has just ended, or none is needed.
+  bool hurry();
+
+ private:
+  enum class State : std::uint8_t { idle, planned, running, hurried };
+  bool begin(State state);
+
+  Scheduler& scheduler_;
+  const std::function<bool()> scan_;
+  const Scheduler::Timer timer_;
+  State state_ = State::idle;
+  Clock::time_point began_{}, fresh_until_{};
+  Clock::duration took_{};
+};
+
+}  // namespace syncline

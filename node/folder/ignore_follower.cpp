@@ -1,0 +1,79 @@
+#include "node/folder/ignore_follower.h"
+
+#include <fmt/format.h>
+
+#include "storage/folder/ignore_file.h"
+
+namespace syncline {
+
+namespace {
+constexpr std::chrono::seconds kShortenedRulesWait{10};
+
+Result<IgnoreRules> read_rules(FileSystem& fs) {
+  return read_ignore_file(fs).map([](const auto& text) { return IgnoreRules::parse(text); });
+}
+}  // namespace
+
+IgnoreFollower::IgnoreFollower(const FolderContext& context, Exclusions& exclusions,
+                               std::function<void()> changed)
+    : context_(context),
+      exclusions_(exclusions),
+      changed_(std::move(changed)),
+      timer_(context.scheduler.add_timer([this] { read(true); })) {}
+
+std::string IgnoreFollower::stored_name() const {
+  return fmt::format("rules/{}", context_.options.id);
+}
+
+Status IgnoreFollower::open(FileSystem& fs) {
+  const std::optional<std::string> last = context_.index.meta(stored_name());
+  auto found = read_rules(fs);
+  const bool is_unreadable = !found && found.error().code != Error::Code::busy &&
+                             found.error().code != Error::Code::unsupported;
+  if (is_unreadable && !last)
+    return fail(found.error().code, fmt::format("{}: {}", kIgnoreFile, found.error().message));
+  const bool is_new = accepts(found, last.value_or(""), false);
+  set_rules(is_new ? *std::move(found) : IgnoreRules::parse(last.value_or("")));
+  return {};
+}
+
+void IgnoreFollower::read(bool has_waited) {
+  const auto folder = context_.options.slot->get();
+  if (!folder) return shortened_.reset();
+  context_.scheduler.run(
+      std::string(kIgnoreFile), Scheduler::Queue::normal,
+      [folder] { return read_rules(*folder->fs); },
+      [this, has_waited](Result<IgnoreRules> found) {
+        if (!accepts(found, exclusions_.file_rules().text(), has_waited)) return;
+        set_rules(*std::move(found));
+        changed_();
+      });
+}
+
+bool IgnoreFollower::accepts(const Result<IgnoreRules>& found, const std::string& last,
+                             bool has_waited) {
+  const auto wait = [this] {
+    context_.scheduler.set_timer(timer_, context_.scheduler.now() + kShortenedRulesWait);
+    return false;
+  };
+  const auto waited_on = std::exchange(shortened_, std::nullopt);
+  problem_.clear();
+  if (!found) {
+    if (found.error().code != Error::Code::busy)
+      problem_ = found.error().message + "; until then the last rules stay";
+    return wait();
+  }
+  if (!last.starts_with(found->text())) return true;
+  if (found->text() == last) return false;
+  if (has_waited && waited_on == found->text()) return true;
+  shortened_ = found->text();
+  return waited_on == shortened_ ? false : wait();
+}
+
+void IgnoreFollower::set_rules(IgnoreRules rules) {
+  if (context_.index.meta(stored_name()).value_or("") != rules.text())
+    context_.index.put_meta(stored_name(), rules.text());
+  exclusions_.set_file_rules(std::move(rules));
+}
+
+}  // namespace syncline

@@ -1,0 +1,100 @@
+#include "node/folder/marker_keeper.h"
+
+#include <spdlog/spdlog.h>
+
+#include <filesystem>
+
+namespace syncline {
+
+namespace {
+// A job that walks the folder would stumble over a marker that changes under it.
+constexpr std::chrono::seconds kJobHasEnded{2}, kLongestDoubt{30};
+
+void log_store(const FolderOptions& options, const std::string& store) {
+  if (store.empty())
+    spdlog::warn(
+        "{}: the store is in its .syncline, which the site's user cannot enter; see "
+        "\"What the node keeps\" in the manual's folders.md",
+        options.path);
+  else
+    spdlog::info("{}: the store is {}", options.path, store);
+  std::error_code ignored;
+  if (store != options.store_in_home && std::filesystem::exists(options.store_in_home, ignored))
+    spdlog::warn(
+        "{} is on another mount than {} now, so its past versions are out of reach: stop "
+        "the node, and move its entries to the store",
+        options.store_in_home, options.path);
+}
+}  // namespace
+
+MarkerKeeper::MarkerKeeper(const FolderContext& context, FolderCondition& condition,
+                           std::function<void()> scan)
+    : context_(context),
+      condition_(condition),
+      scan_(std::move(scan)),
+      timer_(context.scheduler.add_timer([this] { on_timer(); })) {}
+
+Status MarkerKeeper::open(FileSystem& fs) {
+  const FolderOptions& options = context_.options;
+  if (!options.store_in_home.empty()) {
+    if (const Status opened = fs.open_store(options.store_in_home); !opened) return opened;
+    if (std::exchange(logged_store_, fs.store_path()) != fs.store_path())
+      log_store(options, fs.store_path());
+  }
+  return mark_tree_known(context_.index, fs, options);
+}
+
+void MarkerKeeper::renew() {
+  const auto folder = context_.options.slot->get();
+  if (folder && condition_.stopped.empty() && !condition_.doubts_absences &&
+      folder->folder->check_marker())
+    (void)mark_tree_known(context_.index, *folder->fs, context_.options);
+}
+
+void MarkerKeeper::set_state(State state) {
+  state_ = state;
+  condition_.doubts_absences = state == State::waiting || state == State::scanning;
+}
+
+void MarkerKeeper::on_seen(const Marker& marker) {
+  if (state_ != State::intact || is_marker_intact(context_.index, context_.options.id, marker))
+    return;
+  set_state(State::altered);
+  context_.scheduler.set_timer(timer_, context_.scheduler.now() + kJobHasEnded);
+}
+
+void MarkerKeeper::on_absence() {
+  needs_second_scan_ = state_ == State::scanning;
+  if (needs_second_scan_) return;
+  const Clock::time_point now = context_.scheduler.now();
+  if (state_ != State::waiting) lost_at_ = now;
+  set_state(State::waiting);
+  context_.scheduler.set_timer(timer_, std::min(now + kJobHasEnded, lost_at_ + kLongestDoubt));
+}
+
+void MarkerKeeper::on_timer() {
+  if (state_ == State::waiting) {
+    set_state(State::scanning);
+    scan_();
+  } else if (state_ == State::altered) {
+    set_state(State::intact);
+    renew();
+    context_.tell(Tick{});  // commits the index
+  }
+}
+
+Status MarkerKeeper::on_scans_ended() {
+  const auto folder = context_.options.slot->get();
+  if (state_ != State::scanning || !folder) return {};
+  set_state(State::intact);
+  const Status marked = mark_tree_known(context_.index, *folder->fs, context_.options);
+  if (!marked) return marked;
+  spdlog::info("{}: a program removed the marker; it was written again", context_.options.path);
+  context_.tell(Tick{});
+  if (std::exchange(needs_second_scan_, false)) scan_();
+  return {};
+}
+
+void MarkerKeeper::cancel() { set_state(State::intact); }
+
+}  // namespace syncline

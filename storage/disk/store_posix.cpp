@@ -1,0 +1,234 @@
+#include "storage/disk/store_posix.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <linux/fs.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+
+namespace syncline::posix {
+namespace {
+
+// The name of the store, and of a file in it by which it is recognised under another name. The name
+// is reserved, so no application can have a node make such a file.
+const std::string kOwnName(kOwnDirectory);
+
+// A place for a store outside the folder: `parent`/`outer`/`inner`.
+struct StoreSite {
+  Fd parent;
+  std::string path, outer, inner;
+};
+
+Fd open_subdirectory(int parent, const std::string& name) {
+  return Fd(::openat(parent, name.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+}
+
+Fd open_or_make(int parent, const std::string& name) {
+  if (::mkdirat(parent, name.c_str(), 0700) != 0 && errno != EEXIST) return Fd();
+  return open_subdirectory(parent, name);
+}
+
+Fd duplicate(int fd) { return Fd(::fcntl(fd, F_DUPFD_CLOEXEC, 0)); }
+
+// All zero if there is no such entry. "" is the directory itself.
+struct stat status_at(int directory, const std::string& name = "") {
+  struct stat raw {};
+  if (::fstatat(directory, name.c_str(), &raw, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0) return {};
+  return raw;
+}
+
+// Equal devices are not enough: systemd's ReadWritePaths= makes bind mounts. The kernel compares
+// the mounts before it refuses to rename ".". Encryption and project quotas forbid renames, too.
+bool can_rename_between(int a, int b) {
+  const auto domain_of = [](int directory) {
+    int flags = 0;
+    fsxattr extended{};
+    (void)::ioctl(directory, FS_IOC_GETFLAGS, &flags);
+    (void)::ioctl(directory, FS_IOC_FSGETXATTR, &extended);
+    return std::tuple(device_of(directory), flags & FS_ENCRYPT_FL, extended.fsx_projid);
+  };
+  return domain_of(a) == domain_of(b) && ::renameat(a, ".", b, ".") != 0 && errno != EXDEV;
+}
+
+// A file keeps the SELinux label of the directory in which it was made.
+void copy_label(int from, int to) {
+  constexpr const char* kLabel = "security.selinux";
+  char label[256];
+  const ssize_t size = ::fgetxattr(from, kLabel, label, sizeof label);
+  if (size > 0) (void)::fsetxattr(to, kLabel, label, static_cast<std::size_t>(size), 0);
+}
+
+bool is_store(int parent, const std::string& name) {
+  const Fd directory = open_subdirectory(parent, name);
+  const struct stat self = status_at(directory.get()), sign = status_at(directory.get(), kOwnName);
+  return S_ISREG(sign.st_mode) && self.st_uid == ::geteuid() && sign.st_uid == ::geteuid() &&
+         (self.st_mode & 002) == 0;
+}
+
+void sign_store(int directory) {
+  constexpr std::string_view text = "Syncline keeps its working files and past versions here.\n";
+  const Fd file(
+      ::openat(directory, kOwnName.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (file.valid()) std::ignore = ::write(file.get(), text.data(), text.size());
+}
+
+// Returns the name of the first subdirectory that `fits`, or "".
+template <class Fits>
+std::string find_subdirectory(int parent, Fits fits) {
+  Fd fd = open_subdirectory(parent, ".");
+  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(fd.get()), ::closedir);
+  if (!stream) return "";
+  fd.release();
+  while (const dirent* item = ::readdir(stream.get())) {
+    const std::string name = item->d_name;
+    if (name != "." && name != ".." && type_of(parent, *item) == FileType::directory && fits(name))
+      return name;
+  }
+  return "";
+}
+
+// Whatever was planted at `to` gets the name `from`.
+bool move_back(int from_parent, const std::string& from, int to_parent, const std::string& to) {
+  const auto rename = [&](unsigned flags) {
+    return ::renameat2(from_parent, from.c_str(), to_parent, to.c_str(), flags) == 0;
+  };
+  return rename(RENAME_EXCHANGE) || rename(0);
+}
+
+// Opens `.syncline` in `parent` if it is a store. Whoever can write to `parent` may have renamed it
+// while the node was down, but cannot have moved it to another directory.
+Fd find_store(int parent) {
+  const auto fits = [&](const std::string& name) { return is_store(parent, name); };
+  const std::string name = fits(kOwnName) ? kOwnName : find_subdirectory(parent, fits);
+  return name.empty() ? Fd() : open_subdirectory(parent, name);
+}
+
+// Leaves out "/", and shared directories such as /tmp.
+std::vector<StoreSite> sites_for(int root, const std::string& root_path,
+                                 const std::filesystem::path& in_home) {
+  std::vector<StoreSite> sites;
+  std::error_code ignored;
+  std::filesystem::path above = std::filesystem::canonical(root_path, ignored);
+  std::string below;
+  for (Fd at = open_subdirectory(root, ".."); at.valid() && can_rename_between(root, at.get());
+       at = open_subdirectory(at.get(), "..")) {
+    below = '-' + above.filename().string() + below;
+    above = above.parent_path();
+    if (!above.has_relative_path() || (status_at(at.get()).st_mode & S_ISVTX) != 0) break;
+    // Two folders "a-b" and "a/b" must not share a store.
+    const auto depth = static_cast<unsigned>(sites.size() + 1);
+    sites.push_back({duplicate(at.get()), above, kOwnName, fmt::format("work{}{}", depth, below)});
+  }
+  const std::filesystem::path home = in_home.parent_path().parent_path();
+  if (Fd fd(::open(home.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+      fd.valid() && can_rename_between(root, fd.get()))
+    sites.push_back({std::move(fd), home, in_home.parent_path().filename(), in_home.filename()});
+  std::ranges::reverse(sites);
+  return sites;
+}
+
+// Another user's directory is that of another node, unless `chown -R` explains its owner.
+Fd open_outer(const StoreSite& site, int root, bool make) {
+  const int parent = site.parent.get();
+  Fd outer = site.outer == kOwnName ? find_store(parent) : Fd();
+  if (!outer.valid())
+    outer = make ? open_or_make(parent, site.outer) : open_subdirectory(parent, site.outer);
+  const uid_t owner = status_at(outer.get()).st_uid;
+  const bool is_ours =
+      owner == ::geteuid() || owner == status_at(parent).st_uid || owner == status_at(root).st_uid;
+  return is_ours && can_rename_between(root, outer.get()) ? std::move(outer) : Fd();
+}
+
+}  // namespace
+
+Status take_back(int directory, int folder, std::string_view path) {
+  const uid_t user = ::geteuid();
+  struct stat before, after;
+  if (::fstat(directory, &before) != 0) return os_error(errno, "look at", path);
+  if (before.st_uid == user && (before.st_mode & 077) == 0) return {};
+  // In a sticky directory such as /var/tmp anybody can plant a marker. Accepting it would give that
+  // user the files of all others.
+  const struct stat root = status_at(folder);
+  const bool is_stranger =
+      (root.st_mode & S_ISVTX) != 0 && before.st_uid != user && before.st_uid != root.st_uid;
+  // The owner changes first, or the old owner could change the mode back.
+  if (!is_stranger && ::fchown(directory, user, static_cast<gid_t>(-1)) == 0)
+    (void)::fchmod(directory, 0700);
+  if (::fstat(directory, &after) != 0) return os_error(errno, "look at", path);
+  if (after.st_uid == user && (after.st_mode & 022) == 0) return {};
+  return fail(Error::Code::refused,
+              fmt::format("other users can write to '{0}' (owner {1}, mode {2:o}); in the folder, "
+                          "run: chown -h {3} {0} && chmod 700 {0}",
+                          path, after.st_uid, after.st_mode & 07777, user));
+}
+
+Store::Store(Fd parent, std::string name, Fd outer, Fd directory, std::string path)
+    : parent_(std::move(parent)),
+      name_(std::move(name)),
+      outer_(std::move(outer)),
+      directory_(std::move(directory)),
+      path_(std::move(path)),
+      inode_(status_at(directory_.get()).st_ino) {
+  (void)::flock(outer_.get(), LOCK_SH | LOCK_NB);  // systemd-tmpfiles skips a locked directory
+}
+
+Result<Store> Store::open(int root, const std::string& root_path, const std::string& in_home) {
+  std::vector<StoreSite> sites = sites_for(root, root_path, in_home);
+  Fd inside;
+  for (const bool make : {false, true}) {
+    if (make) inside = find_store(root);
+    for (StoreSite& site : sites) {
+      Fd outer = open_outer(site, root, make);
+      if (!outer.valid() || !take_back(outer.get(), root, site.path)) continue;
+      Fd directory =
+          make ? open_or_make(outer.get(), site.inner) : open_subdirectory(outer.get(), site.inner);
+      if (!directory.valid()) continue;
+      std::string path = fmt::format("{}/{}/{}", site.path, site.outer, site.inner);
+      if (inside.valid()) {  // the folder was a mount of its own until now
+        const auto is_it = [&](const std::string& name) { return is_store(root, name); };
+        const std::string name = find_subdirectory(root, is_it);
+        if (::renameat(root, name.c_str(), outer.get(), site.inner.c_str()) != 0) continue;
+        directory = open_subdirectory(outer.get(), site.inner);
+        if (status_at(directory.get()).st_ino != status_at(inside.get()).st_ino) continue;
+      }
+      copy_label(root, directory.get());
+      return Store(std::move(site.parent), site.outer, std::move(outer), std::move(directory),
+                   std::move(path));
+    }
+  }
+  if (!inside.valid()) inside = open_or_make(root, kOwnName);
+  if (!inside.valid() && errno == ENOTDIR && ::unlinkat(root, kOwnName.c_str(), 0) == 0)
+    inside = open_or_make(root, kOwnName);
+  if (!inside.valid()) return os_error(errno, "make the directory", kOwnName);
+  if (const Status taken = take_back(inside.get(), root, kOwnName); !taken)
+    return tl::unexpected(taken.error());
+  Fd same = duplicate(inside.get());
+  return Store(duplicate(root), kOwnName, std::move(same), std::move(inside), "");
+}
+
+bool Store::is_removed() const { return status_at(fd()).st_nlink == 0; }
+
+Status Store::mend() const {
+  if (const Status taken = take_back(outer_.get(), parent_.get(), name_); !taken) return taken;
+  sign_store(outer_.get());
+  const ino_t inode = status_at(outer_.get()).st_ino;
+  if (status_at(parent_.get(), name_).st_ino == inode) return {};
+  const Fd now_in = open_subdirectory(outer_.get(), "..");
+  const std::string name = find_subdirectory(now_in.get(), [&](const std::string& other) {
+    return status_at(now_in.get(), other).st_ino == inode;
+  });
+  if (!move_back(now_in.get(), name, parent_.get(), name_) && is_inside())
+    return os_error(errno, "give the old name back to", name);
+  return {};
+}
+
+}  // namespace syncline::posix

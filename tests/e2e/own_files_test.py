@@ -1,0 +1,179 @@
+"""The node's marker and store, under root's cron jobs, the site's walkers and the site's attacks."""
+import shutil
+import subprocess
+
+import e2e_case
+import needs
+from farm import tree
+
+SITE = ["setpriv", "--reuid=www-data", "--regid=www-data", "--clear-groups"]
+WALK = ("foreach (new RecursiveIteratorIterator(new RecursiveDirectoryIterator('.')) as $file) "
+        "$file->getSize();")
+WALKERS = f'php -r {WALK!r} && tar -cf - . >../tar && du -s . && chmod -R g+w .'.replace("$", r"\$")
+SECRET = b"a passport"
+
+
+class OwnFiles(e2e_case.ClusterTest):
+    """web2's history has SECRET. Its node sees `mount` as a mount of its own, as under systemd."""
+
+    nodes = 0
+
+    def begin(self, mount=None):
+        needs.root()
+        needs.mounts()
+        self.one, self.two = self.farm.new_node(), self.farm.new_node()
+        for node in self.farm.nodes:
+            shutil.chown(node.folder, "www-data", "www-data")
+        self.mount = mount and getattr(self.two, mount)
+        self.site(self.one, f"echo -n {SECRET.decode()} >scan.txt; touch -d 2001-01-01 scan.txt; "
+                            "for i in 1 2 3 4 5; do echo $i >$i.jpg; done")
+        self.one.found()
+        self.one.start()
+        self.one.wait_ready()
+        self.two.join(self.one.invite())
+        self.start()
+        self.wait_equal()
+        (self.one.folder / "scan.txt").unlink()
+        self.until(lambda: list(self.two.store().glob("history/*/*")), "the history has the file")
+
+    def start(self):
+        bind = f"mount --bind {self.mount} {self.mount}" if self.mount else "true"
+        run = f"{bind} && exec {self.farm.binaries}/syncline run --home {self.two.home}"
+        with open(self.two.log, "ab") as log:
+            self.two.process = self.two.host.popen(["unshare", "-m", "sh", "-c", run], stdout=log, stderr=log)
+
+    def until(self, condition, what):
+        e2e_case.wait_until(condition, what, self.deadline(30))
+
+    def root(self, node, script):
+        subprocess.run(["sh", "-ec", script], cwd=node.folder, check=True, stdout=subprocess.DEVNULL)
+
+    def site(self, node, script):
+        self.root(node, subprocess.list2cmdline(SITE) + " sh -ec '" + script.replace("'", r"'\''") + "'")
+
+    def assert_uploads_arrive(self):
+        for node in self.farm.nodes:
+            self.site(node, f"echo new >{self.random.random()}.jpg")
+        self.wait_equal()
+
+    def assert_undisturbed(self):
+        self.assert_uploads_arrive()
+        self.assertNotIn("has stopped", self.two.log.read_text())
+        self.assertNotIn("replaced by a copy", self.two.log.read_text())
+
+    def assert_history_is_kept_and_private(self):
+        self.assertEqual([SECRET], [path.read_bytes() for path in self.two.store().glob("history/*/*")])
+        self.assertNotIn(tree.digest(SECRET), tree.contents(self.one.folder).values())
+        found = subprocess.run([*SITE, "grep", "-rls", SECRET, self.farm.directory], capture_output=True)
+        self.assertEqual(b"", found.stdout)
+
+    def wait_marked(self):
+        marker = self.two.folder / ".syncline" / "folder"
+        self.until(lambda: marker.exists() and marker.read_text().startswith("cluster"), "the marker is back")
+
+    def assert_site_can_walk(self):
+        needs.program("php")
+        (self.two.folder.parent / "tar").touch()
+        shutil.chown(self.two.folder.parent / "tar", "www-data")
+        self.site(self.two, WALKERS)
+
+    def run_gentle_jobs(self):
+        rule = f"d {self.two.folder}/.syncline - - - 0"
+        self.root(self.two, "find . -mindepth 1 -empty -delete; find . -type f -mtime +30 -delete; "
+                            "find . -type f -size +9M -delete; chmod -R a+rX .; chown -R www-data: .")
+        if shutil.which("systemd-tmpfiles"):
+            self.root(self.two, f"echo '{rule}' | systemd-tmpfiles --clean -")
+
+    def remove_unknown_files(self):
+        """As `git clean -fdx` and `rsync --delete` do."""
+        self.root(self.two, "rm -r .syncline 5.jpg")
+        self.until(lambda: not (self.one.folder / "5.jpg").exists(), "the deletion arrives")
+        self.wait_marked()
+
+    def test_a_store_in_the_home_is_out_of_reach(self):
+        self.begin()
+        self.assertEqual(self.two.home / "work", self.two.store().parent)
+        self.assert_site_can_walk()
+        self.run_gentle_jobs()
+        self.remove_unknown_files()
+        self.assert_site_can_walk()
+        self.assert_undisturbed()
+        self.two.stop()
+        self.root(self.two, "rm -r .syncline")
+        self.start()
+        self.wait_marked()
+        self.assert_undisturbed()
+        self.assert_history_is_kept_and_private()
+
+    def test_a_store_above_the_folder_survives_a_hostile_parent(self):
+        self.begin(mount="home")
+        top = self.two.store().parent.parent
+        self.assertEqual(self.farm.directory, top)
+        self.assert_site_can_walk()
+        self.two.stop()
+        shutil.chown(top, "www-data")
+        self.site(self.two, f"cd {top}; mv .syncline aside; mkdir -p {self.two.store()}")
+        self.start()
+        self.assert_undisturbed()
+        self.assert_history_is_kept_and_private()
+
+    def test_a_store_inside_mends_itself(self):
+        self.begin(mount="folder")
+        store = self.two.store()
+        self.assertEqual(self.two.folder / ".syncline", store)
+        self.run_gentle_jobs()
+        self.until(lambda: (store.stat().st_uid, store.stat().st_mode & 0o77) == (0, 0), "it is closed")
+        self.assert_undisturbed()
+        self.assert_history_is_kept_and_private()
+        self.remove_unknown_files()
+        self.assert_undisturbed()
+
+    def test_a_store_inside_is_never_published(self):
+        self.begin(mount="folder")
+        plant = "mv .syncline {}; mkdir .syncline; printf '%s' '" + (self.two.store() / "folder").read_text() + "' >.syncline/folder"
+        self.site(self.two, plant.format("loot"))
+        self.until(lambda: self.two.store().stat().st_uid == 0, "the store has its name again")
+        self.assert_undisturbed()
+        self.two.stop()
+        self.site(self.two, plant.format("more-loot"))
+        self.start()
+        self.assert_undisturbed()
+        self.assert_history_is_kept_and_private()
+
+    def test_the_sites_container_can_cover_a_store_inside(self):
+        """The advice of folders.md."""
+        self.begin(mount="folder")
+        self.root(self.two, "unshare -m sh -ec 'mount -t tmpfs -o uid=33 none .syncline; "
+                            f"{subprocess.list2cmdline(SITE)} sh -ec \"tar -cf - . ; du -s .; chmod -R g+w .\"'")
+        self.assert_undisturbed()
+
+    def test_the_site_cannot_pass_its_work_off_as_a_backup(self):
+        self.begin()
+        marker = self.two.folder / ".syncline"
+        self.root(self.two, "install -d -o www-data ../aside")
+        self.site(self.two, "mv .syncline ../aside; cp -a ../aside/.syncline .")
+        self.until(lambda: (marker / "folder.seal").lstat().st_uid == 0, "the node has its own marker")
+        self.assert_undisturbed()
+        # The marker that it has put aside is genuine, and older than the index knows.
+        self.two.stop()
+        self.site(self.two, "rm -r .syncline; mv ../aside/.syncline .; echo x >1.jpg; touch -d 2001-01-01 1.jpg")
+        self.start()
+        self.until(lambda: "--refill" in self.two.cli("status").stdout, "an administrator is asked")
+        self.assertNotIn("replaced by a copy", self.two.log.read_text())
+        self.two.command("folder", "resume", "--refill")
+        self.assert_uploads_arrive()
+
+    def test_roots_backup_of_the_sites_folder_is_recognised(self):
+        self.begin()
+        self.root(self.two, "tar -cf ../backup.tar .")
+        self.site(self.one, "echo newer >1.jpg")
+        self.wait_equal()
+        self.two.stop()
+        self.root(self.two, "find . -mindepth 1 -delete; tar -xf ../backup.tar")
+        self.start()
+        self.assert_uploads_arrive()
+        self.assertEqual("newer\n", (self.two.folder / "1.jpg").read_text())
+
+
+if __name__ == "__main__":
+    e2e_case.main()
