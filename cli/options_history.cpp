@@ -56,6 +56,7 @@ void HistoryOptions::add_to(CLI::App& app, bool& json) {
 
   approve_ = add(app, "approve", "accept a mass change, and end its alarm");
   reject_ = add(app, "reject", "undo a mass change, and end its alarm");
+  reject_->add_flag("--remove-new", request_.remove_new, "also remove that server's new files");
   for (CLI::App* command : {approve_, reject_})
     command->add_option("--server", request_.server, "the server that made the change");
   for (CLI::App* command : {restore_, undelete_, rewind_, reject_})

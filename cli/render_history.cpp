@@ -49,6 +49,17 @@ std::string render(const DeletedReply& deleted, bool names_folders) {
   return table.text() + "to bring one back: syncline restore PATH --version VERSION\n";
 }
 
+static std::string room_lines(const std::vector<RewindReply::Room>& rooms) {
+  std::string out;
+  for (const auto& [server, needed, free] : rooms) {
+    if (needed > free)
+      out += fmt::format("NO ROOM on {}: it needs up to {}, and has {} free\n", printable(server),
+                         human_size(needed), human_size(free));
+  }
+  const bool needs_any = std::ranges::any_of(rooms, &RewindReply::Room::needed_bytes);
+  return out.empty() && needs_any ? "there is room on every server that answered\n" : out;
+}
+
 static std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_t total,
                               bool lists_all, const char* hint) {
   constexpr std::size_t kFew = 10;
@@ -76,8 +87,8 @@ std::string render(const RewindReply& r, bool lists_all) {
                        r.directories == 1 ? "y" : "ies");
   out += '\n' + some_paths(r.changes, r.restored + r.reverted + r.removed);
   if (r.kept > 0)
-    out +=
-        fmt::format("newer files that stay: {} (see `rewind --remove-new`)\n", human_count(r.kept));
+    out += fmt::format("newer files that stay: {} (see `{} --remove-new`)\n", human_count(r.kept),
+                       r.server.empty() ? "rewind" : "reject");
   if (r.spared > 0)
     out +=
         fmt::format("spared, and maybe still damaged: {} (see `restore PATH --at {}`)\n{}",
@@ -85,7 +96,7 @@ std::string render(const RewindReply& r, bool lists_all) {
   if (r.failed > 0)
     out += fmt::format("cannot be restored: {}\n{}", human_count(r.failed),
                        some_paths(r.failures, r.failed));
-  return out + without_answer(r.absent);
+  return out + room_lines(r.room) + without_answer(r.absent);
 }
 
 std::string render(const OrderReply& order) {
@@ -95,12 +106,15 @@ std::string render(const OrderReply& order) {
          '\n';
 }
 
-std::string render_history_line(const FolderStatus& folder) {
+std::string render_history_line(const FolderStatus& folder, bool is_alone) {
   const HistoryStatus& history = folder.history;
   if (history.since.ms == 0) return fmt::format("  {}: no history\n", printable(folder.name));
-  return fmt::format("  {}: history since {}: {} versions, {} here\n", printable(folder.name),
-                     iso8601(history.since), human_count(history.versions),
-                     human_size(history.bytes));
+  std::string out =
+      fmt::format("  {}: history since {}: {} versions, {} here", printable(folder.name),
+                  iso8601(history.since), human_count(history.versions), human_size(history.bytes));
+  if (history.short_lived_since.ms > history.since.ms)
+    out += "; short-lived ones since " + iso8601(history.short_lived_since);
+  return out + (is_alone ? "; a server that is alone keeps no deleted files\n" : "\n");
 }
 
 }  // namespace syncline

@@ -32,7 +32,7 @@ std::string folders(const StatusReply& s) {
       out += fmt::format("  {}: {}: {}\n", printable(f.name), state_name(f.state),
                          printable(f.reason));
   for (const FolderStatus& f : s.folders) {
-    out += render_history_line(f);
+    out += render_history_line(f, s.peers.empty());
     if (f.rules > 0)
       out += fmt::format("  {}: {} rules in .synclineignore\n", printable(f.name), f.rules);
     if (!f.mode.empty() && f.mode != "send-receive")

@@ -186,7 +186,8 @@ struct HistoryPage {
   std::uint64_t id = 0;        // of the HistoryQuery
   std::uint64_t since_ms = 0;  // the start of the sender's history; 0 if it keeps none
   std::vector<PastVersion> versions{};
-  Bytes upto{};  // the `after` of the next query; empty at the end
+  Bytes upto{};                               // the `after` of the next query; empty at the end
+  std::optional<std::uint64_t> free_bytes{};  // on the folder's disk; below 2^64 - 1
   bool operator==(const HistoryPage&) const = default;
 };
 

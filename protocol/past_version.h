@@ -3,7 +3,7 @@
 
 namespace syncline {
 
-// A version that is not live any more. Times are milliseconds since 1970, by the writers' clocks.
+// A version that is not live any more. Times are milliseconds since 1970: see arrival_ms().
 struct PastVersion {
   static constexpr std::uint64_t kStillLive = UINT64_MAX;  // as `until_ms`
 
@@ -20,6 +20,10 @@ struct Period {
   std::uint64_t first_ms = 0, last_ms = UINT64_MAX;
   bool overlaps(const PastVersion& v) const {
     return v.from_ms <= last_ms && v.until_ms > first_ms;
+  }
+  // True if the version's successor came after `first_ms`, and not after `last_ms`.
+  bool has_replaced(const PastVersion& v) const {
+    return v.until_ms > first_ms && v.until_ms <= last_ms;
   }
   bool operator==(const Period&) const = default;
 };

@@ -4,25 +4,49 @@
 
 namespace syncline {
 
-static AlarmStatus alarm_status(const MassChange& alarm, bool holds, const Members& members) {
+constexpr std::string_view kAlarmHead = "mass change: ", kAlarmVerb = " has deleted or rewritten ";
+
+static AlarmStatus alarm_status(const MassChange& alarm, const Members& members) {
   return {members.name_of(alarm.writer),
           {alarm.period.first_ms},
           alarm.files,
           alarm.bytes,
-          holds && alarm.writer != members.all().front().node};
+          std::ranges::count(alarm.held_on, members.all().front().node) > 0,
+          alarm.over_quota,
+          members.names_of(alarm.held_on)};
 }
 
 void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members) {
-  status.history = {{summary.since_ms.value_or(0)}, summary.versions, summary.bytes};
+  status.history = {{summary.since_ms.value_or(0)},
+                    summary.versions,
+                    summary.bytes,
+                    {summary.short_lived_since_ms}};
   for (const MassChange& alarm : summary.alarms)
-    status.alarms.push_back(alarm_status(alarm, summary.holds, members));
+    status.alarms.push_back(alarm_status(alarm, members));
 }
 
 std::string alarm_text(const AlarmStatus& alarm) {
-  return fmt::format(
-      "mass change: {} has deleted or rewritten {} or more files since {}{}; run `syncline "
-      "approve` or `syncline reject`",
-      alarm.node, alarm.files, iso8601(alarm.since), alarm.holding ? ", and the rest is held" : "");
+  std::string text = fmt::format("{}{}{}{} file{} since {}", kAlarmHead, alarm.node, kAlarmVerb,
+                                 alarm.files, alarm.files == 1 ? "" : "s", iso8601(alarm.since));
+  if (alarm.over_quota) text += "; the history keeps them beyond its quota";
+  if (!alarm.held_on.empty())
+    text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
+  return text + (alarm.over_quota || !alarm.held_on.empty()
+                     ? "; run `syncline approve` or `syncline reject`"
+                     : "; `syncline reject` undoes that. If it was meant, this ends in a day");
+}
+
+void drop_repeated_alarms(StatusReply& status) {
+  std::set<std::pair<std::string, std::string>> seen;  // folders and writers
+  const auto is_repeated = [&](const ProblemStatus& p) {
+    return p.path.empty() && p.problem.starts_with(kAlarmHead) &&
+           !seen.emplace(p.folder, p.problem.substr(0, p.problem.find(kAlarmVerb))).second;
+  };
+  std::ranges::for_each(status.problems, is_repeated);
+  for (PeerStatus& peer : status.peers) {
+    const std::uint64_t dropped = std::erase_if(peer.problems, is_repeated);
+    peer.problem_count -= std::min(peer.problem_count, dropped);
+  }
 }
 
 void Alarms::poll() {
@@ -30,9 +54,13 @@ void Alarms::poll() {
   for (const auto& folder : folders_.all()) {
     const HistorySummary summary = driver_.replica().history_summary(folder->id());
     for (const MassChange& change : summary.alarms) {
-      open_.emplace(folder->id(), change.writer);
-      if (known.contains({folder->id(), change.writer})) continue;
-      const AlarmStatus alarm = alarm_status(change, summary.holds, members_);
+      // A warning is told again when it begins to need a decision.
+      const Key key{folder->id(), change.writer};
+      const unsigned level = change.held_on.empty() ? change.over_quota : 2;
+      const auto told = known.find(key);
+      open_[key] = std::max(level, told == known.end() ? 0 : told->second);
+      if (told != known.end() && told->second >= level) continue;
+      const AlarmStatus alarm = alarm_status(change, members_);
       spdlog::warn("folder {}: {}", folder->home.name, alarm_text(alarm));
       events_.raise({.type = "brake",
                      .folder = folder->home.name,

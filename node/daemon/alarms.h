@@ -9,6 +9,8 @@ namespace syncline {
 void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members);
 // Returns one line: what has happened, and what to type.
 std::string alarm_text(const AlarmStatus& alarm);
+// Every server reports every alarm. Leaves one problem for each in the status.
+void drop_repeated_alarms(StatusReply& status);
 
 // Announces each mass change once per run of the node.
 class Alarms {
@@ -24,7 +26,8 @@ class Alarms {
   const Members& members_;
   const Folders& folders_;
   EventLog& events_;
-  std::set<std::pair<FolderId, NodeId>> open_;
+  using Key = std::pair<FolderId, NodeId>;
+  std::map<Key, unsigned> open_;  // how grave each alarm has been
 };
 
 }  // namespace syncline

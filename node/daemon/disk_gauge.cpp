@@ -17,9 +17,9 @@ static DiskRoom least_room(const FolderSlots& slots, const std::vector<FolderId>
   for (const FolderId id : folders) {
     const auto open = slots.get(id);
     if (!open) continue;
-    const auto free = open->fs->free_bytes(), total = open->fs->total_bytes();
-    if (free && total && (least.total == 0 || *free < least.free))
-      least = {round_down(*free), *total};
+    const auto disk = open->fs->usage();
+    if (disk && (least.total == 0 || disk->free.bytes < least.free))
+      least = {round_down(disk->free.bytes), disk->total.bytes};
   }
   return least;
 }

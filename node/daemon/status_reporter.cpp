@@ -60,6 +60,7 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   s.progress = activity_.progress();
   activity_.add_to(s);
   add_peers(s);
+  drop_repeated_alarms(s);
   add_transfers(s);
   add_problems(s, problems, thorough);
   s.summary = summary_of(s);

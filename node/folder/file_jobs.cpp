@@ -86,10 +86,10 @@ struct Runner {
   }
 
   FileOutcome operator()(const TrimHistoryJob& job) {
-    for (const Hash128& content : job.contents) folder.history().drop(content);
     FileSystem& disk = folder.file_system();
-    return disk.total_bytes().and_then([&](std::uint64_t total) {
-      return disk.free_bytes().map([&](std::uint64_t free) { return DiskUsage{total, free}; });
+    return (job.syncs ? disk.sync_all() : Status()).and_then([&] {
+      for (const Hash128& content : job.contents) folder.history().drop(content);
+      return disk.usage();
     });
   }
 

@@ -234,6 +234,7 @@ Keys history_keys(HistoryPolicy& policy) {
           {"max_disk_percent", within(0, 100, policy.max_disk_percent)},
           {"min_free_percent", within(0, 100, policy.min_free_percent)},
           {"max_versions", within(1, kMaxCount, policy.max_versions)},
+          {"protect_after_seconds", within(0, kMaxCount, policy.protect_after_seconds)},
           {"brake", [&policy](const toml::node& n) { return word(n, kBrakeModes, policy.brake); }},
           {"brake_files", within(1, kMaxCount, policy.brake_files)},
           {"brake_percent", within(0, 100, policy.brake_percent)}};
@@ -336,7 +337,9 @@ static std::string history_text(std::string_view section, const HistoryPolicy& p
 # How long replaced and deleted files are kept; 0 keeps none. A section [history.folders.NAME] sets
 # other values for one folder.
 days = {}
-# The oldest go sooner if they take more of the disk than this, or leave less of it free.
+# What had been live for so long is protected: it stays for all its days, unless you approve.
+protect_after_seconds = {}
+# The rest goes sooner if the history takes more of the disk than this, or leaves less of it free.
 max_disk_percent = {}
 min_free_percent = {}
 max_versions = {}
@@ -347,7 +350,8 @@ brake_files = {}
 brake_percent = {}
 
 )",
-                     section, p.days, p.max_disk_percent, p.min_free_percent, p.max_versions,
+                     section, p.days, p.protect_after_seconds, p.max_disk_percent,
+                     p.min_free_percent, p.max_versions,
                      kBrakeModes[static_cast<std::size_t>(p.brake)], p.brake_files,
                      p.brake_percent);
 }

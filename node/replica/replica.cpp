@@ -108,10 +108,9 @@ Status Replica::purge_history(FolderId folder, const std::string& path, Now now)
   return history ? history->purges.order(path) : no_such_folder();
 }
 
-// The approved program may still be running.
 void Replica::approve(FolderId folder, const NodeId& writer, Now now) {
   if (core::FolderHistory* history = at(now).histories.find(folder))
-    history->brake.close(writer, core::DamageMeter::kWindowMs);
+    history->brake.book.decide(writer, true);
 }
 
 HistorySummary Replica::history_summary(FolderId folder) const {

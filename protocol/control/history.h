@@ -75,6 +75,12 @@ struct RewindReply {
     std::string path, what;
     bool operator==(const Line&) const = default;
   };
+  // What a server's disk has to take at most, by an estimate.
+  struct Room {
+    std::string server;
+    std::uint64_t needed_bytes = 0, free_bytes = 0;
+    bool operator==(const Room&) const = default;
+  };
   std::uint64_t run = 0;
   bool done = false, dry_run = false;
   // Files and symlinks that came back, were changed back, were removed, or are new and stay.
@@ -87,6 +93,7 @@ struct RewindReply {
   WallTime since{};
   std::uint64_t spared = 0;
   std::vector<Line> spared_paths{};  // the first limits::history_listed
+  std::vector<Room> room{};          // of a dry run
   bool operator==(const RewindReply&) const = default;
 };
 // Makes past versions live again. Repeat the request with `run` until the reply says `done`.
@@ -132,8 +139,9 @@ struct ApproveRequest {
 
 // What a node keeps of a folder's past.
 struct HistoryStatus {
-  WallTime since;  // unknown if the history is off
+  WallTime since;  // of all that had been live for long; unknown if the history is off
   std::uint64_t versions = 0, bytes = 0;
+  WallTime short_lived_since{};  // of all other versions
   bool operator==(const HistoryStatus&) const = default;
 };
 
@@ -141,8 +149,10 @@ struct HistoryStatus {
 struct AlarmStatus {
   std::string node;                    // where it was made
   WallTime since;                      // the last moment before it
-  std::uint64_t files = 0, bytes = 0;  // destroyed when the alarm was raised
-  bool holding = false;                // this node leaves further changes unapplied
+  std::uint64_t files = 0, bytes = 0;  // deleted or rewritten since
+  bool holding = false;                // this node leaves some of the changes unapplied
+  bool over_quota = false;             // false: a mere warning, which ends by itself
+  std::vector<std::string> held_on{};  // all members that are holding
   bool operator==(const AlarmStatus&) const = default;
 };
 

@@ -52,6 +52,10 @@ template <class Io, json::Is<RewindReply::Line> T>
 void fields(Io& io, T& v) {
   io("path", v.path, limits::path_bytes), io("what", v.what);
 }
+template <class Io, json::Is<RewindReply::Room> T>
+void fields(Io& io, T& v) {
+  io("server", v.server), io("needed_bytes", v.needed_bytes), io("free_bytes", v.free_bytes);
+}
 template <class Io, json::Is<RewindReply> T>
 void fields(Io& io, T& v) {
   io("run", v.run), io("done", v.done), io("dry_run", v.dry_run), io("restored", v.restored);
@@ -60,7 +64,7 @@ void fields(Io& io, T& v) {
   io("changes", v.changes, limits::history_listed);
   io("failures", v.failures, limits::history_listed);
   io("folder", v.folder), io("server", v.server), io("since", v.since), io("spared", v.spared);
-  io("spared_paths", v.spared_paths, limits::history_listed);
+  io("spared_paths", v.spared_paths, limits::history_listed), io("room", v.room, limits::members);
 }
 template <class Io, json::Is<RewindRequest> T>
 void fields(Io& io, T& v) {
@@ -84,11 +88,13 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<HistoryStatus> T>
 void fields(Io& io, T& v) {
   io("since", v.since), io("versions", v.versions), io("bytes", v.bytes);
+  io("short_lived_since", v.short_lived_since);
 }
 template <class Io, json::Is<AlarmStatus> T>
 void fields(Io& io, T& v) {
   io("node", v.node), io("since", v.since), io("files", v.files), io("bytes", v.bytes);
-  io("holding", v.holding);
+  io("holding", v.holding), io("over_quota", v.over_quota);
+  io("held_on", v.held_on, limits::members);
 }
 
 }  // namespace syncline

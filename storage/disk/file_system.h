@@ -11,6 +11,7 @@
 #include "protocol/metadata.h"
 #include "storage/disk/disk_state.h"
 #include "storage/disk/disk_traits.h"
+#include "storage/disk/footprint.h"
 
 namespace syncline {
 
@@ -148,8 +149,12 @@ class FileSystem {
   // Makes everything written so far durable.
   virtual Status sync_all() = 0;
   virtual Result<std::uint64_t> free_bytes() = 0;
-  // Returns the size of the disk. Where it is unknown, the free space stands in.
-  virtual Result<std::uint64_t> total_bytes() { return free_bytes(); }
+  // Where the size of the disk is unknown, the free space stands in.
+  virtual Result<DiskUsage> usage() {
+    return free_bytes().map([](std::uint64_t free) {
+      return DiskUsage{{free, Footprint::kEndless}, {free, Footprint::kEndless}};
+    });
+  }
   // Fails with Error::refused if the root was moved, removed or covered by a mount.
   virtual Status check_root() { return {}; }
   // Reads the clock behind mtime and ctime: nanoseconds since the Unix epoch.

@@ -82,7 +82,7 @@ class PosixFileSystem : public FileSystem {
   Status clone(std::string_view from, std::string_view to) override;
   Status sync_all() override;
   Result<std::uint64_t> free_bytes() override;
-  Result<std::uint64_t> total_bytes() override;
+  Result<DiskUsage> usage() override;
   Status check_root() override;
   void interrupt() override { *interrupted_ = true; }
   void track_writes(std::weak_ptr<WriteTracker> tracker) override {
@@ -433,10 +433,15 @@ Result<std::uint64_t> PosixFileSystem::free_bytes() {
   return std::uint64_t{raw.f_bavail} * raw.f_frsize;
 }
 
-Result<std::uint64_t> PosixFileSystem::total_bytes() {
+Result<DiskUsage> PosixFileSystem::usage() {
   struct statvfs raw;
   if (::fstatvfs(paths_.root(), &raw) != 0) return os_error(errno, "read the size of", root_path_);
-  return std::uint64_t{raw.f_blocks - raw.f_bfree + raw.f_bavail} * raw.f_frsize;
+  const auto inodes = [&](std::uint64_t count) {
+    return raw.f_files == 0 ? Footprint::kEndless : std::min(count, Footprint::kEndless);
+  };
+  return DiskUsage{{std::uint64_t{raw.f_blocks - raw.f_bfree + raw.f_bavail} * raw.f_frsize,
+                    inodes(raw.f_files)},
+                   {std::uint64_t{raw.f_bavail} * raw.f_frsize, inodes(raw.f_favail)}};
 }
 
 Status PosixFileSystem::check_root() {

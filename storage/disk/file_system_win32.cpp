@@ -66,8 +66,11 @@ class WindowsFileSystem final : public FileSystem {
   Result<std::uint64_t> free_bytes() override {
     return space().map([](const Space& space) { return space.free.QuadPart; });
   }
-  Result<std::uint64_t> total_bytes() override {
-    return space().map([](const Space& space) { return space.total.QuadPart; });
+  Result<DiskUsage> usage() override {
+    return space().map([](const Space& space) {
+      return DiskUsage{{space.total.QuadPart, Footprint::kEndless},
+                       {space.free.QuadPart, Footprint::kEndless}};
+    });
   }
   Status check_root() override;
   // Twice the default tick of the system's clock.

@@ -82,8 +82,8 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
       out_.problem = kept.error().message, unfiled = true;
     if (const auto copy = f_.fs.open(version)) mark_loser(**copy);
   }
-  if (came.links > 1) {  // a late write survives under the file's other name
-    if (r_.to_history) (void)f_.history.copy_in(hash, at);
+  // A late write survives under the file's other name.
+  if (came.links > 1 && (!r_.to_history || f_.history.copy_in(hash, at))) {
     f_.fs.remove_file(at);
   } else {
     retire(at, hash, came.print, unguarded, unfiled);

@@ -33,9 +33,9 @@ Status HistoryFiles::take(const Hash128& hash, const std::string& at, File& file
   const std::vector<std::string> wanted = places(hash);
   if (std::ranges::find(wanted, at) == wanted.end()) return fs_.remove_file(at);
   if (links <= 1) seal(file);
-  const Status kept = links <= 1 ? move_in(hash, at) : copy_in(hash, at);
-  if (!kept && kept.error().code != Error::Code::full) return kept;
-  if (!kept || links > 1) (void)fs_.remove_file(at);
+  // Without room for a copy, the file itself is better than nothing.
+  const Status kept = links > 1 && copy_in(hash, at) ? fs_.remove_file(at) : move_in(hash, at);
+  if (!kept) return kept;
   if (!forget(hash, at)) (void)fs_.remove_file(folder_names::past(hash));
   return {};
 }

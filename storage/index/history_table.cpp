@@ -23,6 +23,8 @@ Bytes age_position(const HistoryRow& row) {
   return big_endian(row.stored_ms) + history_position(row.record);
 }
 
+Bytes age_position(std::uint64_t stored_ms) { return big_endian(stored_ms); }
+
 HistoryTable::HistoryTable(Index& index, FolderId folder)
     : index_(index),
       rows_(folder_key(Table::past, folder)),
@@ -31,12 +33,13 @@ HistoryTable::HistoryTable(Index& index, FolderId folder)
       totals_key_(folder_key(Table::past_totals, folder)) {
   const Bytes saved = index.view().get(totals_key_).value_or(Bytes{});
   Reader in(saved);
-  totals_ = {in.varint(), in.varint()};
+  totals_ = {in.varint(), {in.varint(), in.varint()}};
 }
 
 std::optional<HistoryRow> HistoryTable::decode(BytesView value) const {
   Reader in(value);
-  HistoryRow row{read_past_version(in), in.varint()};
+  HistoryRow row{read_past_version(in), in.varint(), true};
+  if (in.left() > 0) row.is_protected = in.u8() != 0, row.is_overruled = in.u8() != 0;
   if (in.done()) return row;
   index_.view().damaged("a past version");
   return std::nullopt;
@@ -75,22 +78,38 @@ std::vector<HistoryRow> HistoryTable::oldest(BytesView after, std::size_t limit)
   return rows;
 }
 
-std::uint64_t HistoryTable::references(const Hash128& content) const {
-  if (totals_.bytes == 0) return 0;
-  const auto value = index_.view().get(Bytes(contents_).append(content.view()));
-  return value ? Reader(*value).varint() : 0;
+HistoryTable::Claims HistoryTable::claims_on(const Hash128& content) const {
+  if (totals_.versions == 0) return {};
+  const Bytes value = index_.view().get(Bytes(contents_).append(content.view())).value_or(Bytes{});
+  Reader in(value);
+  return {in.varint(), in.u8() != 0};
+}
+
+void HistoryTable::set_claims(const Content& content, const Claims& before, const Claims& after) {
+  if (before.needs_file()) totals_.kept -= Footprint::of_file(content.size);
+  if (after.needs_file()) totals_.kept += Footprint::of_file(content.size);
+  Writer out;
+  out.varint(after.rows), out.u8(after.in_tree);
+  index_.set_raw(Bytes(contents_).append(content.hash.view()),
+                 after.rows > 0 ? std::optional(out.take()) : std::nullopt);
+  store_totals();
+}
+
+Footprint HistoryTable::share_of(const HistoryRow& row) const {
+  const Claims claims = row.has_bytes ? claims_on(row.record.content.hash) : Claims{};
+  return claims.needs_file() ? Footprint::of_file(row.record.content.size) / claims.rows
+                             : Footprint{};
 }
 
 void HistoryTable::store(const HistoryRow& row) {
   Writer out;
-  write(out, row), out.varint(row.stored_ms);
+  write(out, row), out.varint(row.stored_ms), out.u8(row.is_protected), out.u8(row.is_overruled);
   index_.set_raw(rows_ + history_position(row.record), out.take());
-  store_totals();
 }
 
 void HistoryTable::store_totals() {
   Writer out;
-  out.varint(totals_.versions), out.varint(totals_.bytes);
+  out.varint(totals_.versions), out.varint(totals_.kept.bytes), out.varint(totals_.kept.inodes);
   index_.set_raw(totals_key_, out.take());
 }
 
@@ -98,22 +117,27 @@ void HistoryTable::insert(const HistoryRow& row) {
   assert(!row.has_bytes);
   ++totals_.versions;
   index_.set_raw(ages_ + age_position(row), Bytes());
-  store(row);
+  store(row), store_totals();
 }
 
 void HistoryTable::set_has_bytes(HistoryRow& row, bool has_bytes) {
-  constexpr std::uint64_t kBlockBytes = 4096;
   if (std::exchange(row.has_bytes, has_bytes) == has_bytes) return;
-  const Content& content = row.record.content;
-  const std::uint64_t before = references(content.hash);
-  const std::uint64_t after = has_bytes ? before + 1 : before - (before > 0);
-  const std::uint64_t bytes = (content.size + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
-  if (before == 0) totals_.bytes += bytes;
-  if (after == 0) totals_.bytes -= std::min(totals_.bytes, bytes);
-  Writer count;
-  count.varint(after);
-  index_.set_raw(Bytes(contents_).append(content.hash.view()),
-                 after > 0 ? std::optional(count.take()) : std::nullopt);
+  const Claims before = claims_on(row.record.content.hash);
+  set_claims(row.record.content, before,
+             has_bytes ? Claims{before.rows + 1}
+                       : Claims{before.rows - (before.rows > 0), before.in_tree});
+  store(row);
+}
+
+void HistoryTable::set_in_tree(const Content& content, bool in_tree) {
+  const Claims before = claims_on(content.hash);
+  if (before.in_tree != in_tree) set_claims(content, before, {before.rows, in_tree});
+}
+
+void HistoryTable::replace(const HistoryRow& stored, const HistoryRow& row) {
+  assert(stored.has_bytes == row.has_bytes);
+  index_.set_raw(ages_ + age_position(stored), std::nullopt);
+  index_.set_raw(ages_ + age_position(row), Bytes());
   store(row);
 }
 

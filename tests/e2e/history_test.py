@@ -228,6 +228,23 @@ class HistoryTest(e2e_case.ClusterTest):
         three.command("approve")
         self.expect({})
 
+    def test_over_the_quota_is_one_problem_and_reject_removes_new_files(self):
+        one, two, _ = self.farm.nodes
+        files = {f"{n}.jpg": f"image {n}" for n in range(5)}
+        self.write(one, files)
+        configure(self.farm, max_disk_percent=0, brake='"off"')  # a restart makes all files old
+        for path in files:
+            (one.folder / f"{path}.locked").write_text(f"noise {path}")
+            (one.folder / path).unlink()
+        self.until(lambda: all([(a["files"], a["over_quota"]) for a in alarms(each)] == [(5, True)]
+                               for each in self.farm.nodes), "every node counts all files")
+        self.assertEqual(1, two.command("status").count("mass change"))
+        self.assertIn("there is room", two.command("reject", "--dry-run"))
+        self.write(two, {"upload": "honest"})
+        self.assertIn("5 files back", two.command("reject", "--remove-new", "--yes"))
+        self.expect({**files, "upload": "honest"})
+        self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
+
     def test_paths_are_not_mistaken(self):
         one = self.farm.nodes[0]
         self.write(one, {"p[1].jpg": "meant", "p1.jpg": "other"})

@@ -148,7 +148,7 @@ class Page(WatchingTest):
         for n in range(20):
             (second.folder / f"{n}.jpg").unlink()
         self.shows("#alarms", "web2 has deleted or rewritten")
-        self.shows("#problems", "(?s)3 servers.*mass change")
+        self.shows("#problems", "mass change")
         self.wait_equal()
         self.shows("#events", "deleted")
         self.browser.choose(".jpg")

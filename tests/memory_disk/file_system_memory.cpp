@@ -5,6 +5,8 @@
 
 namespace syncline {
 
+constexpr std::uint64_t kEndlessBytes = std::uint64_t{1} << 40;
+
 MemoryFileSystem::MemoryFileSystem(ClockNs clock_ns)
     : state_(std::make_shared<State>(std::move(clock_ns))) {}
 MemoryFileSystem::MemoryFileSystem(std::shared_ptr<State> state) : state_(std::move(state)) {}
@@ -261,15 +263,17 @@ Result<std::uint64_t> MemoryFileSystem::free_bytes() {
   auto entered = state_->enter("free_bytes", "");
   if (!entered) return tl::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
-  constexpr std::uint64_t endless = std::uint64_t{1} << 40;
-  if (!state_->capacity) return endless;
+  if (!state_->capacity) return kEndlessBytes;
   return *state_->capacity > state_->live.bytes() ? *state_->capacity - state_->live.bytes() : 0;
 }
 
-Result<std::uint64_t> MemoryFileSystem::total_bytes() {
-  const auto free = free_bytes();
-  const std::lock_guard lock(state_->mutex);
-  return free && state_->capacity ? *state_->capacity : free;
+// With space_left(), the files of others have taken the rest of the disk.
+Result<DiskUsage> MemoryFileSystem::usage() {
+  return free_bytes().map([&](std::uint64_t free) {
+    const std::lock_guard lock(state_->mutex);
+    const Footprint size = state_->size.value_or(Footprint{kEndlessBytes, Footprint::kEndless});
+    return DiskUsage{size, {free, (size - Footprint{0, state_->live.inodes()}).inodes}};
+  });
 }
 
 std::int64_t MemoryFileSystem::now_ns() { return state_->clock(); }

@@ -30,6 +30,8 @@ class MemoryFileSystem : public FileSystem {
 
   // Fault injection; calls can be chained. Writing more than `bytes` gives Error::full.
   MemoryFileSystem& space_left(std::uint64_t bytes);
+  // Gives the disk a size for good. Only usage() knows of the inodes.
+  MemoryFileSystem& sized(const Footprint& size);
   MemoryFileSystem& io_error_on(std::string path);  // fails every operation that names the path
   MemoryFileSystem& without_exchange();
   MemoryFileSystem& without_leases();  // open_for_writing() returns nullopt
@@ -42,7 +44,7 @@ class MemoryFileSystem : public FileSystem {
   MemoryFileSystem& as_windows();
   // Ends new timestamps in nanoseconds that Windows cannot keep.
   MemoryFileSystem& with_fine_stamps();
-  MemoryFileSystem& heal();  // removes the faults and the space limit
+  MemoryFileSystem& heal();  // removes the faults and the limit of space_left()
   // Fails operation `index` with Error::io, without effect.
   MemoryFileSystem& fail_at(std::uint64_t index);
   // Fails every operation from `index` until restart(), as if the process had died.
@@ -124,7 +126,7 @@ class MemoryFileSystem : public FileSystem {
   Status clone(std::string_view from, std::string_view to) override;
   Status sync_all() override;
   Result<std::uint64_t> free_bytes() override;
-  Result<std::uint64_t> total_bytes() override;
+  Result<DiskUsage> usage() override;
   std::int64_t now_ns() override;
   bool can_set_owner() const override;
 

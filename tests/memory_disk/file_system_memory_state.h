@@ -81,6 +81,7 @@ struct MemoryFileSystem::State {
   std::uint64_t operations = 0;
   std::optional<std::uint64_t> halt_at;
   std::optional<std::uint64_t> fail_at;
+  std::optional<Footprint> size;
   std::optional<std::uint64_t> capacity;
   std::set<std::string, std::less<>> io_errors;
   bool can_exchange = true;

@@ -30,6 +30,7 @@ class MemoryTree {
   MemoryTree();
   const Inode* find(Id id) const;
   std::optional<Id> child(Id directory, std::string_view name) const;
+  std::uint64_t inodes() const { return inodes_.size(); }
   std::uint64_t bytes() const { return bytes_; }  // the sum of all file sizes
 
   void create(Id id, const FileStat& stat, std::string target);

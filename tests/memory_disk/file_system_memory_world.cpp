@@ -11,6 +11,12 @@ MemoryFileSystem& MemoryFileSystem::space_left(std::uint64_t bytes) {
   return *this;
 }
 
+MemoryFileSystem& MemoryFileSystem::sized(const Footprint& size) {
+  const std::lock_guard lock(state_->mutex);
+  state_->size = size, state_->capacity = size.bytes;
+  return *this;
+}
+
 MemoryFileSystem& MemoryFileSystem::io_error_on(std::string path) {
   const std::lock_guard lock(state_->mutex);
   state_->io_errors.insert(std::move(path));
@@ -50,7 +56,7 @@ bool MemoryFileSystem::can_set_owner() const {
 
 MemoryFileSystem& MemoryFileSystem::heal() {
   const std::lock_guard lock(state_->mutex);
-  state_->capacity.reset();
+  state_->capacity = state_->size ? std::optional(state_->size->bytes) : std::nullopt;
   state_->io_errors.clear();
   state_->fail_at.reset();
   state_->can_exchange = state_->can_lease = true;

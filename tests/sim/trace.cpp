@@ -186,7 +186,7 @@ std::string to_text(const FileOutcome& outcome) {
       return r ? "ok" : error_text(r.error());
     }
     std::string operator()(const Result<DiskUsage>& r) const {
-      return r ? fmt::format("{} free", r->free_bytes) : error_text(r.error());
+      return r ? fmt::format("{} free", r->free.bytes) : error_text(r.error());
     }
     std::string operator()(const std::vector<Hash128>& r) const {
       return fmt::format("{} contents", r.size());

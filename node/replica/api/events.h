@@ -94,6 +94,7 @@ struct DropVersionJob {
 // Removes contents from the history, and measures the disk. Result<DiskUsage>.
 struct TrimHistoryJob {
   std::vector<Hash128> contents;
+  bool syncs = false;  // first makes the tree's files durable
 };
 // Asks which of these contents are kept. std::vector<Hash128>, ascending.
 struct FindKeptJob {
@@ -137,9 +138,6 @@ struct FileJob {
 
 struct Staged {
   std::shared_ptr<const Signature> signature;  // may be null
-};
-struct DiskUsage {
-  std::uint64_t total_bytes = 0, free_bytes = 0;
 };
 using FileOutcome = std::variant<ApplyResult, Result<SharedBytes>, StageProgress, Result<Staged>,
                                  bool, Result<Fingerprint>, Result<std::uint64_t>,

@@ -1,5 +1,6 @@
 #pragma once
 // Requests about a folder's past, and their results. Times are milliseconds since 1970.
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -24,7 +25,7 @@ struct HistoryOrder {
   std::string match{};
   std::string as{};  // if not empty, takes the place of `path` in what is written
   NodeId writer{};
-  bool remove_new = false;  // a rewind also removes what did not exist at `at_ms`
+  bool remove_new = false;  // also removes what did not exist at `at_ms`; a reject: the writer's
   bool dry_run = false;
   bool lists_all = false;  // a dry run pauses rather than drop lines: see take_history_lines()
 
@@ -43,6 +44,11 @@ struct HistoryView {
   struct Line {
     std::string path, what;
   };
+  // What a member's disk has to take at most, by an estimate.
+  struct Room {
+    NodeId member;
+    std::uint64_t needed_bytes = 0, free_bytes = 0;
+  };
   HistoryOrder order;
   bool over = false;
   std::optional<Error> error;
@@ -55,6 +61,7 @@ struct HistoryView {
   std::uint64_t directories = 0, failed = 0;
   std::uint64_t spared = 0;  // files that a reject leaves as another member has changed them
   std::vector<Line> changes, failures, spared_paths;  // the first limits::history_listed of each
+  std::vector<Room> room;                             // of a dry run that is over
 
   // True if the next slice of the run might have to drop lines.
   bool has_many_lines() const {
@@ -66,15 +73,33 @@ struct HistoryView {
 struct MassChange {
   NodeId writer{};
   Period period{};                     // from just before it began until it was noticed
-  std::uint64_t files = 0, bytes = 0;  // destroyed in that period
+  std::uint64_t files = 0, bytes = 0;  // deleted or rewritten since it began
+  bool is_mass = false;                // it has exceeded the limits of the early warning
+  bool over_quota = false;             // a member keeps more than its quota because of it
+  std::vector<NodeId> held_on{};       // the members that leave some of the writer's changes out
+
+  // Adds another report about the same writer.
+  void merge(const MassChange& other) {
+    if (other.period.first_ms < period.first_ms) files = other.files, bytes = other.bytes;
+    period = {std::min(period.first_ms, other.period.first_ms),
+              std::max(period.last_ms, other.period.last_ms)};
+    is_mass |= other.is_mass, over_quota |= other.over_quota;
+    held_on.insert(held_on.end(), other.held_on.begin(), other.held_on.end());
+  }
+  // Takes `files` and `bytes` from a later count, if that is of the same change.
+  void take_counts(const MassChange& other) {
+    if (other.writer == writer && other.period.first_ms == period.first_ms)
+      files = other.files, bytes = other.bytes;
+  }
 };
 
 // What this node keeps of one folder.
 struct HistorySummary {
-  std::optional<std::uint64_t> since_ms{};  // nullopt: the history is off
+  // Since when it has all that had been live for long; nullopt: the history is off.
+  std::optional<std::uint64_t> since_ms{};
+  std::uint64_t short_lived_since_ms = 0;  // since when it has all other versions, too
   std::uint64_t versions = 0, bytes = 0;
   std::vector<MassChange> alarms{};
-  bool holds = false;  // this node holds back other nodes' mass changes
 };
 
 }  // namespace syncline

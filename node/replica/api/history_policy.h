@@ -10,8 +10,9 @@ enum class BrakeMode : std::uint8_t { off, alarm, hold };
 struct HistoryPolicy {
   std::uint64_t days = 7;               // 0 turns the history off
   std::uint64_t max_disk_percent = 10;  // the quota
-  std::uint64_t min_free_percent = 5;   // the floor; it beats every pin
+  std::uint64_t min_free_percent = 5;   // the floor
   std::uint64_t max_versions = 2'000'000;
+  std::uint64_t protect_after_seconds = 600;  // what has been live so long stays for all its days
   BrakeMode brake = BrakeMode::alarm;
   // A mass change destroys at least so many files, and this share of the folder's bytes.
   std::uint64_t brake_files = 200, brake_percent = 30;

@@ -22,7 +22,7 @@ Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& co
                  const PowerLoss& power, const Peers& peers)
     : backlog(folder, budget),
       retries(folder, tasks, backlog),
-      space(folder, tasks, contents.fetcher, backlog, retries),
+      space(folder, tasks, contents, backlog, retries),
       renames(folder, tasks, observer, intents, durability, power),
       folder_(folder),
       tasks_(tasks),
@@ -215,7 +215,7 @@ void Applier::apply(Task& task) {
       loses_bytes && (power_.recovering() || folder_.index.conflict_needs(old.hash));
   if (task.keep_displaced && contents_.kept.is_being_dropped(old.hash)) return retry(task);
   if (loses_bytes && contents_.history.is_being_dropped(old.hash)) return retry(task);
-  task.to_history = loses_bytes && contents_.history.claim(target.path, *entry.disk);
+  task.to_history = loses_bytes && contents_.history.claim(*entry.disk, target);
   task.intent = intents_.begin_apply(target);
   if (!task.intent) return retry(task);
 
@@ -389,6 +389,7 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
                                    task.signature.get());
   if (task.keep_displaced) contents_.kept.drop_later(task.expected.content.hash);
   if (task.to_history) contents_.history.drop_if_unclaimed(task.expected.content.hash);  // purged?
+  if (target.base == kRestoredBase) contents_.history.drop_second_copy(target.content);
   contents_.kept.unpin(target.content.hash);
   folder_.progress_ms = folder_.now_ms();
   folder_.problems.clear_stuck(path);

@@ -2,7 +2,36 @@
 
 namespace syncline::core {
 
+// Keeps the floor free of the changes that have caused an alarm, and lets the history give way to
+// all others. A deletion needs no room, and neither does a rename.
+bool DiskSpace::find_room(const std::string& path, const Content& content) {
+  constexpr std::size_t kNamesSearched = 4;
+  Room& room = history_.room;
+  const Footprint need = Footprint::of_file(content.size);
+  if (content.kind == Kind::deleted || content.kind == Kind::directory ||
+      room.take_above_floor(need))
+    return true;
+  PathEntry entry = folder_.get(path);
+  const auto is_leaving = [&](const std::string& source) {
+    return folder_.peek(source).pending() && !exists(folder_.peek(source)) &&
+           !tasks_.contains(source);
+  };
+  if (!is_on_disk(entry) &&
+      std::ranges::any_of(folder_.index.paths_with(folder_.id, content.hash, kNamesSearched),
+                          is_leaving))
+    return true;
+  if (folder_.policy.may_wait_for_room(entry)) {
+    room.hold(need);
+    entry.held = Held::unapplied;
+    return folder_.set(path, entry), false;
+  }
+  // A disk that is full already is probed, and says so.
+  if (room.take_below_floor(need, history_.table.totals().kept) || shortage_) return true;
+  return backlog_.defer(), false;
+}
+
 bool DiskSpace::reserve(const std::string& path, const Content& content) {
+  if (!find_room(path, content)) return false;
   if (!shortage_) return true;
   if (content.size <= shortage_->free_bytes) {
     shortage_->free_bytes -= content.size;

@@ -1,6 +1,6 @@
 #pragma once
 #include "node/replica/applier/retries.h"
-#include "node/replica/contents/fetcher.h"
+#include "node/replica/contents/contents.h"
 
 namespace syncline::core {
 
@@ -8,11 +8,16 @@ namespace syncline::core {
 // fetched. The disk is probed until it has space again.
 class DiskSpace {
  public:
-  DiskSpace(FolderScope& folder, const Tasks& tasks, const Fetcher& fetcher, Backlog& backlog,
+  DiskSpace(FolderScope& folder, const Tasks& tasks, Contents& contents, Backlog& backlog,
             Retries& retries)
-      : folder_(folder), tasks_(tasks), fetcher_(fetcher), backlog_(backlog), retries_(retries) {}
+      : folder_(folder),
+        tasks_(tasks),
+        fetcher_(contents.fetcher),
+        history_(contents.history),
+        backlog_(backlog),
+        retries_(retries) {}
 
-  // Reserves space for the content. Returns false if the path has to wait.
+  // Reserves space for the content. Returns false if the path has to wait, or is held from now on.
   bool reserve(const std::string& path, const Content& content);
   // The disk had no space for `bytes` at the path.
   void on_full(const std::string& path, std::uint64_t bytes);
@@ -32,12 +37,14 @@ class DiskSpace {
     bool misled = false;  // a write failed although the probe found space: perhaps a quota
     std::string refusal{};
   };
+  bool find_room(const std::string& path, const Content& content);
   void wait_for_space(const std::string& path, std::uint64_t bytes);
   void on_probed(const Result<std::uint64_t>& free_bytes);
 
   FolderScope& folder_;
   const Tasks& tasks_;
   const Fetcher& fetcher_;
+  HistoryStore& history_;
   Backlog& backlog_;
   Retries& retries_;
   std::optional<Shortage> shortage_;

@@ -29,7 +29,7 @@ struct VersionArrived {
   Payload payload;
   std::string renamed_from{};  // of a directory
 };
-// The second version has replaced the first as the live one, or is a new directory.
+// The second version has replaced the first as the live one, or is the first of its path.
 struct VersionReplaced {
   std::shared_ptr<const std::pair<std::optional<Record>, Record>> versions;
   std::uint64_t folder_bytes = 0;  // before the change

@@ -2,46 +2,114 @@
 
 #include <cassert>
 
+#include "protocol/arrival.h"
+
 namespace syncline::core {
 
-constexpr std::size_t kMaxSharers = 16;
+static HistoryPolicy history_policy_of(const FolderScope& folder) {
+  const ReplicaOptions& options = folder.env.options;
+  const auto special = options.folder_history.find(folder.id);
+  return special != options.folder_history.end() ? special->second : options.history;
+}
 
-bool HistoryStore::claim(const std::string& path, const OnDisk& disk) {
+HistoryStore::HistoryStore(FolderScope& folder, const Tasks& tasks, const Fetcher& fetcher)
+    : policy(history_policy_of(folder)),
+      table(folder.ledger.history_table(folder.id)),
+      ages(folder, policy.protect_after_seconds * 1000),
+      room(folder.env, policy),
+      conflicts(folder, table),
+      folder_(folder),
+      tasks_(tasks),
+      fetcher_(fetcher) {}
+
+bool HistoryStore::claim(const OnDisk& disk, const Record& successor) {
+  constexpr std::size_t kRowsSearched = 16;
   if (table.totals().versions == 0) return false;
-  auto row = table.get(history_position(path, disk.hlc, disk.dot));
-  if (!row || !same_bytes(row->record.content, disk.state.content)) return false;
-  table.set_has_bytes(*row, true);
-  // After a chmod or a touch these are also the bytes of earlier versions, which may be pinned.
-  if (row->record.base != row->record.content.hash) return true;
-  for (HistoryRow& earlier : table.list(path, false, history_position(row->record), kMaxSharers)) {
-    if (same_bytes(earlier.record.content, disk.state.content)) table.set_has_bytes(earlier, true);
-  }
-  return true;
+  const Content& content = disk.state.content;
+  const auto claim_for = [&](HistoryRow row) {
+    if (!same_bytes(row.record.content, content)) return false;
+    row.is_protected |= !ages.is_young(content.hash);
+    return renew(row), true;
+  };
+  const auto shown = table.get(history_position(successor.path, disk.hlc, disk.dot));
+  // A mere touch may have ended the version on disk. Whoever came later has destroyed the bytes.
+  if (!shown || !claim_for(*shown) ||
+      shown->until_ms < arrival_ms(successor, folder_.env.now.wall_ms))
+    std::ranges::any_of(table.list(successor.path, false, "", kRowsSearched), claim_for);
+  table.set_in_tree(content, false);
+  return table.keeps(content.hash);
+}
+
+void HistoryStore::renew(HistoryRow& row) {
+  table.set_has_bytes(row, true);
+  HistoryRow renewed = row;
+  renewed.stored_ms = std::min(folder_.env.now.wall_ms, Hlc::kMaxMs);
+  table.replace(std::exchange(row, renewed), renewed);
+  renewed_ms_ = std::min(renewed_ms_, row.stored_ms);
 }
 
 void HistoryStore::release(HistoryRow& row) {
   if (!row.has_bytes) return;
+  const Footprint before = table.totals().kept;
   table.set_has_bytes(row, false);
+  room.on_dropped(before - table.totals().kept);
   drop_if_unclaimed(row.record.content.hash);
+}
+
+void HistoryStore::drop_second_copy(const Content& content) {
+  constexpr std::size_t kNamesSearched = 4;
+  if (!table.keeps(content.hash) || folder_.index.conflict_needs(content.hash)) return;
+  const auto stays = [&](const std::string& path) {
+    return !folder_.peek(path).behind() && !folder_.is_distrusted(path);
+  };
+  if (std::ranges::none_of(folder_.index.paths_with(folder_.id, content.hash, kNamesSearched),
+                           stays))
+    return;
+  table.set_in_tree(content, true);
+  room.on_dropped(Footprint::of_file(content.size));
+  unclaimed_.insert(content.hash);
+  needs_sync_ = true;
 }
 
 void HistoryStore::drop_if_unclaimed(const Hash128& content) {
   if (!table.keeps(content)) unclaimed_.insert(content);
 }
 
-void HistoryStore::flush(std::function<void(const Result<DiskUsage>&)> done) {
+void HistoryStore::sweep() {
+  if (!sweep_from_) return;
+  const ListHistoryJob job{*std::exchange(sweep_from_, std::nullopt)};
+  folder_.jobs.start<std::vector<Hash128>>("", true, job, [this, job](const auto& contents) {
+    if (folder_.stopped()) sweep_from_ = job.first_byte;
+    for (const Hash128& content : contents) drop_if_unclaimed(content);
+    if (!contents.empty()) sweep_from_ = contents.front().bytes[0] + 1U;
+  });
+}
+
+Footprint HistoryStore::unwritten() const {
+  Footprint sum;
+  for (const auto& [path, task] : tasks_) {
+    const Content& content = task.target.content;
+    if (!needs_bytes(content) || (task.applying && !task.payload.bytes)) continue;
+    sum += Footprint::of_file(content.size) - Footprint{fetcher_.staged_bytes(content.hash), 0};
+  }
+  return sum;
+}
+
+void HistoryStore::flush(std::function<void(bool)> done) {
   assert(!flushing_);
   flushing_ = true;
   dropping_ = std::exchange(unclaimed_, {});
   std::erase_if(dropping_, [&](const Hash128& content) { return table.keeps(content); });
-  const auto finish = [this, done = std::move(done)](const Result<DiskUsage>& usage) {
+  const bool syncs = std::exchange(needs_sync_, false);
+  const auto finish = [this, syncs, done = std::move(done)](const Result<DiskUsage>& usage) {
     flushing_ = false;
-    if (!usage) unclaimed_.merge(dropping_);
+    if (usage) room.on_measured(*usage, unwritten(), table.totals().kept);
+    if (!usage) unclaimed_.merge(dropping_), needs_sync_ |= syncs;
     dropping_.clear();
-    done(usage);
+    done(usage.has_value());
   };
   folder_.jobs.start<Result<DiskUsage>>(
-      "", false, TrimHistoryJob{{dropping_.begin(), dropping_.end()}}, finish);
+      "", false, TrimHistoryJob{{dropping_.begin(), dropping_.end()}, syncs}, finish);
 }
 
 }  // namespace syncline::core

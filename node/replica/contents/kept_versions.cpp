@@ -5,6 +5,7 @@ namespace syncline::core {
 constexpr std::size_t kMaxKeepJobs = 4;
 constexpr unsigned kLoserDenials = 3;
 constexpr std::string_view kCannotKeep = "what lost here cannot be kept: ";
+constexpr const char* kOverBudget = "conflicts have used up their budget; see: syncline conflicts";
 
 // Calls `done` only if the conflict is still open.
 template <class Outcome>
@@ -80,6 +81,8 @@ void KeptVersions::on_stored(const Record& loser, const Result<Staged>& result) 
 }
 
 void KeptVersions::fetch(const Record& loser) {
+  if (!history_.conflicts.admits(loser.content.size))
+    return on_stored(loser, fail(Error::Code::refused, kOverBudget));
   FetchRequest request{.path = loser.path,
                        .hash = loser.content.hash,
                        .size = loser.content.size,

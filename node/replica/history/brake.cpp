@@ -1,39 +1,29 @@
 #include "node/replica/history/brake.h"
 
-#include <fmt/format.h>
+#include "protocol/arrival.h"
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxBrakeValues = 16'384;
-
-Brake::Brake(FolderScope& folder, Retention& retention, const HistoryPolicy& policy)
-    : folder_(folder),
-      retention_(retention),
-      policy_(policy),
-      directory_("brake/" + std::to_string(folder.id)) {
+Brake::Brake(FolderScope& folder, HistoryStore& store, Retention& retention)
+    : book(folder.env, folder.ledger, folder.id),
+      folder_(folder),
+      store_(store),
+      retention_(retention) {
   load();
 }
 
-// Returns zero if the version does not count.
+// Returns zero if the version does not count. An approved program may still be running.
 NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
-  if (policy_.brake == BrakeMode::off || version.base == kRestoredBase ||
+  if (store_.policy.brake == BrakeMode::off || version.base == kRestoredBase ||
       version.base == kRepeatedBase)
     return {};
   if (last_writer_.first != version.dot.actor || last_writer_.second.is_zero())
     last_writer_ = {version.dot.actor, folder_.ledger.members.node_of(version.dot.actor)};
   const NodeId& writer = last_writer_.second;
-  const bool counts = writer != folder_.env.options.self && at_ms > judged_until_ms_[writer] &&
-                      std::ranges::count(alarms_, writer, &MassChange::writer) == 0;
+  const auto [judged, approves] = book.last_verdict(writer);
+  const bool counts = writer != folder_.env.options.self && !book.own(writer).is_mass &&
+                      at_ms > judged.last_ms + (approves ? DamageMeter::kWindowMs : 0);
   return counts ? writer : NodeId{};
-}
-
-bool Brake::is_still_live(const Hash128& content) const {
-  constexpr std::size_t kNamesSearched = 8;
-  return std::ranges::any_of(folder_.index.paths_with(folder_.id, content, kNamesSearched),
-                             [&](const std::string& path) {
-                               const PathEntry entry = folder_.get(path);
-                               return exists(entry) && entry.live->content.hash == content;
-                             });
 }
 
 void Brake::on_replaced(const PastVersion& past, const Record& successor,
@@ -44,109 +34,117 @@ void Brake::on_replaced(const PastVersion& past, const Record& successor,
   if (content.kind == Kind::deleted || is_upload) return;
   if (needs_bytes(content) && content.hash == successor.content.hash) touched_ = successor.path;
   const NodeId writer = writer_to_watch(successor, past.until_ms);
-  if (writer.is_zero()) return;
+  if (writer.is_zero() || same_data(content, successor.content)) return;
   DamageMeter& meter = meters_[writer];
-  if (!same_data(content, successor.content)) meter.note_change(past.until_ms);
-  if (!needs_bytes(content)) return;
-  churn_.add(writer, past, successor.content, folder_.env.now.wall_ms);
-  if (!is_destructive(content, successor.content)) return;
-  if (meter.has_forgotten_copies() && is_still_live(content.hash)) return;
+  if (!is_destructive(content, successor.content)) return meter.note_change(past.until_ms);
   meter.add(past.until_ms, content, folder_bytes);
-  if (const auto change = meter.judge(policy_))
-    raise_alarm({writer, change->period, change->files, change->bytes});
-}
-
-void Brake::judge_churn() {
-  auto change = churn_.judge(folder_.env.now.wall_ms);
-  if (!change || std::ranges::count(alarms_, change->writer, &MassChange::writer) > 0) return;
-  // The damage may have begun with small files. A reject must reach back to them.
-  if (const auto damage = meters_[change->writer].judge({.brake_files = 1, .brake_percent = 0});
-      damage && damage->period.last_ms >= change->period.first_ms)
-    change->period.first_ms = std::min(change->period.first_ms, damage->period.first_ms);
-  raise_alarm(*change);
-}
-
-void Brake::raise_alarm(const MassChange& change) {
-  const NodeId& writer = change.writer;
-  Writer out;
-  out.id(writer), out.varint(change.period.first_ms), out.varint(change.period.last_ms);
-  out.varint(change.files), out.varint(change.bytes);
-  folder_.ledger.put_value(
-      fmt::format("{}/alarms/{}-{}", directory_, to_hex(writer), to_hex(folder_.env.options.self)),
-      out.take());
-  load();  // before the rest of this message is applied
+  const auto change = meter.judge(store_.policy, store_.room.quota());
+  if (!change) return;
+  MassChange own = book.own(writer);
+  own.merge(*change), meters_.erase(writer);
+  report(own);  // before the rest of this message is applied
 }
 
 void Brake::on_announced(const std::string& path) {
-  if (policy_.brake == BrakeMode::off || path == touched_) return;
+  if (store_.policy.brake == BrakeMode::off || path == touched_) return;
   const PathEntry& cached = folder_.peek(path);
   if (!exists(cached) || is_on_disk(cached)) return;
   if (folder_.path_with(Hash128(cached.live->content.hash)).empty()) return;
   const PathEntry entry = folder_.get(path);
-  const std::uint64_t at_ms = entry.live->hlc.ms();
+  const std::uint64_t at_ms = arrival_ms(*entry.live, folder_.env.now.wall_ms);
   const NodeId writer = writer_to_watch(*entry.live, at_ms);
   if (!writer.is_zero()) meters_[writer].add_copy(at_ms, entry.live->content);
 }
 
-void Brake::on_value(const std::string& name) { stale_ |= is_within(name, directory_); }
-
-void Brake::close(const NodeId& writer, std::uint64_t grace_ms) {
-  std::uint64_t until_ms = folder_.ledger.clock.tick().ms() + grace_ms;
-  for (const MassChange& alarm : alarms_) {
-    if (alarm.writer == writer) until_ms = std::max(until_ms, alarm.period.last_ms);
+void Brake::load() {
+  const AlarmBook::Verdicts before = book.verdicts();
+  book.load();
+  census_.reset(), counted_state_ = {};
+  Retention::Approvals approvals;
+  for (const auto& [writer, verdicts] : book.verdicts()) {
+    if (!before.contains(writer) || before.at(writer) != verdicts) meters_.erase(writer);
+    for (const AlarmBook::Verdict& verdict : verdicts)
+      if (verdict.approves) approvals[writer].push_back(verdict.period);
   }
-  Writer out;
-  out.id(writer), out.varint(until_ms);
-  folder_.ledger.put_value(directory_ + "/verdicts/" + to_hex(writer), out.take());
+  std::set<std::uint64_t> starts_ms;
+  std::set<NodeId> braked, crowding;
+  for (const MassChange& alarm : book.open()) {
+    starts_ms.insert(alarm.period.first_ms);
+    if (alarm.writer == folder_.env.options.self) continue;
+    if (store_.policy.brake == BrakeMode::hold) braked.insert(alarm.writer);
+    if (alarm.is_mass || alarm.over_quota) crowding.insert(alarm.writer);
+  }
+  retention_.set_verdicts(std::move(approvals), std::move(starts_ms));
+  Policy& policy = folder_.policy;
+  if (braked != policy.braked || crowding != policy.crowding) release_after_.emplace();
+  policy.braked = std::move(braked), policy.crowding = std::move(crowding);
 }
 
-void Brake::load() {
-  const auto for_each_value = [&](const char* kind, const auto& visit) {
-    for (const auto& [name, entry] :
-         folder_.index.below(kClusterFolder, directory_ + kind, "", kMaxBrakeValues)) {
-      Reader in(exists(entry) ? BytesView(entry.live->content.target) : BytesView());
-      if (exists(entry)) visit(in.id<NodeId>(), in, entry.live->hlc.ms() + limits::clock_ahead_ms);
-    }
-  };
-  auto before = std::exchange(judged_until_ms_, {});
-  for_each_value("/verdicts", [&](const NodeId& writer, Reader& in, std::uint64_t latest_ms) {
-    judged_until_ms_[writer] = std::min(in.varint(), latest_ms + DamageMeter::kWindowMs);
-    if (judged_until_ms_[writer] != before[writer]) meters_.erase(writer), churn_.reset();
-  });
-  std::map<NodeId, MassChange> open;  // of several members' reports, the earliest
-  for_each_value("/alarms", [&](const NodeId& writer, Reader& in, std::uint64_t latest_ms) {
-    const MassChange alarm{
-        writer, {in.varint(), std::min(in.varint(), latest_ms)}, in.varint(), in.varint()};
-    if (!in.ok() || alarm.period.last_ms <= judged_until_ms_[writer]) return;
-    MassChange& known = open.try_emplace(writer, alarm).first->second;
-    if (alarm.period.first_ms < known.period.first_ms) known = alarm;
-  });
+void Brake::begin_census() {
+  const HistoryTable::Totals& totals = store_.table.totals();
+  const bool has_pending = folder_.counts().pending > 0, is_crowded = retention_.is_crowded();
+  const decltype(counted_state_) state{totals.versions, totals.kept.bytes, has_pending,
+                                       is_crowded ? retention_.allowance().bytes + 1 : 0};
+  if ((book.open().empty() && !is_crowded) || folder_.now_ms() < census_ms_ ||
+      std::exchange(counted_state_, state) == state)
+    return;
+  std::vector<MassChange> known;
+  for (const MassChange& alarm : book.open())
+    if (alarm.over_quota) known.push_back({alarm.writer, {alarm.period.first_ms, kNever}});
+  // What a reject brings back may still be on its way out of the history.
+  for (const auto& [writer, verdicts] : book.verdicts())
+    if (has_pending) known.push_back({writer, book.last_verdict(writer).period});
+  census_.emplace(folder_, store_.table, retention_, book.open(), std::move(known));
+}
 
-  std::vector<Period> pins;
-  std::set<NodeId> braked;
-  alarms_.clear();
-  for (const auto& [writer, alarm] : open) {
-    if (alarms_.size() == limits::members) break;
-    alarms_.push_back(alarm);
-    pins.push_back(alarm.period);
-    if (policy_.brake == BrakeMode::hold && writer != folder_.env.options.self)
-      braked.insert(writer);
+// A large history is counted less often, so that the walk takes a small part of the time.
+void Brake::end_census() {
+  census_ms_ = folder_.now_ms() + 500 + store_.table.totals().versions / 20;
+  for (const MassChange& counted : census_->counted())
+    if (counted.files > 0) book.recount(counted);
+  const auto excess = census_->find_excess(store_.policy.max_versions);
+  census_.reset();
+  if (!excess || !retention_.is_crowded() || retention_.fits()) return;
+  MassChange own = book.own(excess->writer);
+  own.merge(*excess), report(own);
+}
+
+// Tells the members what this node holds back, and when its history fits again.
+void Brake::update_reports() {
+  const bool fits = store_.room.is_measured() && retention_.fits();
+  for (const MassChange& alarm : std::vector(book.open())) {
+    const Policy& policy = folder_.policy;
+    MassChange own = book.own(alarm.writer);
+    const bool holds = policy.braked.contains(alarm.writer) ||
+                       (policy.crowding.contains(alarm.writer) && store_.room.is_holding());
+    if (holds != own.held_on.empty() && !(own.over_quota && fits)) continue;
+    own.period = alarm.period, own.files = alarm.files, own.bytes = alarm.bytes;
+    own.over_quota &= !fits, own.held_on.assign(holds, folder_.env.options.self);
+    report(own);
   }
-  retention_.set_pins(std::move(pins));
-  if (!std::ranges::includes(braked, folder_.policy.braked)) release_after_.emplace();
-  folder_.policy.braked = std::move(braked);
+}
+
+void Brake::release_page() {
+  if (release_after_->empty()) store_.room.forget_held();
+  const auto page = folder_.index.held(folder_.id, *release_after_, kPageEntries);
+  for (const std::string& path : page) {
+    PathEntry entry = folder_.get(path);
+    if (entry.held == Held::unapplied && folder_.policy.may_wait_for_room(entry)) {
+      const Footprint need = Footprint::of_file(entry.live->content.size);
+      store_.room.fits_above_floor(need) ? void(entry.held = Held::no) : store_.room.hold(need);
+    }
+    if (folder_.policy.hold_for(path, entry) == Held::no) folder_.release(path, Held::unapplied);
+  }
+  release_after_ = page.empty() ? std::nullopt : std::optional(page.back());
 }
 
 void Brake::tick() {
-  if (std::exchange(stale_, false)) load();
-  judge_churn();
-  if (!release_after_) return;
-  const auto page = folder_.index.held(folder_.id, *release_after_, kPageEntries);
-  for (const std::string& path : page) {
-    if (folder_.policy.hold_for(path, folder_.get(path)) == Held::no)
-      folder_.release(path, Held::unapplied);
-  }
-  release_after_ = page.empty() ? std::nullopt : std::optional(page.back());
+  if (book.is_stale()) load();
+  if (!release_after_ && store_.room.take_news_for_held()) release_after_.emplace();
+  if (release_after_) return release_page();
+  if (!census_) begin_census();
+  if (census_ && !census_->read_page()) end_census();
+  if (!book.open().empty()) update_reports();
 }
 
 }  // namespace syncline::core

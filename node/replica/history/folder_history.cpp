@@ -1,5 +1,7 @@
 #include "node/replica/history/folder_history.h"
 
+#include "protocol/arrival.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxOpenQueries = 256;
@@ -7,7 +9,7 @@ constexpr std::size_t kMaxTiedRows = 8;
 constexpr std::size_t kPageBytes = 128 << 10;
 
 void FolderHistory::deliver(const Note& note) {
-  if (policy == kNoHistory) return;
+  if (store.policy == kNoHistory) return;
   if (const auto* replaced = std::get_if<VersionReplaced>(&note.body)) on_replaced(*replaced);
   if (const auto* changed = std::get_if<ConflictChanged>(&note.body))
     on_conflict(changed->conflict);
@@ -17,13 +19,14 @@ void FolderHistory::deliver(const Note& note) {
 
 HistoryRow FolderHistory::row_of(const Record& version, const Record& successor) const {
   const std::uint64_t now_ms = std::min(folder.env.now.wall_ms, Hlc::kMaxMs);
-  HistoryRow row{
-      {version, version.hlc.ms(), successor.hlc.ms(), successor.dot.actor, successor.content.kind},
-      now_ms};
-  // A deletion that a scan has found carries no time of its own: see Draft::kEarliest.
+  HistoryRow row{{version, arrival_ms(version, now_ms), arrival_ms(successor, now_ms),
+                  successor.dot.actor, successor.content.kind},
+                 now_ms};
+  // A repair, or the removal of a directory that nothing needs, has no time: see Draft::kEarliest.
   const std::uint64_t margin = successor.content.kind == Kind::deleted ? kRepairMargin : 0;
   if (successor.hlc.value <= version.hlc.next().value + margin &&
-      successor.content.kind != Kind::file && successor.base != kRepeatedBase)
+      successor.content.kind != Kind::file && successor.base != kRepeatedBase &&
+      !found_ms(successor))
     row.until_ms = std::max(row.until_ms, now_ms);
   // So a tombstone's time may be too early. So may a directory's.
   if (version.content.kind == Kind::deleted || version.content.kind == Kind::directory) {
@@ -40,21 +43,12 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
 
 // Returns false if the version is not to be kept. Otherwise `row` is the stored one afterwards.
 bool FolderHistory::record(HistoryRow& row) {
-  if (policy.days == 0 || row.record.dot.seq == 0 || purges.covers(row)) return false;
+  if (store.policy.days == 0 || row.record.dot.seq == 0 || purges.covers(row)) return false;
   if (auto known = store.table.get(history_position(row.record)))
     row = *std::move(known);
   else
     store.table.insert(row);
   return true;
-}
-
-// A conflict can arrive before its winner. The loser then has a row, but stays live for longer.
-static void replace_row(HistoryTable& table, HistoryRow stored, HistoryRow row) {
-  const bool has_bytes = stored.has_bytes;
-  table.set_has_bytes(stored, false);
-  table.erase(stored);
-  table.insert(row);
-  table.set_has_bytes(row, has_bytes);
 }
 
 // True if a new member has brought the directory along, and the cluster's own version replaces it.
@@ -69,11 +63,20 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
   const bool was_directory = version && version->content.kind == Kind::directory;
   if (was_directory && same_but_for_mtime(version->content, successor.content)) return;
   if (was_directory && is_overruled_copy(*version, successor)) return;
+  if (version && needs_bytes(version->content)) store.ages.on_replaced(version->content.hash);
+  if (needs_bytes(successor.content))
+    store.ages.on_arrived(successor, store.table.references(successor.content.hash) > 0);
   if (version) {
     HistoryRow row = row_of(*version, successor);
+    row.is_protected = !store.ages.is_recent(*version);
+    row.is_overruled = successor.base == kRestoredBase;
     brake.on_replaced(row, successor, note.folder_bytes);
-    const HistoryRow actual = row;
-    if (record(row) && row.until_ms < actual.until_ms) replace_row(store.table, row, actual);
+    // A conflict can arrive before its winner. The loser then has a row, but stays live for longer.
+    if (HistoryRow known = row; record(known) && known != row) {
+      row.has_bytes = known.has_bytes, row.is_protected |= known.is_protected;
+      row.until_ms = std::max(row.until_ms, known.until_ms);
+      store.table.replace(known, row);
+    }
   }
   // A directory's own time does not say since when it exists. This tombstone does. It is the oldest
   // version of its path, so it counts only for moments that no other version covers.
@@ -85,18 +88,23 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
   }
 }
 
-// Every node keeps a loser's bytes, so they count towards every node's quota.
+// The loser's row keeps the bytes when the conflict has ended.
 void FolderHistory::on_conflict(const Conflict& conflict) {
   const Record& loser = conflict.loser;
-  if (conflict.resolved) return;
+  store.conflicts.on_changed(conflict);
+  if (conflict.resolved) {
+    auto row = store.table.get(history_position(loser));
+    if (row && row->has_bytes) store.renew(*row);
+    return;
+  }
   HistoryRow row = row_of(loser, folder.get(loser.path).live.value_or(loser));
   if (purges.covers(row)) folder.ledger.conflicts.resolve(folder.id, loser.path, loser.dot);
   if (record(row) && needs_bytes(loser.content)) store.table.set_has_bytes(row, true);
 }
 
 HistoryPage FolderHistory::read_page(const HistoryQuery& query) const {
-  HistoryPage page{.id = query.id,
-                   .since_ms = retention.since_ms(query.period.first_ms).value_or(0)};
+  HistoryPage page{.id = query.id, .since_ms = retention.since_ms().value_or(0)};
+  if (store.room.is_measured()) page.free_bytes = store.room.measured_free().bytes;
   auto rows = store.table.list(query.path, query.subtree, query.after, limits::history_page);
   if (rows.size() == limits::history_page) page.upto = history_position(rows.back().record);
   Writer encoded;
@@ -136,8 +144,10 @@ void FolderHistory::answer(const HistoryQuery& query, std::function<void(History
 }
 
 HistorySummary FolderHistory::summary() const {
-  return {retention.since_ms(), store.table.totals().versions, store.table.totals().bytes,
-          brake.alarms(), policy.brake == BrakeMode::hold};
+  auto since_ms = retention.since_ms();
+  if (since_ms) since_ms = std::max(*since_ms, retention.whole_since_ms());
+  return {since_ms, since_ms ? std::max(*since_ms, retention.dense_since_ms()) : 0,
+          store.table.totals().versions, store.table.totals().kept.bytes, brake.book.open()};
 }
 
 }  // namespace syncline::core

@@ -9,18 +9,14 @@ namespace syncline::core {
 // queries. All nodes record; only those that take a file out of their tree get its bytes.
 class FolderHistory {
  public:
-  FolderHistory(Tree& tree, const HistoryPolicy& settings)
-      : folder(tree.folder()),
-        store(tree.contents().history),
-        policy(settings),
-        purges(folder, tree.contents()) {}
+  explicit FolderHistory(Tree& tree)
+      : folder(tree.folder()), store(tree.contents().history), purges(folder, tree.contents()) {}
 
   FolderScope& folder;
   HistoryStore& store;
-  const HistoryPolicy policy;
   Purges purges;
-  Retention retention{folder, store, policy};
-  Brake brake{folder, retention, policy};
+  Retention retention{folder, store};
+  Brake brake{folder, store, retention};
 
   // Takes a note of this folder, before the tree does.
   void deliver(const Note& note);

@@ -7,11 +7,7 @@ namespace syncline::core {
 constexpr std::size_t kMaxRuns = 16;
 constexpr std::string_view kRewindKey = "rewind";
 
-void Histories::add_folder(Tree& tree) {
-  const FolderId id = tree.folder().id;
-  const auto& special = env_.options.folder_history;
-  folders_.try_emplace(id, tree, special.contains(id) ? special.at(id) : env_.options.history);
-}
+void Histories::add_folder(Tree& tree) { folders_.try_emplace(tree.folder().id, tree); }
 
 void Histories::remove_folder(FolderId folder) {
   if (writing_ != 0 && runs_.at(writing_).order.folder == folder) end_writing();
@@ -100,7 +96,7 @@ void Histories::deliver(const Note& note) {
   if (note.folder != kClusterFolder) return;
   for (auto& [id, history] : folders_) {
     history.purges.on_value(note.path);
-    history.brake.on_value(note.path);
+    history.brake.book.on_value(note.path);
   }
 }
 

@@ -47,6 +47,7 @@ void Restorer::carry_out(const FoundVersion& version) {
     return report_failure(record.path,
                           "this server never saw its directory; use another one, or --as");
   count(record, entry);
+  count_room(version, entry);
   if (!order_.dry_run) return write(record);
   if (record.content.kind == Kind::directory && exists(entry)) planned_directory_ = record.path;
 }
@@ -124,6 +125,30 @@ void Restorer::count(const Record& version, const PathEntry& entry) {
     add(view_.removed, "removed");
   else
     exists(entry) ? add(view_.reverted, "changed back") : add(view_.restored, "back");
+}
+
+// A file that returns from the history needs room only while it is copied. What it replaces may go.
+void Restorer::count_room(const FoundVersion& version, const PathEntry& entry) {
+  const std::uint64_t bytes = Footprint::of_file(version.record.content.size).bytes;
+  coming_bytes_ += bytes, largest_bytes_ = std::max(largest_bytes_, bytes);
+  const Content going = exists(entry) ? entry.live->content : Content{};
+  if (history_.store.table.references(going.hash) == 0)
+    going_bytes_ += Footprint::of_file(going.size).bytes;
+  if (!order_.as.empty()) return;
+  for (const NodeId& holder : version.holders) at_hand_bytes_[holder] += bytes;
+}
+
+std::vector<HistoryView::Room> Restorer::room_on(
+    const std::map<NodeId, std::uint64_t>& free_bytes) const {
+  std::vector<HistoryView::Room> rooms;
+  for (const auto& [member, free] : free_bytes) {
+    const auto at_hand = at_hand_bytes_.find(member);
+    const std::uint64_t spare =
+        going_bytes_ + (at_hand == at_hand_bytes_.end() ? 0 : at_hand->second);
+    const std::uint64_t growth = coming_bytes_ - std::min(coming_bytes_, spare);
+    rooms.push_back({member, std::min(coming_bytes_, growth + largest_bytes_), free});
+  }
+  return rooms;
 }
 
 // Comes first in the list, because it may show newer files of the directory to more users.

@@ -22,6 +22,8 @@ class Restorer {
   // OwnLog::sign_deferred() before the notes are delivered.
   void restore(FoundVersion version);
   void finish();
+  // Estimates what the versions so far take on the members' disks, which have so much free.
+  std::vector<HistoryView::Room> room_on(const std::map<NodeId, std::uint64_t>& free_bytes) const;
   void report_failure(const std::string& path, std::string why);
   // Returns how many of the written versions may not be on this disk yet.
   std::size_t poll_unapplied();
@@ -33,6 +35,7 @@ class Restorer {
   bool restore_parents(const std::string& path);
   void write(const Record& version);
   void count(const Record& version, const PathEntry& entry);
+  void count_room(const FoundVersion& version, const PathEntry& entry);
   void count_permissions(const Record& directory, const Content& live);
 
   FolderHistory& history_;
@@ -43,6 +46,8 @@ class Restorer {
   Pacer& pacer_;
   std::vector<FoundVersion> deferred_;  // they replace directories, which must be emptied first
   std::string planned_directory_;       // in a dry run: a file that would be a directory by now
+  std::uint64_t coming_bytes_ = 0, going_bytes_ = 0, largest_bytes_ = 0;
+  std::map<NodeId, std::uint64_t> at_hand_bytes_;                // of `coming_bytes_`, by holder
   std::deque<std::pair<std::string, std::uint64_t>> unapplied_;  // paths and sizes
   std::uint64_t first_since_ms_ = kNever;  // since when the first of them is awaited
 };

@@ -80,9 +80,9 @@ void Run::take_slice() {
   }
   has_more_ = !surveyed_;
   if (!surveyed_ || view_.over || restorer_.poll_unapplied() > 0) return;
-  // The verdict ends the pin and the hold, so everything must be back first.
+  // The verdict ends the hold, so everything must be back first.
   if (order.what == Action::reject && order.writes() && view_.failed == 0)
-    history_.brake.close(order.writer, 0);
+    history_.brake.book.decide(order.writer, false);
   end();
 }
 
@@ -111,8 +111,10 @@ void Run::consider(FoundVersion version) {
   if (choice_ && choice_->record.path != record.path) restore_choice();
   if (!prefers(version)) return;
   // A file that is newer than the time did not exist then, unless a past version follows.
-  if (order.what == Action::rewind && version.is_live() && version.from_ms > order.at_ms &&
-      record.content.kind != Kind::directory)
+  const bool is_new = version.from_ms > order.at_ms && record.content.kind != Kind::directory;
+  if (is_new && (order.what == Action::rewind || order.what == Action::reject) &&
+      (version.is_live() ||
+       (order.what == Action::reject && order.remove_new && is_writer(record.dot.actor))))
     record.content = {};
   choice_ = std::move(version);
 }
@@ -123,7 +125,9 @@ bool Run::prefers(const FoundVersion& version) {
   const FolderScope& folder = history_.folder;
   if (order.what == Action::rewind)
     return !choice_ || choice_->is_live() || newer(record, choice_->record);  // in a tie
-  if (order.what == Action::reject) return !version.is_live() && rejects_successor(version);
+  if (order.what == Action::reject && !version.is_live()) return rejects_successor(version);
+  if (order.what == Action::reject)
+    return is_writer(record.dot.actor) && record.base != kRestoredBase;
   if (record.content.kind == Kind::deleted) return false;
   if (order.what == Action::version) {
     if (!conflict_id(record).starts_with(order.match)) return false;
@@ -135,13 +139,14 @@ bool Run::prefers(const FoundVersion& version) {
          pattern_.ignores(record.path, record.content.kind == Kind::directory);
 }
 
+bool Run::is_writer(const ActorId& actor) const {
+  return history_.folder.ledger.members.node_of(actor) == order.writer;
+}
+
 // Goes back through the writer's changes, but not past a restore or a change of somebody else's.
 // A chmod or a touch is no such change: it leaves the writer's bytes in place.
 bool Run::rejects_successor(const FoundVersion& version) {
   const Record& record = version.record;
-  const auto is_writer = [&](const ActorId& actor) {
-    return history_.folder.ledger.members.node_of(actor) == order.writer;
-  };
   using State = Trail::State;
   bool by_writer = is_writer(version.replaced_on);
   if (trail_.path != record.path) {
@@ -152,13 +157,14 @@ bool Run::rejects_successor(const FoundVersion& version) {
   if (successor && successor->base == kRestoredBase) trail_.state = State::closed;
   const bool was_touched = has_same_bytes(record, successor) && record.dot != successor->dot;
   if (trail_.state == State::open && !by_writer && !was_touched) trail_.state = State::foreign;
-  if (record.content.kind == Kind::deleted) return false;
+  if (record.content.kind == Kind::deleted)
+    return order.remove_new && trail_.state == State::open && by_writer;
   if (trail_.state == State::foreign && is_writer(version.replaced_on)) spare(record);
   if (trail_.state != State::open || !by_writer) return false;
   // An upload of that time may have begun as an empty file, or never have reached a peer.
   const bool is_upload = version.from_ms > order.at_ms && is_writer(record.dot.actor) &&
                          record.content.kind == Kind::file;
-  return !is_upload || (record.content.size > 0 && version.is_restorable());
+  return !is_upload || order.remove_new || (record.content.size > 0 && version.is_restorable());
 }
 
 // Reports, once per path, that a version which the writer has replaced does not come back.
@@ -182,7 +188,8 @@ void Run::restore_choice() {
   FoundVersion version = *std::exchange(choice_, std::nullopt);
   const bool existed = version.record.content.kind != Kind::deleted;
   found_any_ = true;
-  if (version.is_live() && !existed && may_have_gap(version.record.path))
+  if (version.is_live() && !existed && (order.what == Action::rewind || order.remove_new) &&
+      may_have_gap(version.record.path))
     return restorer_.report_failure(version.record.path, "its past is purged, or out of reach");
   if (!version.is_live() || !existed || !order.as.empty()) restorer_.restore(std::move(version));
 }
@@ -191,6 +198,7 @@ void Run::end_survey() {
   surveyed_ = true;
   if (choice_) restore_choice();
   restorer_.finish();
+  if (order.dry_run) view_.room = restorer_.room_on(survey.free_bytes());
   if (found_any_ || order.what == Action::list) return;
   if (order.what == Action::undelete)
     end(Error{Error::Code::not_found, "no deleted path in the history matches " + order.match});

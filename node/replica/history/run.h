@@ -36,6 +36,7 @@ class Run {
   void list(FoundVersion version);
   void consider(FoundVersion version);
   bool prefers(const FoundVersion& version);
+  bool is_writer(const ActorId& actor) const;
   bool rejects_successor(const FoundVersion& version);
   void spare(const Record& version);
   bool may_have_gap(const std::string& path) const;

@@ -1,5 +1,6 @@
 #include "node/replica/history/survey.h"
 
+#include "protocol/arrival.h"
 #include "storage/index/history_table.h"
 
 namespace syncline::core {
@@ -63,6 +64,7 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
   source.waited_ms += folder_.now_ms() - std::exchange(source.asked_ms, kNever);
   source.ended = page.upto <= source.after;
   source.since_ms = page.since_ms;
+  if (page.free_bytes) free_bytes_.try_emplace(member, *page.free_bytes);
   const HistoryTable own = folder_.ledger.history_table(folder_.id);
   for (const PastVersion& version : page.versions) {
     const Record& record = version.record;
@@ -84,7 +86,8 @@ void Survey::read_live() {
     if (!exists(entry) || entry.live->path == kRootPath) return;
     live_.page.emplace_back(
         history_position(entry.live->path),
-        PastVersion{*entry.live, entry.live->hlc.ms(), PastVersion::kStillLive});
+        PastVersion{*entry.live, arrival_ms(*entry.live, folder_.env.now.wall_ms),
+                    PastVersion::kStillLive});
   };
   if (live_.after.empty() && !query_.path.empty()) add(folder_.get(query_.path));
   const auto page =

@@ -31,6 +31,8 @@ class Survey {
   // The earliest start of the history of a member that still answers.
   std::optional<std::uint64_t> since_ms() const;
   const std::vector<NodeId>& absent() const { return absent_; }
+  // Of the disks of the members that have told it.
+  const std::map<NodeId, std::uint64_t>& free_bytes() const { return free_bytes_; }
   // True if fill() returned false only to keep its step short.
   bool has_local_work() const;
 
@@ -56,6 +58,7 @@ class Survey {
   std::map<NodeId, Source> members_;
   Source live_;  // its `after` is a path
   std::vector<NodeId> absent_;
+  std::map<NodeId, std::uint64_t> free_bytes_;
 };
 
 }  // namespace syncline::core

@@ -47,6 +47,7 @@ struct Draft {
   std::optional<std::uint64_t> written_ms;  // by the wall clock; nullopt: now
   std::optional<DiskState> on_disk;         // set if the disk shows the new version already
   std::optional<Entries::Attachment> attachment;
+  bool is_found = false;  // by a scan; see protocol/arrival.h
   bool keeps_hold = false;
   // The writer calls OwnLog::sign_deferred() before the applier can see the version.
   bool defers_signature = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/arrival.h"
 #include "protocol/former_directory.h"
 #include "protocol/member.h"
 #include "protocol/merge.h"
@@ -49,6 +50,7 @@ void Ledger::write(Draft draft, PathEntry entry) {
   if (entry.live && record.content.kind != Kind::directory) {
     if (auto directory = last_directory(*entry.live)) remember_directory(record, *directory);
   }
+  set_found_ms(record, draft.is_found ? std::optional(env_.now.wall_ms) : std::nullopt);
   const bool defers_signature = draft.on_disk || draft.defers_signature;
   if (!defers_signature) log.sign(record);  // the applier is about to copy it
   const bool wins = merge_into(entry, record);
@@ -143,7 +145,7 @@ bool Ledger::merge_into(PathEntry& entry, const Record& record) {
   if (entry.pending() && live_kind(entry) == Kind::file &&
       entry.live->content.hash != record.content.hash)
     env_.post(record.folder, record.path, ContentSuperseded{entry.live->content.hash});
-  if (record.folder != kClusterFolder && (entry.live || record.content.kind == Kind::directory)) {
+  if (record.folder != kClusterFolder && (entry.live || record.content.kind != Kind::deleted)) {
     if (entry.live) log.sign(*entry.live);  // its signature may have been deferred
     auto versions =
         std::make_shared<std::pair<std::optional<Record>, Record>>(std::move(entry.live), record);

@@ -32,6 +32,7 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   if (!entry.behind()) return Held::no;
   if (entry.held == Held::unapplied && entry.live->base == kRepeatedBase && !braked.empty())
     return Held::unapplied;
+  if (entry.held == Held::unapplied && may_wait_for_room(entry)) return Held::unapplied;
   if (is_braked(entry) || (!braked.empty() && is_below_held_file(path, Held::unapplied)))
     return Held::unapplied;
   if (receive_only() && index_.counts(folder_).unpublished > 0 &&
@@ -49,6 +50,14 @@ bool Policy::is_braked(const PathEntry& entry) const {
   return !braked.empty() && is_on_disk(entry) && entry.live->base != kRestoredBase &&
          !same_data(entry.disk->state.content, entry.live->content) &&
          braked.contains(members_.node_of(entry.live->dot.actor));
+}
+
+// A directory is never held: others' uploads into it need its rights.
+bool Policy::may_wait_for_room(const PathEntry& entry) const {
+  return !crowding.empty() && exists(entry) && live_kind(entry) != Kind::directory &&
+         entry.live->base != kRestoredBase &&
+         !same_data(disk_state(entry).content, entry.live->content) &&
+         crowding.contains(members_.node_of(entry.live->dot.actor));
 }
 
 bool Policy::is_below_held_file(const std::string& path, Held held) const {

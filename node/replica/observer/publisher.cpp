@@ -44,6 +44,7 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
   if (is_new_directory_time(finding) && may_overrule_live(finding))
     draft.date_after(entry.live->hlc);
   draft.written_ms = written_ms(finding, brought_along);
+  draft.is_found = finding.offline && !is_new_directory_time(finding);
   draft.on_disk = finding.seen.disk;
   draft.attachment = std::move(attachment);
   if (!entry.live || folder_.ledger.time_of(draft) > entry.live->hlc) imply_parents(finding.path());
@@ -119,6 +120,7 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, bool off
   if (offline) {  // nobody knows when it happened
     draft.written_ms = Draft::kEarliest;
     draft.date_after_repairs(entry.disk->hlc);
+    draft.is_found = true;
   }
   draft.on_disk = DiskState{};
   folder_.ledger.write(std::move(draft), std::move(finding.entry));

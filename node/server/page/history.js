@@ -91,17 +91,18 @@ async function rejectChanges(alarm) {
   return "The files are back";
 }
 
-function alarmCard(folder, {node: server, since, files, bytes, holding}) {
+function alarmCard(folder, {node: server, since, files, bytes, over_quota, held_on}) {
   return el("article.card.stack.alarm.bad", {identity: JSON.stringify([folder, server, since])},
     el("div",
-      el("h3", `${server} has deleted or rewritten ${number(files)} or more files in ${folder}`),
+      el("h3", `${server} has deleted or rewritten ${counted(files, "file")} in ${folder}`),
       el("p", `${size(bytes)} since ${moment(since)}. `,
-         holding ? "This server holds the changes back until you decide."
-                 : "The old versions are kept until you decide.")),
+         held_on.length ? `Its changes are held on ${held_on.join(", ")} until you decide. ` : "",
+         over_quota ? "The history is over its quota. " : "",
+         "The other servers keep what had been there for long, until its days are over.")),
     el("div.buttons.private",
       action("button", "Approve the changes", {
         question: `Were the changes of ${server} in ${folder} meant?`,
-        consequence: "They take effect on all servers, and the alarm ends.",
+        consequence: "The alarm ends, and the old files may go when the room is needed.",
         act: () => ask("approve", {folder, server}).then(() => "Approved"),
       }),
       action("button.primary", "Bring the files back", {

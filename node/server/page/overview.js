@@ -176,6 +176,7 @@ function folderRow(folder) {
       Files: number(folder.files),
       Size: size(folder.bytes),
       "History since": folder.history.since && moment(folder.history.since),
+      "Short-lived files since": folder.history.since && moment(folder.history.short_lived_since),
     }));
 }
 

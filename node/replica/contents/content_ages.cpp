@@ -1,0 +1,48 @@
+#include "node/replica/contents/content_ages.h"
+
+#include "protocol/arrival.h"
+
+namespace syncline::core {
+
+// The hash has a secret key, so no application can make two contents share these bits.
+static std::uint64_t age_key(const Hash128& content) { return Reader(content.view()).u64(); }
+
+bool ContentAges::is_recent(const Record& version) const {
+  const Env& env = folder_.env;
+  const std::uint64_t running_ms = env.now.mono_ms - std::max(env.started_ms, added_ms_);
+  return version.hlc.ms() + std::min(youth_ms_, running_ms) > env.now.wall_ms && !found_ms(version);
+}
+
+bool ContentAges::is_young(const Hash128& content) const {
+  const auto found = young_until_ms_.find(age_key(content));
+  return found != young_until_ms_.end() && folder_.now_ms() < found->second;
+}
+
+// The disk shows a version of this node's own already.
+bool ContentAges::is_on_disk_before(const Record& version) const {
+  const auto paths = folder_.index.paths_with(folder_.id, version.content.hash, 2);
+  return std::ranges::any_of(
+      paths, [&](const std::string& path) { return folder_.peek(path).disk->dot != version.dot; });
+}
+
+void ContentAges::on_arrived(const Record& version, bool is_kept) {
+  const Hash128& content = version.content.hash;
+  if (!is_kept && version.base != content && is_recent(version) && !is_on_disk_before(version))
+    remember(content, folder_.now_ms() + youth_ms_);
+}
+
+// What is known already stays as it is.
+void ContentAges::remember(const Hash128& content, std::uint64_t young_until_ms) {
+  if (expiries_.size() < kMaxRemembered &&
+      young_until_ms_.try_emplace(age_key(content), young_until_ms).second)
+    expiries_.emplace_back(folder_.now_ms() + youth_ms_, age_key(content));
+}
+
+void ContentAges::forget_the_aged() {
+  if (expiries_.empty()) return;
+  for (; !expiries_.empty() && expiries_.front().first <= folder_.now_ms(); expiries_.pop_front())
+    young_until_ms_.erase(expiries_.front().second);
+  if (expiries_.empty()) young_until_ms_ = decltype(young_until_ms_)();  // frees the buckets
+}
+
+}  // namespace syncline::core

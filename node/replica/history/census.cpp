@@ -1,0 +1,67 @@
+#include "node/replica/history/census.h"
+
+namespace syncline::core {
+
+Census::Census(const FolderScope& folder, const HistoryTable& table, const Retention& retention,
+               std::vector<MassChange> alarms, std::vector<MassChange> known)
+    : folder_(folder),
+      table_(table),
+      retention_(retention),
+      alarms_(std::move(alarms)),
+      known_(std::move(known)) {
+  for (MassChange& alarm : alarms_) alarm.files = alarm.bytes = 0;
+}
+
+bool Census::read_page() {
+  const auto rows = table_.oldest(cursor_, kPageEntries / 2);
+  for (const HistoryRow& row : rows) count(row, folder_.ledger.members.node_of(row.replaced_on));
+  if (!rows.empty()) cursor_ = age_position(rows.back());
+  return rows.size() == kPageEntries / 2;
+}
+
+void Census::count(const HistoryRow& row, const NodeId& writer) {
+  constexpr std::uint64_t kFineMs = 3'600'000;  // before that, minutes bound the memory
+  const Content& content = row.record.content;
+  for (MassChange& alarm : alarms_) {
+    const std::uint64_t before_ms = alarm.period.first_ms;
+    if (alarm.writer != writer || content.kind != Kind::file ||
+        !Period{before_ms, before_ms}.overlaps(row) || row.is_overruled)
+      continue;
+    const auto& live = folder_.peek(row.record.path).live;
+    if (!live || !same_bytes(live->content, content)) ++alarm.files, alarm.bytes += content.size;
+  }
+  const auto explains = [&](const MassChange& change) {
+    return change.writer == writer && change.period.has_replaced(row);
+  };
+  if (!retention_.protects(row) || std::ranges::any_of(known_, explains)) return;
+  const Footprint room = table_.share_of(row);
+  Share& share = shares_[writer];
+  share.room += room, ++share.rows;
+  const bool is_late = row.until_ms + kFineMs > folder_.env.now.wall_ms;
+  share.timeline.add(row.until_ms, 1, room.bytes, is_late ? 1'000 : 60'000);
+}
+
+// The change holds at least the excess and a quarter of the limit, so that approving it lasts.
+std::optional<MassChange> Census::find_excess(std::uint64_t max_versions) const {
+  const Footprint allowance = retention_.allowance();
+  const auto excess_of = [&](std::uint64_t limit, auto amount) -> std::optional<MassChange> {
+    std::uint64_t total = 0;
+    for (const auto& [writer, share] : shares_) total += amount(share);
+    if (total <= limit) return std::nullopt;
+    const auto& [writer, most] =
+        *std::ranges::max_element(shares_, {}, [&](auto& each) { return amount(each.second); });
+    const double part =
+        static_cast<double>(std::max(total - limit, limit / 4)) / static_cast<double>(amount(most));
+    const auto of = [&](std::uint64_t all) {
+      return static_cast<std::uint64_t>(static_cast<double>(all) * std::min(part, 1.0));
+    };
+    const std::uint64_t files = of(most.rows), bytes = of(most.room.bytes);
+    return MassChange{
+        writer, most.timeline.burst(files, bytes > 0 ? bytes : kNever), files, bytes, false, true};
+  };
+  auto change = excess_of(allowance.bytes, [](const Share& s) { return s.room.bytes; });
+  if (!change) change = excess_of(allowance.inodes, [](const Share& s) { return s.room.inodes; });
+  return change ? change : excess_of(max_versions, [](const Share& s) { return s.rows; });
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,93 @@
+#include "node/replica/ledger/alarm_book.h"
+
+#include <fmt/format.h>
+
+namespace syncline::core {
+
+constexpr std::size_t kMaxBrakeValues = 16'384, kMaxVerdicts = 128;
+constexpr std::uint64_t kWarningMs = 24 * 3'600'000;
+constexpr unsigned kMass = 1, kOverQuota = 2, kHolds = 4;  // the flags of a report
+
+AlarmBook::AlarmBook(const Env& env, Ledger& ledger, FolderId folder)
+    : env_(env), ledger_(ledger), directory_("brake/" + std::to_string(folder)) {}
+
+void AlarmBook::load() {
+  const std::vector<MassChange> before = std::exchange(open_, {});
+  verdicts_.clear(), own_.clear(), expiry_ms_ = kNever, stale_ = false;
+  for (const auto& [kind, read] : {std::pair("/verdicts", &AlarmBook::read_verdicts),
+                                   std::pair("/alarms", &AlarmBook::read_report)}) {
+    for (const auto& [name, entry] :
+         env_.index.below(kClusterFolder, directory_ + kind, "", kMaxBrakeValues)) {
+      if (!exists(entry)) continue;
+      Reader in(entry.live->content.target);
+      (this->*read)(in, entry.live->hlc.ms() + limits::clock_ahead_ms);  // none names the future
+    }
+  }
+  for (const MassChange& counted : before) recount(counted);
+}
+
+void AlarmBook::read_verdicts(Reader& in, std::uint64_t latest_ms) {
+  std::vector<Verdict>& verdicts = verdicts_[in.id<NodeId>()];
+  while (in.ok() && in.left() > 0 && verdicts.size() < kMaxVerdicts)
+    verdicts.push_back({{in.varint(), std::min(in.varint(), latest_ms)}, in.u8() != 0});
+}
+
+void AlarmBook::read_report(Reader& in, std::uint64_t latest_ms) {
+  const NodeId writer = in.id<NodeId>(), reporter = in.id<NodeId>();
+  MassChange one{writer, {in.varint(), std::min(in.varint(), latest_ms)}, in.varint(), in.varint()};
+  const std::uint64_t flags = in.varint();
+  // Who has left the cluster cannot withdraw a report.
+  const bool lasts = flags != kMass && std::ranges::binary_search(ledger_.members.ids(), reporter);
+  const std::uint64_t end_ms = lasts ? kNever : latest_ms + kWarningMs;
+  if (!in.ok() || one.period.last_ms <= last_verdict(writer).period.last_ms ||
+      end_ms <= env_.now.wall_ms)
+    return;
+  expiry_ms_ = std::min(expiry_ms_, end_ms);
+  one.is_mass = (flags & kMass) != 0, one.over_quota = (flags & kOverQuota) != 0;
+  if ((flags & kHolds) != 0) one.held_on = {reporter};
+  if (reporter == env_.options.self) own_[writer] = one;
+  const auto known = std::ranges::find(open_, writer, &MassChange::writer);
+  if (known != open_.end()) return known->merge(one);
+  if (open_.size() < limits::members) open_.push_back(one);
+}
+
+MassChange AlarmBook::own(const NodeId& writer) const {
+  return own_.contains(writer) ? own_.at(writer) : MassChange{writer, {kNever, 0}};
+}
+
+AlarmBook::Verdict AlarmBook::last_verdict(const NodeId& writer) const {
+  const auto found = verdicts_.find(writer);
+  return found == verdicts_.end() || found->second.empty() ? Verdict{{0, 0}} : found->second.back();
+}
+
+void AlarmBook::recount(const MassChange& counted) {
+  for (MassChange& alarm : open_) alarm.take_counts(counted);
+}
+
+void AlarmBook::report(const MassChange& change) {
+  const unsigned flags = (change.is_mass ? kMass : 0) | (change.over_quota ? kOverQuota : 0) |
+                         (change.held_on.empty() ? 0 : kHolds);
+  const NodeId &writer = change.writer, &self = env_.options.self;
+  Writer out;
+  out.id(writer), out.id(self), out.varint(change.period.first_ms);
+  out.varint(std::max(change.period.last_ms, last_verdict(writer).period.last_ms + 1));
+  out.varint(change.files), out.varint(change.bytes), out.varint(flags);
+  ledger_.put_value(fmt::format("{}/alarms/{}-{}", directory_, to_hex(writer), to_hex(self)),
+                    flags != 0 ? std::optional(out.take()) : std::nullopt);
+}
+
+void AlarmBook::decide(const NodeId& writer, bool approves) {
+  const auto alarm = std::ranges::find(open_, writer, &MassChange::writer);
+  if (alarm == open_.end()) return;
+  std::vector<Verdict> verdicts = verdicts_[writer];
+  if (verdicts.size() == kMaxVerdicts) verdicts.erase(verdicts.begin());
+  const std::uint64_t last_ms = std::max(ledger_.clock.tick().ms(), alarm->period.last_ms);
+  verdicts.push_back({{alarm->period.first_ms, last_ms}, approves});
+  Writer out;
+  out.id(writer);
+  for (const auto& [period, is_approval] : verdicts)
+    out.varint(period.first_ms), out.varint(period.last_ms), out.u8(is_approval);
+  ledger_.put_value(directory_ + "/verdicts/" + to_hex(writer), out.take());
+}
+
+}  // namespace syncline::core
