@@ -94,6 +94,7 @@ void Application::write(const std::string& path, const std::string& bytes, bool 
         file_state(history_.content(bytes), old ? old->state.mode : kFileMode));
   if (!old) note(Change::created, path);
   note(Change::closed_write, path);
+  if (old) wrote_through_links(path, old->state);
 }
 
 void Application::save(const std::string& path, const std::string& bytes) {
@@ -413,6 +414,11 @@ std::vector<WatchEvent> Application::run(const Step& step, std::uint64_t at_us) 
       break;
     case Verb::rename:
       rename(step.path, step.to);
+      break;
+    case Verb::sparse:
+    case Verb::link:
+    case Verb::backdate:
+      run_hostile(step);
       break;
     case Verb::swap:
       swap(step.path, step.to);

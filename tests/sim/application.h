@@ -88,6 +88,9 @@ class Application {
   void remove(const std::string& path);
   void make_link(const std::string& path, const std::string& target);
   void rename(const std::string& from, const std::string& to);
+  // application_hostile.cpp
+  void run_hostile(const Step& step);
+  void wrote_through_links(const std::string& path, const State& before);
   void swap(const std::string& a, const std::string& b);
   void move(const std::string& from, const std::string& to);
 

@@ -47,6 +47,7 @@ Node::Node(World& world, std::size_t number, Network& network)
     world.history.set_receive_only(number);
   set_up_disk(std::make_unique<MemoryFileSystem>(disk_clock()));
   set_owners();
+  if (world.conditions.disk_bytes > 0) set_disk_bytes(world.conditions.disk_bytes);
   if (is_windows())
     disk_->as_windows();
   else if (world.conditions.windows != 0)

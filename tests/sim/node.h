@@ -99,6 +99,12 @@ class Node {
   bool keeps(const Hash128& content) const { return process_->folder->has_version(content); }
   // Returns "" if the history has the file, or a power loss or an old image excuses it.
   std::string why_not_kept(const ReplacedFile& file);
+  // Returns whether the tree, the history or a conflict has these bytes.
+  bool has_content(const Hash128& content, std::uint64_t size);
+  std::uint64_t disk_bytes() const { return disk_bytes_; }
+  void set_disk_bytes(std::uint64_t bytes) {
+    disk_->sized({disk_bytes_ = bytes, bytes / Footprint::kBlockBytes * 4});
+  }
   bool powered() const { return powered_; }
   bool running() const { return process_ != nullptr; }
   bool linkable() const { return process_ != nullptr && process_->scanned; }
@@ -263,6 +269,8 @@ class Node {
   std::uint64_t glitch_in_ = 0;
   bool glitched_ = false;
   std::map<std::string, std::size_t> rotten_;  // path: content
+  std::uint64_t disk_bytes_ = 0;
+  std::map<std::string, std::pair<Hash128, std::uint64_t>> applied_;  // by path: what, and when
   std::string applying_;
   bool exchanged_ = false;         // by the apply that is running
   std::string ambushed_;           // applying_, or a path in a directory that is being renamed

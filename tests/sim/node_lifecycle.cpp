@@ -10,6 +10,7 @@
 #include "storage/disk/attributes.h"
 #include "tests/sim/faults/planted_fault.h"
 #include "tests/sim/node.h"
+#include "tests/sim/siege.h"
 
 namespace syncline::sim {
 namespace {
@@ -70,6 +71,10 @@ void Node::start() {
   options.random_seed = actor.next();
   options.whole_from_paths = 1;
   if (world_.conditions.history != 0) options.history = {.days = 36'500};  // clocks jump by years
+  options.history.brake =
+      static_cast<BrakeMode>(world_.conditions.history * world_.conditions.brake);
+  if (world_.conditions.hostile != 0)
+    options.history.protect_after_seconds = kProtectAfterSeconds, options.history.brake_files = 5;
   options.modes[1] = mode_;
   options.up_ms = (world_.queue.now_us() - booted_us_) / 1000;
   if (given_up_) options.folders.clear();

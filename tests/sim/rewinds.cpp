@@ -16,6 +16,10 @@ Schedule with_history(Schedule schedule) {
 
 void Node::note_replaced(const ApplyRequest& request, const ApplyResult& result) {
   const Content& old = request.expect.content;
+  auto& [shown, since_us] = applied_[request.path];
+  const std::uint64_t shown_us = shown == old.hash ? world_.queue.now_us() - since_us : 0;
+  if (result.outcome == ApplyResult::Outcome::applied)
+    shown = request.content.hash, since_us = world_.queue.now_us();
   if (world_.conditions.history == 0 || result.outcome != ApplyResult::Outcome::applied ||
       !needs_bytes(old) || old.hash == request.content.hash)
     return;
@@ -26,7 +30,8 @@ void Node::note_replaced(const ApplyRequest& request, const ApplyResult& result)
   // After a power loss a node may know a version only by its file's mark: see KNOWN.md.
   const Bytes position = history_position(request.path, entry->disk->hlc, entry->disk->dot);
   if (power_losses_ + images() > 0 && !HistoryTable(*process_->index, 1).get(position)) return;
-  world_.replaced.push_back({number_, request.path, old, power_losses_ + disks_});
+  world_.replaced.push_back({number_, request.path, old, power_losses_ + disks_, shown_us,
+                             entry->live->base == kRestoredBase});
 }
 
 void Node::note_replaced_synced() {

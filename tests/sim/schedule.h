@@ -13,25 +13,28 @@ namespace syncline::sim {
 
 enum class Verb : std::uint8_t {
   // the application on a node
-  write,    // PATH SIZE    truncates and writes new content in place
-  put,      // PATH TEXT    the same with a given content (TEXT: one word)
-  save,     // PATH SIZE    writes PATH.new and renames it over
-  append,   // PATH SIZE
-  patch,    // PATH         overwrites some bytes
-  sneak,    // PATH         the same, and sets the mtime back
-  hold,     // PATH MS      writes a half, writes the rest and closes after MS
-  linger,   // PATH MS      opens it, appends and closes after MS
-  chmod,    // PATH MODE    octal
-  chown,    // PATH UID
-  touch,    // PATH
-  remove,   // PATH         with everything below it
-  mkdir,    // PATH         with its parents
-  symlink,  // PATH TARGET
-  rename,   // PATH TO      replaces a file, not a directory
-  swap,     // PATH TO      the two change places, whatever they are
-  to_dir,   // PATH         a file becomes a directory with a file in it
-  to_file,  // PATH         a directory with all in it becomes a file
-  unpack,   // PATH N       that many small files in one new directory
+  write,     // PATH SIZE    truncates and writes new content in place
+  put,       // PATH TEXT    the same with a given content (TEXT: one word)
+  save,      // PATH SIZE    writes PATH.new and renames it over
+  append,    // PATH SIZE
+  patch,     // PATH         overwrites some bytes
+  sneak,     // PATH         the same, and sets the mtime back
+  hold,      // PATH MS      writes a half, writes the rest and closes after MS
+  linger,    // PATH MS      opens it, appends and closes after MS
+  chmod,     // PATH MODE    octal
+  chown,     // PATH UID
+  touch,     // PATH
+  remove,    // PATH         with everything below it
+  mkdir,     // PATH         with its parents
+  symlink,   // PATH TARGET
+  rename,    // PATH TO      replaces a file, not a directory
+  swap,      // PATH TO      the two change places, whatever they are
+  to_dir,    // PATH         a file becomes a directory with a file in it
+  to_file,   // PATH         a directory with all in it becomes a file
+  unpack,    // PATH N       that many small files in one new directory
+  sparse,    // PATH SIZE    like save, but all zeros after the first line
+  link,      // PATH TO      a hard link
+  backdate,  // PATH MS      sets the mtime so far back
   ignore,   // RULES        writes the folder's ignore file; a comma ends each rule ("d/,-_*.tmp,"),
             // _ is a space
   ambush,   // MS           an application races with the next apply within MS
@@ -75,6 +78,7 @@ enum class Verb : std::uint8_t {
   unpause,  //
   // scenarios
   settle,     //              runs on until nothing moves any more
+  mark,       //              waits, and remembers the tree that a Siege goes back to
   expect,     // PATH TEXT    on every node that is up; "-" for absent, "/" for a directory
   shows,      // PATH TEXT    the same on this node
   conflict,   // PATH TEXT    in every such node's list, restorable
@@ -113,8 +117,12 @@ struct Conditions {
   std::uint64_t owners = 0;
   // If 1, a node announces others' writes at once to only one neighbour, as in a large cluster.
   std::uint64_t one_near = 0;
-  std::uint64_t history = 0;      // 1: the nodes keep past versions
-  std::uint64_t rewinds = 0;      // rounds of damage and rewind at the end
+  std::uint64_t history = 0;  // 1: the nodes keep past versions
+  std::uint64_t rewinds = 0;  // rounds of damage and rewind at the end
+  // The node whose application is hostile, counted from 1. Only a Siege judges such a schedule.
+  std::uint64_t hostile = 0;
+  std::uint64_t disk_bytes = 0;   // 0: endless. Applications may write beyond it
+  std::uint64_t brake = 1;        // a BrakeMode
   std::uint64_t signed_logs = 0;  // 1: actors sign their log heads, as the daemon's do
   // Bit n set: node n runs the next release. It is downgraded at its second start, updated again at
   // its third, and so on.
@@ -155,6 +163,8 @@ Schedule make_outage_schedule(std::uint64_t seed);
 Schedule make_members_schedule(std::uint64_t seed);
 // Has two to seven nodes, some of which join late, and bursts larger than every budget. No faults.
 Schedule make_burst_schedule(std::uint64_t seed);
+// Has small disks, and an application that tries to destroy the uploads beyond a rewind.
+Schedule make_hostile_schedule(std::uint64_t seed);
 // Applies every kind of change with a fault (Verb::crash or glitch) at each operation in turn.
 // `exchange` says whether the disk can exchange two names.
 Schedule make_sweep_schedule(Verb fault, bool exchange);

@@ -32,25 +32,27 @@ constexpr std::array kVerbs = {
     VerbForm{"mkdir", Operands::path},         VerbForm{"symlink", Operands::path_word},
     VerbForm{"rename", Operands::path_word},   VerbForm{"swap", Operands::path_word},
     VerbForm{"to_dir", Operands::path},        VerbForm{"to_file", Operands::path},
-    VerbForm{"unpack", Operands::path_number}, VerbForm{"ignore", Operands::word},
-    VerbForm{"ambush", Operands::number},      VerbForm{"lock", Operands::path_number},
-    VerbForm{"restore", Operands::path},       VerbForm{"drop", Operands::path},
-    VerbForm{"revert", Operands::path},        VerbForm{"cut", Operands::peer},
-    VerbForm{"mute", Operands::peer},          VerbForm{"mend", Operands::peer},
-    VerbForm{"reset", Operands::peer},         VerbForm{"slow", Operands::peer},
-    VerbForm{"crash", Operands::number},       VerbForm{"power", Operands::number},
-    VerbForm{"start", Operands::none},         VerbForm{"inherit", Operands::peer},
-    VerbForm{"image", Operands::none},         VerbForm{"rewind", Operands::none},
-    VerbForm{"clone", Operands::peer},         VerbForm{"clock", Operands::number},
-    VerbForm{"lose", Operands::number},        VerbForm{"full", Operands::number},
-    VerbForm{"broken", Operands::path_number}, VerbForm{"rescan", Operands::none},
-    VerbForm{"glitch", Operands::number},      VerbForm{"rot", Operands::path},
-    VerbForm{"leave", Operands::none},         VerbForm{"give_up", Operands::none},
-    VerbForm{"take_up", Operands::none},       VerbForm{"evict", Operands::peer},
-    VerbForm{"verify", Operands::none},        VerbForm{"wait", Operands::path_number},
-    VerbForm{"find", Operands::path},          VerbForm{"drain", Operands::none},
-    VerbForm{"resume", Operands::none},        VerbForm{"pause", Operands::none},
-    VerbForm{"unpause", Operands::none},       VerbForm{"settle", Operands::none},
+    VerbForm{"unpack", Operands::path_number}, VerbForm{"sparse", Operands::path_number},
+    VerbForm{"link", Operands::path_word},     VerbForm{"backdate", Operands::path_number},
+    VerbForm{"ignore", Operands::word},        VerbForm{"ambush", Operands::number},
+    VerbForm{"lock", Operands::path_number},   VerbForm{"restore", Operands::path},
+    VerbForm{"drop", Operands::path},          VerbForm{"revert", Operands::path},
+    VerbForm{"cut", Operands::peer},           VerbForm{"mute", Operands::peer},
+    VerbForm{"mend", Operands::peer},          VerbForm{"reset", Operands::peer},
+    VerbForm{"slow", Operands::peer},          VerbForm{"crash", Operands::number},
+    VerbForm{"power", Operands::number},       VerbForm{"start", Operands::none},
+    VerbForm{"inherit", Operands::peer},       VerbForm{"image", Operands::none},
+    VerbForm{"rewind", Operands::none},        VerbForm{"clone", Operands::peer},
+    VerbForm{"clock", Operands::number},       VerbForm{"lose", Operands::number},
+    VerbForm{"full", Operands::number},        VerbForm{"broken", Operands::path_number},
+    VerbForm{"rescan", Operands::none},        VerbForm{"glitch", Operands::number},
+    VerbForm{"rot", Operands::path},           VerbForm{"leave", Operands::none},
+    VerbForm{"give_up", Operands::none},       VerbForm{"take_up", Operands::none},
+    VerbForm{"evict", Operands::peer},         VerbForm{"verify", Operands::none},
+    VerbForm{"wait", Operands::path_number},   VerbForm{"find", Operands::path},
+    VerbForm{"drain", Operands::none},         VerbForm{"resume", Operands::none},
+    VerbForm{"pause", Operands::none},         VerbForm{"unpause", Operands::none},
+    VerbForm{"settle", Operands::none},        VerbForm{"mark", Operands::none},
     VerbForm{"expect", Operands::path_word},   VerbForm{"shows", Operands::path_word},
     VerbForm{"conflict", Operands::path_word}, VerbForm{"conflicts", Operands::number},
 };
@@ -120,6 +122,9 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "faultless") return &w.faultless;
   if (name == "history") return &w.history;
   if (name == "rewinds") return &w.rewinds;
+  if (name == "hostile") return &w.hostile;
+  if (name == "disk_bytes") return &w.disk_bytes;
+  if (name == "brake") return &w.brake;
   if (name == "owners") return &w.owners;
   if (name == "windows") return &w.windows;
   if (name == "receive_only") return &w.receive_only;
@@ -191,7 +196,8 @@ std::string to_text(const Schedule& schedule) {
         "watch_us_max",   "skew_ms_max",    "drift_ppm_max", "ambush_per_mille", "sync_ms",
         "no_leases",      "no_exchange",    "late_nodes",    "signed_logs",      "next_release",
         "one_near",       "faultless",      "owners",        "windows",          "receive_only",
-        "send_only",      "modes_end",      "history",       "rewinds"}) {
+        "send_only",      "modes_end",      "history",       "rewinds",          "hostile",
+        "disk_bytes",     "brake"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

@@ -18,11 +18,14 @@ using namespace syncline::sim;
 
 struct Totals {
   std::uint64_t runs = 0, failures = 0, steps = 0, writes = 0, conflicts = 0, crashes = 0,
-                ambushes = 0, renames = 0, messages = 0, losses = 0, kept_versions = 0, rewinds = 0;
+                ambushes = 0, renames = 0, messages = 0, losses = 0, kept_versions = 0, rewinds = 0,
+                holds = 0, enlarged_disks = 0, unforeseen_disks = 0;
 
   void add(const Outcome& o) {
     ++runs;
     kept_versions += o.stats.kept_versions, rewinds += o.stats.rewinds;
+    holds += o.stats.holds, enlarged_disks += o.stats.enlarged_disks;
+    unforeseen_disks += o.stats.unforeseen_disks;
     failures += !o.violations.empty();
     losses += o.stats.losses > 0;
     steps += o.stats.steps, writes += o.stats.writes, conflicts += o.stats.conflicts;
@@ -71,6 +74,9 @@ int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double 
       totals.conflicts, totals.crashes, totals.ambushes, totals.renames, totals.messages);
   if (totals.kept_versions > 0)
     fmt::print("checked {} kept versions and {} rewinds\n", totals.kept_versions, totals.rewinds);
+  if (totals.holds > 0)
+    fmt::print("{} nodes held changes; dry runs asked for {} larger disks, and missed {}\n",
+               totals.holds, totals.enlarged_disks, totals.unforeseen_disks);
   return totals.failures == 0 ? 0 : 1;
 }
 
@@ -104,7 +110,7 @@ int main(int argc, char** argv) {
   std::uint64_t seed = 0, first = 1, count = 2000, failures = 10, rewinds = 0;
   double minutes = 0;
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
-  bool bursts = false;
+  bool bursts = false, hostile = false;
   std::string file;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
   app.add_option("--file", file, "run this schedule; with --count, under so many other seeds");
@@ -118,6 +124,7 @@ int main(int argc, char** argv) {
   app.add_flag("--mixed", mixed, "each of these profiles, and the common one, in turn");
   app.add_flag("--bursts", bursts,
                "instead of a profile: no faults, but more than any queue holds");
+  app.add_flag("--hostile", hostile, "only this: small disks, and one hostile application");
   app.add_flag("--windows", windows, "with any profile: some nodes have Windows disks");
   app.add_flag("--history", history, "keep past versions, and rewind; --mixed does so too");
   app.add_option("--rewinds", rewinds,
@@ -143,6 +150,7 @@ int main(int argc, char** argv) {
   const auto chosen = std::ranges::find(profiles, true, &Choice::chosen);
   const Make make = [&](std::uint64_t number) {
     if (bursts) return make_burst_schedule(number);
+    if (hostile) return make_hostile_schedule(number);
     const std::size_t turn = mixed ? number % (profiles.size() + 1)
                                    : static_cast<std::size_t>(chosen - profiles.begin());
     Schedule schedule =

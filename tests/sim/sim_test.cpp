@@ -61,6 +61,13 @@ TEST(HistorySeedTest, EveryInvariantHolds) {
       1, [](std::uint64_t seed) { return with_history(make_schedule(seed)); }, "--history ");
 }
 
+TEST(HostileSeedTest, NothingProtectedIsLost) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    const Schedule schedule = make_hostile_schedule(seed);
+    ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
+  }
+}
+
 // Disks that are going bad.
 class BadDiskSeedTest : public testing::TestWithParam<std::uint64_t> {};
 

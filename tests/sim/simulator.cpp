@@ -273,6 +273,8 @@ void Simulator::perform(const Step& step) {
       return node.take_up();
     case Verb::settle:
       return settle();
+    case Verb::mark:
+      return mark();
     default:
       return expect(step);
   }
@@ -288,6 +290,12 @@ void Simulator::settle() {
     world_.violation("liveness", "does not settle");
     break;
   }
+  stopped_us_ += world_.queue.now_us() - begin;
+}
+
+void Simulator::mark() {
+  const std::uint64_t begin = world_.queue.now_us();
+  siege_.mark();
   stopped_us_ += world_.queue.now_us() - begin;
 }
 
@@ -435,16 +443,7 @@ std::vector<NodeView> Simulator::views() {
   return out;
 }
 
-Outcome Simulator::run() {
-  const std::size_t late = std::min<std::size_t>(world_.conditions.late_nodes, nodes_.size() - 1);
-  for (std::size_t n = 0; n + late < nodes_.size(); ++n) nodes_[n]->start();
-  if (world_.conditions.faultless != 0) idleness_.watch();
-  for (const Step& step : world_.schedule.steps) {
-    world_.queue.run_until(step.at_ms * 1000 + stopped_us_);
-    perform(step);
-    check_status(world_, nodes_);
-  }
-  world_.queue.run_until(world_.queue.now_us() + kSecondUs / 2);
+void Simulator::judge() {
   heal_and_converge();
   VersionVector held;
   for (Node* node : members())
@@ -481,6 +480,25 @@ Outcome Simulator::run() {
   quiescent_ = false;
   if (world_.violations.empty() && world_.conditions.rewinds != 0)
     check_rewind(world_, members(), [this] { return converge(world_.queue.now_us()); });
+}
+
+Outcome Simulator::run() {
+  const std::size_t late = std::min<std::size_t>(world_.conditions.late_nodes, nodes_.size() - 1);
+  for (std::size_t n = 0; n + late < nodes_.size(); ++n) nodes_[n]->start();
+  if (world_.conditions.faultless != 0) idleness_.watch();
+  for (const Step& step : world_.schedule.steps) {
+    world_.queue.run_until(step.at_ms * 1000 + stopped_us_);
+    perform(step);
+    check_status(world_, nodes_);
+  }
+  world_.queue.run_until(world_.queue.now_us() + kSecondUs / 2);
+  if (world_.conditions.hostile == 0) {
+    judge();
+  } else {  // held changes and full disks keep the trees apart
+    heal();
+    world_.queue.run_until(world_.queue.now_us() + kNewsUs / 2);
+    siege_.judge();
+  }
   const std::size_t bound = std::max(world_.conditions.lane_bytes_max, Network::kBulkLaneBytes);
   if (network_.queued_bytes_max() > bound)
     world_.violation("bounded queues", "a lane held more than its bound");

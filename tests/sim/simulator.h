@@ -7,6 +7,7 @@
 #include "tests/sim/membership.h"
 #include "tests/sim/node.h"
 #include "tests/sim/requests.h"
+#include "tests/sim/siege.h"
 
 namespace syncline::sim {
 
@@ -37,6 +38,8 @@ class Simulator : private Network::User {
   void watch(std::size_t from, std::size_t to, const Message& message);
   void perform(const Step& step);
   void settle();
+  void mark();
+  void judge();
   void expect(const Step& step);
   bool together() const;
   std::vector<Node*> members() const;  // Without departed nodes.
@@ -52,6 +55,7 @@ class Simulator : private Network::User {
   std::vector<std::unique_ptr<Node>> nodes_;
   Requests requests_;
   Membership membership_;
+  Siege siege_{world_, nodes_};
   DotRegister dots_;
   DotRegister::Overwritten is_overwritten_;
   DebtRegister debts_;

@@ -41,6 +41,9 @@ enum class Fault : std::uint8_t {
   owner_forgotten,   // applied files keep the node's user as their owner
   // the history
   past_lost_in_crash,  // the cleanup after a kill removes files on their way to the history
+  name_gives_age,      // a content is young again when it gets a new name or new attributes
+  quota_beats_rule,    // protected versions go when the history is over its quota
+  dates_are_believed,  // a rewind goes by the dates of files
   rewind_forgotten,    // a rewind does not go on after a kill
   // Windows
   nothing_inherited,   // a look publishes the mode and time that the disk shows

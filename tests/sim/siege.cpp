@@ -1,0 +1,146 @@
+#include "tests/sim/siege.h"
+
+#include <fmt/format.h>
+
+namespace syncline::sim {
+
+constexpr const char* kRule = "protected content is kept";
+constexpr const char* kWayBack = "the way back is exact";
+
+bool Node::has_content(const Hash128& content, std::uint64_t size) {
+  const auto kept = process_->folder->read_version(content, 0, size);
+  if (kept && world_.hash_key.hash(*kept) == content) return true;
+  return std::ranges::any_of(process_->index->paths_with(1, content, SIZE_MAX), [&](auto& path) {
+    const auto bytes = disk_->app_bytes(path);
+    return bytes && world_.hash_key.hash(*bytes) == content;
+  });
+}
+
+void Siege::mark() {
+  run_for((kProtectAfterSeconds + 8) * kSecondUs);
+  marked_ = nodes_.front()->tree();
+  marked_ms_ = world_.latest_wall_ms + 1;
+  run_for(2 * world_.conditions.skew_ms_max * 1000 + kSecondUs);  // until every clock is past it
+}
+
+void Siege::judge() {
+  if (marked_ms_ == 0) return;
+  check_rule();
+  check_alarms();
+  if (world_.violations.empty()) check_way_back();
+}
+
+// A node has lost a content if an apply took it out of the tree, and it is nowhere on that disk.
+// What a node's own application destroys is the others' to keep.
+void Siege::check_rule() {
+  // A file that was replaced just now is still on its way to the history.
+  for (std::size_t known = 0; known != world_.replaced.size(); run_for(3 * kSecondUs))
+    known = world_.replaced.size();
+  std::set<Hash128> old;
+  for (const auto& [path, shown] : marked_) {
+    if (shown.state.type == FileType::file)
+      old.insert(world_.hash_key.hash(world_.history.bytes(shown.state.content)));
+  }
+  for (const ReplacedFile& file : world_.replaced) {
+    const bool has_aged = file.shown_us > (kProtectAfterSeconds + 1) * kSecondUs;
+    const bool was_attacked = is_hostile(file.node) && !file.path.starts_with("h/");
+    if ((!old.contains(file.content.hash) && !has_aged) || was_attacked || file.is_overruled)
+      continue;
+    ++world_.stats.kept_versions;
+    Node& node = *nodes_[file.node];
+    if (!node.has_content(file.content.hash, file.content.size))
+      world_.violation(kRule, fmt::format("{} has dropped {:.8} of {}", node.name(),
+                                          to_hex(file.content.hash), file.path));
+  }
+}
+
+// Whoever keeps more than its quota, or holds changes back, must say so.
+void Siege::check_alarms() {
+  for (const auto& node : nodes_) {
+    const HistorySummary summary = node->replica().history_summary(1);
+    const IndexCounts counts = node->index().counts(1);
+    const bool is_over = counts.open_conflicts == 0 && summary.bytes > node->disk_bytes() / 10;
+    const auto holds = [&](const MassChange& alarm) {
+      return std::ranges::count(alarm.held_on, node_id(node->number())) > 0;
+    };
+    world_.stats.holds += counts.unapplied > 0;
+    if (is_over && summary.alarms.empty())
+      world_.violation("honest alarms", node->name() + " is over its quota, and says nothing");
+    if (counts.unapplied > 0 && std::ranges::none_of(summary.alarms, holds))
+      world_.violation("honest alarms", node->name() + " holds changes, and says nothing");
+  }
+}
+
+std::optional<HistoryView> Siege::carry_out(Node& node, const HistoryOrder& order) {
+  constexpr int kPatienceSeconds = 300;
+  const auto run = node.replica().start_history(order, node.now());
+  if (!run) return world_.violation(kWayBack, run.error().message), std::nullopt;
+  node.feed(Tick{});
+  for (int second = 0; second < kPatienceSeconds; ++second) {
+    if (const HistoryView* view = node.replica().history_state(*run); view->over) return *view;
+    run_for(kSecondUs);
+  }
+  return world_.violation(kWayBack, node.name() + " does not finish"), std::nullopt;
+}
+
+std::string Siege::find_difference() {
+  for (const auto& node : nodes_) {
+    const Tree now = node->tree();
+    Tree both = now;
+    both.insert(marked_.begin(), marked_.end());
+    for (const auto& [path, shown] : both) {
+      const auto describe = [&, &at = path](const Tree& tree) {
+        return tree.contains(at) ? world_.history.describe(tree.at(at).state) : "nothing";
+      };
+      if (!now.contains(path) || !marked_.contains(path) ||
+          now.at(path).state != marked_.at(path).state)
+        return fmt::format("{}: {} was {}, and is {}", node->name(), path, describe(marked_),
+                           describe(now));
+    }
+  }
+  return {};
+}
+
+// The administrator makes room only where the dry run asks for it, or where a node says in the end
+// that it has none. The dry run cannot know what hard links and conflicts keep on other disks.
+void Siege::check_way_back() {
+  constexpr int kRounds = 45;
+  Node& node = *nodes_[Random(world_.schedule.seed, 71).below(nodes_.size())];
+  HistoryOrder order{
+      .what = HistoryOrder::What::rewind, .at_ms = marked_ms_, .remove_new = true, .dry_run = true};
+  const auto preview = carry_out(node, order);
+  if (!preview) return;
+  for (const auto& each : nodes_) {
+    const auto room =
+        std::ranges::find(preview->room, node_id(each->number()), &HistoryView::Room::member);
+    if (room == preview->room.end() || room->needed_bytes <= room->free_bytes) continue;
+    each->set_disk_bytes(10 * each->disk_bytes());
+    ++world_.stats.enlarged_disks;
+  }
+  world_.trace(fmt::format("==== {} rewinds to {}", node.name(), marked_ms_));
+  order.dry_run = false;
+  if (!carry_out(node, order)) return;
+  ++world_.stats.rewinds;
+  run_for(5 * kSecondUs);
+  check_rule();
+  // BrakeMode::hold lets the removal of the attacker's own names wait for a verdict, too.
+  for (const MassChange& alarm : node.replica().history_summary(1).alarms) {
+    if (static_cast<BrakeMode>(world_.conditions.brake) != BrakeMode::hold) break;
+    node.replica().approve(1, alarm.writer, node.now()), node.feed(Tick{});
+  }
+  const auto await_trees = [&] {
+    for (int round = 0; round < kRounds && !find_difference().empty(); ++round)
+      run_for(2 * kSecondUs);
+  };
+  await_trees();
+  for (const auto& each : nodes_) {
+    if (!each->replica().readiness().reason.starts_with("no space left")) continue;
+    each->set_disk_bytes(10 * each->disk_bytes());
+    ++world_.stats.unforeseen_disks;
+  }
+  await_trees();
+  if (const std::string difference = find_difference(); !difference.empty())
+    world_.violation(kWayBack, difference);
+}
+
+}  // namespace syncline::sim
