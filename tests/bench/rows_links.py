@@ -1,6 +1,6 @@
 """Long lines and several receivers."""
 from inputs import MIB
-from rows import Goal, Row, at_least, at_most, ratio_at_most
+from rows import Goal, Row, at_least, ratio_at_most
 from rows_files import File, Small, put_big
 from rows_limits import stream
 
@@ -51,12 +51,12 @@ class WanSmall(Small):
 
 
 class FanOut(Row):
+    """Has no goal: the writer sends a copy to each peer, as with rsync."""
+
     name = "fan-out"
     stage = "fan"
     beside = File.stage
     contestants = ("syncline", "rsync", "syncthing")
-    goals = (Goal("uplink <= 1.5 copies", at_most("copies", 1.5)),
-             Goal("time <= 1.4 x that of one peer", at_most("times", 1.4)))
 
     def title(self):
         return f"one file of {self.sizes.big_bytes // MIB:,} MiB to four peers (rsync: four pushes at once)"

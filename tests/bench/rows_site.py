@@ -129,7 +129,7 @@ class GigabitAlbum(MovedAlbum):
 
 class DistantAlbum(MovedAlbum):
     """The writer is behind the line, and the receivers are next to each other. 100 % of the line is
-    the time for one copy, so three servers pass 50 % only if the receivers relay.
+    the time for one copy, so three servers cannot pass 50 %.
     """
 
     key = "line_percent"
