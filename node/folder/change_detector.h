@@ -73,8 +73,8 @@ class ChangeDetector {
   bool scanning() const { return condition_.scanning; }
   // Returns the number of rules in the ignore file.
   std::size_t rules() const { return exclusions_.file_rules().size(); }
-  // True if a changed path waits for its look.
-  bool has_waiting_looks() const { return looks_.has_waiting(); }
+  // True if a changed path waits for its look, or the ignore file for its second one.
+  bool has_waiting_looks() const { return looks_.has_waiting() || ignore_file_.is_waiting(); }
   // Returns the directories on which other file systems are mounted.
   const std::vector<std::string>& elsewhere() const { return exclusions_.mounts(); }
   // Returns why some changes are found by scans only; empty if none are.

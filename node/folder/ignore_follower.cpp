@@ -50,17 +50,21 @@ void IgnoreFollower::read(bool has_waited) {
       });
 }
 
-bool IgnoreFollower::accepts(const Result<IgnoreRules>& found, const std::string& last,
-                             bool has_waited) {
+bool IgnoreFollower::accepts(Result<IgnoreRules>& found, const std::string& last, bool has_waited) {
   const auto wait = [this] {
     context_.scheduler.set_timer(timer_, context_.scheduler.now() + kShortenedRulesWait);
     return false;
   };
   const auto waited_on = std::exchange(shortened_, std::nullopt);
   problem_.clear();
+  if (!found && found.error().code == Error::Code::unsupported) {
+    // Rules that stayed for good could differ from server to server.
+    problem_ = found.error().message + "; without it nothing is left out";
+    found = IgnoreRules{};
+  }
   if (!found) {
     if (found.error().code != Error::Code::busy)
-      problem_ = found.error().message + "; until then the last rules stay";
+      problem_ = found.error().message + "; the last rules stay until it can be read";
     return wait();
   }
   if (!last.starts_with(found->text())) return true;

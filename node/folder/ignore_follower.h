@@ -19,13 +19,16 @@ class IgnoreFollower {
   Status open(FileSystem& fs);
   // Reads the file on a worker.
   void reread() { read(false); }
+  // True while shorter rules wait for their time.
+  bool is_waiting() const { return shortened_.has_value(); }
   // Returns why the rules are not those of the file, for `status`; empty if they are.
   const std::string& problem() const { return problem_; }
 
  private:
   void read(bool has_waited);
-  // Returns whether `found` is to take the place of the rules `last`.
-  bool accepts(const Result<IgnoreRules>& found, const std::string& last, bool has_waited);
+  // Returns whether `found` is to take the place of the rules `last`. An entry that is no
+  // regular file becomes an empty set of rules.
+  bool accepts(Result<IgnoreRules>& found, const std::string& last, bool has_waited);
   void set_rules(IgnoreRules rules);
   std::string stored_name() const;
 
