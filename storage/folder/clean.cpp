@@ -121,7 +121,7 @@ void Cleaner::clean_after_power_loss(const Leftover& leftover) {
   const names::Swap& swap = leftover.found.swap;
   const auto file = f_.fs.open(leftover.at);
   if (!file) return;
-  const auto hashed = hash_file(**file, leftover.stat.print.size, f_.key);
+  const auto hashed = hash_untrusted(f_.fs, **file, leftover.stat.print.size, f_.key);
   if (!hashed) return;
   const bool whole = hashed->hash == swap.old_hash;
   if (whole && swap.to_history) {
@@ -185,7 +185,7 @@ void Cleaner::keep_displaced(const std::string& at, const std::string& path) {
                         ? f_.fs.open(at)
                         : fail(Error::Code::unsupported, "no file");
   const auto hashed =
-      file ? hash_file(**file, stat->print.size, f_.key) : tl::unexpected(file.error());
+      file ? hash_untrusted(f_.fs, **file, stat->print.size, f_.key) : tl::unexpected(file.error());
   if (!hashed) return;
   const OrphanedWrite orphan{path, {}, {}, f_.retired.describe(**file, *stat, hashed->hash)};
   if (f_.retired.keep_orphan(at, orphan, stat->links)) f_.retired.report(orphan);

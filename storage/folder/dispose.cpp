@@ -120,7 +120,7 @@ void Applier::dispose_of_displaced_file(const std::string& at, const Current& cu
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
   if (!stat || writer)
     return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
-  const auto hashed = hash_file(**file, stat->print.size, f_.key);
+  const auto hashed = hash_untrusted(f_.fs, **file, stat->print.size, f_.key);
   const auto after = (*file)->stat();
   const bool stable = hashed && after && after->print == stat->print;
   const Hash128 hash = stable ? hashed->hash : Hash128{};

@@ -1,5 +1,7 @@
 #include "storage/folder/hash.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "protocol/limits.h"
@@ -54,6 +56,19 @@ Status read_large(File& file, std::uint64_t size, PiecePipeline& pieces,
   return {};
 }
 
+Status check_size(FileSystem& fs, std::uint64_t size) {
+  constexpr std::uint64_t on_any_disk = std::uint64_t{64} << 30;
+  if (size <= on_any_disk) return {};
+  const auto disk = fs.usage();
+  if (!disk) return tl::unexpected(disk.error());
+  const std::uint64_t most = std::clamp(disk->total.bytes, on_any_disk, limits::file_bytes);
+  if (size <= most) return {};
+  return fail(Error::Code::unsupported,
+              fmt::format("with its holes it is larger than {} GiB, the limit on this disk, so it "
+                          "is not synced: remove or ignore it",
+                          most >> 30));
+}
+
 }  // namespace
 
 Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
@@ -84,6 +99,20 @@ Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
   if (auto signature = builder.finish())
     out.signature = std::make_shared<const Signature>(*std::move(signature));
   return out;
+}
+
+Result<HashedFile> hash_untrusted(FileSystem& fs, File& file, std::uint64_t size,
+                                  const HashKey& key, const std::function<Status()>& between) {
+  constexpr std::uint64_t mib_per_stat = 64;
+  if (const Status fits = check_size(fs, size); !fits) return tl::unexpected(fits.error());
+  std::uint64_t mib = 0;
+  return hash_file(file, size, key, [&]() -> Status {
+    if (++mib % mib_per_stat == 0) {
+      const auto stat = file.stat();
+      if (stat && stat->links == 0) return fail(Error::Code::busy, "deleted while it was read");
+    }
+    return between ? between() : Status{};
+  });
 }
 
 }  // namespace syncline

@@ -28,4 +28,10 @@ Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size
 Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
                              const std::function<Status()>& between = {});
 
+// Like hash_file(), for a file on `fs` whose size an application has chosen. Holes cost it nothing,
+// but take as long to read as data. So this fails with Error::unsupported if the file is larger
+// than its disk and than 64 GiB, and with Error::busy soon after the file has lost its last name.
+Result<HashedFile> hash_untrusted(FileSystem& fs, File& file, std::uint64_t size,
+                                  const HashKey& key, const std::function<Status()>& between = {});
+
 }  // namespace syncline

@@ -237,7 +237,7 @@ void Observer::look_at_file(File& file) {
     return {};
   };
   out_.read_bytes = stat->print.size;
-  auto hashed = hash_file(file, stat->print.size, key_, check_unwritten);
+  auto hashed = hash_untrusted(fs_, file, stat->print.size, key_, check_unwritten);
   if (!hashed) return void(refuse(hashed.error()));
   if (const Status unwritten = check_unwritten(); !unwritten)
     return void(refuse(unwritten.error()));

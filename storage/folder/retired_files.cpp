@@ -120,7 +120,7 @@ RetiredFiles::Verdict RetiredFiles::settle_one(const Entry& entry,
 RetiredFiles::Verdict RetiredFiles::settle_changed(const Entry& entry, File& file,
                                                    const FileStat& stat,
                                                    std::vector<OrphanedWrite>& orphans) {
-  const auto hashed = hash_file(file, stat.print.size, key_);
+  const auto hashed = hash_untrusted(fs_, file, stat.print.size, key_);
   const auto after = file.stat();
   if (!hashed || !after || after->print != stat.print) return Verdict::waits;
   if (hashed->hash == entry.known) {  // only its attributes or its names changed

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "storage/folder/hash.h"
 #include "storage/folder/names.h"
 #include "tests/unit/needs.h"
 #include "tests/unit/storage/folder/folder_support.h"
@@ -177,6 +178,27 @@ TEST_F(HostileApplication, ANewModeDoesNotReachTheOtherNamesOfAFile) {
   ASSERT_EQ(put("link", file("root", 0666), known("link")).outcome, Outcome::applied);
   EXPECT_EQ(known("link").content, file("root", 0666));
   EXPECT_EQ(stat("passwd").mode, 0644u);
+}
+
+TEST_F(HostileApplication, AFileLargerThanItsDiskIsNotRead) {
+  const std::uint64_t disk = world->fs().usage().value().total.bytes;
+  world->write("holes", "");
+  std::filesystem::resize_file(at("holes"), disk + (std::uint64_t{65} << 30));
+  const Observation seen = folder->observe("holes", {});
+  EXPECT_EQ(seen.state, Observation::State::unsupported);
+  EXPECT_NE(seen.problem.find("remove or ignore it"), std::string::npos) << seen.problem;
+}
+
+TEST_F(HostileApplication, ADeletedFileIsNotReadToItsEnd) {
+  constexpr std::uint64_t size = 256 << 20;
+  world->write("holes", "");
+  std::filesystem::resize_file(at("holes"), size);
+  const auto holes = open("holes");
+  EXPECT_TRUE(hash_untrusted(world->fs(), *holes, size / 2, key));
+  world->remove("holes");
+  const auto hashed = hash_untrusted(world->fs(), *holes, size, key);
+  ASSERT_FALSE(hashed);
+  EXPECT_EQ(hashed.error().code, Error::Code::busy);
 }
 
 }  // namespace
