@@ -157,8 +157,11 @@ bool Run::rejects_successor(const FoundVersion& version) {
   if (successor && successor->base == kRestoredBase) trail_.state = State::closed;
   const bool was_touched = has_same_bytes(record, successor) && record.dot != successor->dot;
   if (trail_.state == State::open && !by_writer && !was_touched) trail_.state = State::foreign;
-  if (record.content.kind == Kind::deleted)
-    return order.remove_new && trail_.state == State::open && by_writer;
+  if (record.content.kind == Kind::deleted) {
+    // The tombstone that stands for the time before a directory has no date, and so comes last.
+    const bool was_there = choice_ && !choice_->is_live() && choice_->from_ms <= order.at_ms;
+    return order.remove_new && trail_.state == State::open && by_writer && !was_there;
+  }
   if (trail_.state == State::foreign && is_writer(version.replaced_on)) spare(record);
   if (trail_.state != State::open || !by_writer) return false;
   // An upload of that time may have begun as an empty file, or never have reached a peer.

@@ -228,5 +228,25 @@ TEST_F(HistoryTest, ARejectBeginsAtTheBurstAndMayRemoveItsNewFiles) {
   EXPECT_TRUE(summary().alarms.empty());
 }
 
+TEST_F(HistoryTest, ARejectBringsBackWhatANewDirectoryHasReplaced) {
+  start({.brake_files = 2});
+  MemoryFileSystem& site = *farm.machines[0].disk;
+  const auto make = [&](const char* path) {
+    site.app_make_directory(path), farm.observe(0, path), farm.advance(20);
+  };
+  const auto drop = [&](const char* path) {
+    site.app_remove(path), farm.observe(0, path), farm.advance(20);
+  };
+  make("old"), write_old("abc");
+  drop("p0"), drop("p1"), drop("p2"), drop("old");
+  make("p1"), make("p2"), drop("p2"), make("old"), make("new"), pass(10);
+  EXPECT_EQ(reject(true).failed, 0u);
+  pass(10);
+  EXPECT_TRUE(farm.shown(1, "p1") == bytes('b'));
+  EXPECT_TRUE(farm.shown(1, "p2") == bytes('c'));
+  EXPECT_TRUE(disk().app_stat("old"));
+  EXPECT_FALSE(disk().app_stat("new"));
+}
+
 }  // namespace
 }  // namespace syncline::history_cases
