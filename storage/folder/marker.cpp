@@ -120,9 +120,9 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   // A file with a version's mark came from another server, where an application may have made it.
   const bool is_closed = !fs.traits().modes || (file->mode & 022) == 0;
   Marker marker{file->print, fs.is_own(*file) && is_closed && !(*opened)->mark()};
-  if (const auto seal = fs.stat(names::kSeal); seal && !marker.is_ours) {
+  // The seal counts whoever owns the file. Otherwise `chown -R root` would pass for a restore.
+  if (const auto seal = fs.stat(names::kSeal))
     marker = {seal->print, fs.is_own(*seal) && fs.read_link(names::kSeal) == kSealTarget};
-  }
   const auto site = site_owner(fs);
   const auto directory = fs.stat(kOwnDirectory);
   const auto has_owner = [&](const FileStat& stat) {
@@ -180,6 +180,7 @@ Status Folder::create_marker(FileSystem& fs, const Identity& identity) {
   const Status made = fs.make_directory(kOwnDirectory, 0700);
   if (!made && made.error().code != Error::Code::exists) return made;
   if (auto usable = fs.probe(); !usable) return usable;
+  (void)fs.remove_file(names::kSeal);  // of a marker that was lost
   const std::string unfinished = fmt::format("{}.new", names::kMarker);
   return write_marker_file(fs, unfinished, identity)
       .and_then(&File::sync)

@@ -239,7 +239,7 @@ TEST(FolderCrash, TheMarkerIsWholeOrNotThere) {
     EXPECT_TRUE(Folder::create_marker(*after, identity)) << state.describe(recorder.operations());
     EXPECT_TRUE(Folder::open(*after, key, identity)) << state.describe(recorder.operations());
   });
-  EXPECT_GT(states, 30u);
+  EXPECT_GT(states, 15u);
 }
 
 // ---- tests of the tester

@@ -163,6 +163,13 @@ class OwnFiles(e2e_case.ClusterTest):
         self.two.command("folder", "resume", "--refill")
         self.assert_uploads_arrive()
 
+    def test_a_chown_to_root_while_the_node_is_down_is_no_restore(self):
+        self.begin()
+        self.two.stop()
+        self.root(self.two, "chown -R root .syncline")
+        self.start()
+        self.assert_undisturbed()
+
     def test_roots_backup_of_the_sites_folder_is_recognised(self):
         self.begin()
         self.root(self.two, "tar -cf ../backup.tar .")
