@@ -107,6 +107,8 @@ bool Policy::adopt_directory_time(PathEntry& entry) const {
 bool release_if_outdated(PathEntry& entry, const Content& original) {
   if (entry.held != Held::unpublished || !is_on_disk(entry) || !entry.live) return false;
   const Content& here = entry.disk->state.content;
+  // A chmod may have closed the file on purpose. It stays held, and `status` says so.
+  if (here.mode != original.mode) return false;
   if (!same_data(here, original) || same_data(here, entry.live->content)) return false;
   entry.held = Held::no;
   return true;

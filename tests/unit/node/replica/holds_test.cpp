@@ -270,11 +270,11 @@ TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
 }
 
 TEST_F(ReceiveOnly, attributes_changed_here_hold_back_no_edit_or_deletion) {
-  const auto chmod = [&](const char* path) { farm_.machines[1].disk->app_chmod(path, 0600); };
+  const auto touch = [&](const char* path) { farm_.machines[1].disk->app_set_mtime(path, 1); };
   for (const char* path : {"edited", "late", "left", "removed"}) upload(farm_, 0, path, "first");
-  for (const char* path : {"edited", "left", "removed"}) chmod(path), farm_.observe(1, path);
+  for (const char* path : {"edited", "left", "removed"}) touch(path), farm_.observe(1, path);
   EXPECT_EQ(listed(farm_, 1).size(), 3u);
-  chmod("late");  // seen only when the edit is known
+  touch("late");  // seen only when the edit is known
   for (const char* path : {"edited", "late"}) upload(farm_, 0, path, "second");
   remove(farm_, 0, "removed");
   farm_.advance(2'000);
