@@ -9,6 +9,8 @@ namespace syncline {
 constexpr std::chrono::milliseconds kSampleInterval{250};
 constexpr std::chrono::minutes kSampleTimeout{5};
 constexpr std::size_t kMaxSampleWaits = 8, kMaxLatenciesPerMinute = 512, kRateSeconds = 15;
+// A sample is a wait, so it passes the peers' backlog. A video must not do that unasked.
+constexpr std::uint64_t kMaxSampleBytes = 16 << 20;
 constexpr std::uint64_t kMinuteMs = 60'000;
 
 // Returns how long it took to notice and hash a file. The kernel dates files by a coarse clock, so
@@ -34,7 +36,8 @@ void Activity::on_entry(FolderId folder, std::string_view path, const PathEntry&
   ++minute.uploads, minute.bytes += is.disk->state.content.size;
   if (is.disk->dot.actor != driver_.actor()) return arrival_.add(age_ms * 1000);
   ++own_uploads_;
-  if (const auto now = Clock::now(); now >= sample_due_) {
+  if (const auto now = Clock::now();
+      now >= sample_due_ && is.disk->state.content.size <= kMaxSampleBytes) {
     sample_due_ = now + kSampleInterval;
     next_sample_ =
         Sample{folder, std::string(path), now - time_since_write(is.disk->state.print, wall_ms)};
