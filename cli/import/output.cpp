@@ -54,7 +54,7 @@ std::string listen_of(const ImportFolder& folder) {
   const std::string port = std::to_string(kUdpPort);
   for (const std::string& host : {folder.listen_host, "[" + folder.listen_host + "]"})
     if (const auto address = parse_address(host + ":" + port)) return address->text();
-  return "0.0.0.0:" + port;
+  return "[::]:" + port;
 }
 
 // Returns the prefix length that "24" or "255.255.255.0" means; nullopt for any other mask.
@@ -157,7 +157,7 @@ constexpr const char* kOnCopies =
 void set_up(const ImportResult& result, const std::string& path, const std::string& other,
             std::vector<std::string>& out) {
   const std::string listen = listen_of(result.folders.front()), name = result.folders.front().name;
-  const std::string options = listen == "0.0.0.0:7440" ? "" : " --listen " + listen;
+  const std::string options = listen == "[::]:7440" ? "" : " --listen " + listen;
   out.push_back(comment(path, name + kOnSource));
   out.push_back("syncline init " + path_word(path) + options);
   out.push_back(comment(other, name + kOnCopies));
