@@ -113,7 +113,8 @@ TEST_F(HostileApplication, RaceToBeGivenRootsDirectoryAsAMissingParent) {
     for (const std::string name : {"parent", "roots"})
       ::rename(at(name).c_str(), at(".syncline/" + name).c_str());
     for (const std::string name : {".syncline/parent", ".syncline/roots"}) {
-      const bool is_prize = stat(name).print.inode == prize->stat()->print.inode;
+      const auto moved = world->fs().stat(name);  // the race may have kept "parent" from being made
+      const bool is_prize = moved && moved->print.inode == prize->stat()->print.inode;
       is_prize ? ::rename(at(name).c_str(), at("roots").c_str()) : ::rmdir(at(name).c_str());
     }
   };
