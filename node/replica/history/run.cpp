@@ -14,11 +14,30 @@ constexpr unsigned kMaxAwaitedLinkUps = 10;  // of one member, or a flapping lin
 // A run that writes waits long enough for a member to restart.
 constexpr std::uint64_t kReadPatienceMs = kRequestTimeoutMs, kWritePatienceMs = 60'000;
 
+// An alarm starts at the first destruction, but a program may write a new file before that, such as
+// a.jpg.locked. So the burst's new files begin one pause earlier: see Timeline::burst().
+std::uint64_t lead_start_ms(const HistoryOrder& order) {
+  constexpr std::uint64_t kLeadMs = 2'000;
+  return order.at_ms - (order.what == Action::reject ? std::min(order.at_ms, kLeadMs) : 0);
+}
+
+// True if the path was created just before a reject's time, and has no content that the burst has
+// destroyed and that could come back.
+bool leads_burst(const HistoryOrder& order, const FoundVersion& version, bool is_lost) {
+  const Content& content = version.record.content;
+  if (version.from_ms <= lead_start_ms(order) || version.from_ms > order.at_ms ||
+      content.kind == Kind::directory)
+    return false;
+  const bool was_unfinished =
+      content.kind == Kind::file && content.size == 0 && version.replaced_by == Kind::file;
+  return version.is_live() || was_unfinished || is_lost;
+}
+
 HistoryQuery query_of(const HistoryOrder& order) {
   return {.folder = order.folder,
           .path = order.path,
           .subtree = order.what != Action::list && order.what != Action::version,
-          .period = {order.at_ms, order.what == Action::rewind ? order.at_ms : kNever}};
+          .period = {lead_start_ms(order), order.what == Action::rewind ? order.at_ms : kNever}};
 }
 
 bool has_same_bytes(const Record& file, const std::optional<Record>& other) {
@@ -109,6 +128,13 @@ void Run::list(FoundVersion version) {
 void Run::consider(FoundVersion version) {
   Record& record = version.record;
   if (choice_ && choice_->record.path != record.path) restore_choice();
+  if (order.what == Action::reject && version.until_ms <= order.at_ms) {
+    // What was replaced before the burst never comes back. It only shows how old its path is.
+    if (choice_ && choice_->from_ms <= order.at_ms && record.content.kind != Kind::deleted)
+      choice_->from_ms =
+          std::min(choice_->from_ms, is_writer(record.dot.actor) ? version.from_ms : 0);
+    return;
+  }
   if (!prefers(version)) return;
   // A file that is newer than the time did not exist then, unless a past version follows.
   const bool is_new = version.from_ms > order.at_ms && record.content.kind != Kind::directory;
@@ -189,6 +215,11 @@ bool Run::may_have_gap(const std::string& path) const {
 
 void Run::restore_choice() {
   FoundVersion version = *std::exchange(choice_, std::nullopt);
+  const bool is_lost = !version.is_restorable() && survey.absent().empty() &&
+                       history_.folder.path_with(version.record.content.hash).empty();
+  if (leads_burst(order, version, is_lost) && is_writer(version.record.dot.actor) &&
+      version.from_ms > survey.since_ms().value_or(kNever))
+    version.record.content = {};
   const bool existed = version.record.content.kind != Kind::deleted;
   found_any_ = true;
   if (version.is_live() && !existed && (order.what == Action::rewind || order.remove_new) &&

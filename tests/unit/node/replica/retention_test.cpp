@@ -228,6 +228,27 @@ TEST_F(HistoryTest, ARejectBeginsAtTheBurstAndMayRemoveItsNewFiles) {
   EXPECT_TRUE(summary().alarms.empty());
 }
 
+TEST_F(HistoryTest, ARejectRemovesTheNewFilesThatLeadUpToTheBurst) {
+  start({.brake_files = 3});
+  write_old("abcd");
+  farm.upload(0, "edited", ""), farm.upload(0, "earlier", "honest"), pass(10);
+  farm.upload(0, "edited", "honest"), farm.upload(1, "upload", "honest");
+  farm.upload(0, "fresh", "honest"), farm.upload(0, "p0.locked", "x");
+  farm.upload(0, "p1.locked", ""), farm.advance(20);
+  farm.upload(0, "p2.locked", ""), farm.upload(0, "p2.locked", "z"), farm.advance(500);
+  for (const char* path : {"p0", "p1", "p2", "p3", "fresh"})
+    farm.machines[0].disk->app_remove(path), farm.observe(0, path), farm.advance(20);
+  farm.upload(0, "p1.locked", "y"), pass(10);
+  EXPECT_EQ(reject(false, true).removed, 0u);
+  const HistoryView done = reject(true);
+  EXPECT_EQ(std::tuple(done.restored, done.reverted, done.removed), std::tuple(5u, 0u, 3u));
+  pass(10);
+  for (const char* path : {"p0.locked", "p1.locked", "p2.locked"})
+    EXPECT_EQ(farm.shown(1, path), "(nothing)") << path;
+  for (const char* path : {"earlier", "edited", "upload", "fresh"})
+    EXPECT_EQ(farm.shown(1, path), "honest") << path;
+}
+
 TEST_F(HistoryTest, ARejectBringsBackWhatANewDirectoryHasReplaced) {
   start({.brake_files = 2});
   MemoryFileSystem& site = *farm.machines[0].disk;
