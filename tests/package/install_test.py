@@ -90,7 +90,7 @@ class Install(containers.ServerTest):
             server.run("apt purge syncline; ! systemctl is-active synclined")
             self.assertEqual("", server.run("find /etc /usr -name '*syncline*'"))
         self.assertEqual(before, web2.run(listing))
-        self.assertEqual("odd\n", web2.run("ls -A /var/lib/syncline"))
+        self.assertEqual("odd\nwork\n", web2.run("ls -A /var/lib/syncline"), "the folder and its store")
         web1.run("test ! -e /var/lib/syncline; test -s /srv/uploads/50.jpg")
 
     def test_the_sandbox_opens_for_folders_and_nothing_else(self):
