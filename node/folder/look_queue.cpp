@@ -220,8 +220,10 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->as_of = context_.options.looks_as_of();
   order->look = std::move(look);
   scan_looks_running_ += cause == Cause::scan;
+  // After `chmod -R` thousands of jobs wait, and a peer gives its question only two seconds.
+  const auto queue = cause == Cause::question ? Scheduler::Queue::first : Scheduler::Queue::normal;
   context_.scheduler.run(
-      order->look.path, Scheduler::Queue::normal, [open, order] { return observe(*open, *order); },
+      order->look.path, queue, [open, order] { return observe(*open, *order); },
       [this, order, done = std::move(done)](Finding finding) {
         const bool conclusive = finding.seen.state != Observation::State::busy &&
                                 finding.seen.state != Observation::State::failed;

@@ -33,6 +33,18 @@ void Executor::run(std::string strand, bool bulk, std::function<void()> task) {
   if (batches_ == 0) hand_over();
 }
 
+void Executor::run_first(std::string strand, std::function<void()> task) {
+  given_.push_back({std::move(strand), false, std::move(task), true});
+  if (batches_ == 0) hand_over();
+}
+
+void Executor::make_ready(Task task) {
+  if (task.first)
+    ready_.insert(ready_.begin() + first_ready_++, std::move(task));
+  else
+    (task.bulk ? bulk_ready_ : ready_).push_back(std::move(task));
+}
+
 void Executor::hand_over() {
   std::unique_lock lock(mutex_);
   for (Task& task : given_) {
@@ -43,7 +55,7 @@ void Executor::hand_over() {
         continue;
       }
     }
-    (task.bulk ? bulk_ready_ : ready_).push_back(std::move(task));
+    make_ready(std::move(task));
   }
   const bool wake = must_wake();
   lock.unlock();
@@ -63,6 +75,7 @@ bool Executor::next(Task& task) {
   if (!ready_.empty() && (!bulk_may() || ++overtaken_ <= kOvertakeMost)) {
     task = std::move(ready_.front());
     ready_.pop_front();
+    first_ready_ -= task.first;
     return true;
   }
   if (!bulk_may()) return false;
@@ -84,7 +97,7 @@ void Executor::finish(const Task& task) {
   }
   Task following = std::move(it->second.front());
   it->second.pop_front();
-  (following.bulk ? bulk_ready_ : ready_).push_back(std::move(following));
+  make_ready(std::move(following));
 }
 
 void Executor::work() {

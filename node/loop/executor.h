@@ -23,6 +23,8 @@ class Executor {
   void join();  // waits for all tasks; run() must not be called afterwards
 
   void run(std::string strand, bool bulk, std::function<void()> task);
+  // Like run(), but the task passes all waiting tasks of other strands.
+  void run_first(std::string strand, std::function<void()> task);
 
   // Holds submitted tasks back until the outermost scope ends, so that workers are woken only once.
   class Batch {
@@ -43,10 +45,12 @@ class Executor {
     std::string strand;
     bool bulk = false;
     std::function<void()> work;
+    bool first = false;
   };
   void hand_over();
   void work();
   // With the lock held:
+  void make_ready(Task task);
   bool next(Task& task);
   void finish(const Task& task);
   bool bulk_may() const { return !bulk_ready_.empty() && bulk_running_ + 1 < threads_.size(); }
@@ -60,6 +64,7 @@ class Executor {
   std::size_t asleep_ = 0;
   bool waking_ = false;  // a worker is waking up, and will wake others if needed
   std::deque<Task> ready_, bulk_ready_;
+  std::ptrdiff_t first_ready_ = 0;  // so many tasks at the front of ready_ are `first`
   // The waiting tasks of each strand that has a task ready or running.
   std::unordered_map<std::string, std::list<Task>> strands_;
   std::size_t bulk_running_ = 0;

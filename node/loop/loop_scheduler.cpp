@@ -31,6 +31,7 @@ void LoopScheduler::submit(std::string strand, Queue queue, std::shared_ptr<Task
       if (*alive) task->done();
     });
   };
+  if (queue == Queue::first) return executor.run_first(std::move(strand), std::move(work));
   executor.run(std::move(strand), queue == Queue::bulk, std::move(work));
 }
 

@@ -20,8 +20,9 @@ class Scheduler {
 
   enum class Queue : std::uint8_t {
     normal,
-    bulk,  // never takes the last free worker
-    scan,  // has its own thread, and never outlives the scheduler
+    first,  // passes all that waits, except in its own strand: a reader waits for it
+    bulk,   // never takes the last free worker
+    scan,   // has its own thread, and never outlives the scheduler
   };
   struct Task {
     virtual ~Task() = default;

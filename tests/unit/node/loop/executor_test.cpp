@@ -22,5 +22,23 @@ TEST(Executor, WhatHasNotBegunCanBeDropped) {
   EXPECT_EQ(ended, 1);
 }
 
+TEST(Executor, AFirstTaskPassesOtherStrandsButNotItsOwn) {
+  Executor executor(2);
+  std::promise<void> begun, go_on;
+  std::string order;  // one thread is left for these tasks
+  executor.run("", true, [&] { begun.set_value(), go_on.get_future().wait(); });
+  begun.get_future().wait();
+  {
+    const Executor::Batch batch(executor);
+    executor.run("a", false, [&] { order += 'a'; });
+    executor.run("b", false, [&] { order += 'b', go_on.set_value(); });
+    executor.run_first("a", [&] { order += 'A'; });
+    executor.run_first("c", [&] { order += 'C'; });
+    executor.run_first("d", [&] { order += 'D'; });
+  }
+  executor.join();
+  EXPECT_EQ(order, "CDaAb");
+}
+
 }  // namespace
 }  // namespace syncline::executor_cases
