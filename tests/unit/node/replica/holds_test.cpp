@@ -270,11 +270,15 @@ TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
 }
 
 TEST_F(ReceiveOnly, attributes_changed_here_hold_back_no_edit_or_deletion) {
-  const auto touch = [&](const char* path) { farm_.machines[1].disk->app_set_mtime(path, 1); };
+  for (std::size_t n = 0; n < 2; ++n) {
+    farm_.machines[n].disk->owned_by(33), farm_.machines[n].folder->sync_attributes({});
+    farm_.feed(n, DiskOpened{1, farm_.machines[n].folder->traits()});
+  }
+  const auto chown = [&](const char* path) { farm_.machines[1].disk->app_chown(path, 1000); };
   for (const char* path : {"edited", "late", "left", "removed"}) upload(farm_, 0, path, "first");
-  for (const char* path : {"edited", "left", "removed"}) touch(path), farm_.observe(1, path);
+  for (const char* path : {"edited", "left", "removed"}) chown(path), farm_.observe(1, path);
   EXPECT_EQ(listed(farm_, 1).size(), 3u);
-  touch("late");  // seen only when the edit is known
+  chown("late");  // seen only when the edit is known
   for (const char* path : {"edited", "late"}) upload(farm_, 0, path, "second");
   remove(farm_, 0, "removed");
   farm_.advance(2'000);
