@@ -55,7 +55,7 @@ class ChangeDetector {
   void go_on() { looks_.pump(); }
 
   // Bracket an apply. Call applied() after the replica has taken the result.
-  void applying(const std::string& path) { looks_.own_changes().begin(path); }
+  void applying(const std::string& path) { looks_.applying(path); }
   void applied(const std::vector<std::string>& paths);
   // Bracket this node's rename of a whole directory. `done` says whether it succeeded.
   void renaming(const std::string& from, const std::string& to) {

@@ -30,6 +30,7 @@ struct LookQueue::Order {
   Cause cause = Cause::change;
   DiskState known{};
   bool moved = false;  // `known` is that of look.moved_from
+  bool owed = false;   // the file must be read, whatever its timestamps say
   bool read_marks = false;
   bool doubts_absences = false;
   std::uint64_t number = 0, as_of = 0;
@@ -56,10 +57,12 @@ LookQueue::LookQueue(const FolderContext& context, const FolderCondition& condit
       condition_(condition),
       listener_(std::move(listener)),
       timer_(context.scheduler.add_timer([this] { pump(); })),
-      hard_links_(context, [this](const std::string& path) {
-        recheck(path);
-        context_.scheduler.set_timer(timer_, context_.scheduler.now());
-      }) {}
+      hard_links_(context,
+                  [this](const std::string& path) {
+                    recheck(path);
+                    context_.scheduler.set_timer(timer_, context_.scheduler.now());
+                  }),
+      owed_(context) {}
 
 std::shared_ptr<OpenFolder> LookQueue::folder() const {
   return condition_.pause == FolderCondition::Pause::paused ? nullptr
@@ -75,6 +78,7 @@ void LookQueue::add_event(const WatchEvent& event) {
   if (event.kind == WatchEvent::Kind::arrived && event.directory) recheck_below(event.path);
   if (event.kind != WatchEvent::Kind::vanished && event.kind != WatchEvent::Kind::attributes)
     running_.refill(event.path, true);
+  owed_.on_event(event, running_.last_number());
   intake_.on_event(event, context_.scheduler.now());
   if (event.kind != WatchEvent::Kind::vanished && event.kind != WatchEvent::Kind::moved) return;
   // Windows may report a name that is gone in the application's spelling.
@@ -212,9 +216,11 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->moved =
       !look.moved_from.empty() && !look.force && !order->read_marks && !order->known.present();
   if (order->moved) order->known = known_at(look.moved_from);
+  order->owed = owed_.check(look.path);
+  if (order->moved && order->owed) order->known.print = {};  // equals no file's
   // A scan or an earlier look may be about to find a write that `known` does not show yet.
   look.only_attributes &=
-      !order->read_marks && !condition_.scanning && !running_.contains(look.path);
+      !order->owed && !order->read_marks && !condition_.scanning && !running_.contains(look.path);
   order->number = running_.begin(look.path);
   if (order->moved) running_.expect_vacancy(order->number, look.moved_from);
   order->as_of = context_.options.looks_as_of();
@@ -243,7 +249,8 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
   else if (look.only_attributes)
     out.seen = folder.observe_attributes(look.path, order.known);
   else
-    out.seen = folder.observe(look.path, order.known, look.force, order.read_marks, look.file);
+    out.seen = folder.observe(look.path, order.known, look.force || order.owed, order.read_marks,
+                              look.file);
   out.half_written = may_be_half_written(*open.fs, look, order.known, out.seen);
   if (out.half_written) out.seen.state = Observation::State::busy;
   if (out.seen.state != Observation::State::absent) return out;
@@ -263,6 +270,10 @@ void LookQueue::finish(const Order& order, Finding finding) {
     finding.seen.vacated.clear();
   scan_looks_running_ -= order.cause == Cause::scan;
   if (finding.half_written) do_without_leases();
+  // A write came while this look relied on there being none.
+  if (order.look.only_attributes && owed_.check(order.look.path))
+    finding.seen.state = Observation::State::busy;
+  owed_.on_look(order.number, order.known, finding.seen);
   if (!finding.marker) {
     const bool is_deletion = known_at(order.look.path).present();
     if (is_deletion || !condition_.doubts_absences) listener_.absence_doubted();
@@ -285,7 +296,6 @@ void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uin
     problem_paths_.erase(look.path);
   else if (problem_paths_.size() < kProblemPathsMax)
     problem_paths_.insert(look.path);
-  seen.written = look.written;
   if (seen.state == Observation::State::present) {
     running_.refill(look.path, false);
     if (just_found_.size() == kJustFoundMax) just_found_.pop_front();
@@ -349,6 +359,7 @@ bool LookQueue::look_at_new_directory(const Look& look) {
   auto seen = open->folder->observe_directory(look.path);
   if (!seen) return false;
   seen->unordered = true;
+  owed_.on_look(running_.last_number() + 1, {}, *seen);
   report(look, Cause::change, *std::move(seen), context_.options.looks_as_of());
   return true;
 }
@@ -374,13 +385,20 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
   context_.scheduler.run("", Scheduler::Queue::normal, read, [this, batch, first, as_of](auto all) {
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (!running_.end(first + i)) continue;
-      if (all[i])
+      if (all[i]) {
+        owed_.on_look(first + i, {}, *all[i]);
         report((*batch)[i], Cause::change, *std::move(all[i]), as_of);
-      else
+      } else {
         intake_.put_back_as_slow((*batch)[i], context_.scheduler.now());
+      }
     }
     pump();
   });
+}
+
+void LookQueue::applying(const std::string& path) {
+  own_changes_.begin(path);
+  owed_.check(path);  // after the apply, the index no longer shows the write
 }
 
 void LookQueue::applied(const std::vector<std::string>& paths) {

@@ -5,6 +5,7 @@
 
 #include "node/folder/folder_context.h"
 #include "node/folder/hard_links.h"
+#include "node/folder/owed_writes.h"
 #include "node/folder/own_changes.h"
 #include "node/folder/running_looks.h"
 #include "storage/watch/intake.h"
@@ -53,7 +54,8 @@ class LookQueue {
   void retry_problems();
 
   OwnChanges& own_changes() { return own_changes_; }
-  // Ends OwnChanges::begin() for each path, and starts the looks that have waited for that.
+  // Bracket an apply. applied() starts the looks that have waited for it.
+  void applying(const std::string& path);
   void applied(const std::vector<std::string>& paths);
 
   // For a drain: returns whether a noticed change should have been looked at a while ago, because
@@ -95,6 +97,7 @@ class LookQueue {
   const Scheduler::Timer timer_;
   HardLinks hard_links_;
   Intake intake_;
+  OwedWrites owed_;
   OwnChanges own_changes_;
   RunningLooks running_;
   std::deque<std::string> just_found_;  // reported as present, and perhaps not in the index yet

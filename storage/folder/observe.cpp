@@ -196,7 +196,8 @@ std::optional<Observation> Observer::look_at_directory() {
 Observation Observer::look_at_attributes(const DiskState& known) {
   now_ns_ = fs_.now_ns();
   const auto stat = fs_.stat(out_.path);
-  if (!stat || !has_same_bytes(*stat, known) || shows(*stat, known) ||
+  // A write through a hard link is reported under that other name.
+  if (!stat || stat->links > 1 || !has_same_bytes(*stat, known) || shows(*stat, known) ||
       !take_attributes(*stat, known))
     return look(known, false, false);
   return std::move(out_);

@@ -2,7 +2,9 @@
 import errno
 import os
 import shutil
+import stat
 import time
+from random import Random
 
 from e2e_case import tree
 
@@ -18,6 +20,17 @@ def write(path, data):
         os.unlink(path)
     with open(path, "wb") as file:
         file.write(data)
+
+
+def rewrite(path, data, pause):
+    """Replaces a file's bytes by as many others, and puts its mtime back after `pause` seconds."""
+    old = os.lstat(path)
+    if not stat.S_ISREG(old.st_mode) or old.st_nlink > 1:
+        return
+    with open(path, "wb") as file:
+        file.write(Random(data).randbytes(old.st_size))
+    time.sleep(pause)
+    os.utime(path, ns=(old.st_atime_ns, old.st_mtime_ns))
 
 
 def remove(path):
@@ -58,6 +71,7 @@ def choose(random, existing):
         [*move_aside, on(os.mkdir, path)],
         [on(unpack, new, given=[data]), *move_aside, on(os.rename, new, path), on(remove, old)],
         [on(remove, path), on(lambda link: os.symlink("nowhere", link), path)],
+        [on(rewrite, path, given=[data, 0])],
         [on(os.link, path, fresh)],
         [on(os.chmod, path, given=[random.choice(MODES)])],
         [on(time.sleep, given=[random.random() / 200])],
@@ -88,3 +102,23 @@ def rehearse(random, twin):
         operations += more
         outcomes += play(twin, more)
     return operations, outcomes
+
+
+def edits(random, count):
+    """Returns about `count` operations on a few files. A third of them keep size and mtime."""
+    names = [f"{directory}/{name}" for directory in "de" for name in "abcdefgh"]
+    operations = [(os.makedirs, [directory], [0o755, True]) for directory in "de"]
+    for _ in range(count):
+        path, other = random.sample(names, 2)
+        data = random.randbytes(random.choice((100, LARGE_BYTES)))
+        hidden = (rewrite, [path], [data[:16], random.choice((0, 0, random.random() / 50))])
+        operations.append(random.choice((
+            hidden, hidden, hidden,
+            (write, [path], [data]),
+            (write, [path], [data]),
+            (os.rename, [path, other], []),
+            (os.chmod, [path], [random.choice(MODES)]),
+            (time.sleep, [], [random.random() / 50]),
+            random.choice(((remove, [path], []), (os.utime, [path], []))),
+        )))
+    return operations

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Applications must find a synced folder exactly as they would find an ordinary one.
 
-Short by default. scripts/oracle sets SYNCLINE_ORACLE_BURSTS and SYNCLINE_ORACLE_MINUTES for a soak.
+Short by default. scripts/oracle sets SYNCLINE_ORACLE_BURSTS, _ROUNDS and _MINUTES for a soak.
 """
 import concurrent.futures
 import os
@@ -15,6 +15,7 @@ from e2e_case import tree
 from oracle_twin import assert_same, describe
 
 BURSTS = int(os.environ.get("SYNCLINE_ORACLE_BURSTS", "30"))
+ROUNDS = int(os.environ.get("SYNCLINE_ORACLE_ROUNDS", "2"))
 MINUTES = float(os.environ.get("SYNCLINE_ORACLE_MINUTES", "0"))
 
 
@@ -56,6 +57,28 @@ class OneNode(Oracle):
             assert_same(describe(twin), describe(node.folder), f"during burst {burst}")
         self.assertEqual([], node.conflicts())
         self.say(f"{BURSTS} bursts: no change by the node")
+
+
+class OwnDirectories(Oracle):
+    """Three applications work at once, each on its own node and in a directory of its own."""
+
+    def test_edits_that_keep_size_and_mtime(self):
+        nodes = self.farm.nodes
+        for node in nodes:
+            (node.folder / node.name).mkdir()
+        for number in range(ROUNDS):
+            plans = [oracle_bursts.edits(self.random, 200) for _ in nodes]
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                written = list(pool.map(self.play, nodes, plans))
+            self.wait_equal(60)
+            for node, expected in zip(nodes, written):
+                assert_same(expected, describe(node.folder / node.name), f"round {number}")
+        self.assertEqual([], nodes[0].conflicts())
+        self.say(f"{ROUNDS} rounds: equal trees, no conflict")
+
+    def play(self, node, operations):
+        oracle_bursts.play(node.folder / node.name, operations)
+        return describe(node.folder / node.name)
 
 
 class ThreeNodes(Oracle):

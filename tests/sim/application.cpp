@@ -118,7 +118,9 @@ void Application::edit(const std::string& path, bool sneak) {
   const auto old = at(path);
   if (!old || old->type != FileType::file) return;
   // Within the tick of the last change, with the mtime set back, no fingerprint could tell.
-  if (sneak && disk_.now_ns() - shown(path)->ctime_ns < disk_.stamp_tick_ns()) return;
+  const Shown before = *shown(path);
+  const bool can_tell = disk_.now_ns() - before.ctime_ns >= disk_.stamp_tick_ns();
+  if (sneak && !can_tell) return;
   std::string bytes = history_.bytes(old->content);
   const std::string patch = fresh_bytes(std::min<std::size_t>(bytes.size(), 100));
   if (bytes.empty() || patch.size() > bytes.size()) return;
@@ -126,6 +128,16 @@ void Application::edit(const std::string& path, bool sneak) {
       bytes.size() == patch.size() ? 0 : random_.below(bytes.size() - patch.size());
   bytes.replace(place, patch.size(), patch);
   write(path, bytes, sneak);
+  if (can_tell) patched_[path] = {*at(path), before.mtime_ns};
+}
+
+// The watcher reports this as a change of attributes, while the node still works on the write.
+void Application::redate(const std::string& path) {
+  const auto patched = patched_.extract(path);
+  if (!patched || at(path) != patched.mapped().state || holds(path)) return;
+  disk_.app_set_mtime(path, patched.mapped().mtime_ns);
+  wrote(path, at(path), at(path));
+  note(Change::attributes, path);
 }
 
 void Application::append(const std::string& path, std::size_t size) {
@@ -387,6 +399,9 @@ std::vector<WatchEvent> Application::run(const Step& step, std::uint64_t at_us) 
       break;
     case Verb::sneak:
       edit(step.path, true);
+      break;
+    case Verb::redate:
+      redate(step.path);
       break;
     case Verb::hold:
       hold(step.path);

@@ -1,5 +1,6 @@
 #pragma once
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -77,6 +78,7 @@ class Application {
   void write(const std::string& path, const std::string& bytes, bool keep_mtime = false);
   void save(const std::string& path, const std::string& bytes);
   void edit(const std::string& path, bool sneak);
+  void redate(const std::string& path);
   void append(const std::string& path, std::size_t size);
   void hold(const std::string& path);
   void linger(const std::string& path);
@@ -101,6 +103,11 @@ class Application {
   std::uint64_t at_us_ = 0;
   std::uint64_t made_ = 0;
   std::vector<std::unique_ptr<Hold>> holds_;
+  struct Patched {
+    State state;                // after the patch
+    std::int64_t mtime_ns = 0;  // before it
+  };
+  std::map<std::string, Patched> patched_;
   std::vector<WatchEvent> notices_;
 };
 

@@ -71,7 +71,8 @@ bool was_overwritten_in_place(World& world, const ReplacedFile& file) {
     return true;
   // An apply finds a `sneak` only after the exchange. A fault then keeps that out of its result.
   const bool sneaked = std::ranges::any_of(world.schedule.steps, [&](const Step& step) {
-    return step.verb == Verb::sneak && step.node == file.node && step.path == file.path;
+    return (step.verb == Verb::sneak || step.verb == Verb::redate) && step.node == file.node &&
+           step.path == file.path;
   });
   return std::ranges::any_of(world.history.writes(), [&](const Write& w) {
     if (w.node != file.node || w.path != file.path) return false;

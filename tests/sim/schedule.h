@@ -19,6 +19,7 @@ enum class Verb : std::uint8_t {
   append,    // PATH SIZE
   patch,     // PATH         overwrites some bytes
   sneak,     // PATH         the same, and sets the mtime back
+  redate,    // PATH         gives a patched file its former mtime, in a step of its own
   hold,      // PATH MS      writes a half, writes the rest and closes after MS
   linger,    // PATH MS      opens it, appends and closes after MS
   chmod,     // PATH MODE    octal
@@ -153,7 +154,7 @@ Schedule make_requests_schedule(std::uint64_t seed);
 Schedule make_held_schedule(std::uint64_t seed);
 // Files of this size are texts with a small difference in every line.
 constexpr std::int64_t kTextBytes = 400'001;
-// Adds large files that are edited in part and travel as deltas.
+// Adds large files that are edited in part and travel as deltas. Some get their old mtime back.
 Schedule make_large_schedule(std::uint64_t seed);
 // Adds bit rot, sporadic disk errors and disks without exchange.
 Schedule make_bad_disk_schedule(std::uint64_t seed);

@@ -61,6 +61,20 @@ void add_releases(Schedule& schedule, Random& random) {
   }
 }
 
+// Puts the mtime back after every second patch, at about the time when the node reads the file.
+void add_redates(Schedule& schedule, Random& random) {
+  std::vector<Step> redates;
+  for (Step step : schedule.steps) {
+    if (step.verb != Verb::patch || random.chance(500)) continue;
+    step.verb = Verb::redate;
+    step.at_ms += random.below(
+        (schedule.conditions.watch_us_max + 4 * schedule.conditions.job_us_max) / 1000 + 1);
+    redates.push_back(std::move(step));
+  }
+  schedule.steps.insert(schedule.steps.end(), redates.begin(), redates.end());
+  std::ranges::stable_sort(schedule.steps, {}, &Step::at_ms);
+}
+
 }  // namespace
 
 Schedule make_rare_schedule(std::uint64_t seed) {
@@ -106,6 +120,7 @@ Schedule make_large_schedule(std::uint64_t seed) {
       step.verb = Verb::patch;
   }
   if (random.chance(300)) add_releases(out, random);
+  add_redates(out, random);
   return out;
 }
 

@@ -228,12 +228,6 @@ TEST(ExpectedFailure, AKeptDirectoryIsTriedAgainWhenAllIsQuiet) {
   expect_failure("kept_directory_is_tried_again", "quiescence");
 }
 
-TEST(ExpectedFailure, ANewFileOutlivesARewindIfItsBytesAreGivenUpMeanwhile) {
-  const Outcome outcome = simulate(make_hostile_schedule(2081));
-  EXPECT_FALSE(outcome.violations.empty());
-  for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, "the way back is exact");
-}
-
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }

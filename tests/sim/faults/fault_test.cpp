@@ -141,6 +141,18 @@ nodes 2
 )");
 }
 
+// A large file is edited, and gets its old mtime back while the node makes the delta.
+Schedule mtime_put_back(std::uint64_t seed) {
+  return *parse_schedule("seed " + std::to_string(seed) + R"(
+nodes 2
+set job_us_max 100000
+   0 n0 write a 300000
+ 100 n0 settle
+1000 n0 patch a
+1200 n0 redate a
+)");
+}
+
 constexpr Planted kPlanted[] = {
     {"tie_not_broken", Fault::tie_not_broken, "convergence of logs", 50},
     {"arrival_decides", Fault::arrival_decides, "convergence of trees", 50},
@@ -188,6 +200,7 @@ constexpr Planted kPlanted[] = {
     {"grace_skipped", Fault::grace_skipped, "no lost write", 50, without_leases},
     {"directory_emptied", Fault::directory_emptied, "no lost write", 200},
     {"half_written_published", Fault::half_written_published, "no mixed content", 100},
+    {"write_not_owed", Fault::write_not_owed, "convergence of trees", 20, mtime_put_back},
     {"base_not_compared", Fault::base_not_compared, "no mixed content", 1000, large_files},
 };
 

@@ -57,6 +57,7 @@ enum class Fault : std::uint8_t {
   grace_skipped,           // a replaced file is removed though somebody may still write to it
   directory_emptied,       // a remote directory deletion removes new local files
   half_written_published,  // a file is read while an application writes it
+  write_not_owed,          // a write is forgotten at its first look, even if that is dropped
   base_not_compared,       // a delta is applied without checking its base or result
 };
 

@@ -129,5 +129,66 @@ TEST_F(LookQueueTest, ALookThatTheIndexLacksIsRepeatedOnceItsDirectoryIsWatched)
   EXPECT_EQ(finish("d/f").state, Observation::State::absent);
 }
 
+// The disk's clock stands still, and the index trusts the file's timestamps. So only the watcher's
+// report tells of the write. The replica of this test drops every look.
+class OwedWriteTest : public LookQueueTest {
+ protected:
+  OwedWriteTest() {
+    look("d/f");
+    believe(finish("d/f"));
+    disk_->app_write("d/f", "other");
+  }
+  void believe(const Observation& seen) {
+    PathEntry entry;
+    entry.disk.emplace().state = seen.disk;
+    entry.disk->state.print = disk_->app_stat(seen.path)->print;
+    index_->put(1, seen.path, entry);
+  }
+  void hear_of_file(EventKind kind, const std::string& path, const std::string& from = "") {
+    looks_.add_event({kind, path, from, false, false, {}, false, kind == EventKind::attributes});
+    scheduler_.time += std::chrono::seconds(1);
+    looks_.pump();
+  }
+  void chmod() {
+    disk_->app_chmod("d/f", 0600);
+    hear_of_file(EventKind::attributes, "d/f");
+  }
+  bool finds_write(const std::string& path) {
+    const Observation& seen = finish(path);
+    return seen.written && seen.disk.content.hash == key_.hash("other");
+  }
+};
+
+TEST_F(OwedWriteTest, EveryLookReadsTheFileUntilTheIndexShowsIt) {
+  hear_of_file(EventKind::closed_write, "d/f");
+  EXPECT_TRUE(finds_write("d/f"));
+  look("d/f");
+  EXPECT_TRUE(finds_write("d/f"));
+  chmod();
+  EXPECT_TRUE(finds_write("d/f"));
+}
+
+TEST_F(OwedWriteTest, ALookThatWasRunningAtTheReportDoesNotKeepTheOldHash) {
+  told_.clear();
+  chmod();
+  hear_of_file(EventKind::closed_write, "d/f");
+  scheduler_.tasks["d/f"].front()->done();
+  EXPECT_FALSE(told_.contains("d/f"));
+}
+
+TEST_F(OwedWriteTest, TheWriteFollowsARenameOfItsDirectory) {
+  looks_.add_event({EventKind::closed_write, "d/f", "", false, false, {}});
+  disk_->app_rename("d", "e");
+  hear(EventKind::moved, "e", "d");
+  look("e/f", "d/f");
+  EXPECT_TRUE(finds_write("e/f"));
+}
+
+TEST_F(OwedWriteTest, AWriteThroughAHardLinkIsNoChangeOfAttributes) {
+  disk_->app_link("d/f", "link");
+  chmod();
+  EXPECT_EQ(finish("d/f").disk.content.hash, key_.hash("other"));
+}
+
 }  // namespace
 }  // namespace syncline::look_queue_cases

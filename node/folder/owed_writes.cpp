@@ -1,0 +1,74 @@
+#include "node/folder/owed_writes.h"
+
+#include "protocol/limits.h"
+
+namespace syncline {
+
+constexpr std::chrono::milliseconds kSweepOwedWrites{100};
+
+OwedWrites::OwedWrites(const FolderContext& context)
+    : context_(context), sweep_timer_(context.scheduler.add_timer([this] { sweep(); })) {}
+
+void OwedWrites::on_event(const WatchEvent& event, std::uint64_t last_look) {
+  if (event.kind == WatchEvent::Kind::closed_write) owe(event.path, {last_look});
+  if (event.kind == WatchEvent::Kind::moved) follow_rename(event.from, event.path, last_look);
+}
+
+void OwedWrites::owe(const std::string& path, Write write) {
+  if (writes_.size() >= limits::intake_paths) writes_.clear();  // the Intake orders a scan then
+  if (write.read && !std::exchange(sweep_planned_, true))
+    context_.scheduler.set_timer(sweep_timer_, context_.scheduler.now() + kSweepOwedWrites);
+  writes_[path] = std::move(write);
+}
+
+void OwedWrites::follow_rename(const std::string& from, const std::string& to,
+                               std::uint64_t last_look) {
+  std::vector<std::string> moved{from};
+  const std::string prefix = from + "/";
+  for (auto it = writes_.lower_bound(prefix); it != writes_.end() && it->first.starts_with(prefix);
+       ++it)
+    moved.push_back(it->first);
+  for (const std::string& path : moved) {
+    if (!check(path)) continue;
+    writes_.erase(path);
+    owe(to + path.substr(from.size()), {last_look});
+  }
+}
+
+void OwedWrites::on_look(std::uint64_t look, const DiskState& known, Observation& seen) {
+  using State = Observation::State;
+  if (seen.state == State::busy || seen.state == State::failed || seen.state == State::unchanged)
+    return;
+  const Hash128& hash = seen.disk.content.hash;
+  if (const auto owed = writes_.find(seen.path); owed != writes_.end()) {
+    const Write& write = owed->second;
+    if (look <= write.after_look) return;
+    // Bytes that have changed again, without a report, may be bit rot.
+    seen.written = !write.read || write.read->content.hash == hash;
+    writes_.erase(owed);
+  }
+  if (seen.state != State::present || seen.disk.content.kind != Kind::file) return;
+  seen.written |= known.present() && known.print != seen.disk.print && known.content.hash != hash;
+  if (seen.written) owe(seen.path, {look, seen.disk});
+}
+
+bool OwedWrites::check(const std::string& path) {
+  const auto owed = writes_.find(path);
+  if (owed == writes_.end()) return false;
+  if (!is_in_index(path, owed->second)) return true;
+  writes_.erase(owed);
+  return false;
+}
+
+bool OwedWrites::is_in_index(const std::string& path, const Write& write) const {
+  const PathEntry* entry = write.read ? context_.index.peek(context_.options.id, path) : nullptr;
+  return entry && entry->disk && entry->disk->state.print == write.read->print &&
+         entry->disk->state.content.hash == write.read->content.hash;
+}
+
+void OwedWrites::sweep() {
+  sweep_planned_ = false;
+  std::erase_if(writes_, [this](const auto& owed) { return is_in_index(owed.first, owed.second); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,43 @@
+#pragma once
+#include <map>
+#include <optional>
+
+#include "node/folder/folder_context.h"
+#include "storage/watch/watcher.h"
+
+namespace syncline {
+
+// A write is owed from its report until the index shows the bytes that were read after it. A look
+// alone is not enough: the replica may drop the look, or first make a delta. Meanwhile no look may
+// trust the index, because the writer can keep the file's size and put its mtime back.
+//
+// Looks are named by their numbers in RunningLooks. Loop thread; `context` must outlive this.
+class OwedWrites {
+ public:
+  explicit OwedWrites(const FolderContext& context);
+
+  // `last_look` has begun before the event, so only later looks can have read its write.
+  void on_event(const WatchEvent& event, std::uint64_t last_look);
+  // Takes the result of a look that began with the state `known`, and sets `seen.written`. Other
+  // bytes with other timestamps count as a report, too: the watcher may have missed the write.
+  void on_look(std::uint64_t look, const DiskState& known, Observation& seen);
+  // Returns whether a look at `path` has to read the file. Forgets a write that the index shows.
+  bool check(const std::string& path);
+
+ private:
+  struct Write {
+    std::uint64_t after_look = 0;
+    std::optional<DiskState> read{};  // by a later look
+  };
+  void owe(const std::string& path, Write write);
+  void follow_rename(const std::string& from, const std::string& to, std::uint64_t last_look);
+  bool is_in_index(const std::string& path, const Write& write) const;
+  void sweep();
+
+  const FolderContext& context_;
+  const Scheduler::Timer sweep_timer_;
+  bool sweep_planned_ = false;
+  std::map<std::string, Write> writes_;  // at most limits::intake_paths
+};
+
+}  // namespace syncline
