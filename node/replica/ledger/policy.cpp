@@ -1,6 +1,7 @@
 #include "node/replica/ledger/policy.h"
 
 #include "node/replica/ledger/horizon.h"
+#include "storage/index/codec.h"
 
 namespace syncline::core {
 
@@ -68,15 +69,34 @@ bool Policy::is_below_held_file(const std::string& path, Held held) const {
   return false;
 }
 
+// Returns the last path of a directory's subtree in the order of the index, or `known` if that is a
+// later one. `known` is in the subtree.
+static std::string end_of_subtree(std::string directory, const std::string& known) {
+  if (directory.size() >= kPathHeadBytes) return known;  // such subtrees are mixed in the index
+  directory.append("/").resize(kPathKeyBytes - 1, '\xff');
+  return path_key(directory) > path_key(known) ? directory : known;
+}
+
+// Skips what is below a child that has a record: the same question has been asked of that child.
+// Otherwise removing a tree would decode each entry once for every directory above it. Below a very
+// long path nothing can be skipped.
 bool Policy::has_synced_child(const std::string& directory) const {
+  const std::size_t limit = directory.size() < kPathHeadBytes ? 4 : kPageEntries;
   if (!index_.has_live_child(folder_, directory)) return false;
-  return !has_rules() ||
-         any_below(index_, folder_, directory, [&](const auto& path, const auto& entry) {
-           // Every deleted directory above asks again, so a verdict is reused. If it is stale, the
-           // sweep of the new rules repairs the directories when it reaches the path.
-           if (entry.held == Held::ignored && !entry.behind() && !awaits_scan) return false;
-           return exists(entry) && !ignores(path, live_kind(entry));
-         });
+  if (!has_rules()) return true;
+  for (std::string after;;) {
+    const auto page = index_.below(folder_, directory, after, limit);
+    for (const auto& [path, entry] : page) {
+      // A stale verdict does no harm: the sweep of the new rules repairs the directories.
+      if (entry.held == Held::ignored && !entry.behind() && !awaits_scan) continue;
+      if (exists(entry) && !ignores(path, live_kind(entry))) return true;
+    }
+    if (page.size() < limit) return false;
+    after = page.back().first;
+    const std::string child = after.substr(0, after.find('/', directory.size() + 1));
+    const PathEntry* entry = index_.peek(folder_, child);
+    if (entry && entry->live) after = end_of_subtree(child, after);
+  }
 }
 
 bool Policy::has_only_held(const std::string& directory) const {

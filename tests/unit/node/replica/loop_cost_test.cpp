@@ -1,0 +1,73 @@
+// How much of the index the loop reads for one change.
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::testing::loop_cost_cases {
+namespace {
+
+// Counts the items that ranges return.
+class CountingKv final : public Kv {
+ public:
+  explicit CountingKv(Kv& kv) : kv_(kv) {}
+  std::size_t items = 0;
+
+  KvItems range(BytesView first, BytesView last, std::size_t max_items) override {
+    KvItems found = kv_.range(first, last, max_items);
+    items += found.size();
+    return found;
+  }
+  std::optional<Bytes> get(BytesView key) override { return kv_.get(key); }
+  Status apply(KvBatch batch) override { return kv_.apply(std::move(batch)); }
+  std::uint64_t applied() override { return kv_.applied(); }
+  std::uint64_t durable() override { return kv_.durable(); }
+  void flush() override { kv_.flush(); }
+  Status flush_wait() override { return kv_.flush_wait(); }
+  const KvRecovery& recovery() const override { return kv_.recovery(); }
+  void report_damage(const std::string& what) override { kv_.report_damage(what); }
+
+ private:
+  Kv& kv_;
+};
+
+class LoopCostTest : public ::testing::Test {
+ protected:
+  // Restarts the node with an index that has nothing in its cache.
+  void begin_counting(std::string_view rules) {
+    ReplicaFarm::Machine& machine = farm_.machines[0];
+    machine.replica.reset();
+    machine.index = *Index::open(kv_.emplace(*machine.kv));
+    farm_.restart(0);
+    farm_.feed(0, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse(rules))});
+    farm_.feed(0, ScanFinished{1});
+    for (int n = 0; n < 20; ++n) farm_.advance(200);
+  }
+  void make_directory(const std::string& path) {
+    disk().app_make_directory(path);
+    farm_.observe(0, path);
+  }
+  MemoryFileSystem& disk() { return *farm_.machines[0].disk; }
+
+  std::optional<CountingKv> kv_;
+  ReplicaFarm farm_{1};
+};
+
+// Each directory of a removed tree is asked whether something below still needs it.
+TEST_F(LoopCostTest, ARemovedDirectoryOfIgnoredFilesIsJudgedByItsChildrenAlone) {
+  constexpr std::size_t kLevels = 100;
+  farm_.feed(0, ScanFinished{1});
+  std::vector<std::string> paths;
+  for (std::string path = "d"; paths.size() < 2 * kLevels; path += "/d") {
+    make_directory(paths.emplace_back(path));
+    farm_.upload(0, paths.emplace_back(path + "/x.tmp"), "");
+  }
+  begin_counting("*.tmp\n");
+  for (auto path = paths.rbegin(); path != paths.rend(); ++path) disk().app_remove(*path);
+  farm_.observe(0, "d");
+  ASSERT_EQ(farm_.machines[0].index->get(1, "d")->live->content.kind, Kind::deleted);
+  kv_->items = 0;
+  farm_.upload(0, "d", "a file in its place");
+  EXPECT_EQ(farm_.machines[0].index->get(1, "d")->live->content.kind, Kind::file);
+  EXPECT_LT(kv_->items, kLevels / 2);
+}
+
+}  // namespace
+}  // namespace syncline::testing::loop_cost_cases
