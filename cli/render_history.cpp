@@ -51,10 +51,13 @@ std::string render(const DeletedReply& deleted, bool names_folders) {
 
 static std::string room_lines(const std::vector<RewindReply::Room>& rooms) {
   std::string out;
-  for (const auto& [server, needed, free] : rooms) {
-    if (needed > free)
-      out += fmt::format("NO ROOM on {}: it needs up to {}, and has {} free\n", printable(server),
-                         human_size(needed), human_size(free));
+  for (const auto& [server, needed, free, replaced] : rooms) {
+    if (needed <= free) continue;
+    const bool may_fit = needed - free <= replaced;
+    out += fmt::format("{} on {}: it needs up to {}, and has {} free{}\n",
+                       may_fit ? "little room" : "NO ROOM", printable(server), human_size(needed),
+                       human_size(free),
+                       may_fit ? "; the rest must come from the files that are replaced" : "");
   }
   const bool needs_any = std::ranges::any_of(rooms, &RewindReply::Room::needed_bytes);
   return out.empty() && needs_any ? "there is room on every server that answered\n" : out;

@@ -4,7 +4,7 @@ namespace syncline {
 
 void write(Writer& w, const PastVersion& v) {
   write(w, v.record), w.varint(v.from_ms), w.varint(v.until_ms), w.id(v.replaced_on);
-  w.u8(static_cast<std::uint8_t>(v.replaced_by)), w.u8(v.has_bytes);
+  w.u8(static_cast<std::uint8_t>(v.replaced_by)), w.u8(!v.has_bytes ? 0 : v.is_at_hand ? 2 : 1);
 }
 
 PastVersion read_past_version(Reader& r) {
@@ -13,7 +13,8 @@ PastVersion read_past_version(Reader& r) {
   v.until_ms = r.count(Hlc::kMaxMs);
   v.replaced_on = r.id<ActorId>();
   v.replaced_by = static_cast<Kind>(r.count(static_cast<std::size_t>(Kind::symlink)));
-  v.has_bytes = r.u8() != 0;
+  const std::uint8_t bytes = r.u8();
+  v.has_bytes = bytes != 0, v.is_at_hand = bytes == 2;
   return v;
 }
 

@@ -183,8 +183,8 @@ RewindReply HistoryCommands::progress_of(const Client& client, const HistoryView
     reply.since = {view.order.at_ms}, reply.spared = view.spared;
   }
   if (!view.over && !view.order.lists_all) return reply;
-  for (const auto& [member, needed_bytes, free_bytes] : view.room)
-    reply.room.push_back({members_.name_of(member), needed_bytes, free_bytes});
+  for (const auto& [member, needed, free, replaced] : view.room)
+    if (reply.dry_run) reply.room.push_back({members_.name_of(member), needed, free, replaced});
   for (const auto& line : view.spared_paths) reply.spared_paths.push_back({line.path, line.what});
   for (const auto& line : view.changes) reply.changes.push_back({line.path, line.what});
   for (const auto& line : view.failures) reply.failures.push_back({line.path, line.what});

@@ -110,7 +110,7 @@ Status Replica::purge_history(FolderId folder, const std::string& path, Now now)
 
 void Replica::approve(FolderId folder, const NodeId& writer, Now now) {
   if (core::FolderHistory* history = at(now).histories.find(folder))
-    history->brake.book.decide(writer, true);
+    history->book.decide(writer, true);
 }
 
 HistorySummary Replica::history_summary(FolderId folder) const {

@@ -75,10 +75,11 @@ struct RewindReply {
     std::string path, what;
     bool operator==(const Line&) const = default;
   };
-  // What a server's disk has to take at most, by an estimate.
+  // What a server's disk has to take at most, and has free. The files that are replaced or
+  // removed may free up to `replaced_bytes` more, but nothing if they are sparse or hard links.
   struct Room {
     std::string server;
-    std::uint64_t needed_bytes = 0, free_bytes = 0;
+    std::uint64_t needed_bytes = 0, free_bytes = 0, replaced_bytes = 0;
     bool operator==(const Room&) const = default;
   };
   std::uint64_t run = 0;

@@ -55,6 +55,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<RewindReply::Room> T>
 void fields(Io& io, T& v) {
   io("server", v.server), io("needed_bytes", v.needed_bytes), io("free_bytes", v.free_bytes);
+  io("replaced_bytes", v.replaced_bytes);
 }
 template <class Io, json::Is<RewindReply> T>
 void fields(Io& io, T& v) {

@@ -302,7 +302,7 @@ def brake(farm, files=1000, size=100_000):
         sizes = [old[1] for path, old in before.items() if old[1] and after.get(path) != old]
         lines.append(f"{name}: {len(sizes) / whole['files']:.0%} of the files, "
                      f"{sum(sizes) / whole['bytes']:.0%} of the bytes: "
-                     + (f"alarm after {raised[0]['files']} files" if raised else "no alarm"))
+                     + (f"alarm about {raised[0]['files']} files" if raised else "no alarm"))
         assert bool(raised) == is_bad, lines
         undo = ["reject"] if raised else ["rewind", two.folder, "--to", then, "--remove-new"]
         two.command(*undo, "--yes", timeout=PATIENCE)

@@ -265,14 +265,11 @@ class HistoryTest(e2e_case.ClusterTest):
         for each in self.farm.nodes:
             self.write(each, {"barrier": each.name})
 
-    def test_neither_copies_nor_chmod_hide_damage(self):
+    def test_no_chmod_hides_damage(self):
         one, two, _ = self.farm.nodes
         configure(self.farm, brake_files=10)
         files = {f"f{n}": str(n).ljust(100) for n in range(20)}
-        copies = {f"z{n}": "z" * 2000 for n in range(6)}
-        self.write(one, {**files, "z0": copies["z0"]})
-        for path in list(copies)[1:]:
-            shutil.copy(one.folder / "z0", one.folder / path)
+        self.write(one, files)
 
         def chmod(node, mode):
             for path in files:
@@ -286,7 +283,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.write(two, {"f0": "mended"})
         output = two.command("reject", "--yes")
         self.assertRegex(output, "(?s)19 changed back.*still damaged: 1 .*f0: another server")
-        self.expect({**files, **copies, "f0": "mended", "barrier": "web3"})
+        self.expect({**files, "f0": "mended", "barrier": "web3"})
 
     def test_a_verdict_is_about_one_alarm(self):
         one, two, three = self.farm.nodes

@@ -101,8 +101,8 @@ std::string Siege::find_difference() {
   return {};
 }
 
-// The administrator makes room only where the dry run asks for it, or where a node says in the end
-// that it has none. The dry run cannot know what hard links and conflicts keep on other disks.
+// The administrator makes room only where the dry run says that there is none, or where a node says
+// so in the end. No node may say so if the dry run has promised room.
 void Siege::check_way_back() {
   constexpr int kRounds = 45;
   Node& node = *nodes_[Random(world_.schedule.seed, 71).below(nodes_.size())];
@@ -110,10 +110,15 @@ void Siege::check_way_back() {
       .what = HistoryOrder::What::rewind, .at_ms = marked_ms_, .remove_new = true, .dry_run = true};
   const auto preview = carry_out(node, order);
   if (!preview) return;
+  std::set<const Node*> promised;
   for (const auto& each : nodes_) {
     const auto room =
         std::ranges::find(preview->room, node_id(each->number()), &HistoryView::Room::member);
-    if (room == preview->room.end() || room->needed_bytes <= room->free_bytes) continue;
+    if (room == preview->room.end()) continue;
+    world_.trace(fmt::format("==== {} needs {}, has {}, may get {}", each->name(),
+                             room->needed_bytes, room->free_bytes, room->replaced_bytes));
+    if (room->needed_bytes <= room->free_bytes) promised.insert(each.get());
+    if (room->needed_bytes <= room->free_bytes + room->replaced_bytes) continue;
     each->set_disk_bytes(10 * each->disk_bytes());
     ++world_.stats.enlarged_disks;
   }
@@ -135,8 +140,10 @@ void Siege::check_way_back() {
   await_trees();
   for (const auto& each : nodes_) {
     if (!each->replica().readiness().reason.starts_with("no space left")) continue;
+    if (promised.contains(each.get()))
+      world_.violation(kWayBack, each->name() + " lacks the room that the dry run has promised");
     each->set_disk_bytes(10 * each->disk_bytes());
-    ++world_.stats.unforeseen_disks;
+    ++world_.stats.doubted_disks;
   }
   await_trees();
   if (const std::string difference = find_difference(); !difference.empty())

@@ -19,13 +19,13 @@ using namespace syncline::sim;
 struct Totals {
   std::uint64_t runs = 0, failures = 0, steps = 0, writes = 0, conflicts = 0, crashes = 0,
                 ambushes = 0, renames = 0, messages = 0, losses = 0, kept_versions = 0, rewinds = 0,
-                holds = 0, enlarged_disks = 0, unforeseen_disks = 0;
+                holds = 0, enlarged_disks = 0, doubted_disks = 0;
 
   void add(const Outcome& o) {
     ++runs;
     kept_versions += o.stats.kept_versions, rewinds += o.stats.rewinds;
     holds += o.stats.holds, enlarged_disks += o.stats.enlarged_disks;
-    unforeseen_disks += o.stats.unforeseen_disks;
+    doubted_disks += o.stats.doubted_disks;
     failures += !o.violations.empty();
     losses += o.stats.losses > 0;
     steps += o.stats.steps, writes += o.stats.writes, conflicts += o.stats.conflicts;
@@ -75,8 +75,10 @@ int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double 
   if (totals.kept_versions > 0)
     fmt::print("checked {} kept versions and {} rewinds\n", totals.kept_versions, totals.rewinds);
   if (totals.holds > 0)
-    fmt::print("{} nodes held changes; dry runs asked for {} larger disks, and missed {}\n",
-               totals.holds, totals.enlarged_disks, totals.unforeseen_disks);
+    fmt::print(
+        "{} nodes held changes; dry runs asked for {} larger disks; {} that they doubted ran "
+        "full\n",
+        totals.holds, totals.enlarged_disks, totals.doubted_disks);
   return totals.failures == 0 ? 0 : 1;
 }
 

@@ -35,6 +35,7 @@ struct HistoryOrder {
 // A version, and the members that have its bytes.
 struct FoundVersion : PastVersion {
   std::vector<NodeId> holders{};
+  std::vector<NodeId> at_hand_on{};  // some of them: see PastVersion::is_at_hand
   bool is_live() const { return until_ms == kStillLive; }
   bool is_restorable() const { return !needs_bytes(record.content) || !holders.empty(); }
 };
@@ -44,10 +45,11 @@ struct HistoryView {
   struct Line {
     std::string path, what;
   };
-  // What a member's disk has to take at most, by an estimate.
+  // What a member's disk has to take at most, and has free. The files that are replaced or
+  // removed may free up to `replaced_bytes` more, but nothing if they are sparse or hard links.
   struct Room {
     NodeId member;
-    std::uint64_t needed_bytes = 0, free_bytes = 0;
+    std::uint64_t needed_bytes = 0, free_bytes = 0, replaced_bytes = 0;
   };
   HistoryOrder order;
   bool over = false;
@@ -61,7 +63,7 @@ struct HistoryView {
   std::uint64_t directories = 0, failed = 0;
   std::uint64_t spared = 0;  // files that a reject leaves as another member has changed them
   std::vector<Line> changes, failures, spared_paths;  // the first limits::history_listed of each
-  std::vector<Room> room;                             // of a dry run that is over
+  std::vector<Room> room;                             // once all versions are chosen
 
   // True if the next slice of the run might have to drop lines.
   bool has_many_lines() const {

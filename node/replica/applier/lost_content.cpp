@@ -46,6 +46,7 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
   Draft draft(folder.id, path, loser ? loser->content : disk_state(entry).content);
   draft.record.base = content;
   draft.follow(*entry.live);
+  draft.written_ms = Draft::kEarliest;  // it is no new write, and must not beat one or a rewind
   if (is_on_disk(entry)) draft.follow(*entry.disk);
   if (loser)
     draft.follow(*loser);

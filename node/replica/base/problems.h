@@ -42,6 +42,7 @@ class Problems {
   std::vector<std::string> next_unholdable(std::size_t limit);
   void clear_stuck(const std::string& path);
   bool is_stuck(const std::string& path) const { return stuck_.contains(path); }
+  bool lacks_space(const std::string& path) const { return is_stuck(path) && stuck_.at(path); }
   std::size_t stuck_count() const { return stuck_.size(); }
   std::size_t lacking_space_count() const;
   // Checks the next slice of the stuck paths, and clears those that are not pending any more.

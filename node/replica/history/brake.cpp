@@ -4,11 +4,8 @@
 
 namespace syncline::core {
 
-Brake::Brake(FolderScope& folder, HistoryStore& store, Retention& retention)
-    : book(folder.env, folder.ledger, folder.id),
-      folder_(folder),
-      store_(store),
-      retention_(retention) {
+Brake::Brake(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retention& retention)
+    : folder_(folder), store_(store), book_(book), retention_(retention) {
   load();
 }
 
@@ -17,11 +14,9 @@ NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
   if (store_.policy.brake == BrakeMode::off || version.base == kRestoredBase ||
       version.base == kRepeatedBase)
     return {};
-  if (last_writer_.first != version.dot.actor || last_writer_.second.is_zero())
-    last_writer_ = {version.dot.actor, folder_.ledger.members.node_of(version.dot.actor)};
-  const NodeId& writer = last_writer_.second;
-  const auto [judged, approves] = book.last_verdict(writer);
-  const bool counts = writer != folder_.env.options.self && !book.own(writer).is_mass &&
+  const NodeId writer = folder_.ledger.members.node_of(version.dot.actor);
+  const auto [judged, approves] = book_.last_verdict(writer);
+  const bool counts = writer != folder_.env.options.self && !book_.own(writer).is_mass &&
                       at_ms > judged.last_ms + (approves ? DamageMeter::kWindowMs : 0);
   return counts ? writer : NodeId{};
 }
@@ -29,24 +24,21 @@ NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
 void Brake::on_replaced(const PastVersion& past, const Record& successor,
                         std::uint64_t folder_bytes) {
   const Content& content = past.record.content;
-  touched_.clear();
   const bool is_upload = !needs_bytes(content) && successor.content.kind == Kind::file;
   if (content.kind == Kind::deleted || is_upload) return;
-  if (needs_bytes(content) && content.hash == successor.content.hash) touched_ = successor.path;
   const NodeId writer = writer_to_watch(successor, past.until_ms);
   if (writer.is_zero() || same_data(content, successor.content)) return;
   DamageMeter& meter = meters_[writer];
-  if (!is_destructive(content, successor.content)) return meter.note_change(past.until_ms);
-  meter.add(past.until_ms, content, folder_bytes);
+  meter.add(past.until_ms, content, successor.content, folder_bytes);
   const auto change = meter.judge(store_.policy, store_.room.quota());
   if (!change) return;
-  MassChange own = book.own(writer);
+  MassChange own = book_.own(writer);
   own.merge(*change), meters_.erase(writer);
   report(own);  // before the rest of this message is applied
 }
 
 void Brake::on_announced(const std::string& path) {
-  if (store_.policy.brake == BrakeMode::off || path == touched_) return;
+  if (store_.policy.brake == BrakeMode::off) return;
   const PathEntry& cached = folder_.peek(path);
   if (!exists(cached) || is_on_disk(cached)) return;
   if (folder_.path_with(Hash128(cached.live->content.hash)).empty()) return;
@@ -57,24 +49,18 @@ void Brake::on_announced(const std::string& path) {
 }
 
 void Brake::load() {
-  const AlarmBook::Verdicts before = book.verdicts();
-  book.load();
+  const AlarmBook::Verdicts before = book_.verdicts();
+  book_.load();
   census_.reset(), counted_state_ = {};
-  Retention::Approvals approvals;
-  for (const auto& [writer, verdicts] : book.verdicts()) {
+  retention_.reconsider();
+  for (const auto& [writer, verdicts] : book_.verdicts())
     if (!before.contains(writer) || before.at(writer) != verdicts) meters_.erase(writer);
-    for (const AlarmBook::Verdict& verdict : verdicts)
-      if (verdict.approves) approvals[writer].push_back(verdict.period);
-  }
-  std::set<std::uint64_t> starts_ms;
   std::set<NodeId> braked, crowding;
-  for (const MassChange& alarm : book.open()) {
-    starts_ms.insert(alarm.period.first_ms);
+  for (const MassChange& alarm : book_.open()) {
     if (alarm.writer == folder_.env.options.self) continue;
     if (store_.policy.brake == BrakeMode::hold) braked.insert(alarm.writer);
     if (alarm.is_mass || alarm.over_quota) crowding.insert(alarm.writer);
   }
-  retention_.set_verdicts(std::move(approvals), std::move(starts_ms));
   Policy& policy = folder_.policy;
   if (braked != policy.braked || crowding != policy.crowding) release_after_.emplace();
   policy.braked = std::move(braked), policy.crowding = std::move(crowding);
@@ -85,36 +71,36 @@ void Brake::begin_census() {
   const bool has_pending = folder_.counts().pending > 0, is_crowded = retention_.is_crowded();
   const decltype(counted_state_) state{totals.versions, totals.kept.bytes, has_pending,
                                        is_crowded ? retention_.allowance().bytes + 1 : 0};
-  if ((book.open().empty() && !is_crowded) || folder_.now_ms() < census_ms_ ||
+  if ((book_.open().empty() && !is_crowded) || folder_.now_ms() < census_ms_ ||
       std::exchange(counted_state_, state) == state)
     return;
   std::vector<MassChange> known;
-  for (const MassChange& alarm : book.open())
+  for (const MassChange& alarm : book_.open())
     if (alarm.over_quota) known.push_back({alarm.writer, {alarm.period.first_ms, kNever}});
   // What a reject brings back may still be on its way out of the history.
-  for (const auto& [writer, verdicts] : book.verdicts())
-    if (has_pending) known.push_back({writer, book.last_verdict(writer).period});
-  census_.emplace(folder_, store_.table, retention_, book.open(), std::move(known));
+  for (const auto& [writer, verdicts] : book_.verdicts())
+    if (has_pending) known.push_back({writer, book_.last_verdict(writer).period});
+  census_.emplace(folder_, store_.table, retention_, book_.open(), std::move(known));
 }
 
 // A large history is counted less often, so that the walk takes a small part of the time.
 void Brake::end_census() {
   census_ms_ = folder_.now_ms() + 500 + store_.table.totals().versions / 20;
   for (const MassChange& counted : census_->counted())
-    if (counted.files > 0) book.recount(counted);
+    if (counted.files > 0) book_.recount(counted);
   const auto excess = census_->find_excess(store_.policy.max_versions);
   census_.reset();
   if (!excess || !retention_.is_crowded() || retention_.fits()) return;
-  MassChange own = book.own(excess->writer);
+  MassChange own = book_.own(excess->writer);
   own.merge(*excess), report(own);
 }
 
 // Tells the members what this node holds back, and when its history fits again.
 void Brake::update_reports() {
   const bool fits = store_.room.is_measured() && retention_.fits();
-  for (const MassChange& alarm : std::vector(book.open())) {
+  for (const MassChange& alarm : std::vector(book_.open())) {
     const Policy& policy = folder_.policy;
-    MassChange own = book.own(alarm.writer);
+    MassChange own = book_.own(alarm.writer);
     const bool holds = policy.braked.contains(alarm.writer) ||
                        (policy.crowding.contains(alarm.writer) && store_.room.is_holding());
     if (holds != own.held_on.empty() && !(own.over_quota && fits)) continue;
@@ -139,12 +125,12 @@ void Brake::release_page() {
 }
 
 void Brake::tick() {
-  if (book.is_stale()) load();
+  if (book_.is_stale()) load();
   if (!release_after_ && store_.room.take_news_for_held()) release_after_.emplace();
   if (release_after_) return release_page();
   if (!census_) begin_census();
   if (census_ && !census_->read_page()) end_census();
-  if (!book.open().empty()) update_reports();
+  if (!book_.open().empty()) update_reports();
 }
 
 }  // namespace syncline::core

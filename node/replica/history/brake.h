@@ -1,7 +1,6 @@
 #pragma once
 #include "node/replica/history/census.h"
 #include "node/replica/history/damage_meter.h"
-#include "node/replica/ledger/alarm_book.h"
 
 namespace syncline::core {
 
@@ -10,10 +9,7 @@ namespace syncline::core {
 // with BrakeMode::hold all that destroy something.
 class Brake {
  public:
-  Brake(FolderScope& folder, HistoryStore& store, Retention& retention);
-
-  // An approval releases what the writer has replaced since the alarm's start, but nothing later.
-  AlarmBook book;
+  Brake(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retention& retention);
 
   // Call when `successor` has replaced `past` in a folder of that size.
   void on_replaced(const PastVersion& past, const Record& successor, std::uint64_t folder_bytes);
@@ -23,12 +19,12 @@ class Brake {
   // Call before Retention::tick(), so that a verdict counts at once.
   void tick();
   std::uint64_t next_tick_ms() const {
-    return book.is_stale() || release_after_ || census_ ? 0 : kNever;
+    return book_.is_stale() || release_after_ || census_ ? 0 : kNever;
   }
 
  private:
   NodeId writer_to_watch(const Record& version, std::uint64_t at_ms);
-  void report(const MassChange& change) { book.report(change), load(); }
+  void report(const MassChange& change) { book_.report(change), load(); }
   void load();
   void begin_census();
   void end_census();
@@ -37,10 +33,9 @@ class Brake {
 
   FolderScope& folder_;
   HistoryStore& store_;
+  AlarmBook& book_;
   Retention& retention_;
   std::map<NodeId, DamageMeter> meters_;
-  std::pair<ActorId, NodeId> last_writer_;  // a cache
-  std::string touched_;                     // the last replaced path, if it has kept its bytes
   std::optional<Census> census_;
   std::array<std::uint64_t, 4> counted_state_{};  // at the start of the last census
   std::uint64_t census_ms_ = 0;                   // the earliest start of the next one

@@ -8,11 +8,6 @@ constexpr std::uint64_t kSlotMs = 20'000;
 constexpr std::uint64_t kBestOptimiser = 20;   // makes a file so many times smaller
 constexpr std::size_t kMaxUnpaired = 250'000;  // of 64 bytes each
 
-bool is_destructive(const Content& before, const Content& after) {
-  if (!needs_bytes(before) || before.hash == after.hash) return false;
-  return after.size >= before.size || after.size <= before.size / kBestOptimiser;
-}
-
 DamageMeter::Slot& DamageMeter::slot_at(std::uint64_t ms) {
   slots_.erase(slots_.begin(), slots_.lower_bound(ms - std::min(ms, kWindowMs)));
   slots_.erase(slots_.upper_bound(ms + kWindowMs), slots_.end());
@@ -34,20 +29,19 @@ bool DamageMeter::has_room() const {
   return unpaired < kMaxUnpaired;
 }
 
-void DamageMeter::add(std::uint64_t at_ms, const Content& content, std::uint64_t folder_bytes) {
+// An optimiser makes a file smaller, but leaves more than a stub. Its changes do not count, nor do
+// those of links and empty files. But a mass change reaches back over them, up to a pause.
+void DamageMeter::add(std::uint64_t at_ms, const Content& before, const Content& after,
+                      std::uint64_t folder_bytes) {
   Slot& slot = slot_at(at_ms);
-  timeline_.add(at_ms, 1, content.size);
+  const bool is_optimised = after.size < before.size && after.size > before.size / kBestOptimiser;
+  if (!needs_bytes(before) || is_optimised) return timeline_.add(at_ms, 0, 0);
+  timeline_.add(at_ms, 1, before.size);
   ++slot.files;
-  // Hard links cost nothing, and must not make the damage look like a small share.
-  for (const auto& [start, each] : slots_)
-    folder_bytes -= std::min(folder_bytes, each.copied_bytes);
   slot.folder_bytes = std::max(slot.folder_bytes, folder_bytes);
-  if (Slot* copied = take(&Slot::copies, content)) {
-    copied->copied_bytes -= content.size;
-  } else {
-    slot.bytes += content.size;
-    if (has_room()) slot.losses.emplace(content.hash, content.size);
-  }
+  if (take(&Slot::copies, before)) return;
+  slot.bytes += before.size;
+  if (has_room()) slot.losses.emplace(before.hash, before.size);
 }
 
 void DamageMeter::add_copy(std::uint64_t at_ms, const Content& content) {
@@ -56,7 +50,6 @@ void DamageMeter::add_copy(std::uint64_t at_ms, const Content& content) {
     lost->bytes -= content.size;
   } else if (has_room()) {
     slot.copies.emplace(content.hash, content.size);
-    slot.copied_bytes += content.size;
   }
 }
 

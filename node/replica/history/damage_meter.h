@@ -9,10 +9,6 @@
 
 namespace syncline::core {
 
-// True if the change deletes a file's bytes, or rewrites them as no optimiser would. An optimiser
-// makes a file smaller, but leaves more than a stub. Encryption never makes a file smaller.
-bool is_destructive(const Content& before, const Content& after);
-
 // Adds up what one writer has destroyed in a sliding window, for an early warning. The writer can
 // fool it, so no version's fate rests on it. Times are those of the changes, so a node that catches
 // up on a week does not take it for a minute.
@@ -23,12 +19,9 @@ class DamageMeter {
  public:
   static constexpr std::uint64_t kWindowMs = 600'000;
 
-  // Notes a deletion or rewrite that does not count: of an empty file or a link, or one that
-  // shrinks a file. A mass change reaches back over such changes if they lead up to it without a
-  // pause.
-  void note_change(std::uint64_t at_ms) { slot_at(at_ms), timeline_.add(at_ms, 0, 0); }
-  // Counts a destroyed file. `folder_bytes` is the size of the folder with that file.
-  void add(std::uint64_t at_ms, const Content& content, std::uint64_t folder_bytes);
+  // Counts a deletion or rewrite. `folder_bytes` is the size of the folder before it.
+  void add(std::uint64_t at_ms, const Content& before, const Content& after,
+           std::uint64_t folder_bytes);
   // Counts a new name for bytes that the folder already has.
   void add_copy(std::uint64_t at_ms, const Content& content);
   // Returns the mass change, without its writer, if the window has one.
@@ -38,8 +31,7 @@ class DamageMeter {
   using Files = std::multiset<std::pair<Hash128, std::uint64_t>>;  // hashes and sizes
   struct Slot {
     std::uint64_t files = 0, bytes = 0, folder_bytes = 0;
-    Files losses, copies;            // not paired yet
-    std::uint64_t copied_bytes = 0;  // of `copies`
+    Files losses, copies;  // not paired yet
   };
   Slot& slot_at(std::uint64_t ms);
   Slot* take(Files Slot::*files, const Content& content);

@@ -24,7 +24,8 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
                  now_ms};
   // A repair, or the removal of a directory that nothing needs, has no time: see Draft::kEarliest.
   const std::uint64_t margin = successor.content.kind == Kind::deleted ? kRepairMargin : 0;
-  if (successor.hlc.value <= version.hlc.next().value + margin &&
+  if ((successor.hlc.value <= version.hlc.next().value + margin ||
+       successor.hlc.ms() == Draft::kEarliest) &&
       successor.content.kind != Kind::file && successor.base != kRepeatedBase &&
       !found_ms(successor))
     row.until_ms = std::max(row.until_ms, now_ms);
@@ -128,8 +129,12 @@ void FolderHistory::answer(const HistoryQuery& query, std::function<void(History
   for (PastVersion& version : page.versions) {
     const Content& content = version.record.content;
     version.has_bytes = needs_bytes(content) && !folder.path_with(content.hash).empty();
-    if (!version.has_bytes && store.table.keeps(content.hash))
-      job.sizes[content.hash] = content.size;
+    const bool is_kept = !version.has_bytes && store.table.keeps(content.hash);
+    if (is_kept) job.sizes[content.hash] = content.size;
+    // The history's copy goes when the file is back, but it makes up for only one file.
+    version.is_at_hand = is_kept ? store.table.references(content.hash) == 1 &&
+                                       !folder.index.conflict_needs(content.hash)
+                                 : disk_state(folder.peek(version.record.path)).content == content;
   }
   if (job.sizes.empty()) return done(std::move(page));
   ++open_queries_;
@@ -147,7 +152,7 @@ HistorySummary FolderHistory::summary() const {
   auto since_ms = retention.since_ms();
   if (since_ms) since_ms = std::max(*since_ms, retention.whole_since_ms());
   return {since_ms, since_ms ? std::max(*since_ms, retention.dense_since_ms()) : 0,
-          store.table.totals().versions, store.table.totals().kept.bytes, brake.book.open()};
+          store.table.totals().versions, store.table.totals().kept.bytes, book.open()};
 }
 
 }  // namespace syncline::core

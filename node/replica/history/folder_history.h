@@ -15,8 +15,9 @@ class FolderHistory {
   FolderScope& folder;
   HistoryStore& store;
   Purges purges;
-  Retention retention{folder, store};
-  Brake brake{folder, store, retention};
+  AlarmBook book{folder.env, folder.ledger, folder.id};
+  Retention retention{folder, store, book};
+  Brake brake{folder, store, book, retention};
 
   // Takes a note of this folder, before the tree does.
   void deliver(const Note& note);

@@ -96,7 +96,7 @@ void Histories::deliver(const Note& note) {
   if (note.folder != kClusterFolder) return;
   for (auto& [id, history] : folders_) {
     history.purges.on_value(note.path);
-    history.brake.book.on_value(note.path);
+    history.book.on_value(note.path);
   }
 }
 

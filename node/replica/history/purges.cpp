@@ -6,9 +6,7 @@ Purges::Purges(FolderScope& folder, Contents& contents)
     : folder_(folder),
       contents_(contents),
       directory_("purges/" + std::to_string(folder.id)),
-      any_(folder.index.has_live_child(kClusterFolder, directory_)) {
-  if (any_) search_after_.emplace();
-}
+      any_(folder.index.has_live_child(kClusterFolder, directory_)) {}
 
 bool Purges::Purge::covers(const PastVersion& version) const {
   return (path.empty() || is_within(version.record.path, path)) &&
@@ -70,10 +68,6 @@ void Purges::find_unfinished() {
   search_after_ = page.empty() ? std::nullopt : std::optional(page.back().first);
 }
 
-static PastVersion loser_of(const Conflict& conflict) {
-  return {.record = conflict.loser, .until_ms = conflict.detected.ms()};
-}
-
 // Returns false at the end. In a directory, erases all older versions that are past by now.
 bool Purges::erase_page(Purge purge) {
   if (purge.is_directory)
@@ -85,19 +79,20 @@ bool Purges::erase_page(Purge purge) {
     contents_.kept.unpin(row.record.content.hash);
   }
   if (rows.size() == kPageEntries) return cursor_ = history_position(rows.back().record), true;
-  for (const Conflict& conflict : folder_.index.conflicts(folder_.id, true, SIZE_MAX)) {
-    if (!purge.covers(loser_of(conflict))) continue;
-    if (!conflict.resolved) folder_.ledger.conflicts.resolve(conflict);
-    contents_.kept.unpin(conflict.loser.content.hash);
-  }
+  drop_losers([&](const PastVersion& loser) { return purge.covers(loser); });
   return false;
 }
 
-void Purges::release_losers() {
-  if (!any_) return;
+void Purges::drop_losers(const std::function<bool(const PastVersion&)>& is_purged) {
   for (const Conflict& conflict : folder_.index.conflicts(folder_.id, true, SIZE_MAX)) {
-    if (covers(loser_of(conflict))) contents_.kept.unpin(conflict.loser.content.hash);
+    if (!is_purged({.record = conflict.loser, .until_ms = conflict.detected.ms()})) continue;
+    if (!conflict.resolved) folder_.ledger.conflicts.resolve(conflict);
+    contents_.kept.unpin(conflict.loser.content.hash);
   }
+}
+
+void Purges::release_losers() {
+  if (any_) drop_losers([this](const PastVersion& loser) { return covers(loser); });
 }
 
 void Purges::tick(const Peers& peers) {

@@ -36,15 +36,16 @@ class Purges {
   std::optional<Purge> read(const std::string& name) const;
   void find_unfinished();
   bool erase_page(Purge purge);
+  void drop_losers(const std::function<bool(const PastVersion&)>& is_purged);
 
   FolderScope& folder_;
   Contents& contents_;
   const std::string directory_;  // of the values
   bool any_ = false;
-  bool repeats_ = false;                     // a purge has run before this node had caught up
-  std::deque<std::string> queue_;            // names of values; at most 2 * kPageEntries
-  std::optional<std::string> search_after_;  // set while the queue may lack some
-  Bytes cursor_;                             // of the first in the queue
+  bool repeats_ = false;                         // a purge has run before this node had caught up
+  std::deque<std::string> queue_;                // names of values; at most 2 * kPageEntries
+  std::optional<std::string> search_after_{""};  // set while the queue may lack some
+  Bytes cursor_;                                 // of the first in the queue
 };
 
 }  // namespace syncline::core

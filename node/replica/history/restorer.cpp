@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "storage/index/codec.h"
+
 namespace syncline::core {
 
 void Restorer::restore(FoundVersion version) {
@@ -23,16 +25,24 @@ void Restorer::restore(FoundVersion version) {
   if (content.kind == Kind::deleted && !order_.remove_new)
     view_.kept += !is_directory;
   else if (is_directory && content.kind != Kind::directory)
-    deferred_.push_back(std::move(version));
+    deferred_.emplace(path.size(), std::move(version));
   else
     carry_out(version);
 }
 
-void Restorer::finish() { leave_directories(""); }
+void Restorer::finish() {
+  leave_directories("");
+  unapplied_.insert(unapplied_.end(), postponed_.begin(), postponed_.end());
+  arrived_ms_ = folder_.now_ms(), is_finished_ = true;
+}
 
+// Very long paths with a common head come in any order, so their directories wait for all of them.
 void Restorer::leave_directories(const std::string& next) {
-  for (; !deferred_.empty() && !is_within(next, deferred_.back().record.path); deferred_.pop_back())
-    carry_out(deferred_.back());
+  for (; !deferred_.empty(); deferred_.erase(deferred_.begin())) {
+    const FoundVersion& deepest = deferred_.begin()->second;
+    if (next.starts_with((deepest.record.path + '/').substr(0, kPathHeadBytes))) return;
+    carry_out(deepest);
+  }
 }
 
 void Restorer::carry_out(const FoundVersion& version) {
@@ -127,28 +137,18 @@ void Restorer::count(const Record& version, const PathEntry& entry) {
     exists(entry) ? add(view_.reverted, "changed back") : add(view_.restored, "back");
 }
 
-// A file that returns from the history needs room only while it is copied. What it replaces may go.
 void Restorer::count_room(const FoundVersion& version, const PathEntry& entry) {
   const std::uint64_t bytes = Footprint::of_file(version.record.content.size).bytes;
   coming_bytes_ += bytes, largest_bytes_ = std::max(largest_bytes_, bytes);
-  const Content going = exists(entry) ? entry.live->content : Content{};
-  if (history_.store.table.references(going.hash) == 0)
-    going_bytes_ += Footprint::of_file(going.size).bytes;
+  if (exists(entry)) going_bytes_ += Footprint::of_file(entry.live->content.size).bytes;
   if (!order_.as.empty()) return;
-  for (const NodeId& holder : version.holders) at_hand_bytes_[holder] += bytes;
+  for (const NodeId& member : version.at_hand_on) at_hand_bytes_[member] += bytes;
 }
 
-std::vector<HistoryView::Room> Restorer::room_on(
-    const std::map<NodeId, std::uint64_t>& free_bytes) const {
-  std::vector<HistoryView::Room> rooms;
-  for (const auto& [member, free] : free_bytes) {
-    const auto at_hand = at_hand_bytes_.find(member);
-    const std::uint64_t spare =
-        going_bytes_ + (at_hand == at_hand_bytes_.end() ? 0 : at_hand->second);
-    const std::uint64_t growth = coming_bytes_ - std::min(coming_bytes_, spare);
-    rooms.push_back({member, std::min(coming_bytes_, growth + largest_bytes_), free});
-  }
-  return rooms;
+// Even a file that is at hand needs room while it is copied.
+void Restorer::report_room(const NodeId& member, std::uint64_t free_bytes) {
+  const std::uint64_t spared = std::max(at_hand_bytes_[member], largest_bytes_) - largest_bytes_;
+  view_.room.push_back({member, coming_bytes_ - spared, free_bytes, going_bytes_});
 }
 
 // Comes first in the list, because it may show newer files of the directory to more users.
@@ -168,16 +168,26 @@ void Restorer::report_failure(const std::string& path, std::string why) {
     view_.failures.push_back({path, std::move(why)});
 }
 
-// A member that trickles the bytes, or keeps the path pending, never makes it count as stuck.
+// A member that trickles the bytes, or keeps the path pending, never makes it count as stuck. A
+// path that lacks space gets a second turn at the end: the removals that follow it may make room.
 std::size_t Restorer::poll_unapplied() {
-  constexpr std::uint64_t kPatienceMs = 600'000, kMinBytesPerMs = 100;
+  constexpr std::uint64_t kPatienceMs = 600'000, kMinBytesPerMs = 100, kSecondTurnMs = 20'000;
+  constexpr std::size_t kMaxPostponed = 32'768;
+  const std::uint64_t now_ms = folder_.now_ms();
   for (; !unapplied_.empty(); unapplied_.pop_front(), first_since_ms_ = kNever) {
     const auto& [path, size] = unapplied_.front();
-    if (!folder_.peek(path).pending() || folder_.problems.is_unholdable(path)) continue;
-    first_since_ms_ = std::min(first_since_ms_, folder_.now_ms());
-    const bool is_late = folder_.now_ms() > first_since_ms_ + kPatienceMs + size / kMinBytesPerMs;
-    if (!is_late && !folder_.problems.is_stuck(path)) break;
-    report_failure(path, "it has not arrived yet; see: syncline status");
+    first_since_ms_ = std::min(first_since_ms_, now_ms);
+    const bool is_late = now_ms > first_since_ms_ + kPatienceMs + size / kMinBytesPerMs;
+    const bool lacks_space = folder_.problems.lacks_space(path);
+    if (!folder_.peek(path).pending() || folder_.problems.is_unholdable(path))
+      arrived_ms_ = now_ms;
+    else if (lacks_space && !is_finished_ && postponed_.size() < kMaxPostponed)
+      postponed_.push_back(unapplied_.front());
+    else if (lacks_space ? now_ms > arrived_ms_ + kSecondTurnMs
+                         : is_late || folder_.problems.is_stuck(path))
+      report_failure(path, "it has not arrived yet; see: syncline status");
+    else
+      break;
   }
   return unapplied_.size();
 }

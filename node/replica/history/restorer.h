@@ -22,8 +22,8 @@ class Restorer {
   // OwnLog::sign_deferred() before the notes are delivered.
   void restore(FoundVersion version);
   void finish();
-  // Estimates what the versions so far take on the members' disks, which have so much free.
-  std::vector<HistoryView::Room> room_on(const std::map<NodeId, std::uint64_t>& free_bytes) const;
+  // Says what the versions so far take at most on a member's disk, which has so much free.
+  void report_room(const NodeId& member, std::uint64_t free_bytes);
   void report_failure(const std::string& path, std::string why);
   // Returns how many of the written versions may not be on this disk yet.
   std::size_t poll_unapplied();
@@ -44,12 +44,15 @@ class Restorer {
   const Hlc began_;
   HistoryView& view_;
   Pacer& pacer_;
-  std::vector<FoundVersion> deferred_;  // they replace directories, which must be emptied first
-  std::string planned_directory_;       // in a dry run: a file that would be a directory by now
+  // These replace directories, which must be emptied first. By the length of their paths.
+  std::multimap<std::size_t, FoundVersion, std::greater<>> deferred_;
+  std::string planned_directory_;  // in a dry run: a file that would be a directory by now
   std::uint64_t coming_bytes_ = 0, going_bytes_ = 0, largest_bytes_ = 0;
-  std::map<NodeId, std::uint64_t> at_hand_bytes_;                // of `coming_bytes_`, by holder
-  std::deque<std::pair<std::string, std::uint64_t>> unapplied_;  // paths and sizes
-  std::uint64_t first_since_ms_ = kNever;  // since when the first of them is awaited
+  std::map<NodeId, std::uint64_t> at_hand_bytes_;  // of `coming_bytes_`, by holder
+  std::deque<std::pair<std::string, std::uint64_t>> unapplied_, postponed_;  // paths and sizes
+  // Since when the first unapplied version is awaited, and when the last one came to this disk.
+  std::uint64_t first_since_ms_ = kNever, arrived_ms_ = 0;
+  bool is_finished_ = false;
 };
 
 }  // namespace syncline::core

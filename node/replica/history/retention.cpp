@@ -4,12 +4,12 @@ namespace syncline::core {
 
 constexpr std::uint64_t kHourMs = 3'600'000, kDayMs = 24 * kHourMs;
 constexpr std::uint64_t kTrimEveryMs = 1'000, kTrimSoonMs = 20, kMeasureIdleMs = 30'000;
-constexpr std::size_t kTrimRows = 512, kMaxRewindPins = 32;
+constexpr std::size_t kTrimRows = 512;
 
 static std::string retention_key(FolderId folder) { return "history/" + std::to_string(folder); }
 
-Retention::Retention(FolderScope& folder, HistoryStore& store)
-    : folder_(folder), store_(store), policy_(store.policy) {
+Retention::Retention(FolderScope& folder, HistoryStore& store, const AlarmBook& book)
+    : folder_(folder), store_(store), book_(book), policy_(store.policy) {
   const Bytes saved = folder.env.load(retention_key(folder.id));
   Reader in(saved);
   since_ms_ = in.varint(), whole_since_ms_ = in.varint(), dense_since_ms_ = in.varint();
@@ -29,16 +29,8 @@ std::optional<std::uint64_t> Retention::since_ms() const {
   return since_ms_ > 0 ? since_ms_ : folder_.env.now.wall_ms;
 }
 
-void Retention::set_verdicts(Approvals approvals, std::set<std::uint64_t> alarms_ms) {
-  if (approvals == approvals_ && alarms_ms == alarms_ms_) return;
-  approvals_ = std::move(approvals), alarms_ms_ = std::move(alarms_ms);
-  cursors_ = {}, has_more_ = true, is_crowded_ = false;
-}
-
 void Retention::pin_for_rewind(std::uint64_t at_ms) {
-  rewinds_[at_ms] = folder_.env.now.wall_ms + kHourMs;
-  if (rewinds_.size() > kMaxRewindPins)
-    rewinds_.erase(std::ranges::min_element(rewinds_, {}, [](auto& pin) { return pin.second; }));
+  rewind_ms_ = at_ms, restart_ms_ = folder_.now_ms() + kHourMs;
 }
 
 bool Retention::is_conflict(const HistoryRow& row) const {
@@ -55,19 +47,17 @@ bool Retention::is_in_use(const HistoryRow& row) const {
 
 bool Retention::protects(const HistoryRow& row) const {
   if (!row.is_protected || row.is_overruled || is_conflict(row)) return false;
-  if (approvals_.empty()) return true;
-  const auto periods = approvals_.find(folder_.ledger.members.node_of(row.replaced_on));
-  return periods == approvals_.end() ||
-         std::ranges::none_of(periods->second, [&](auto& p) { return p.has_replaced(row); });
+  const auto verdicts = book_.verdicts().find(folder_.ledger.members.node_of(row.replaced_on));
+  const auto releases = [&](const auto& v) { return v.approves && v.period.has_replaced(row); };
+  return verdicts == book_.verdicts().end() || std::ranges::none_of(verdicts->second, releases);
 }
 
 Retention::Rank Retention::rank_of(const HistoryRow& row) const {
   if (protects(row) || is_conflict(row)) return Rank::kept;
   if (row.record.content.size > store_.room.quota().bytes) return Rank::oversized;
   const auto was_live = [&](std::uint64_t ms) { return Period{ms, ms}.overlaps(row); };
-  if (std::ranges::any_of(alarms_ms_, was_live) ||
-      std::ranges::any_of(rewinds_, [&](auto& pin) { return was_live(pin.first); }))
-    return Rank::pinned;
+  const auto precedes = [&](const MassChange& alarm) { return was_live(alarm.period.first_ms); };
+  if (was_live(rewind_ms_) || std::ranges::any_of(book_.open(), precedes)) return Rank::pinned;
   return row.is_protected ? Rank::released : Rank::short_lived;
 }
 
@@ -92,9 +82,8 @@ void Retention::tick() {
   ticked_ms_ = now.mono_ms;
   store_.ages.forget_the_aged();
   store_.conflicts.update(store_.room.quota());
-  if (std::erase_if(rewinds_, [&](auto& pin) { return pin.second < now.wall_ms; }) > 0 ||
-      now.mono_ms >= restart_ms_)  // rows that were passed over may be free by now
-    cursors_ = {}, restart_ms_ = now.mono_ms + kHourMs;
+  if (now.mono_ms >= restart_ms_)  // rows that were passed over may be free by now
+    cursors_ = {}, rewind_ms_ = kNever, restart_ms_ = now.mono_ms + kHourMs;
   const Bytes renewed = age_position(store_.take_renewed_ms());
   for (Bytes& cursor : cursors_) cursor = std::min(cursor, renewed);
   has_more_ = store_.table.totals().versions > 0 && (expire() || shrink());

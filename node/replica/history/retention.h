@@ -2,6 +2,7 @@
 #include <array>
 
 #include "node/replica/contents/history_store.h"
+#include "node/replica/ledger/alarm_book.h"
 
 namespace syncline::core {
 
@@ -13,9 +14,7 @@ namespace syncline::core {
 // enough, the Brake raises an alarm. Times are those of the wall clock.
 class Retention {
  public:
-  using Approvals = std::map<NodeId, std::vector<Period>>;  // by whose changes are approved
-
-  Retention(FolderScope& folder, HistoryStore& store);
+  Retention(FolderScope& folder, HistoryStore& store, const AlarmBook& book);
 
   // From when on all versions that had been live for long are listed. Nullopt: the history is off.
   std::optional<std::uint64_t> since_ms() const;
@@ -31,9 +30,9 @@ class Retention {
   // True if the history does not fit, and nothing more can go.
   bool is_crowded() const { return is_crowded_; }
 
-  // Replaces the approvals and the starts of open alarms.
-  void set_verdicts(Approvals approvals, std::set<std::uint64_t> alarms_ms);
-  // Has the unprotected versions of one moment go last, for a while. Otherwise the files that a
+  // Call when the book has been read again.
+  void reconsider() { cursors_ = {}, has_more_ = true, is_crowded_ = false; }
+  // Has the unprotected versions of one moment go last, for an hour. Otherwise the files that a
   // rewind replaces would push out those that it still needs.
   void pin_for_rewind(std::uint64_t at_ms);
 
@@ -58,11 +57,10 @@ class Retention {
 
   FolderScope& folder_;
   HistoryStore& store_;
+  const AlarmBook& book_;
   const HistoryPolicy& policy_;
   std::uint64_t since_ms_ = 0, whole_since_ms_ = 0, dense_since_ms_ = 0;  // 0: not begun
-  Approvals approvals_;
-  std::set<std::uint64_t> alarms_ms_;
-  std::map<std::uint64_t, std::uint64_t> rewinds_;  // pinned moment -> until when
+  std::uint64_t rewind_ms_ = kNever;                                      // the pinned moment
   std::uint64_t measured_bytes_ = 0, measure_ms_ = 0, ticked_ms_ = 0, restart_ms_ = 0;  // monotonic
   std::array<Bytes, 8> cursors_;  // of expire(), and of each pass of shrink()
   bool has_more_ = true, flush_failed_ = false, is_crowded_ = false;

@@ -40,11 +40,6 @@ HistoryQuery query_of(const HistoryOrder& order) {
           .period = {lead_start_ms(order), order.what == Action::rewind ? order.at_ms : kNever}};
 }
 
-bool has_same_bytes(const Record& file, const std::optional<Record>& other) {
-  return other && file.content.kind == Kind::file && other->content.kind == Kind::file &&
-         file.content.hash == other->content.hash;
-}
-
 }  // namespace
 
 Run::Run(FolderHistory& history, const Peers& peers, Survey::Ask ask, HistoryOrder what, Hlc began,
@@ -101,7 +96,7 @@ void Run::take_slice() {
   if (!surveyed_ || view_.over || restorer_.poll_unapplied() > 0) return;
   // The verdict ends the hold, so everything must be back first.
   if (order.what == Action::reject && order.writes() && view_.failed == 0)
-    history_.brake.book.decide(order.writer, false);
+    history_.book.decide(order.writer, false);
   end();
 }
 
@@ -181,14 +176,16 @@ bool Run::rejects_successor(const FoundVersion& version) {
   }
   const auto successor = std::exchange(trail_.successor, record);
   if (successor && successor->base == kRestoredBase) trail_.state = State::closed;
-  const bool was_touched = has_same_bytes(record, successor) && record.dot != successor->dot;
+  const bool was_touched =
+      successor && same_bytes(record.content, successor->content) && record.dot != successor->dot;
   if (trail_.state == State::open && !by_writer && !was_touched) trail_.state = State::foreign;
   if (record.content.kind == Kind::deleted) {
     // The tombstone that stands for the time before a directory has no date, and so comes last.
     const bool was_there = choice_ && !choice_->is_live() && choice_->from_ms <= order.at_ms;
     return order.remove_new && trail_.state == State::open && by_writer && !was_there;
   }
-  if (trail_.state == State::foreign && is_writer(version.replaced_on)) spare(record);
+  if (trail_.state == State::foreign && is_writer(version.replaced_on))
+    spare(record, "another server has changed it since");
   if (trail_.state != State::open || !by_writer) return false;
   // An upload of that time may have begun as an empty file, or never have reached a peer.
   const bool is_upload = version.from_ms > order.at_ms && is_writer(record.dot.actor) &&
@@ -197,13 +194,12 @@ bool Run::rejects_successor(const FoundVersion& version) {
 }
 
 // Reports, once per path, that a version which the writer has replaced does not come back.
-void Run::spare(const Record& version) {
-  if (version.content.kind == Kind::directory ||
-      has_same_bytes(version, history_.folder.peek(version.path).live))
-    return;
+void Run::spare(const Record& version, const char* why) {
+  const Content live = history_.folder.get(version.path).live.value_or(Record{}).content;
+  if (version.content.kind == Kind::directory || same_bytes(version.content, live)) return;
   trail_.state = Trail::State::closed;
   if (++view_.spared, view_.spared_paths.size() < limits::history_listed)
-    view_.spared_paths.push_back({version.path, "another server has changed it since"});
+    view_.spared_paths.push_back({version.path, why});
 }
 
 // True if a version of that time may have existed although nobody lists one.
@@ -222,6 +218,10 @@ void Run::restore_choice() {
     version.record.content = {};
   const bool existed = version.record.content.kind != Kind::deleted;
   found_any_ = true;
+  // The rule has allowed this loss, and no second try would mend it. So it keeps no alarm open.
+  if (order.what == Action::reject && is_lost && existed &&
+      version.until_ms < version.from_ms + history_.store.policy.protect_after_seconds * 1000)
+    return spare(version.record, "it was short-lived, and no server has its bytes");
   if (version.is_live() && !existed && (order.what == Action::rewind || order.remove_new) &&
       may_have_gap(version.record.path))
     return restorer_.report_failure(version.record.path, "its past is purged, or out of reach");
@@ -232,7 +232,7 @@ void Run::end_survey() {
   surveyed_ = true;
   if (choice_) restore_choice();
   restorer_.finish();
-  if (order.dry_run) view_.room = restorer_.room_on(survey.free_bytes());
+  for (const auto& [member, bytes] : survey.free_bytes()) restorer_.report_room(member, bytes);
   if (found_any_ || order.what == Action::list) return;
   if (order.what == Action::undelete)
     end(Error{Error::Code::not_found, "no deleted path in the history matches " + order.match});

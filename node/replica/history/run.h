@@ -38,7 +38,7 @@ class Run {
   bool prefers(const FoundVersion& version);
   bool is_writer(const ActorId& actor) const;
   bool rejects_successor(const FoundVersion& version);
-  void spare(const Record& version);
+  void spare(const Record& version, const char* why);
   bool may_have_gap(const std::string& path) const;
   void restore_choice();
   void end_survey();

@@ -143,6 +143,7 @@ std::optional<FoundVersion> Survey::next() {
     if (source.page.empty() || source.page.front().first != position) continue;
     const PastVersion& version = source.page.front().second;
     if (version.has_bytes) found.holders.push_back(member);
+    if (version.is_at_hand) found.at_hand_on.push_back(member);
     // A member that was away may have missed the true successor.
     const std::uint64_t until_ms = std::min(version.until_ms, found.until_ms);
     if (member == folder_.env.options.self) static_cast<PastVersion&>(found) = version;

@@ -52,6 +52,9 @@ function rewindPreview(order, reply) {
       "Newer, stay": number(kept), "Cannot be restored": failed > 0 && number(failed),
     }),
     absent.length > 0 && el("p.note.warn", `No answer from ${absent.join(", ")}, which may have more.`),
+    ...(reply.room ?? []).filter((room) => room.needed_bytes > room.free_bytes).map((room) =>
+      el("p.note.warn", `${room.server} may lack room: it needs up to ${size(room.needed_bytes)}, ` +
+                        `and has ${size(room.free_bytes)} free.`)),
     changes.length + failures.length > 0 &&
       el("ul.rows.lines", {tabIndex: 0}, failures.map(line("bad")), changes.map(line("info")),
          unlisted > 0 && el("li.quiet", withCommands(

@@ -23,7 +23,8 @@ TEST_F(HistoryTest, SharedBytesAreStoredOnceAndExpireWithTheirLastVersion) {
 
 TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
   start({.brake_files = 1});
-  write("p", 'a'), write("q", 'b'), write("p", 'x'), write("q", 'y'), write("q", 'z');
+  write("p", 'a'), write("q", 'b'), pass(kHourMs);
+  write("p", 'x'), write("q", 'y'), write("q", 'z');
   farm.upload(1, "p", bytes('c')), pass(10), write("p", 'x');
   disk().app_remove(kept_path('b'));
   const MassChange alarm = summary().alarms.at(0);
@@ -32,6 +33,49 @@ TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
       1u);
   EXPECT_EQ(farm.shown(1, "p"), bytes('c'));
   EXPECT_EQ(summary().alarms.at(0).writer, farm.node(0));
+}
+
+TEST_F(HistoryTest, ARejectNamesADroppedShortLivedFileAndEndsTheHold) {
+  start({.max_disk_percent = 0, .brake = BrakeMode::hold, .brake_files = 3, .brake_percent = 70});
+  write_old("abc"), write("session", 's'), pass(10);
+  farm.machines[0].disk->app_remove("session"), farm.observe(0, "session"), farm.advance(1'500);
+  ASSERT_TRUE(summary().alarms.empty());
+  for (const char* path : {"p0", "p1", "p2"})
+    farm.machines[0].disk->app_remove(path), farm.observe(0, path);
+  pass(10);
+  ASSERT_FALSE(summary().alarms.at(0).held_on.empty());
+  const HistoryView done = reject();
+  EXPECT_EQ(std::tuple(done.restored, done.failed, done.spared), std::tuple(3u, 0u, 1u));
+  EXPECT_EQ(done.spared_paths.at(0).path, "session");
+  pass(10);
+  EXPECT_TRUE(summary().alarms.empty());
+}
+
+TEST_F(HistoryTest, ARewindRemovesATreeOfVeryLongPaths) {
+  start();
+  write("p", 'a');
+  const std::uint64_t before = mark();
+  remove("p");
+  std::string path = "p";
+  for (int depth = 0; depth < 12; ++depth, path += '/' + std::string(110, 'd'))
+    farm.machines[0].disk->app_make_directory(path), farm.observe(0, path);
+  write(path, 'x');
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = before, .remove_new = true}).failed, 0u);
+  pass(10), pass(10);
+  EXPECT_TRUE(farm.shown(1, "p") == bytes('a'));
+}
+
+// The peer hears only of the directory's second version. Neither version has a time of its own.
+TEST_F(HistoryTest, ADirectoryThatItsFileHasImpliedIsNoOlderThanThat) {
+  start();
+  const std::uint64_t before = mark();
+  pass(10), farm.cut(0, 1);
+  MemoryFileSystem& site = *farm.machines[0].disk;
+  site.app_make_directory("d"), write("d/p", 'a');
+  farm.link_all(), pass(10);
+  remove("d/p"), remove("d");
+  run({.what = What::rewind, .at_ms = before, .remove_new = true}), pass(10);
+  EXPECT_FALSE(site.app_stat("d"));
 }
 
 TEST_F(HistoryTest, APurgeReachesAMemberThatWasAwayAndMakesNoFileLookNew) {
@@ -76,6 +120,21 @@ TEST_F(HistoryTest, DamagedBytesAreNeverRestored) {
   disk().app_write(kept_path('a'), bytes('x'));
   EXPECT_EQ(run({.what = What::rewind, .at_ms = before}).failed, 1u);
   for (std::size_t n : {0, 1}) EXPECT_EQ(farm.shown(n, "p"), bytes('b'));
+}
+
+// Otherwise it would win over a rewind or a write that its node has not heard of yet.
+TEST_F(HistoryTest, WhatStandsInForLostBytesIsNoNewWrite) {
+  start();
+  write("p", 'a');
+  const std::uint64_t before = mark();
+  write("p", 'b');
+  disk().app_write(kept_path('a'), bytes('x'));
+  const std::uint64_t began_ms = farm.now().wall_ms;
+  run({.what = What::rewind, .at_ms = before});
+  const Index& index = *farm.machines[0].index;
+  for (int n = 0; n < 100 && index.counts(1).pending > 0; ++n) pass(10'000);
+  ASSERT_EQ(index.counts(1).pending, 0u);
+  EXPECT_EQ(index.get(1, "p")->live->hlc.ms(), began_ms);
 }
 
 TEST_F(HistoryTest, AHardLinkCannotChangeWhatIsKeptEvenWithoutExchange) {

@@ -186,6 +186,29 @@ TEST_F(HistoryTest, ARewindNeedsNoSecondCopyAndItsDryRunKnowsTheRoom) {
   EXPECT_EQ(kept(), "ab");
 }
 
+TEST_F(HistoryTest, ADryRunCountsOnNoRoomThatMayNotComeFree) {
+  start(kNoWarning);
+  write_old("aab");
+  const std::uint64_t before = mark();
+  remove("p0"), remove("p1"), write("copy", 'b'), remove("p2");
+  for (const auto& room :
+       run({.what = What::rewind, .at_ms = before, .remove_new = true, .dry_run = true}).room) {
+    EXPECT_EQ(room.needed_bytes, 3 * kFileBytes);
+    EXPECT_EQ(room.replaced_bytes, kFileBytes);
+  }
+}
+
+TEST_F(HistoryTest, ARewindWaitsForTheRoomThatItsOwnRemovalsMake) {
+  farm.machines[0].disk->sized({10 * kFileBytes + 1000, 10'000}), start(kNoWarning);
+  write_old("abc");
+  const std::uint64_t before = mark();
+  remove("p0"), remove("p1"), remove("p2");
+  for (char letter = 'k'; letter < 'u'; ++letter) write(std::string("z") + letter, letter);
+  for (std::size_t n = 0; n < kManyFiles; ++n) farm.upload(0, "q" + std::to_string(n), "");
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = before, .remove_new = true}).failed, 0u);
+  EXPECT_TRUE(farm.shown(0, "p2") == bytes('c'));
+}
+
 TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
   start();
   write_old("a");
