@@ -53,9 +53,7 @@ Xattrs read_xattrs(Reader& r) {
 
 }  // namespace
 
-bool is_synced_xattr(std::string_view name) {
-  return name.starts_with("user.") && name != kMarkXattr;
-}
+bool is_synced_xattr(std::string_view name) { return name.starts_with("user."); }
 
 Bytes encode_metadata(const Metadata& m) {
   unsigned flags = 0;

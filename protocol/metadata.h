@@ -22,10 +22,7 @@ struct AclEntry {
 using Acl = std::vector<AclEntry>;            // sorted; empty for none
 using Xattrs = std::map<std::string, Bytes>;  // by full name
 
-// The extended attribute that holds a node's own mark.
-inline constexpr const char* kMarkXattr = "user.syncline";
-// True for the names in the namespace "user.", except kMarkXattr. Other namespaces can grant
-// privileges.
+// True for the names in the namespace "user.". Other namespaces can grant privileges.
 bool is_synced_xattr(std::string_view name);
 
 // A user or group is a name or a decimal number.

@@ -199,12 +199,6 @@ Answer probe_symlinks(const Bench& bench) {
   return either(bench.fs.make_symlink("link", "target").has_value(), "kept", "not on this server");
 }
 
-Answer probe_marks(const Bench& bench) {
-  const auto file = bench.fs.open(bench.file).value_or(nullptr);
-  return either(file && file->set_mark("mark") && file->mark() == "mark", "kept",
-                "none: a power loss may leave needless conflicts");
-}
-
 Answer probe_flush(const Bench& bench) {
   const auto start = Clock::now();
   const Status flushed = bench.fs.sync_all();
@@ -224,7 +218,6 @@ constexpr std::pair<const char*, Answer (*)(const Bench&)> kProbes[] = {
     {"case", probe_case},
     {"unusual names", probe_names},
     {"symlinks", probe_symlinks},
-    {"extended attributes", probe_marks},
     {"flush", probe_flush},
 };
 

@@ -17,8 +17,7 @@ constexpr std::uint64_t kMinuteMs = 60'000;
 // a short time means nothing. After a long time the file was rather moved here than written.
 static std::chrono::milliseconds time_since_write(const Fingerprint& print, std::uint64_t wall_ms) {
   constexpr std::int64_t kCoarseMs = 10, kMovedMs = 60'000;
-  const std::int64_t ms = static_cast<std::int64_t>(wall_ms) -
-                          (print.racy() ? print.mtime_ns : print.ctime_ns) / 1'000'000;
+  const std::int64_t ms = static_cast<std::int64_t>(wall_ms) - print.ctime_ns / 1'000'000;
   return std::chrono::milliseconds(ms > kCoarseMs && ms < kMovedMs ? ms : 0);
 }
 

@@ -143,7 +143,6 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.missing_percent = static_cast<std::uint32_t>(home_.config.mass_delete_percent);
   options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
   options.looks_as_of = [this] { return driver_.replica().looks_as_of(); };
-  options.recovering = [this] { return driver_.replica().recovering(); };
   options.is_held_up = [this] { return driver_.stalled(); };
   options.is_ahead = [this] { return driver_.replica().is_ahead(current_time()); };
   options.is_busy = [this, id = f.id()] { return driver_.replica().is_busy(id); };

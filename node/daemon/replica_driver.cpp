@@ -4,7 +4,6 @@
 #include <spdlog/spdlog.h>
 
 #include "node/loop/clock.h"
-#include "node/loop/local_time.h"
 #include "node/replica/event_batch.h"
 #include "protocol/log_head.h"
 
@@ -50,9 +49,6 @@ static ReplicaOptions replica_options(const Home& home) {
     replica.folder_history[name == home.folders.front().name ? kFirstFolder : folder_id_of(name)] =
         policy;
   randombytes_buf(&replica.random_seed, sizeof replica.random_seed);
-  constexpr std::uint64_t rough_ms = 2'000;  // the hardware clock counts only whole seconds
-  const std::uint64_t up_ms = machine_up_ms();
-  replica.up_ms = up_ms - std::min(up_ms, rough_ms);
   replica.limits = {home.config.balancer.seconds_behind * 1000, home.config.ready_without_majority};
   return replica;
 }

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
-#include "node/folder/leftovers.h"
+#include "node/folder/store_cleanup.h"
 #include "node/folder/tree_origin.h"
 #include "protocol/control/text.h"
 
@@ -139,7 +139,7 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   if (const Status rules = ignore_file_.open(*opened->fs); !rules)
     return stop(rules.error().message);
   condition_.scan_awaited = true;
-  clean_leftovers(context_, *opened->folder);
+  clean_store(context_, *opened->folder);
   stop_watching();
   start_watching(*opened);
   if (watcher_) opened->watch_ahead = watcher_->ahead();

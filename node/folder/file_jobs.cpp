@@ -55,10 +55,10 @@ struct Runner {
     });
   }
 
-  FileOutcome operator()(const StageVersionJob& job) {
+  FileOutcome operator()(const StageBytesJob& job) {
     return folder.stage_write(job.hash, 0, job.bytes, job.size)
         .and_then([&] { return folder.stage_finish(job.hash, job.size); })
-        .and_then([&] { return staged(folder, job.hash, true); });
+        .and_then([&] { return staged(folder, job.hash, job.to_version); });
   }
 
   FileOutcome operator()(const StageDropJob& job) {

@@ -28,7 +28,6 @@ struct FolderOptions {
   std::function<bool()> is_held_up = [] { return false; };
   // The Replica's methods of these names.
   std::function<std::uint64_t()> looks_as_of;
-  std::function<bool()> recovering;
   std::function<bool()> is_ahead = [] { return false; };
   std::function<bool()> is_busy = [] { return false; };
   std::function<std::string(const std::string& after)> forget_disk;

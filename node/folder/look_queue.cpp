@@ -31,7 +31,6 @@ struct LookQueue::Order {
   DiskState known{};
   bool moved = false;  // `known` is that of look.moved_from
   bool owed = false;   // the file must be read, whatever its timestamps say
-  bool read_marks = false;
   bool doubts_absences = false;
   std::uint64_t number = 0, as_of = 0;
 };
@@ -47,8 +46,7 @@ bool may_be_half_written(FileSystem& fs, const Look& look, const DiskState& know
   if (!seen.unguarded || look.written || look.whole || seen.state != Observation::State::present)
     return false;
   if (known.present() && known.content.hash == seen.disk.content.hash) return false;
-  const std::int64_t changed_ns = seen.disk.print.ctime_ns;
-  return changed_ns <= 0 || std::abs(fs.now_ns() - changed_ns) < kAtRestNs;
+  return std::abs(fs.now_ns() - seen.disk.print.ctime_ns) < kAtRestNs;
 }
 
 LookQueue::LookQueue(const FolderContext& context, const FolderCondition& condition,
@@ -212,15 +210,12 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->cause = cause;
   order->known = known_at(look.path);
   order->doubts_absences = condition_.doubts_absences;
-  order->read_marks = context_.options.recovering();
-  order->moved =
-      !look.moved_from.empty() && !look.force && !order->read_marks && !order->known.present();
+  order->moved = !look.moved_from.empty() && !look.force && !order->known.present();
   if (order->moved) order->known = known_at(look.moved_from);
   order->owed = owed_.check(look.path);
   if (order->moved && order->owed) order->known.print = {};  // equals no file's
   // A scan or an earlier look may be about to find a write that `known` does not show yet.
-  look.only_attributes &=
-      !order->owed && !order->read_marks && !condition_.scanning && !running_.contains(look.path);
+  look.only_attributes &= !order->owed && !condition_.scanning && !running_.contains(look.path);
   order->number = running_.begin(look.path);
   if (order->moved) running_.expect_vacancy(order->number, look.moved_from);
   order->as_of = context_.options.looks_as_of();
@@ -249,8 +244,7 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
   else if (look.only_attributes)
     out.seen = folder.observe_attributes(look.path, order.known);
   else
-    out.seen = folder.observe(look.path, order.known, look.force || order.owed, order.read_marks,
-                              look.file);
+    out.seen = folder.observe(look.path, order.known, look.force || order.owed, look.file);
   out.half_written = may_be_half_written(*open.fs, look, order.known, out.seen);
   if (out.half_written) out.seen.state = Observation::State::busy;
   if (out.seen.state != Observation::State::absent) return out;
@@ -290,6 +284,9 @@ void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uin
   if (seen.state == Observation::State::busy) {
     intake_.again(look, context_.scheduler.now());
     if (cause == Cause::question) answer_unknown(look.path);
+    // The next look may come after the recovery has ended, and may still find a torn file.
+    if (cause == Cause::scan && context_.index.is_recovering(context_.options.id))
+      context_.tell(Observed{context_.options.id, std::move(seen), as_of});
     return;
   }
   if (seen.problem.empty())
@@ -348,7 +345,7 @@ void LookQueue::do_without_leases() {
 // New paths are looked at outside their strands, so no other look at the path may be running.
 bool LookQueue::is_new(const Look& look) const {
   return condition_.stopped.empty() && look.moved_from.empty() && !running_.contains(look.path) &&
-         !context_.options.recovering() && !known_at(look.path).present();
+         !known_at(look.path).present();
 }
 
 // Looks on the loop's thread, so that the directory is reported before its files and the peers can

@@ -12,18 +12,24 @@ constexpr std::int64_t kCoarsestTimeNs = 2'000'000'000;
 std::string tree_name(FolderId folder) { return "tree/" + std::to_string(folder); }
 std::string oldest_name(FolderId folder) { return "marker/" + std::to_string(folder); }
 
-std::optional<Fingerprint> known_tree(const Index& index, FolderId folder) {
+// What the index remembers of the folder's marker.
+struct KnownTree {
+  std::uint64_t inode = 0;
+  std::int64_t mtime_ns = 0;
+  bool sync_failed = false;  // then the other fields mean nothing
+};
+
+std::optional<KnownTree> known_tree(const Index& index, FolderId folder) {
   const auto value = index.meta(tree_name(folder));
   if (!value || value->empty()) return std::nullopt;
   Reader r(*value);
-  Fingerprint print;
-  print.inode = r.u64(), print.mtime_ns = static_cast<std::int64_t>(r.u64());
-  return r.done() ? std::optional(print) : std::nullopt;
+  const KnownTree tree{r.u64(), static_cast<std::int64_t>(r.u64()), r.u8() != 0};
+  return r.done() ? std::optional(tree) : std::nullopt;
 }
 
-void put_tree(Index& index, FolderId folder, const Fingerprint& print) {
+void put_tree(Index& index, FolderId folder, const KnownTree& tree) {
   Writer w;
-  w.u64(print.inode), w.u64(static_cast<std::uint64_t>(print.mtime_ns));
+  w.u64(tree.inode), w.u64(static_cast<std::uint64_t>(tree.mtime_ns)), w.u8(tree.sync_failed);
   index.put_meta(tree_name(folder), w.data());
 }
 
@@ -49,11 +55,10 @@ FileSample sample_files(const Index& index, FileSystem& fs, FolderId id) {
       ++sample.known;
       const auto stat = fs.stat(path);
       if (!stat) continue;
-      Fingerprint found = stat->print;
-      if (known.racy()) found.ctime_ns = known.ctime_ns;
+      const Fingerprint& found = stat->print;
       ++sample.present;
       sample.same_inode += found.inode == known.inode && found.size == known.size;
-      sample.untouched += found == known;
+      sample.untouched += known.fits(found);
       sample.older += found.mtime_ns < known.mtime_ns;
     }
   }
@@ -69,17 +74,18 @@ Result<TreeOrigin> tree_origin(const Index& index, FileSystem& fs, const FolderO
   const auto known = known_tree(index, options.id);
   const auto found = read_marker(fs, options.identity);
   if (!found) {
-    const bool is_lost = found.error().code == Error::Code::not_found && known && known->inode != 0;
+    const bool is_lost =
+        found.error().code == Error::Code::not_found && known && !known->sync_failed;
     if (is_lost && has_only_lost_its_marker(index, fs, options.id)) return TreeOrigin::known;
     return tl::unexpected(found.error());
   }
   if (!known) return TreeOrigin::known;
-  if (known->inode == 0) return TreeOrigin::unsynced;
+  if (known->sync_failed) return TreeOrigin::unsynced;
   // A loss of power may have taken the marker's latest mtime. But the oldest is restore_marker()'s:
   // on a new disk, the new marker may well have the inode number of the old one.
   const std::int64_t oldest_ns = oldest_marker_ns(index, options.id);
   const bool is_older = found->print.mtime_ns < known->mtime_ns &&
-                        (found->print.mtime_ns == oldest_ns || !index.after_power_loss());
+                        (found->print.mtime_ns == oldest_ns || !index.is_recovering(options.id));
   if (found->print.inode == known->inode && !is_older) return TreeOrigin::known;
   const bool is_genuine = found->is_ours && found->print.mtime_ns >= oldest_ns;
   // A newer marker may be one that the node wrote just before a crash.
@@ -100,7 +106,7 @@ bool is_marker_intact(const Index& index, FolderId id, const Result<Marker>& fou
 Status mark_tree_known(Index& index, FileSystem& fs, const FolderOptions& options) {
   const auto known = known_tree(index, options.id);
   std::int64_t mtime_ns = std::max(
-      {fs.now_ns(), known.value_or(Fingerprint{}).mtime_ns, oldest_marker_ns(index, options.id)});
+      {fs.now_ns(), known.value_or(KnownTree{}).mtime_ns, oldest_marker_ns(index, options.id)});
   const auto next_time = [&] { return mtime_ns += kCoarsestTimeNs - mtime_ns % kCoarsestTimeNs; };
   if (!is_marker_intact(index, options.id, read_marker(fs, options.identity))) {
     // An application may have put the last marker aside. It must never pass for a backup's.
@@ -112,11 +118,11 @@ Status mark_tree_known(Index& index, FileSystem& fs, const FolderOptions& option
   }
   (void)date_marker(fs, options.identity, next_time());  // a full or read-only disk may refuse
   return read_marker(fs, options.identity).map([&](const Marker& marker) {
-    put_tree(index, options.id, {marker.print.inode, 0, std::min(marker.print.mtime_ns, mtime_ns)});
+    put_tree(index, options.id, {marker.print.inode, std::min(marker.print.mtime_ns, mtime_ns)});
   });
 }
 
-void mark_tree_unsynced(Index& index, FolderId id) { put_tree(index, id, Fingerprint{}); }
+void mark_tree_unsynced(Index& index, FolderId id) { put_tree(index, id, {.sync_failed = true}); }
 
 void clear_tree_mark(Index& index, FolderId id) { index.put_meta(tree_name(id), ""); }
 

@@ -9,12 +9,11 @@ namespace syncline {
 Verdict verdict_of(const DiskState& known, const Observation& seen) {
   if (seen.state == Observation::State::failed) return Verdict::unreadable;
   // With a racy fingerprint, changed bytes may be a new write rather than damage.
-  Fingerprint print = seen.disk.print;
-  const bool young = known.print.racy();
-  if (young) print.ctime_ns = known.print.ctime_ns;
+  const Fingerprint& print = known.print;
   const bool same = seen.disk.content.hash == known.content.hash;
-  if (seen.state != Observation::State::present || !(print == known.print) || (young && !same))
-    return Verdict::changed;
+  const bool is_untouched =
+      print.is_exact() ? print == seen.disk.print : same && print.fits(seen.disk.print);
+  if (seen.state != Observation::State::present || !is_untouched) return Verdict::changed;
   return same ? Verdict::whole : Verdict::damaged;
 }
 

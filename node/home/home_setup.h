@@ -19,7 +19,7 @@ struct SetupOptions {
 // Creates a home completely or not at all. begin() makes all checks, and creates only directories
 // and the lock. finish() writes the files, marks the folder, and writes HOME/cluster last.
 // Without a finish() the destructor removes what was created. If the process is killed in between,
-// the next begin() reuses the leftovers.
+// the next begin() reuses what is there.
 class HomeSetup {
  public:
   enum class MissingFolder : std::uint8_t { refuse, create };

@@ -10,6 +10,4 @@ std::uint32_t local_minute_of_day() {
   return now.wHour * 60u + now.wMinute;
 }
 
-std::uint64_t machine_up_ms() { return ::GetTickCount64(); }
-
 }  // namespace syncline

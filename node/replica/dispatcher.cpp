@@ -4,10 +4,11 @@ namespace syncline {
 
 using core::Peer;
 
-constexpr std::uint64_t kIdleTickMs = 1000, kLeftoverTickMs = 10;
+constexpr std::uint64_t kIdleTickMs = 1000;
 
 Replica::Dispatcher::Dispatcher(Index& index, ReplicaOptions options)
     : env(index, std::move(options)), ledger(env, index) {
+  index.begin_recovery(env.options.folders);
   const auto& modes = env.options.modes;
   for (const FolderId folder : env.options.folders)
     add_folder(folder, modes.contains(folder) ? modes.at(folder) : FolderMode::send_receive);
@@ -15,10 +16,7 @@ Replica::Dispatcher::Dispatcher(Index& index, ReplicaOptions options)
 
 void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
   env.now = now;
-  if (!std::exchange(started_, true)) {
-    env.started_ms = now.mono_ms;
-    shared.power.on_first_step();
-  }
+  if (!std::exchange(started_, true)) env.started_ms = now.mono_ms;
   deliver_notes();  // of requests since the last step
   dispatch(event);
   deliver_notes();
@@ -195,23 +193,13 @@ void Replica::Dispatcher::tick() {
   deliver_notes();
   histories.tick(gossip.clock.problem().empty());
   deliver_notes();
-  recover_from_power_loss();
   waits.tick();
   drain.tick();
   health.tick(drain.phase());
 }
 
-// Looks at every distrusted path once more, when the members' records can explain it.
-void Replica::Dispatcher::recover_from_power_loss() {
-  if (!shared.power.recovering() || !shared.power.has_heard_members()) return;
-  judging_leftovers_ = std::ranges::any_of(
-      trees, [](auto& t) { return t.second.folder().scanned && t.second.look_at_leftovers(); });
-  const auto unscanned = [](const core::Tree& each) { return !each.folder().scanned; };
-  if (!judging_leftovers_ && !any_tree(trees, unscanned)) shared.power.finish();
-}
-
 std::uint64_t Replica::Dispatcher::next_tick_ms() const {
-  std::uint64_t due = env.ticked_ms + (judging_leftovers_ ? kLeftoverTickMs : kIdleTickMs);
+  std::uint64_t due = env.ticked_ms + kIdleTickMs;
   due = std::min({due, gossip.next_tick_ms(), health.next_tick_ms(), waits.next_tick_ms(),
                   finds.next_tick_ms(), drain.next_tick_ms(), histories.next_tick_ms()});
   for (const auto& [id, each] : trees) due = std::min(due, each.next_tick_ms());

@@ -19,10 +19,10 @@ class Replica::Dispatcher {
   core::Env env;
   core::Ledger ledger;
   core::Gossip gossip{env, ledger};
-  core::TreeResources shared{env, ledger.members, gossip.peers};
+  core::TreeResources shared{env};
   core::Trees trees;
   core::Histories histories{env, gossip.peers};
-  core::Health health{env, ledger.members, gossip, trees, shared.power};
+  core::Health health{env, ledger.members, gossip, trees};
   core::UnsyncedFiles unsynced{ledger, trees, shared.durability};
   core::Probes probes{env, trees, shared.durability, unsynced};
   core::Waits waits{env, ledger.members, gossip, trees, shared.durability, unsynced};
@@ -50,10 +50,8 @@ class Replica::Dispatcher {
   void deliver_notes();
   void spread_clock_state();
   void tick();
-  void recover_from_power_loss();
 
   bool started_ = false;
-  bool judging_leftovers_ = false;
   FolderId first_for_credit_ = 0;
   std::map<JobId, FolderId> orphaned_jobs_;  // still running in folders that were given up
 };

@@ -34,7 +34,6 @@ bool Replica::is_full() const {
 }
 bool Replica::is_ahead(Now now) const { return core_->gossip.sender.is_ahead(now.mono_ms); }
 std::uint64_t Replica::looks_as_of() const { return core_->env.look_stamp; }
-bool Replica::recovering() const { return core_->shared.power.may_have_leftovers(); }
 
 void Replica::add_folder(FolderId folder, FolderMode mode, Now now) {
   at(now).add_folder(folder, mode);
@@ -49,7 +48,6 @@ std::string Replica::forget_disk(FolderId folder, const std::string& after) {
   for (const auto& [path, entry] : page) {
     if (entry.disk || entry.held != Held::no)
       core_->ledger.amend(folder, path, {.live = entry.live});
-    if (index.is_distrusted(folder, path)) core_->ledger.trust(folder, path);
   }
   return page.empty() ? std::string() : page.back().first;
 }
@@ -213,8 +211,7 @@ std::string Replica::folder_stopped(FolderId folder) const {
 }
 
 bool Replica::idle() const {
-  return !core_->env.has_notes() && !core_->shared.power.recovering() &&
-         core_->gossip.receiver.idle() && core_->histories.idle() &&
+  return !core_->env.has_notes() && core_->gossip.receiver.idle() && core_->histories.idle() &&
          !any_tree(core_->trees, [](const core::Tree& tree) { return !tree.idle(); });
 }
 

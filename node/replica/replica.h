@@ -40,8 +40,6 @@ class Replica {
   std::uint64_t looks_as_of() const;
   // True if a look that was ordered at `as_of` may have raced with an apply, and been dropped.
   bool is_look_stale(FolderId folder, const std::string& path, std::uint64_t as_of) const;
-  // True after a power loss, while looks must read version marks and staging files may be torn.
-  bool recovering() const;
 
   // Begins to sync a folder. The index must have nothing of it on disk: see forget_disk().
   void add_folder(FolderId folder, FolderMode mode, Now now);

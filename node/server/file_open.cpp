@@ -128,11 +128,10 @@ Result<std::string> FileOpener::follow(const std::string& path) const {
 // Never exposes the content hash: hashes of many chosen files might reveal the secret key.
 std::string FileOpener::etag(const std::optional<PathEntry>& known, const FileStat& stat) const {
   if (known && known->disk && known->disk->state.content.kind == Kind::file) {
-    Fingerprint print = known->disk->state.print;
+    const Fingerprint& print = known->disk->state.print;
     // A racy fingerprint is reliable by now, because a second write would have caused a new look.
-    if (print.racy() && fs.now_ns() - stat.print.ctime_ns > kSettledNs)
-      print.ctime_ns = stat.print.ctime_ns;
-    if (print == stat.print) {
+    const bool is_reliable = print.is_exact() || fs.now_ns() - stat.print.ctime_ns > kSettledNs;
+    if (is_reliable && print.fits(stat.print)) {
       const Hash128& hash = known->disk->state.content.hash;
       std::array<unsigned char, 16> out;
       crypto_generichash(out.data(), out.size(), hash.bytes.data(), hash.bytes.size(),

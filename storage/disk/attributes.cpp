@@ -73,10 +73,4 @@ Content with_safe_attributes(Content content) {
   return content;
 }
 
-Bytes attribute_bytes(const Content& content) {
-  Writer w;
-  w.u32(content.mode), w.u64(static_cast<std::uint64_t>(content.mtime_ns));
-  return w.take();
-}
-
 }  // namespace syncline

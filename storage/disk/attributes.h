@@ -23,7 +23,4 @@ Content inherit_attributes(const DiskState& found, const DiskState& before,
 // Returns `content` without the attributes that must never pass from one node to another.
 Content with_safe_attributes(Content content);
 
-// Returns the attributes as a version mark hashes them (FORMAT.md, "Marks").
-Bytes attribute_bytes(const Content& content);
-
 }  // namespace syncline

@@ -112,6 +112,7 @@ FileStat to_file_stat(const struct stat& raw) {
   out.print.size = static_cast<std::uint64_t>(raw.st_size);
   out.print.mtime_ns = to_ns(raw.st_mtim);
   out.print.ctime_ns = to_ns(raw.st_ctim);
+  out.print.trust = Fingerprint::Trust::exact;
   out.mode = raw.st_mode & 07777;
   out.uid = raw.st_uid;
   out.gid = raw.st_gid;
@@ -152,7 +153,6 @@ bool is_out_of_range(std::int64_t ns) { return ns == kLatestNs || ns == kEarlies
 
 namespace {
 
-constexpr std::size_t kMarkBytesMax = 4096;
 constexpr std::size_t kDirectBytes = 256 << 10,
                       kDirectAlign = 4096;       // for O_DIRECT reads
 constexpr std::uint64_t kShortBytes = 64 << 20;  // reads and copies up to here are not interrupted
@@ -260,20 +260,6 @@ class PosixFile : public File {
   Status sync() override {
     if (::fsync(fd_.get()) != 0) return os_error(errno, "sync", path_);
     return {};
-  }
-
-  Status set_mark(BytesView mark) override {
-    if (::fsetxattr(fd_.get(), kMarkXattr, mark.data(), mark.size(), 0) != 0)
-      return os_error(errno, "mark", path_);
-    return {};
-  }
-
-  std::optional<Bytes> mark() override {
-    Bytes bytes(kMarkBytesMax, '\0');
-    const ssize_t size = ::fgetxattr(fd_.get(), kMarkXattr, bytes.data(), bytes.size());
-    if (size < 0) return std::nullopt;
-    bytes.resize(static_cast<std::size_t>(size));
-    return bytes;
   }
 
  private:

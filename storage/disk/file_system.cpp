@@ -15,10 +15,6 @@ Status File::set_extended_attribute(const std::string&, std::optional<BytesView>
                : Status{};
 }
 
-Status File::set_mark(BytesView) {
-  return fail(Error::Code::unsupported, "this file system has no extended attributes");
-}
-
 std::vector<Result<FileStat>> FileSystem::stat_many(std::string_view directory,
                                                     std::span<const DirectoryItem> items) {
   std::vector<Result<FileStat>> out;

@@ -74,10 +74,6 @@ class File {
   // Returns false if an ACL that FileStat::mode does not reflect may keep some user from reading.
   virtual bool acl_lets_all_read() { return true; }
   virtual Status sync() = 0;
-  // Stores a few bytes in an extended attribute, which survives renames and writes. Fails with
-  // Error::unsupported where the file system has no such attributes.
-  virtual Status set_mark(BytesView mark);
-  virtual std::optional<Bytes> mark() { return std::nullopt; }
 };
 
 // All access to the disk of one synced folder. Abstract, so that tests can inject faults and

@@ -50,13 +50,6 @@ class HandleFile : public File {
   Status set_owner(std::uint32_t, std::uint32_t) override {
     return os_error(ERROR_NOT_SUPPORTED, "set the owner of", path_);
   }
-  Status set_mark(BytesView mark) override {
-    return handle(FILE_WRITE_EA).and_then([&](const Shared& file) { return file->set_mark(mark); });
-  }
-  std::optional<Bytes> mark() override {
-    const auto file = handle(FILE_READ_EA);
-    return file ? (*file)->mark() : std::nullopt;
-  }
   bool acl_lets_all_read() override {
     const auto file = handle(READ_CONTROL);
     return file && Security((*file)->get()).lets_all_read();

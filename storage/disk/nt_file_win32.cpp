@@ -8,13 +8,10 @@
 
 #include "storage/win32/security_win32.h"
 
-// The headers of mingw-w64 10 have these functions, and the constants below, only for drivers.
+// The headers of mingw-w64 10 have this function, and the constants below, only for drivers.
 extern "C" {
 NTSTATUS NTAPI NtQueryDirectoryFile(HANDLE, HANDLE, void*, void*, IO_STATUS_BLOCK*, void*, ULONG,
                                     FILE_INFORMATION_CLASS, BOOLEAN, UNICODE_STRING*, BOOLEAN);
-NTSTATUS NTAPI NtSetEaFile(HANDLE, IO_STATUS_BLOCK*, void*, ULONG);
-NTSTATUS NTAPI NtQueryEaFile(HANDLE, IO_STATUS_BLOCK*, void*, ULONG, BOOLEAN, void*, ULONG, ULONG*,
-                             BOOLEAN);
 }
 
 namespace syncline::win32 {
@@ -36,15 +33,6 @@ constexpr NTSTATUS kBufferOverflow = nt(0x80000005), kNoMoreFiles = nt(0x8000000
                    kCannotBreakOplock = nt(0xc0000909), kOplockIsBreaking = nt(0x108);
 
 constexpr std::int64_t kUnixEpochTicks = 116'444'736'000'000'000, kTickNs = 100;
-
-// FILE_FULL_EA_INFORMATION with our name.
-struct MarkAttribute {
-  ULONG next = 0;
-  UCHAR flags = 0, name_bytes = 8;
-  USHORT value_bytes = 0;
-  char name[9] = "SYNCLINE";
-  char value[4096];
-};
 
 bool is_unknown_call(NTSTATUS status) {
   return status == kNotImplemented || status == kInvalidClass || status == kInvalidParameter ||
@@ -176,7 +164,8 @@ Result<FileStat> NtFile::stat() const {
   FileStat out;
   out.type = type_of(basic.FileAttributes, tag.ReparseTag);
   out.print = {id, static_cast<std::uint64_t>(standard.EndOfFile.QuadPart),
-               to_unix_ns(basic.LastWriteTime.QuadPart), to_unix_ns(basic.ChangeTime.QuadPart)};
+               to_unix_ns(basic.LastWriteTime.QuadPart), to_unix_ns(basic.ChangeTime.QuadPart),
+               Fingerprint::Trust::exact};
   out.mode = out.type == FileType::directory ? 0755 : 0644;
   out.links = standard.NumberOfLinks;
   return out;
@@ -242,32 +231,6 @@ Status NtFile::set_mtime(std::int64_t mtime_ns) const {
   times.LastWriteTime.QuadPart = kUnixEpochTicks + mtime_ns / kTickNs - (mtime_ns % kTickNs < 0);
   const NTSTATUS status = set_info(get(), FileBasicInformation, times);
   return NT_SUCCESS(status) ? Status{} : nt_error(status, "set the time of", path_);
-}
-
-Status NtFile::set_mark(BytesView mark) const {
-  MarkAttribute attribute;
-  attribute.value_bytes = static_cast<USHORT>(mark.copy(attribute.value, sizeof attribute.value));
-  const auto bytes = static_cast<ULONG>(offsetof(MarkAttribute, value) + attribute.value_bytes);
-  IO_STATUS_BLOCK io;
-  if (attribute.value_bytes == mark.size() &&
-      NT_SUCCESS(::NtSetEaFile(get(), &io, &attribute, bytes)))
-    return {};
-  return os_error(ERROR_NOT_SUPPORTED, "mark", path_);
-}
-
-std::optional<Bytes> NtFile::mark() const {
-  struct {
-    ULONG next = 0;
-    UCHAR name_bytes = 8;
-    char name[9] = "SYNCLINE";
-  } wanted;
-  MarkAttribute found;
-  IO_STATUS_BLOCK io;
-  const NTSTATUS status = ::NtQueryEaFile(get(), &io, &found, sizeof found, TRUE, &wanted,
-                                          sizeof wanted, nullptr, TRUE);
-  if (!NT_SUCCESS(status) || found.value_bytes == 0 || found.value_bytes > sizeof found.value)
-    return std::nullopt;
-  return Bytes(found.value, found.value_bytes);
 }
 
 Status NtFile::give_name(Naming how, HANDLE directory, std::string_view name,

@@ -50,9 +50,6 @@ class NtFile {
 
   // Rounds down to 100 ns. Needs FILE_WRITE_ATTRIBUTES.
   Status set_mtime(std::int64_t mtime_ns) const;
-  // Need FILE_WRITE_EA and FILE_READ_EA. Unlike a stream, such an attribute leaves mtime alone.
-  Status set_mark(BytesView mark) const;
-  std::optional<Bytes> mark() const;
 
   // These need DELETE. They fail with Error::busy if an application's handle is in the way. With
   // POSIX semantics, which they use if possible, a handle with FILE_SHARE_DELETE is not.

@@ -25,9 +25,7 @@ bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved) {
   // A directory's times change with every entry, and a recreated directory is as good as the old
   // one.
   if (expect.content.kind == Kind::directory) return true;
-  Fingerprint print = stat.print;
-  if (moved || expect.print.racy()) print.ctime_ns = expect.print.ctime_ns;
-  return print == expect.print;
+  return moved ? expect.print.same_but_for_ctime(stat.print) : expect.print.fits(stat.print);
 }
 
 void Applier::set(Outcome outcome, std::string problem) {
@@ -43,6 +41,16 @@ void Applier::fail_with(const Error& error) {
   set(outcome, error.message);
 }
 
+bool Applier::give_up(Outcome outcome, std::string problem) {
+  set(outcome, std::move(problem));
+  return false;
+}
+
+bool Applier::give_up(const Error& error) {
+  fail_with(error);
+  return false;
+}
+
 ApplyResult Applier::run() {
   if (!Folder::Impl::is_tree_path(r_.path) || r_.content.kind == Kind::value) {
     set(Outcome::unsupported,
@@ -51,6 +59,9 @@ ApplyResult Applier::run() {
   } else if (r_.only_check) {
     const Status free = f_.fs.check_spelling(r_.path);
     free ? set(Outcome::no_content) : fail_with(free.error());
+  } else if (r_.content.hash == f_.marker_hash) {
+    // It might belong to the node's user here. An application could then pass it off as a backup's.
+    set(Outcome::unsupported, "it is a copy of the folder's marker: remove it");
   } else if (within_) {
     build_in_place();
   } else if (r_.expect.present()) {
@@ -85,7 +96,6 @@ void Applier::create(Built& built) {
 void Applier::create_directory_in_tree() {
   const std::uint32_t mode = default_mode(Kind::directory);
   if (!occupy([&] { return f_.fs.make_directory(r_.path, mode); })) return;
-  mark_directory(r_.path, r_.path, r_.dot, r_.content, mode);
   (void)f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns);
   out_.disk = {r_.content, {}, LocalAttributes{mode}};  // the next look takes the fingerprint
   set(Outcome::applied);
@@ -117,13 +127,13 @@ bool Applier::make_parents() {
     auto stat = f_.fs.stat(directory);
     if (!stat && stat.error().code == Error::Code::not_found) {
       const Status made = make_parent(directory);
-      if (!made && made.error().code != Error::Code::exists) return fail_with(made.error()), false;
+      if (!made && made.error().code != Error::Code::exists) return give_up(made.error());
       if (made) out_.made_parents.push_back(directory);
       stat = f_.fs.stat(directory);
     }
-    if (!stat) return fail_with(stat.error()), false;
+    if (!stat) return give_up(stat.error());
     if (stat->type != FileType::directory)
-      return set(Outcome::blocked, fmt::format("'{}' is not a directory", directory)), false;
+      return give_up(Outcome::blocked, fmt::format("'{}' is not a directory", directory));
   }
   return true;
 }
@@ -132,11 +142,8 @@ bool Applier::make_parents() {
 // of root's and would be given that one.
 Status Applier::make_parent(const std::string& directory) {
   const Content content = implicit_directory();
-  if (!f_.attributes.traits.stages_directories) {
-    const Status made = f_.fs.make_directory(directory, content.mode);
-    if (made) mark_directory(directory, directory, {}, content, content.mode);
-    return made;
-  }
+  if (!f_.attributes.traits.stages_directories)
+    return f_.fs.make_directory(directory, content.mode);
   const std::string at = names::building(f_.staging.next_number());
   Status done = f_.fs.make_directory(at, content.mode);
   if (!done) return done;
@@ -144,7 +151,6 @@ Status Applier::make_parent(const std::string& directory) {
   done = set_metadata(at, Kind::directory, plan).and_then([&](const LocalAttributes& local) {
     return f_.fs.set_attributes(at, local.mode, std::nullopt);  // whatever the umask
   });
-  mark_directory(at, directory, {}, content, content.mode);
   if (done) done = f_.fs.rename_new(at, directory);
   if (!done) f_.fs.remove_directory(at);
   return done;
@@ -169,7 +175,7 @@ void Applier::record_applied(Built& built) {
   const bool touched = !is_ours || stat->print.size != built.print.size ||
                        stat->print.mtime_ns != built.print.mtime_ns;
   out_.disk.print = touched ? built.print : stat->print;
-  if (touched || (!is_directory && hides_a_write(stat->print))) out_.disk.print.ctime_ns = 0;
+  if (touched || (!is_directory && hides_a_write(stat->print))) out_.disk.print.make_racy();
 }
 
 void Applier::apply_present() {
@@ -215,10 +221,10 @@ bool Applier::look(Current& current) {
     if (auto file = f_.fs.open(r_.path)) current.file = *std::move(file);
   }
   stat = current.file ? current.file->stat() : f_.fs.stat(r_.path);
-  if (!stat && stat.error().code == Error::Code::not_found) return set(Outcome::changed), false;
-  if (!stat) return fail_with(stat.error()), false;
+  if (!stat && stat.error().code == Error::Code::not_found) return give_up(Outcome::changed);
+  if (!stat) return give_up(stat.error());
   current.stat = *stat;
-  if (!is_as_expected(current.stat, r_.expect, false)) return set(Outcome::changed), false;
+  if (!is_as_expected(current.stat, r_.expect, false)) return give_up(Outcome::changed);
   return true;
 }
 
@@ -226,11 +232,11 @@ bool Applier::look(Current& current) {
 bool Applier::guard(Current& current) {
   if (!current.file) return true;
   const auto writer = current.file->guard(File::Purpose::change);
-  if (writer == true) return set(Outcome::busy, "open for writing"), false;
+  if (writer == true) return give_up(Outcome::busy, "open for writing");
   current.guarded = writer == false;
   const auto stat = current.file->stat();
-  if (!stat) return fail_with(stat.error()), false;
-  if (!is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed), false;
+  if (!stat) return give_up(stat.error());
+  if (!is_as_expected(*stat, r_.expect, false)) return give_up(Outcome::changed);
   // The mtime was in the future and is the current tick now. A write would not change it, so wait.
   const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->print.mtime_ns;
   if (mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick)
@@ -312,13 +318,13 @@ void Applier::change_attributes() {
   // If an application has replaced the entry, the path needs a new look.
   if (after && after->print.inode != stat->print.inode) {
     out_.disk.print = stat->print;
-    out_.disk.print.ctime_ns = 0;
+    out_.disk.print.make_racy();
   }
   if (out_.disk.print.mtime_ns != f_.attributes.traits.rounded(r_.content.mtime_ns))
-    out_.disk.print.ctime_ns = 0;  // an entry came or went meanwhile
+    out_.disk.print.make_racy();  // an entry came or went meanwhile
   // An application's new symlink may have reused the inode number, so the target is compared too.
   if (!is_directory && f_.fs.read_link(r_.path).value_or("") != r_.content.target)
-    out_.disk.print.ctime_ns = 0;
+    out_.disk.print.make_racy();
   set(Outcome::applied);
 }
 
@@ -351,16 +357,15 @@ void Applier::change_file_attributes() {
   if (!local) return fail_with(local.error());
   const Status changed = current.file->set_attributes(local->mode, r_.content.mtime_ns);
   if (!changed) return fail_with(changed.error());
-  mark(*current.file, r_.path, r_.dot, r_.content, local->mode);
   const auto after = current.file->stat();
   set(Outcome::applied);
   out_.disk = {r_.content, after ? after->print : current.stat.print, *local};
   // The new mtime hides a write that came just before it. Then the next look must read the file.
   const bool may_be_written = !current.guarded || current.file->written_since_guard();
   if (may_be_written) out_.disk.print.size = r_.content.size;
-  if (may_be_written || r_.expect.print.racy() || !after || !is_as_set(*after, out_.disk) ||
+  if (may_be_written || !r_.expect.print.is_exact() || !after || !is_as_set(*after, out_.disk) ||
       hides_a_write(after->print))
-    out_.disk.print.ctime_ns = 0;
+    out_.disk.print.make_racy();
 }
 
 ApplyResult Folder::apply(const ApplyRequest& request) {

@@ -93,10 +93,6 @@ class Applier {
   Result<LocalAttributes> set_metadata(const std::string& at, Kind kind, const AttributePlan& plan);
   bool finish_file(Built& built, const AttributePlan& plan);
   bool finish_other(Built& built, const AttributePlan& plan);
-  // `mode` is the mode that `content` has on this disk.
-  void mark(File& file, std::string_view path, const Dot& dot, Content content, std::uint32_t mode);
-  void mark_directory(std::string_view at, std::string_view path, const Dot& dot,
-                      const Content& content, std::uint32_t mode);
   void discard(Built& built);
   void create(Built& built);
   void create_directory_in_tree();
@@ -123,13 +119,15 @@ class Applier {
   void dispose_of_symlink(const std::string& at, const FileStat& came, bool expected, Built* built);
   bool put_back(const std::string& at, Built* built);
   bool exchange_back(const std::string& at, Built& built);
-  void mark_loser(File& file);
   void retire(std::string at, const Hash128& known, const Fingerprint& print, bool unguarded,
               bool keep = false);
   std::string swap_name(std::uint64_t new_inode);
 
   void set(Outcome outcome, std::string problem = {});
   void fail_with(const Error& error);
+  // These two set the outcome and return false, for a step that cannot go on.
+  bool give_up(Outcome outcome, std::string problem = {});
+  bool give_up(const Error& error);
 
   Folder::Impl& f_;
   std::optional<ApplyRequest> safe_request_;  // declared before r_, which may refer to it

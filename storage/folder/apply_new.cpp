@@ -14,7 +14,7 @@ void Applier::build_in_place() {
   Built built;
   if (!build(built, within_->owner)) return;
   out_.disk = {r_.content, built.print, built.local};
-  if (hides_a_write(built.print)) out_.disk.print.ctime_ns = 0;
+  if (hides_a_write(built.print)) out_.disk.print.make_racy();
   set(Outcome::applied);
 }
 

@@ -37,7 +37,7 @@ std::string Applier::next_place() const {
 
 bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
   const auto plan = f_.attributes.plan(r_.content, owner);
-  if (!plan) return fail_with(plan.error()), false;
+  if (!plan) return give_up(plan.error());
   bool done = false;
   if (r_.content.kind == Kind::file) {
     done = build_file(built) && finish_file(built, *plan);
@@ -46,7 +46,7 @@ bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owne
     const auto made = r_.content.kind == Kind::directory
                           ? f_.fs.make_directory(built.at, r_.content.mode | 0700)
                           : f_.fs.make_symlink(built.at, r_.content.target);
-    if (!made) return fail_with(made.error()), false;
+    if (!made) return give_up(made.error());
     done = finish_other(built, *plan);
   }
   if (!done) discard(built);
@@ -57,22 +57,21 @@ bool Applier::build_file(Built& built) {
   if (!r_.from.empty()) return take_file(built);
   if (r_.bytes) {
     if (r_.bytes->size() != r_.content.size || f_.key.hash(*r_.bytes) != r_.content.hash)
-      return set(Outcome::no_content), false;
+      return give_up(Outcome::no_content);
     built.at = next_place();
-    // The node's user must be able to write and mark the file. The final mode comes after the
-    // owner.
+    // The node's user must be able to write the file. The final mode comes after the owner.
     auto file = f_.fs.open_new(built.at, (r_.content.mode & 0777) | 0600);
     // The file system may treat two names as one, such as Readme and README.
     if (!file && file.error().code == Error::Code::exists) {
       built.at.clear();
-      return set(Outcome::changed), false;
+      return give_up(Outcome::changed);
     }
-    if (!file) return fail_with(file.error()), false;
+    if (!file) return give_up(file.error());
     built.file = *std::move(file);
     auto written = r_.bytes->empty()
                        ? Status{}
                        : write_sparsely(*built.file, 0, *r_.bytes, f_.attributes.traits.holes);
-    if (!written) return fail_with(written.error()), false;
+    if (!written) return give_up(written.error());
     return true;
   }
   if (same_data(r_.content, r_.expect.content)) return copy_visible_file(built);
@@ -81,14 +80,14 @@ bool Applier::build_file(Built& built) {
   auto file = f_.fs.open(built.at);
   if (!file && file.error().code == Error::Code::not_found) {
     built.at.clear();
-    return set(Outcome::no_content), false;
+    return give_up(Outcome::no_content);
   }
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
-  if (!stat && stat.error().code != Error::Code::refused) return fail_with(stat.error()), false;
+  if (!stat && stat.error().code != Error::Code::refused) return give_up(stat.error());
   if (!stat || stat->type != FileType::file || stat->links > 1 ||
       content_of(*stat).mode != stat->mode) {
     built.was_staged = false;  // planted while staging was open to others: discard() removes it
-    return set(Outcome::no_content), false;
+    return give_up(Outcome::no_content);
   }
   built.file = *std::move(file);
   return true;
@@ -97,27 +96,13 @@ bool Applier::build_file(Built& built) {
 bool Applier::copy_visible_file(Built& built) {
   built.at = next_place();
   auto file = f_.fs.clone(r_.path, built.at).and_then([&] { return f_.fs.open(built.at); });
-  if (!file && file.error().code == Error::Code::not_found) return set(Outcome::changed), false;
-  if (!file) return fail_with(file.error()), false;
+  if (!file && file.error().code == Error::Code::not_found) return give_up(Outcome::changed);
+  if (!file) return give_up(file.error());
   built.file = *std::move(file);
   const auto hashed = hash_file(*built.file, r_.content.size, f_.key);
-  if (!hashed) return fail_with(hashed.error()), false;
-  if (hashed->hash != r_.content.hash) return set(Outcome::changed), false;
+  if (!hashed) return give_up(hashed.error());
+  if (hashed->hash != r_.content.hash) return give_up(Outcome::changed);
   return true;
-}
-
-// Errors are ignored: a missing mark costs at most one needless conflict after a power loss.
-void Applier::mark(File& file, std::string_view path, const Dot& dot, Content content,
-                   std::uint32_t mode) {
-  content.mode = mode;
-  content.mtime_ns = f_.attributes.traits.rounded(content.mtime_ns);
-  if (f_.marks) (void)file.set_mark(encode_mark(f_.key, path, dot, r_.hlc, content));
-}
-
-void Applier::mark_directory(std::string_view at, std::string_view path, const Dot& dot,
-                             const Content& content, std::uint32_t mode) {
-  if (!f_.marks) return;
-  if (const auto directory = f_.fs.open(at)) mark(**directory, path, dot, content, mode);
 }
 
 // Sets all attributes of a file, and skips those that are right already.
@@ -154,18 +139,18 @@ Result<LocalAttributes> Applier::set_metadata(const std::string& at, Kind kind,
 }
 
 bool Applier::finish_file(Built& built, const AttributePlan& plan) {
-  mark(*built.file, r_.path, r_.dot, r_.content, plan.mode);
   // A file that moves has its attributes already.
   Result<FileStat> stat = built.was_taken ? FileStat{} : set_metadata(built, plan);
-  if (stat && f_.strict) {
+  const bool may_tear = r_.expect.present() && r_.content.size > 0 && !built.was_staged;
+  if (stat && (f_.strict || may_tear)) {
     if (Status synced = built.file->sync(); !synced) stat = tl::unexpected(synced.error());
     hold_.renew();  // directories may have been renamed during the sync
   }
   if (stat && built.was_taken) stat = built.file->stat();
-  if (!stat) return fail_with(stat.error()), false;
-  if (stat->print.size != r_.content.size) return set(Outcome::no_content), false;
+  if (!stat) return give_up(stat.error());
+  if (stat->print.size != r_.content.size) return give_up(Outcome::no_content);
   built.print = stat->print;
-  if (built.was_taken && built.file->guard_broken()) return set(Outcome::no_content), false;
+  if (built.was_taken && built.file->guard_broken()) return give_up(Outcome::no_content);
   // Close the file in staging. In the tree, the watcher would take the close for an application's
   // write.
   built.file.reset();
@@ -174,16 +159,15 @@ bool Applier::finish_file(Built& built, const AttributePlan& plan) {
 
 bool Applier::finish_other(Built& built, const AttributePlan& plan) {
   const auto local = set_metadata(built.at, r_.content.kind, plan);
-  if (!local) return fail_with(local.error()), false;
+  if (!local) return give_up(local.error());
   std::optional<std::uint32_t> mode;
   if (r_.content.kind == Kind::directory) {
-    mark_directory(built.at, r_.path, r_.dot, r_.content, local->mode);
     mode = local->mode | 0700;  // renaming a directory needs the right to write to it
   }
   const Status done = f_.fs.set_attributes(built.at, mode, r_.content.mtime_ns);
-  if (!done) return fail_with(done.error()), false;
+  if (!done) return give_up(done.error());
   const auto stat = f_.fs.stat(built.at);
-  if (!stat) return fail_with(stat.error()), false;
+  if (!stat) return give_up(stat.error());
   built.print = stat->print;
   built.local = {local->mode, stat->uid, stat->gid, local->acls, local->xattrs};
   return true;

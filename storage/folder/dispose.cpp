@@ -72,7 +72,6 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
   };
   if (r_.keep_displaced && came.links == 1 && !unguarded && !current.file->guard_broken() &&
       has_no_writer()) {
-    mark_loser(*current.file);
     if (move_to_versions(f_.fs, at, hash))
       return retire(version, hash, print_after_move(version, came), false);
     unfiled = true;
@@ -80,7 +79,6 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
     // An application may still write to this inode, so versions/ gets a copy.
     if (auto kept = f_.retired.copy_version(at, hash); !kept)
       out_.problem = kept.error().message, unfiled = true;
-    if (const auto copy = f_.fs.open(version)) mark_loser(**copy);
   }
   // A late write survives under the file's other name.
   if (came.links > 1 && (!r_.to_history || f_.history.copy_in(hash, at))) {
@@ -88,10 +86,6 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
   } else {
     retire(at, hash, came.print, unguarded, unfiled);
   }
-}
-
-void Applier::mark_loser(File& file) {
-  if (f_.marks && r_.loser) (void)file.set_mark(encode_loser(f_.key, *r_.loser));
 }
 
 Content Applier::displaced_content(const FileStat& stat, File* file, const Hash128& hash,
@@ -108,9 +102,7 @@ Content Applier::displaced_content(const FileStat& stat, File* file, const Hash1
 Fingerprint Applier::print_after_move(const std::string& at, const FileStat& came) {
   const auto stat = f_.fs.stat(at);
   if (!stat) return {};
-  Fingerprint print = stat->print;
-  print.ctime_ns = came.print.ctime_ns;
-  return print == came.print ? stat->print : Fingerprint{};
+  return came.print.same_but_for_ctime(stat->print) ? stat->print : Fingerprint{};
 }
 
 // An application wrote, or renamed a file over, between the last look and the exchange.

@@ -21,7 +21,7 @@ Result<Fingerprint> Folder::restore_directory_time(std::string_view path, std::i
   return impl_->fs.stat(path).map([&](const FileStat& after) {
     Fingerprint print = after.print;
     // After a concurrent change, the next scan must not skip the path.
-    if (print.mtime_ns != traits().rounded(mtime_ns)) print.ctime_ns = 0;
+    if (print.mtime_ns != traits().rounded(mtime_ns)) print.make_racy();
     return print;
   });
 }
@@ -70,14 +70,6 @@ bool Folder::has_version(const Hash128& hash, bool verify) {
   if (hashed && hashed->hash == hash) return true;
   if (hashed) impl_->fs.remove_file(name);
   return false;
-}
-
-std::optional<Record> Folder::loser(const Hash128& hash) {
-  const auto file =
-      impl_->marks ? impl_->fs.open(names::version(hash)) : fail(Error::Code::unsupported, "");
-  const auto mark = file ? (*file)->mark() : std::nullopt;
-  auto loser = mark ? decode_loser(impl_->key, *mark) : std::nullopt;
-  return loser && loser->content.hash == hash ? std::move(loser) : std::nullopt;
 }
 
 Status Folder::drop_version(const Hash128& hash) {

@@ -7,8 +7,8 @@
 
 #include "protocol/content_hash.h"
 #include "protocol/delta/signature.h"
+#include "protocol/record.h"
 #include "storage/disk/file_system.h"
-#include "storage/folder/version_mark.h"
 
 namespace syncline {
 
@@ -40,11 +40,8 @@ struct Observation {
   std::string problem;  // with State::present: some attributes are not synced
   // Set by observe_moved(): the old path, if nothing is there any more.
   std::string vacated;
-  // Marks were requested and are supported. Then no `mark` means that no apply made this entry.
-  bool marks = false;
-  std::optional<VersionMark> mark;  // not read if the state is `unchanged`
-  std::uint64_t read_bytes = 0;     // the size of the file, if the look began to read it
-  std::uint32_t links = 1;          // the number of names of a file that is `present`
+  std::uint64_t read_bytes = 0;  // the size of the file, if the look began to read it
+  std::uint32_t links = 1;       // the number of names of a file that is `present`
 };
 
 // A path and its last observed state.
@@ -62,13 +59,10 @@ struct ApplyRequest {
   std::optional<SharedBytes> bytes;
   // Keeps the old file under versions/, because it has lost a conflict.
   bool keep_displaced = false;
-  std::optional<Record> loser{};  // stored in that file's mark; see Folder::loser()
-  bool to_history = false;        // keeps the old file under history/; not with `keep_displaced`
+  bool to_history = false;  // keeps the old file under history/; not with `keep_displaced`
   // If an application's write races with the apply, restores that write and returns
   // Outcome::changed. For receive-only folders, which cannot publish a displaced version.
   bool yields = false;
-  Dot dot{};  // `dot` and `hlc` go into the VersionMark
-  Hlc hlc{};
   // For a rename: the old path, which is moved to the vacant `path`. If it differs from
   // `from_known` or is in use, it stays and the outcome is no_content.
   std::string from{};
@@ -157,10 +151,10 @@ class Folder {
   std::vector<bool> are_unchanged(std::span<const KnownFile> known);
   // Hashes the file, bypassing the page cache. Fails with Error::busy if it differs from `known`.
   Result<Hash128> hash_on_disk(std::string_view path, const DiskState& known);
-  // Looks at `path`. Hashes a file if it differs from `known`, or with `force`. With `marks`, reads
-  // the mark too. `is_file` hints that a regular file is there, which saves a stat.
+  // Looks at `path`. Hashes a file if it differs from `known`, or with `force`. `is_file` hints
+  // that a regular file is there, which saves a stat.
   Observation observe(std::string_view path, const DiskState& known, bool force = false,
-                      bool marks = false, bool is_file = false);
+                      bool is_file = false);
 
   // Reads a new file of at most limits::inline_content_bytes that nobody is writing. Returns
   // nullopt for anything else: then call observe().
@@ -175,7 +169,8 @@ class Folder {
   // Looks at `path` after a rename from `from`. Does not read a file that is still as `known`.
   Observation observe_moved(std::string_view path, const std::string& from, const DiskState& known);
 
-  // Makes a version visible. Readers see the old version or the new one, never a part.
+  // Makes a version visible. Readers see the old version or the new one, never a part. A file that
+  // replaces another is synced first; for a staged file the caller must have done that.
   ApplyResult apply(const ApplyRequest& request);
   // Returns the next batch of requests, or none at the end. The first batch must not be empty.
   using NextRequests = std::function<std::vector<const ApplyRequest*>()>;
@@ -204,8 +199,6 @@ class Folder {
   // Returns whether versions/ has this content. With `verify`, hashes it and removes a corrupt
   // file.
   bool has_version(const Hash128& hash, bool verify = false);
-  // Returns the record in the mark of a file in versions/, if there is one.
-  std::optional<Record> loser(const Hash128& hash);
   Status drop_version(const Hash128& hash);
   // Lists versions/. After a crash it may hold files that no conflict refers to.
   Result<std::vector<Hash128>> versions();
@@ -239,13 +232,9 @@ class Folder {
                            std::size_t max_bytes);
 
   // Removes what a crash left in staging/, except the contents that `keep` accepts. Writes to
-  // replaced files are reported by the next settle_retired(). After a power loss they look like
-  // torn files, so they go to versions/ unreported.
-  // A file that an unfinished swap had moved aside goes back. After a power loss it must also be
-  // what `synced`, if given, says of its path: the rename would make any other look newly written.
-  using SyncedContent = std::function<Content(const std::string& path)>;
-  void clean_staging(const std::function<bool(const Hash128&)>& keep, bool after_power_loss = false,
-                     const SyncedContent& synced = nullptr);
+  // replaced files are reported by the next settle_retired(). A file that an unfinished swap had
+  // moved aside goes back.
+  void clean_staging(const std::function<bool(const Hash128&)>& keep);
   // Makes everything applied so far survive a power loss.
   Status sync();
   FileSystem& file_system();

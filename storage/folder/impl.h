@@ -26,7 +26,7 @@ struct Folder::Impl {
   FileSystem& fs;
   const HashKey key;
   const Identity identity;
-  bool marks = false;   // the file system supports marks
+  Hash128 marker_hash;  // of the marker's text
   bool strict = false;  // see sync_before_showing()
   HistoryFiles history{fs, key};
   AttributeMapper attributes;

@@ -57,7 +57,8 @@ Result<std::unique_ptr<File>> open_marker(FileSystem& fs, const Folder::Identity
   if (!got) return tl::unexpected(got.error());
   const auto found = parse_marker(text.substr(0, *got));
   if (!found) return no_marker();
-  if (*found == wanted) return file;
+  if (*found == wanted)
+    return text.substr(0, *got) == marker_text(wanted) ? std::move(file) : no_marker();
   return fail(Error::Code::refused,
               fmt::format("the folder belongs to cluster {} (folder {}), not to this one; remove "
                           "'{}' in it if that cluster is gone",
@@ -117,9 +118,9 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   const auto opened = open_marker(fs, identity);
   const auto file = opened.and_then(&File::stat);
   if (!file) return tl::unexpected(file.error());
-  // A file with a version's mark came from another server, where an application may have made it.
+  // No other server can have sent this file: see Applier::run().
   const bool is_closed = !fs.traits().modes || (file->mode & 022) == 0;
-  Marker marker{file->print, fs.is_own(*file) && is_closed && !(*opened)->mark()};
+  Marker marker{file->print, fs.is_own(*file) && is_closed};
   // The seal counts whoever owns the file. Otherwise `chown -R root` would pass for a restore.
   if (const auto seal = fs.stat(names::kSeal))
     marker = {seal->print, fs.is_own(*seal) && fs.read_link(names::kSeal) == kSealTarget};
@@ -195,7 +196,7 @@ Result<std::unique_ptr<Folder>> Folder::open(FileSystem& fs, const HashKey& key,
   if (auto usable = fs.probe(); !usable) return tl::unexpected(usable.error());
   auto impl = std::make_unique<Impl>(fs, key, identity);
   if (auto opened = impl->staging.open(); !opened) return tl::unexpected(opened.error());
-  if (auto staging = fs.open(names::kStaging)) impl->marks = (*staging)->set_mark("-").has_value();
+  impl->marker_hash = key.hash(marker_text(identity));
   return std::unique_ptr<Folder>(new Folder(std::move(impl)));
 }
 

@@ -10,13 +10,13 @@ namespace syncline {
 // Moves the file into staging, under a name that the cleanup after a crash understands. If a writer
 // turns up before the file is visible again, the file returns to its old path.
 bool Applier::take_file(Built& built) {
-  if (f_.fs.stat(r_.path)) return set(Outcome::changed), false;  // avoids moving it there and back
+  if (f_.fs.stat(r_.path)) return give_up(Outcome::changed);  // avoids moving it there and back
   set(Outcome::no_content);
   auto opened = f_.fs.open(r_.from);
   if (!opened || (*opened)->guard(File::Purpose::change) != false) return false;
   const auto stat = (*opened)->stat();
   const bool known =
-      stat && !r_.from_known.print.racy() && is_as_expected(*stat, r_.from_known, false);
+      stat && r_.from_known.print.is_exact() && is_as_expected(*stat, r_.from_known, false);
   if (!known || stat->links != 1 || r_.from_known.content != r_.content) return false;
   const std::string at = swap_name(stat->print.inode);
   if (!f_.fs.rename_new(r_.from, at)) return false;
@@ -40,10 +40,8 @@ void Applier::give_back(Built& built) {
 void Applier::note_given_back(const Built& built) {
   if (built.file) return;  // an application may have written to it
   const auto now = f_.fs.stat(r_.from);
-  Fingerprint as_built = built.print;
   if (!now || now->print.ctime_ns == now->print.mtime_ns) return;
-  as_built.ctime_ns = now->print.ctime_ns;
-  if (now->print == as_built) out_.given_back = now->print;
+  if (built.print.same_but_for_ctime(now->print)) out_.given_back = now->print;
 }
 
 // A change between our check and the rename moves along, as with an application's own rename.
@@ -91,7 +89,7 @@ bool Applier::is_all_known() {
     const auto stats = f_.fs.stat_many(directory, items);
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (!stats[i] || !is_as_expected(*stats[i], all[i]->disk, false)) return false;
-      if (all[i]->disk.content.kind != Kind::file || !all[i]->disk.print.racy()) continue;
+      if (all[i]->disk.content.kind != Kind::file || all[i]->disk.print.is_exact()) continue;
       hashed_bytes += all[i]->disk.content.size;
       if (hashed_bytes > kHashedMax || !has_hash(*all[i])) return false;
     }

@@ -19,10 +19,9 @@ using State = Observation::State;
 
 class Observer {
  public:
-  Observer(Folder::Impl& folder, std::string_view path, bool marks)
+  Observer(Folder::Impl& folder, std::string_view path)
       : fs_(folder.fs), key_(folder.key), attributes_(folder.attributes) {
     out_.path = path;
-    out_.marks = marks;
   }
 
   Observation look(const DiskState& known, bool force, bool is_file);
@@ -36,7 +35,6 @@ class Observer {
   bool take(const FileStat& stat, File* file = nullptr);
   bool take_attributes(const FileStat& stat, const DiskState& known);
   bool take_directory(const FileStat& stat, const DiskState& known);
-  void read_mark(File& file);
   void keep_trust(const DiskState& known);
   Observation& refuse(const Error& error);
   Observation& busy(std::string why);
@@ -85,7 +83,7 @@ bool Observer::take(const FileStat& stat, File* file) {
   out_.disk = *std::move(state);
   print_ = stat.print;
   if (stat.type == FileType::file) out_.links = stat.links;
-  if (stat.type != FileType::directory && is_racy(stat, now_ns_)) out_.disk.print.ctime_ns = 0;
+  if (stat.type != FileType::directory && is_racy(stat, now_ns_)) out_.disk.print.make_racy();
   return true;
 }
 
@@ -125,11 +123,6 @@ bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
               : !known.present() && stat.error().code == Error::Code::not_found;
 }
 
-void Observer::read_mark(File& file) {
-  if (const auto mark = out_.marks ? file.mark() : std::nullopt)
-    out_.mark = decode_mark(key_, out_.path, *mark, out_.disk.content);
-}
-
 // The fingerprint of our own apply is young, but not racy. If a look made it racy, bit rot would
 // pass for an edit (tests/regress/rot_read_right_after_a_chmod.txt).
 void Observer::keep_trust(const DiskState& known) {
@@ -157,9 +150,6 @@ Observation Observer::look(const DiskState& known, bool force, bool is_file) {
   }
   switch (stat->type) {
     case FileType::directory:
-      if (out_.marks) {
-        if (const auto directory = fs_.open(out_.path)) read_mark(**directory);
-      }
       break;
     case FileType::symlink:
       look_at_symlink(*stat);
@@ -254,7 +244,6 @@ void Observer::look_at_file(File& file) {
   out_.disk.content.hash = hashed->hash;
   out_.content = std::move(hashed->content);
   out_.signature = std::move(hashed->signature);
-  read_mark(file);
 }
 
 }  // namespace
@@ -282,15 +271,14 @@ std::vector<bool> Folder::are_unchanged(std::span<const KnownFile> known) {
 }
 
 std::optional<Observation> Folder::observe_new(std::string_view path) {
-  return Impl::is_tree_path(path) ? Observer(*impl_, path, false).look_at_new() : std::nullopt;
+  return Impl::is_tree_path(path) ? Observer(*impl_, path).look_at_new() : std::nullopt;
 }
 
 std::optional<Observation> Folder::observe_directory(std::string_view path) {
-  return Impl::is_tree_path(path) ? Observer(*impl_, path, false).look_at_directory()
-                                  : std::nullopt;
+  return Impl::is_tree_path(path) ? Observer(*impl_, path).look_at_directory() : std::nullopt;
 }
 
-Observation Folder::observe(std::string_view path, const DiskState& known, bool force, bool marks,
+Observation Folder::observe(std::string_view path, const DiskState& known, bool force,
                             bool is_file) {
   if (!Impl::is_tree_path(path)) {
     Observation out;
@@ -301,14 +289,12 @@ Observation Folder::observe(std::string_view path, const DiskState& known, bool 
                     limits::path_bytes, limits::name_bytes);
     return out;
   }
-  return Observer(*impl_, path, marks && impl_->marks).look(known, force, is_file);
+  return Observer(*impl_, path).look(known, force, is_file);
 }
 
 Observation Folder::observe_attributes(std::string_view path, const DiskState& known) {
-  const bool may_be_torn = known.print.ctime_ns < 0;  // By a loss of power; see Fingerprint.
-  if (known.content.kind != Kind::file || may_be_torn || !Impl::is_tree_path(path))
-    return observe(path, known);
-  return Observer(*impl_, path, false).look_at_attributes(known);
+  if (known.content.kind != Kind::file || !Impl::is_tree_path(path)) return observe(path, known);
+  return Observer(*impl_, path).look_at_attributes(known);
 }
 
 Observation Folder::observe_moved(std::string_view path, const std::string& from,
@@ -324,12 +310,6 @@ Observation Folder::observe_moved(std::string_view path, const std::string& from
   return out;
 }
 
-// Ignores the ctime of a racy fingerprint. The receiver verifies the hash anyway.
-static bool is_still(const Fingerprint& now, Fingerprint expect) {
-  if (expect.racy()) expect.ctime_ns = now.ctime_ns;
-  return now == expect;
-}
-
 Result<Hash128> Folder::hash_on_disk(std::string_view path, const DiskState& known) {
   const auto file = impl_->fs.open(path);
   if (!file) return tl::unexpected(file.error());
@@ -338,7 +318,7 @@ Result<Hash128> Folder::hash_on_disk(std::string_view path, const DiskState& kno
   if (!hashed) return tl::unexpected(hashed.error());
   const auto stat = (*file)->stat();
   if (!stat) return tl::unexpected(stat.error());
-  if (!is_still(stat->print, known.print))
+  if (!known.print.fits(stat->print))
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   return hashed->hash;
 }
@@ -354,7 +334,7 @@ Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expec
   if (!bytes) return bytes;
   const auto stat = (*file)->stat();  // after the read: an earlier change shows as well
   if (!stat) return tl::unexpected(stat.error());
-  if (!is_still(stat->print, expect))
+  if (!expect.fits(stat->print))
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   return bytes;
 }
@@ -391,7 +371,7 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();
   if (!stat) return tl::unexpected(stat.error());
-  if (!is_still(stat->print, expect))
+  if (!expect.fits(stat->print))
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   Bytes delta;
   const auto source = DeltaSource::from(

@@ -29,7 +29,7 @@ void RetiredFiles::add(Entry entry) {
   // file.
   if (entry.print.mtime_ns >= entry.print.ctime_ns &&
       std::abs(entry.since_ns - entry.print.mtime_ns) < fs_.stamp_tick_ns())
-    entry.print = {.inode = entry.print.inode};
+    entry.print.make_racy();
   const std::lock_guard lock(mutex_);
   entries_.push_back(std::move(entry));
 }
@@ -106,7 +106,7 @@ RetiredFiles::Verdict RetiredFiles::settle_one(const Entry& entry,
   auto stat = (*file)->stat();
   if (!stat) return Verdict::waits;
   // Another file with the same content has replaced this one, and has its own entry.
-  if (entry.print.inode != 0 && entry.print.inode != stat->print.inode) return Verdict::done;
+  if (entry.print.is_known() && entry.print.inode != stat->print.inode) return Verdict::done;
   if (stat->print != entry.print) return settle_changed(entry, **file, *stat, orphans);
   if (entry.keep)
     return keep_version(entry.at, entry.known, stat->links) ? Verdict::done : Verdict::waits;
@@ -159,6 +159,7 @@ Status RetiredFiles::keep_orphan(const std::string& from, const OrphanedWrite& o
   const std::string note = folder_names::orphan_note(key_.hash(w.data()));
   auto file = fs_.open_write(note);
   auto noted = file ? (*file)->write_at(0, w.data()) : Status(tl::unexpected(file.error()));
+  if (noted) noted = (*file)->sync();  // after a power loss only the note knows the path
   if (!noted) return noted;
   keep_note(note);
   return keep_version(from, orphan.disk.content.hash, links);

@@ -25,7 +25,7 @@ class Staging {
   Result<std::vector<std::string>> list();
   std::uint64_t next_number() { return next_.fetch_add(1); }
   // True if an earlier process chose this number.
-  bool is_leftover(std::uint64_t number) const { return number < first_; }
+  bool is_from_earlier_run(std::uint64_t number) const { return number < first_; }
 
   StageProgress progress(const Hash128& hash);
   Status write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size);

@@ -33,7 +33,7 @@ bool Applier::came_as_expected(const std::string& at, FileStat& came) {
   if (came.type != FileType::file) return true;
   // A second write in the same clock tick leaves size and mtime unchanged, so hash a recent file.
   const bool young = std::abs(f_.fs.now_ns() - came.print.mtime_ns) < f_.fs.stamp_tick_ns();
-  if (!r_.expect.print.racy() && !young) return true;
+  if (r_.expect.print.is_exact() && !young) return true;
   const auto file = f_.fs.open(at);
   if (!file) return false;
   const auto hashed = hash_file(**file, came.print.size, f_.key);

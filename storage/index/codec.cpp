@@ -19,7 +19,7 @@ enum : std::uint8_t {
   kSameContent = 8,  // so is its content
   kBase = 16,        // live has a base
   kPlainPrint = 32,  // the fingerprint's size and mtime are those of disk's content
-  kRacy = 64,        // its ctime is 0
+  kInexact = 64,     // the fingerprint is not exact, and a byte with its trust follows
   kMore = 128,       // a byte with the hold and kLocal follows
 };
 constexpr unsigned kLocal = 128;  // the local attributes follow
@@ -64,7 +64,7 @@ std::uint8_t flags_of(const PathEntry& e) {
   if (d.state.print.size == d.state.content.size &&
       d.state.print.mtime_ns == d.state.content.mtime_ns)
     flags |= kPlainPrint;
-  if (d.state.print.ctime_ns == 0) flags |= kRacy;
+  if (!d.state.print.is_exact()) flags |= kInexact;
   return flags;
 }
 
@@ -82,7 +82,8 @@ void write_disk(Writer& w, std::uint8_t flags, const OnDisk& d) {
   const Fingerprint& print = d.state.print;
   w.varint(print.inode);
   if (!(flags & kPlainPrint)) w.varint(print.size), w.signed_varint(print.mtime_ns);
-  if (!(flags & kRacy)) w.signed_varint(minus(print.ctime_ns, print.mtime_ns));
+  w.signed_varint(minus(print.ctime_ns, print.mtime_ns));
+  if (flags & kInexact) w.u8(static_cast<std::uint8_t>(print.trust));
 }
 
 OnDisk read_disk(Reader& r, std::uint8_t flags, const std::optional<Record>& live) {
@@ -97,7 +98,11 @@ OnDisk read_disk(Reader& r, std::uint8_t flags, const std::optional<Record>& liv
   print.inode = r.varint();
   print.size = (flags & kPlainPrint) ? d.state.content.size : r.varint();
   print.mtime_ns = (flags & kPlainPrint) ? d.state.content.mtime_ns : r.signed_varint();
-  print.ctime_ns = (flags & kRacy) ? 0 : plus(print.mtime_ns, r.signed_varint());
+  print.ctime_ns = plus(print.mtime_ns, r.signed_varint());
+  print.trust = Fingerprint::Trust::exact;
+  if (!(flags & kInexact)) return d;
+  print.trust = static_cast<Fingerprint::Trust>(r.u8());
+  if (print.trust >= Fingerprint::Trust::exact) r.fail();
   return d;
 }
 
@@ -242,7 +247,7 @@ std::optional<NamedEntry> decode_entry(FolderId folder, BytesView key, BytesView
   Reader r(value);
   const std::uint8_t flags = r.u8();
   const bool needs_live = (flags & (kSameVersion | kSameContent | kBase)) != 0;
-  const bool needs_disk = (flags & (kSameVersion | kSameContent | kPlainPrint | kRacy)) != 0;
+  const bool needs_disk = (flags & (kSameVersion | kSameContent | kPlainPrint | kInexact)) != 0;
   if ((needs_live && !(flags & kLive)) || (needs_disk && !(flags & kDisk))) return std::nullopt;
   auto path = path_of(key, key.size() < kPathKeyBytes ? BytesView{} : r.bytes(limits::path_bytes));
   if (!path) return std::nullopt;

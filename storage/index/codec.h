@@ -14,7 +14,6 @@ enum class Table : char {
   dead = 't',           // folder, path -> any other PathEntry
   pending = 'p',        // folder, path
   held = 'q',           // folder, path
-  distrusted = 's',     // folder, path
   log = 'g',            // actor, seq -> LogTarget
   content = 'h',        // hash on disk, folder, path
   open_conflict = 'k',  // folder, path, loser's dot -> Conflict

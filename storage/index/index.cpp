@@ -1,7 +1,6 @@
 #include "storage/index/index.h"
 
 #include <cassert>
-#include <cstdlib>
 #include <map>
 
 #include <fmt/format.h>
@@ -36,10 +35,7 @@ struct Index::Impl {
   void move_log(const Dot& was, const Dot& is, const LogTarget& target);
   void move_content(FolderId folder, std::string_view path, const PathEntry& was,
                     const PathEntry& is);
-  void settle_distrust(FolderId folder, std::string_view path, const PathEntry& was,
-                       const PathEntry& is);
   void replace(FolderId folder, std::string_view path, const PathEntry& is);
-  void distrust_replayed();
   struct Counted {
     IndexCounts counts;
     bool changed = false;  // since the last commit: written with the next
@@ -55,11 +51,13 @@ struct Index::Impl {
   VersionVector vector;
   // Caches each folder's counts, because every step asks for them.
   mutable std::map<FolderId, Counted> counts;
-  bool any_distrusted = false;  // spares put() a look-up in the normal case
   bool after_power_loss = false;
 };
 
 namespace {
+
+constexpr std::string_view kPowerLossName = "power loss";
+std::string recovery_name(FolderId folder) { return "recovery/" + std::to_string(folder); }
 
 // Returns one entry's contribution to the counts.
 IndexCounts count(const PathEntry& e) {
@@ -136,8 +134,6 @@ void Index::Impl::load() {
     if (!r.done() || key.size() != 1 + ActorId::size) return view().damaged("a version vector");
     vector.raise(ActorId::from(BytesView(key).substr(1)), seq);
   }
-  const Bytes marks(1, static_cast<char>(Table::distrusted));
-  any_distrusted = !kv.range(marks, prefix_end(marks), 1).empty();
 }
 
 Index::Impl::Counted& Index::Impl::counted(FolderId folder) const {
@@ -169,13 +165,6 @@ void Index::Impl::move_content(FolderId folder, std::string_view path, const Pat
   if (!after.is_zero()) set(content_key(after, folder, path), Bytes(path_in_value(path)));
 }
 
-void Index::Impl::settle_distrust(FolderId folder, std::string_view path, const PathEntry& was,
-                                  const PathEntry& is) {
-  if (!any_distrusted || was.disk == is.disk) return;
-  const Bytes key = entry_key(Table::distrusted, folder, path);
-  if (view().get(key)) drop(key);
-}
-
 void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntry& is) {
   static const PathEntry nothing;
   const EntryCache::Known& known = entry(folder, path);  // valid until the entry is stored below
@@ -187,7 +176,6 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
     set(entry_key(is_live(is) ? Table::live : Table::dead, folder, path), encode_entry(path, is));
   move_log(dot_of(was), dot_of(is), {.folder = folder, .path = std::string(path), .loser = {}});
   move_content(folder, path, was, is);
-  settle_distrust(folder, path, was, is);
   flag(Table::pending, folder, path, was.pending(), is.pending());
   flag(Table::held, folder, path, is_listed(was), is_listed(is));
   shift(counts_of(folder), count(was), count(is));
@@ -195,27 +183,6 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
   entries.put(folder, path, empty ? std::nullopt : std::optional(is));
   if (is_new && is_directory(is) && !view().may_have_below(folder, path))
     entries.put_new(folder, path);
-}
-
-// Distrusts every path that changed after the last durable group. After a power loss its file may
-// be older, shorter, missing or back again, so its fingerprint must never match.
-void Index::Impl::distrust_replayed() {
-  for (const Bytes& key : kv.recovery().replayed_keys) {
-    const auto parsed = parse_entry_key(key);
-    // The cluster's folder has no files on disk.
-    const auto value = parsed && parsed->folder != kClusterFolder ? view().get(key) : std::nullopt;
-    if (!value) continue;
-    auto named = decode_entry(parsed->folder, parsed->path_key, *value);
-    if (!named) return view().damaged("an entry of a path");
-    if (named->entry.disk) {
-      std::int64_t& ctime_ns = named->entry.disk->state.print.ctime_ns;
-      ctime_ns = -std::abs(ctime_ns);
-      set(key, encode_entry(named->path, named->entry));
-    }
-    set(entry_key(Table::distrusted, parsed->folder, named->path),
-        Bytes(path_in_value(named->path)));
-    any_distrusted = true;
-  }
 }
 
 Index::Index(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -242,11 +209,8 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
   }
   index->impl_->load();
   if (schema < schema_version) index->write_schema();  // each schema can be read as the next one
-  if (kv.recovery().power_loss) {
-    index->impl_->distrust_replayed();
-    index->put_meta(recovery_meta, power_lost);
-  }
-  index->impl_->after_power_loss = index->meta(recovery_meta) == power_lost;
+  if (kv.recovery().power_loss) index->put_meta(kPowerLossName, "1");
+  index->impl_->after_power_loss = index->meta(kPowerLossName).has_value();
   // Commits one batch, so that no part becomes durable alone. Even an empty commit reports damage
   // that the reads above have met.
   if (auto done = index->commit(); !done) return tl::unexpected(done.error());
@@ -377,7 +341,10 @@ std::vector<std::pair<FolderId, std::string>> Index::files_of(
     const auto value = parsed ? impl_->view().get(key) : std::nullopt;
     if (!value) continue;
     auto named = decode_entry(parsed->folder, parsed->path_key, *value);
-    if (!named) return impl_->view().damaged("an entry of a path"), out;
+    if (!named) {
+      impl_->view().damaged("an entry of a path");
+      break;
+    }
     if (named->entry.disk && named->entry.disk->state.content.kind == Kind::file)
       out.emplace_back(parsed->folder, std::move(named->path));
   }
@@ -389,35 +356,35 @@ std::vector<std::string> Index::paths_with(FolderId folder, const Hash128& conte
   return impl_->view().paths_with(folder, content, limit);
 }
 
-std::vector<std::string> Index::distrusted(FolderId folder, std::string_view after,
-                                           std::size_t limit) const {
-  if (!impl_->any_distrusted) return {};
-  return impl_->view().paths(Table::distrusted, folder, after, limit);
-}
-
-bool Index::is_distrusted(FolderId folder, std::string_view path) const {
-  return impl_->any_distrusted && impl_->view().get(entry_key(Table::distrusted, folder, path));
-}
-
-void Index::distrust(FolderId folder, std::string_view path) {
-  impl_->set(entry_key(Table::distrusted, folder, path), Bytes(path_in_value(path)));
-  impl_->any_distrusted = true;
-}
-
-void Index::trust(FolderId folder, std::string_view path) {
-  if (is_distrusted(folder, path)) impl_->drop(entry_key(Table::distrusted, folder, path));
-}
-
-bool Index::distrusts_any() const { return impl_->any_distrusted; }
-
 bool Index::after_power_loss() const { return impl_->after_power_loss; }
+
+// A folder that is still recovering from an earlier power loss keeps the older vector.
+void Index::begin_recovery(const std::vector<FolderId>& folders) {
+  if (!meta(kPowerLossName)) return;
+  drop_meta(kPowerLossName);
+  Writer w;
+  write(w, impl_->vector);
+  for (const FolderId folder : folders) {
+    if (!is_recovering(folder)) put_meta(recovery_name(folder), w.data());
+  }
+}
+
+std::optional<VersionVector> Index::recovery(FolderId folder) const {
+  const auto value = meta(recovery_name(folder));
+  if (!value) return std::nullopt;
+  Reader r(*value);
+  return read_vector(r, limits::vector_entries);
+}
+
+void Index::end_recovery(FolderId folder) { drop_meta(recovery_name(folder)); }
 
 std::shared_ptr<const Signature> Index::signature(const Hash128& content) const {
   const auto value = impl_->view().get(id_key(Table::signature, content));
   if (!value) return nullptr;
   auto decoded = decode_signature(*value);
-  if (!decoded) return impl_->view().damaged("a signature"), nullptr;
-  return std::make_shared<const Signature>(*std::move(decoded));
+  if (decoded) return std::make_shared<const Signature>(*std::move(decoded));
+  impl_->view().damaged("a signature");
+  return nullptr;
 }
 
 void Index::put_signature(const Hash128& content, const Signature& signature) {

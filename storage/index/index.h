@@ -87,9 +87,6 @@ class IndexListener {
 class Index {
  public:
   static constexpr std::uint32_t schema_version = 3;
-  // After a power loss, open() sets this meta value to `power_lost`. The replica keeps the progress
-  // of its recovery there, and empties it at the end.
-  static constexpr std::string_view recovery_meta = "recovery", power_lost = "1";
   // Fails with Error::invalid for a corrupt index, and with Error::unsupported for one of a newer
   // program. `kv` must outlive the Index.
   static Result<std::unique_ptr<Index>> open(Kv& kv);
@@ -139,17 +136,14 @@ class Index {
   std::vector<std::string> paths_with(FolderId folder, const Hash128& content,
                                       std::size_t limit) const;
 
-  // True if the path changed shortly before a power loss. Its file may be stale, torn or missing,
-  // so a difference is not necessarily an edit. open() flags such paths and makes their
-  // fingerprints racy. A put() that changes `disk` clears the flag.
-  bool is_distrusted(FolderId folder, std::string_view path) const;
   // True if no node had run since a power loss when the index was opened.
   bool after_power_loss() const;
-  std::vector<std::string> distrusted(FolderId folder, std::string_view after,
-                                      std::size_t limit) const;
-  void distrust(FolderId folder, std::string_view path);
-  void trust(FolderId folder, std::string_view path);
-  bool distrusts_any() const;  // may stay true after the last flag is cleared
+  // Call at the start of a node. After a power loss, begins the recovery of each of its folders.
+  void begin_recovery(const std::vector<FolderId>& folders);
+  // Returns the version vector that survived the power loss. Nullopt unless the folder recovers.
+  std::optional<VersionVector> recovery(FolderId folder) const;
+  bool is_recovering(FolderId folder) const { return recovery(folder).has_value(); }
+  void end_recovery(FolderId folder);
 
   // Null if none is stored.
   std::shared_ptr<const Signature> signature(const Hash128& content) const;

@@ -52,17 +52,14 @@ using KvOverlay = std::map<KvKey, KvChange, KvLess>;
 // How the previous run ended.
 struct KvRecovery {
   bool clean = true;  // it closed the store
-  // The run did not close the store, and the machine has rebooted since. Every open reports this
-  // until a batch has been applied.
+  // The run did not close the store, and the machine has rebooted since. The store then holds only
+  // the durable batches. Every open reports this until a batch has been applied.
   bool power_loss = false;
-  // The keys changed by batches that were applied but not durable, ascending. Every open reports
-  // them until the next batch or flush() makes them durable.
-  std::vector<Bytes> replayed_keys;
 };
 
 // An ordered key-value store with atomic batches and group commit. An applied batch survives the
-// death of the process, and after the next group commit also a power loss. A crash loses only whole
-// batches, from the end. Thread-safe for one writer and many readers; readers see every applied
+// death of the process, and after the next group commit also a power loss. A power loss takes all
+// later batches. Thread-safe for one writer and many readers; readers see every applied
 // batch.
 class Kv {
  public:
@@ -123,8 +120,8 @@ Result<std::string> set_aside(const std::string& directory);
 // The in-memory store for tests. Only make_durable(), flush() and flush_wait() commit a group.
 class MemoryKv : public Kv {
  public:
-  // Drops the batches above number `keep_batches`, except durable ones, and updates recovery().
-  virtual void crash(std::uint64_t keep_batches, bool power_loss = true) = 0;
+  // Updates recovery(). With `power_loss`, drops the batches that are not durable.
+  virtual void crash(bool power_loss) = 0;
   virtual void make_durable() = 0;
   virtual std::unique_ptr<MemoryKv> copy() = 0;  // as a backup would
 };

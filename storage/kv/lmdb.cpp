@@ -337,7 +337,7 @@ void LmdbKv::end_group(std::unique_lock<std::mutex>& lock) {
   const std::uint64_t durable = durable_;
   progress_.notify_all();
   lock.unlock();
-  std::error_code ignored;  // the next open skips and deletes a leftover file
+  std::error_code ignored;  // the next open skips and deletes a file that stays
   for (const std::string& path : files) fs::remove(path, ignored);
   done.clear();
   has_read_ = true;  // so that these pages are released too
@@ -391,18 +391,14 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
   const Bytes boot = options.boot_id.empty() ? system_boot_id() : options.boot_id;
   const LmdbStore::State state = (*store)->state();
   KvOverlay replayed;
-  Wal::Replay replay;
-  auto wal = Wal::open(
-      directory, boot, state.batch, [&](KvBatch batch) { lay_over(replayed, batch); }, replay);
+  std::uint64_t last = state.batch;
+  auto wal = Wal::open(directory, boot, last, [&](KvBatch batch) { lay_over(replayed, batch); });
   if (!wal) return tl::unexpected(wal.error());
 
   KvRecovery recovery;
-  recovery.clean = state.clean && replay.last == state.batch;
-  // The log's files keep the boot they were written in, so that a crash before they are durable
-  // does not hide the power loss.
-  recovery.power_loss =
-      !recovery.clean && !replay.this_boot && (state.boot != boot || replay.other_boot);
-  for (const auto& change : replayed) recovery.replayed_keys.emplace_back(change.first);
+  recovery.clean = state.clean && last == state.batch;
+  // A batch in this boot's log shows that an earlier open has reported the power loss.
+  recovery.power_loss = !recovery.clean && last == state.batch && state.boot != boot;
   // After a power loss, keep the old boot id until the first group has stored the recovery.
   const LmdbStore::State open_state{
       .batch = state.batch, .clean = false, .boot = recovery.power_loss ? state.boot : boot};
@@ -410,7 +406,7 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
     if (Status s = (*store)->commit({}, open_state); !s) return tl::unexpected(s.error());
   }
   return std::make_unique<LmdbKv>(std::move(options), std::move(*lock), std::move(*store),
-                                  std::move(*wal), std::move(replayed), replay.last, boot,
+                                  std::move(*wal), std::move(replayed), last, boot,
                                   std::move(recovery));
 }
 

@@ -1,5 +1,4 @@
 #include <mutex>
-#include <set>
 
 #include "protocol/limits.h"
 #include "storage/kv/overlay.h"
@@ -62,18 +61,10 @@ class MapKv final : public MemoryKv {
     if (!damage_) damage_ = Error{Error::Code::invalid, what};
   }
 
-  void crash(std::uint64_t keep_batches, bool power_loss) override {
+  void crash(bool power_loss) override {
     const std::lock_guard lock(mutex_);
-    while (!undo_.empty() && durable_ + undo_.size() > keep_batches) {
-      swap_in(std::move(undo_.back()));
-      undo_.pop_back();
-    }
-    std::set<Bytes> keys;
-    for (const KvBatch& batch : undo_) {
-      for (const auto& change : batch) keys.insert(change.first);
-    }
-    recovery_ = {
-        .clean = false, .power_loss = power_loss, .replayed_keys = {keys.begin(), keys.end()}};
+    for (; power_loss && !undo_.empty(); undo_.pop_back()) swap_in(std::move(undo_.back()));
+    recovery_ = {.clean = false, .power_loss = power_loss};
   }
 
   void make_durable() override {

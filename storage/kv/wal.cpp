@@ -187,10 +187,9 @@ Result<Frame> frame_of(std::uint64_t number, const Batch& batch) {
 
 bool Wal::any(const std::string& directory) { return !segment_paths(directory).empty(); }
 
-Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t last,
-                      const std::function<void(KvBatch)>& sink, Replay& replay) {
+Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t& last,
+                      const std::function<void(KvBatch)>& sink) {
   Wal wal(std::move(directory), std::move(boot));
-  replay.last = last;
   bool gap = false;  // batches after a gap are discarded
   bool removed = false;
   for (const std::string& path : segment_paths(wal.directory_)) {
@@ -198,8 +197,8 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t last,
     Bytes written_in;
     const auto known = reader.read_header(written_in);
     if (!known) return tl::unexpected(known.error());
-    const std::uint64_t before = replay.last;
-    while (!gap && *known) {
+    const std::uint64_t before = last;
+    while (!gap && *known && written_in == wal.boot_) {
       const auto payload = reader.next_payload();
       if (reader.failed()) return fail(Error::Code::io, "cannot read " + path);
       if (!payload) break;
@@ -207,16 +206,14 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t last,
       if (!frame)
         return fail(Error::Code::invalid,
                     "the index's log holds a batch that is malformed: " + path);
-      if (frame->number <= replay.last) continue;
-      gap = frame->number != replay.last + 1;
+      if (frame->number <= last) continue;
+      gap = frame->number != last + 1;
       if (gap) break;
-      ++replay.last;
+      ++last;
       sink(std::move(frame->batch));
     }
-    if (replay.last > before) {
-      wal.segments_.push_back({path, replay.last});
-      replay.this_boot = written_in == wal.boot_;
-      replay.other_boot = replay.other_boot || !replay.this_boot;
+    if (last > before) {
+      wal.segments_.push_back({path, last});
     } else {
       reader.close();  // or Windows refuses the removal
       std::error_code ec;

@@ -10,19 +10,15 @@
 namespace syncline {
 
 // The write-ahead log (FORMAT.md, "Log"): a sequence of files, each named after its first batch. It
-// is never synced, so after a power loss only an unbroken prefix counts. Not thread-safe.
+// is never synced, and may speak of unsynced files. So it counts only in the boot that wrote it.
+// Not thread-safe.
 class Wal {
  public:
-  struct Replay {
-    std::uint64_t last = 0;   // the last batch in the log, or else in the database
-    bool other_boot = false;  // some batch was written before the last boot
-    bool this_boot = false;   // the last batch was written after it
-  };
-  // Passes the consecutive batches above number `last` to `sink`, and deletes files that hold none
-  // of them. Fails with Error::invalid for a malformed batch with a valid checksum, and with
-  // Error::unsupported for the log of a newer program.
-  static Result<Wal> open(std::string directory, Bytes boot, std::uint64_t last,
-                          const std::function<void(KvBatch)>& sink, Replay& replay);
+  // Passes this boot's consecutive batches above number `last` to `sink`, and advances `last`.
+  // Deletes files that hold none of them. Fails with Error::invalid for a malformed batch with a
+  // valid checksum, and with Error::unsupported for the log of a newer program.
+  static Result<Wal> open(std::string directory, Bytes boot, std::uint64_t& last,
+                          const std::function<void(KvBatch)>& sink);
   static bool any(const std::string& directory);  // true if there are log files
 
   // After an error nothing is appended, and `number` can be retried. Fails with Error::refused

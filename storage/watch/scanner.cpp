@@ -31,16 +31,11 @@ bool is_file(const PathEntry& entry) {
   return entry.disk && entry.disk->state.content.kind == Kind::file;
 }
 
-// A racy fingerprint (ctime 0) differs from everything.
-bool same_print(const Fingerprint& known, const Fingerprint& found) {
-  return known.ctime_ns != 0 && known == found;
-}
-
 bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& traits) {
   if (known == nullptr || !is_present(*known)) return true;
   const DiskState& state = known->disk->state;
   if (!has_attributes(found, state) || (traits.has_extended() && !state.local)) return true;
-  if (found.type != FileType::directory) return !same_print(state.print, found.print);
+  if (found.type != FileType::directory) return state.print != found.print;
   // Only the ctime shows a new ACL or extended attribute.
   if (traits.has_extended() && state.print.ctime_ns != found.print.ctime_ns) return true;
   return traits.rounded(state.content.mtime_ns) != found.print.mtime_ns;
@@ -96,7 +91,7 @@ void Scanner::search_contents(std::size_t budget) {
       continue;
     std::optional<Hash128> hash = missing_contents_.renamed_to(print);
     if (const auto known = index_.get(options_.folder, entry.path);
-        known && is_present(*known) && same_print(known->disk->state.print, print))
+        known && is_present(*known) && known->disk->state.print == print)
       hash = known->disk->state.content.hash;
     if (!hash && options_.hash_of) {
       hash = options_.hash_of(entry.path);

@@ -170,9 +170,8 @@ struct Count {
   std::string first;
 };
 
-// Every crash of the recording, with the fewest, the most and some other number of batches of the
-// index, and now and then a kill in the midst of the recovery; then every kill -9 without loss of
-// power.
+// Every crash of the recording, and now and then a kill in the midst of the recovery; then every
+// kill -9 without loss of power.
 Count crash_everywhere(Machine& m, std::uint64_t seed) {
   m.long_after();
   Count count;
@@ -182,25 +181,21 @@ Count crash_everywhere(Machine& m, std::uint64_t seed) {
     count.torn_unknown += verdict.torn_unknown;
     if (verdict.faults.empty()) return;
     if (++count.faulty <= kFaultsShown) {
-      count.first += fmt::format(
-          "{} batches of the index, power {}, killed again at {}: {}\n{}", crash.batches,
-          crash.power, crash.killed_again_at ? static_cast<int>(*crash.killed_again_at) : -1,
-          verdict.faults.front(), crash.state.describe(m.recorder().operations()));
+      count.first +=
+          fmt::format("power {}, killed again at {}: {}\n{}", crash.power,
+                      crash.killed_again_at ? static_cast<int>(*crash.killed_again_at) : -1,
+                      verdict.faults.front(), crash.state.describe(m.recorder().operations()));
     }
   };
-  for_each_crash(
-      m.recorder().operations(), {.seed = seed, .random_states = 40}, [&](const CrashState& state) {
-        const std::uint64_t least = m.durable_at(state.instant), most = m.applied_at(state.instant);
-        for (const std::uint64_t batches :
-             std::set<std::uint64_t>{least, most, least + (most - least) * (count.states % 7) / 6})
-          judge({state, true, batches, {}});
-        if (count.states % 10 == 0) judge({state, true, most, count.states / 10 % 40});
-      });
+  for_each_crash(m.recorder().operations(), {.seed = seed, .random_states = 80},
+                 [&](const CrashState& state) {
+                   judge({state, true, {}});
+                   if (count.states % 4 == 0) judge({state, true, count.states / 4 % 40});
+                 });
   for (std::size_t at = 0; at <= m.recorder().operations().size(); ++at) {
     const CrashState state{at, std::vector<Fate>(at)};
-    judge({state, false, m.applied_at(at), {}});
-    for (std::uint64_t again = 0; again < 40; again += 3)
-      judge({state, false, m.applied_at(at), again});
+    judge({state, false, {}});
+    for (std::uint64_t again = 0; again < 40; again += 3) judge({state, false, again});
   }
   return count;
 }
@@ -275,7 +270,7 @@ TEST(FolderCrash, ASyncThatIsMissingIsFound) {
 TEST(FolderCrash, AnIndexThatIsDurableBeforeTheFilesIsFound) {
   Machine m;
   old_file(m);
-  m.apply_file("p", bytes_of('n'));
+  m.apply_file("new", bytes_of('n'));
   m.group_in_the_wrong_order();
   EXPECT_GT(crash_everywhere(m, 1).faulty, 0u);
 }

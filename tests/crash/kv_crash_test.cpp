@@ -93,9 +93,7 @@ class Store {
       return fmt::format("is not the state after batch {}", found);
     if (!killed && !kv.recovery().clean && !kv.recovery().power_loss && found > 0)
       return "does not know of the loss of power";
-    if (const auto keys = keys_since(kv.durable(), found);
-        !std::includes(replayed(kv).begin(), replayed(kv).end(), keys.begin(), keys.end()))
-      return "does not tell all keys that were replayed";
+    if (!killed && found != kv.durable()) return "has replayed the log of an earlier boot";
     return judged_.size() % 4 == 0 ? goes_on(std::move(*opened), after, states_.at(found)) : "";
   }
 
@@ -121,22 +119,6 @@ class Store {
   }
   Promise promised(std::size_t instant) const {
     return std::prev(promised_.upper_bound(instant))->second;
-  }
-
-  static const std::vector<Bytes>& replayed(const Kv& kv) { return kv.recovery().replayed_keys; }
-
-  std::set<Bytes> keys_since(std::uint64_t from, std::uint64_t to) const {
-    std::set<Bytes> keys;
-    for (std::uint64_t batch = std::max(from, states_.begin()->first); batch < to; ++batch) {
-      const Model &a = states_.at(batch), &b = states_.at(batch + 1);
-      for (const auto& [key, value] : a) {
-        if (!b.contains(key) || b.at(key) != value) keys.insert(key);
-      }
-      for (const auto& [key, value] : b) {
-        if (!a.contains(key)) keys.insert(key);
-      }
-    }
-    return keys;
   }
 
   // A batch more, durable: it is there after the next start, and nothing of what was lost comes
@@ -256,6 +238,7 @@ TEST(KvCrash, ASecondCrashIsNoWorse) {
         write_whole(made(temp / directory) + "/" + name, bytes);
     }
     KvOptions look = options_for(temp / "look");
+    look.boot_id = "boot-2";
     const auto found = open_lmdb_kv(look);
     if (!found) continue;  // nothing was durable yet
     Store run(temp / "index", all_of(**found), (*found)->applied(), "boot-2");

@@ -96,26 +96,26 @@ void Machine::look(const std::string& path) {
 }
 
 void Machine::apply_file(const std::string& path, const std::string& bytes, How how) {
-  shows(path, bytes);
   ApplyRequest request;
   request.path = path;
   request.content = file(bytes);
   if (how.inline_bytes) request.bytes = SharedBytes(bytes);
   request.keep_displaced = how.keep_displaced;
-  run(std::move(request));
+  run(std::move(request), bytes);
 }
 
 void Machine::apply(const std::string& path, const Content& content) {
-  shows(path, std::nullopt);
   ApplyRequest request;
   request.path = path;
   request.content = content;
-  run(std::move(request));
+  run(std::move(request), std::nullopt);
 }
 
-void Machine::run(ApplyRequest request) {
+void Machine::run(ApplyRequest request, std::optional<std::string> bytes) {
   std::vector<ApplyRequest> one{std::move(request)};
   intend(one);
+  if (one.front().expect.present()) group();
+  shows(one.front().path, std::move(bytes));
   applied(one.front(), folder_->apply(one.front()));
   forget_intents(1);
   commit("has applied " + one.front().path);

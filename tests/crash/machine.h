@@ -17,13 +17,13 @@ inline constexpr FolderId kFolder = 1;
 // What was found after a crash.
 struct Verdict {
   std::vector<std::string> faults;
-  // Counts torn files whose index entries were lost too. The index cannot recognize them as
-  // damaged.
+  // Counts torn files at new paths. The index does not claim them, and the replica lets them lose.
   unsigned torn_unknown = 0;
 };
 
 // Drives a folder and an index as a node does. The index gets an intent before each apply, and the
-// outcome after it. A group syncs the files before the index. Records all operations, and the
+// outcome after it. A group syncs the files before the index, and comes before each apply that
+// replaces something. Records all operations, and the
 // contents that each path may show.
 class Machine {
  public:
@@ -58,17 +58,13 @@ class Machine {
   MemoryFileSystem& disk() { return disk_; }
   DiskRecorder& recorder() { return *recorder_; }
 
-  // Restarts on what the crash left, and judges it. `batches` of the index survive (never fewer
-  // than were durable).
+  // Restarts on what the crash left, and judges it.
   struct Crash {
     const CrashState& state;
     bool power = true;
-    std::uint64_t batches = 0;
     std::optional<std::uint64_t> killed_again_at;  // an operation of the recovery
   };
   Verdict recover(const Crash& crash);
-  std::uint64_t durable_at(std::size_t instant) const { return moment(instant).kv->durable(); }
-  std::uint64_t applied_at(std::size_t instant) const { return moment(instant).kv->applied(); }
 
  private:
   friend class Recovery;
@@ -87,7 +83,7 @@ class Machine {
              bool by_application = false);
   void put(const std::string& path, PathEntry entry);
   void commit(std::string what);
-  void run(ApplyRequest request);
+  void run(ApplyRequest request, std::optional<std::string> bytes);
   void intend(std::vector<ApplyRequest>& requests);
   void forget_intents(std::size_t count);
   void applied(const ApplyRequest& request, const ApplyResult& result);

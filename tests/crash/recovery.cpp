@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "protocol/codec.h"
 #include "storage/folder/names.h"
 #include "storage/watch/scanner.h"
 #include "tests/crash/machine.h"
@@ -11,8 +10,6 @@
 namespace syncline::crash {
 
 namespace names = folder_names;
-
-namespace {}  // namespace
 
 class Recovery {
  public:
@@ -22,7 +19,7 @@ class Recovery {
         disk_(m_.disk_.copy()),
         kv_(m_.moment(crash.state.instant).kv->copy()) {
     disk_->become(m_.recorder_->after(crash.state));
-    kv_->crash(crash.batches, crash.power);
+    kv_->crash(crash.power);
   }
 
   Verdict run() {
@@ -61,8 +58,7 @@ class Recovery {
     folder_ = std::move(*folder);
     for (const std::string& path : index_->pending(kFolder, "", SIZE_MAX))
       wanted_.insert(index_->get(kFolder, path)->live->content.hash);
-    folder_->clean_staging([this](const Hash128& hash) { return wanted_.contains(hash); },
-                           index_->after_power_loss());
+    folder_->clean_staging([this](const Hash128& hash) { return wanted_.contains(hash); });
     late_ = folder_->settle_retired(true);
     return {};
   }
@@ -105,16 +101,6 @@ class Recovery {
     return out;
   }
 
-  bool is_marked(const std::string& path) const {
-    if (index_->is_distrusted(kFolder, path)) return true;
-    const auto intents = index_->metas("apply/");
-    return std::ranges::any_of(intents, [&](const auto& intent) {
-      if (intent.second.empty()) return false;
-      Reader r(intent.second);
-      return read_record(r).path == path;
-    });
-  }
-
   void judge_path(const std::string& path, const std::vector<Shown>& versions) {
     const Legal legal = this->legal(versions);
     const auto bytes = disk_->app_read(path);
@@ -127,20 +113,14 @@ class Recovery {
     const auto whole = std::find_if(legal.since.begin(), legal.since.end(),
                                     [&](const Shown& v) { return v.bytes == bytes; });
     if (whole != legal.since.end()) return;
-    const auto torn = std::find_if(legal.since.begin(), legal.since.end(), [&](const Shown& v) {
+    const auto torn = std::find_if(legal.since.rbegin(), legal.since.rend(), [&](const Shown& v) {
       return v.bytes && bytes->size() <= v.bytes->size();
     });
-    if (torn == legal.since.end() || (!crash_.power && !torn->by_application))
+    if (torn == legal.since.rend() || (!crash_.power && !torn->by_application))
       return fault(fmt::format("{} holds {} bytes that nobody wrote", path, bytes->size()));
     if (torn->by_application) return;  // it did not sync: its own affair
-    if (is_marked(path)) return;
-    const auto entry = index_->get(kFolder, path);
-    const bool known = entry && entry->live &&
-                       std::any_of(legal.since.begin(), legal.since.end(), [&](const Shown& v) {
-                         return v.bytes && m_.hash(*v.bytes) == entry->live->content.hash;
-                       });
-    if (known) fault(path + " is torn, and the index that knows the new version does not mark it");
-    if (!known) ++verdict_.torn_unknown;
+    if (!legal.may_be_no_file) return fault(path + " is torn, in the place of a whole file");
+    ++verdict_.torn_unknown;
   }
 
   // What the index says is on disk is there, or the next scan looks and sees a difference.
@@ -194,7 +174,7 @@ class Recovery {
   std::vector<Hash128> durable_conflicts() const {
     const auto& moment = m_.moment(crash_.state.instant);
     auto kv = moment.kv->copy();
-    kv->crash(0);
+    kv->crash(true);
     std::vector<Hash128> out;
     const auto index = Index::open(*kv);
     for (const Conflict& conflict : (*index)->conflicts(kFolder, false, SIZE_MAX))

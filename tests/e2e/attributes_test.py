@@ -7,9 +7,9 @@ import subprocess
 import e2e_case
 import needs
 
-# user.syncline is the node's own mark. A filter rule makes rsync compare system.* as well.
+# A filter rule makes rsync compare system.* as well.
 COMPARE = ["rsync", "-aAXnic", "--delete", "--exclude=/.syncline/",
-           "--filter=-x user.syncline", "--filter=-x system.*"]
+           "--filter=-x system.*"]
 
 TREE = """
 mkdir -p shared/inner closed plain
@@ -159,7 +159,7 @@ class Attributes(e2e_case.ClusterTest):
         acl = shell("getfacl file", self.a.folder)
         self.spread(self.a, "file")
         self.assertEqual(("root", "root", 0o600), rights(there))  # not the mask's 660
-        self.assertEqual(["user.syncline"], os.listxattr(there))
+        self.assertEqual([], os.listxattr(there))
         self.assertGreaterEqual(there.stat().st_blocks * 512, 1 << 20)
         shell("echo edit > file", self.b.folder)
         self.spread(self.b, "file")

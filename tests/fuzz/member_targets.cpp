@@ -2,7 +2,6 @@
 #include "protocol/delta/patch.h"
 #include "protocol/packing.h"
 #include "protocol/preview.h"
-#include "storage/folder/version_mark.h"
 #include "storage/index/codec.h"
 #include "tests/fuzz/targets.h"
 #include "tests/unit/node/replica/farm.h"
@@ -174,11 +173,9 @@ Seeds delta_seeds() {
   return seeds;
 }
 
-// Includes the marks in extended attributes, which the application can write.
 bool run_index(BytesView input) {
   return decode_entry(kFirstFolder, "f", input) || decode_target(input) || decode_counts(input) ||
-         decode_signature(input) || decode_mark(hash_key(), "f", input, {}) ||
-         decode_loser(hash_key(), input) || parse_entry_key(input) ||
+         decode_signature(input) || parse_entry_key(input) ||
          metadata_of({.metadata = Bytes(input)}) != Metadata{};
 }
 
@@ -192,8 +189,6 @@ Seeds index_seeds() {
       encode_counts({}),
       encode_metadata({"u", "g", false, {{AclEntry::Tag::user, "v", 4}}, {}, {{"user.a", "1"}}}),
       encode_signature(builder.finish().value()),
-      encode_mark(hash_key(), "f", record.dot, record.hlc, record.content),
-      encode_loser(hash_key(), record),
       entry_key(Table::live, 1, "d/f")};
 }
 

@@ -35,7 +35,6 @@ class MemoryFileSystem : public FileSystem {
   MemoryFileSystem& io_error_on(std::string path);  // fails every operation that names the path
   MemoryFileSystem& without_exchange();
   MemoryFileSystem& without_leases();  // open_for_writing() returns nullopt
-  MemoryFileSystem& without_marks();   // not undone by heal()
   // Gives the root, and what applications make, to `uid`. The node then acts as user 0.
   MemoryFileSystem& owned_by(std::uint32_t uid);
   // Makes the disk behave like NTFS for good: kWindowsDisk, names that ignore case, no exchange.

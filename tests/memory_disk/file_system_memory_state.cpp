@@ -99,7 +99,7 @@ MemoryTree::Id MemoryFileSystem::State::make(const Spot& at, FileType type, std:
   stat.type = type;
   stat.mode = windows ? default_mode(type == FileType::file ? Kind::file : Kind::directory) : mode;
   stat.uid = stat.gid = uid;
-  stat.print = {next_number, 0, now, now};
+  stat.print = {next_number, 0, now, now, Fingerprint::Trust::exact};
   if (free_numbers.empty()) {
     ++next_number;
   } else {

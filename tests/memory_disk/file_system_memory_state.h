@@ -87,7 +87,6 @@ struct MemoryFileSystem::State {
   bool can_exchange = true;
   bool can_lease = true;
   std::uint32_t owner = 0;  // of the files that applications make
-  bool can_mark = true;
   bool windows = false, fine_stamps = false;
   bool logging = false;
   std::vector<std::string> log;

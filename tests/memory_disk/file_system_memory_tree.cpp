@@ -8,7 +8,7 @@ MemoryTree::MemoryTree() {
   FileStat stat;
   stat.type = FileType::directory;
   stat.mode = 0755;
-  stat.print.inode = kRoot;
+  stat.print = {.inode = kRoot, .trust = Fingerprint::Trust::exact};
   inodes_[kRoot].stat = stat;
 }
 
@@ -128,13 +128,6 @@ void MemoryTree::set_owner(Id id, std::uint32_t uid, std::uint32_t gid, std::int
   if (inode == nullptr) return;
   inode->stat.uid = uid;
   inode->stat.gid = gid;
-  inode->stat.print.ctime_ns = now_ns;
-}
-
-void MemoryTree::set_mark(Id id, Bytes mark, std::int64_t now_ns) {
-  Inode* inode = edit(id);
-  if (inode == nullptr) return;
-  inode->mark = std::move(mark);
   inode->stat.print.ctime_ns = now_ns;
 }
 

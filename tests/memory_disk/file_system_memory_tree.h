@@ -24,7 +24,6 @@ class MemoryTree {
     std::shared_ptr<std::string> bytes;               // of a file; copied on write
     std::string target;                               // of a symlink
     std::map<std::string, Id, std::less<>> children;  // of a directory
-    std::optional<Bytes> mark;
   };
 
   MemoryTree();
@@ -45,7 +44,6 @@ class MemoryTree {
   void set_attributes(Id id, std::optional<std::uint32_t> mode,
                       std::optional<std::int64_t> mtime_ns, std::int64_t now_ns);
   void set_owner(Id id, std::uint32_t uid, std::uint32_t gid, std::int64_t now_ns);
-  void set_mark(Id id, Bytes mark, std::int64_t now_ns);
   void pin(Id id) { ++pins_[id]; }  // keeps an open file alive without a name
   void unpin(Id id);
   void unpin_all();

@@ -35,12 +35,6 @@ MemoryFileSystem& MemoryFileSystem::without_leases() {
   return *this;
 }
 
-MemoryFileSystem& MemoryFileSystem::without_marks() {
-  const std::lock_guard lock(state_->mutex);
-  state_->can_mark = false;
-  return *this;
-}
-
 MemoryFileSystem& MemoryFileSystem::owned_by(std::uint32_t uid) {
   const std::lock_guard lock(state_->mutex);
   state_->owner = uid;
@@ -146,7 +140,6 @@ std::unique_ptr<MemoryFileSystem> MemoryFileSystem::copy(ClockNs clock_ns) {
   image->next_id = state_->next_id;
   image->changes = state_->changes;
   image->next_number = state_->next_number;
-  image->can_mark = state_->can_mark;
   image->windows = state_->windows, image->fine_stamps = state_->fine_stamps;
   image->owner = state_->owner;
   return std::unique_ptr<MemoryFileSystem>(new MemoryFileSystem(std::move(image)));

@@ -14,6 +14,7 @@ ApplyResult applied(const Content& content) {
   std::memcpy(&out.disk.print.inode, content.hash.bytes.data(), sizeof out.disk.print.inode);
   out.disk.print.size = content.size;
   out.disk.print.mtime_ns = out.disk.print.ctime_ns = content.mtime_ns;
+  out.disk.print.trust = Fingerprint::Trust::exact;
   return out;
 }
 

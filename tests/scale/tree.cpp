@@ -105,13 +105,14 @@ DiskState file_on_disk(const std::string& path, std::uint64_t version, std::uint
   std::memcpy(&state.print.inode, state.content.hash.bytes.data(), sizeof state.print.inode);
   state.print.size = size;
   state.print.mtime_ns = state.print.ctime_ns = state.content.mtime_ns;
+  state.print.trust = Fingerprint::Trust::exact;
   return state;
 }
 
 DiskState directory_on_disk() {
   DiskState state;
   state.content = {.kind = Kind::directory, .mode = 0755, .mtime_ns = kMtimeNs};
-  state.print = {.inode = 1, .size = 0, .mtime_ns = kMtimeNs, .ctime_ns = kMtimeNs};
+  state.print = {1, 0, kMtimeNs, kMtimeNs, Fingerprint::Trust::exact};
   return state;
 }
 

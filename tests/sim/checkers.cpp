@@ -304,6 +304,28 @@ void check_resurrection(World& world, const NodeView& node, const Exemptions& ex
   }
 }
 
+// Checks that a file which only a power loss has made does not win over its whole version.
+void check_torn_files(World& world, const NodeView& node, const Exemptions& exemptions) {
+  const History& history = world.history;
+  for (const ConflictView& c : node.conflicts) {
+    const auto live = node.tree.find(c.path);
+    if (c.resolved || !c.loser || c.loser->type != FileType::file || live == node.tree.end() ||
+        exemptions.was_ignored(c.path) || history.has_stand_in(c.path))
+      continue;
+    const State& state = live->second.state;
+    const auto wrote = [&](const Write& w) {
+      return w.path == c.path && !w.by_crash && w.after && w.after->content == state.content;
+    };
+    if (state.type != FileType::file || state.content == c.loser->content ||
+        !is_torn(history.bytes(state.content), history.bytes(c.loser->content)) ||
+        std::ranges::any_of(history.writes(), wrote))
+      continue;
+    world.violation("no torn file wins",
+                    fmt::format("{}: {} shows {} and lists {}", node.name, c.path,
+                                history.describe(state), history.describe(c.loser)));
+  }
+}
+
 // Returns the only write that produced `state` at `path`. Returns null if there is not exactly one,
 // if it changed nothing, or if a crash or a race hides what the writer saw.
 const Write* sole_write(const History& history, const std::string& path,
@@ -485,7 +507,9 @@ void check_all(World& world, std::vector<NodeView> nodes) {
   check_fabricated(world, nodes);
   const bool one_tree = world.violations.empty();
   for (const NodeView& node : nodes) {
-    if (node.mode == FolderMode::send_receive) check_resurrection(world, node, exemptions);
+    if (node.mode != FolderMode::send_receive) continue;
+    check_resurrection(world, node, exemptions);
+    check_torn_files(world, node, exemptions);
   }
   if (!one_tree) return;
   check_lost_writes(world, nodes, exemptions);

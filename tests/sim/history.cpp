@@ -232,6 +232,12 @@ Tree read_tree(MemoryFileSystem& disk, History& history) {
   return out;
 }
 
+bool is_torn(const std::string& part, const std::string& whole) {
+  return part.size() <= whole.size() &&
+         std::equal(part.begin(), part.end(), whole.begin(),
+                    [](char a, char b) { return a == b || a == '\0'; });
+}
+
 bool is_below(std::string_view path, std::string_view directory) {
   if (directory.empty()) return true;
   return path.starts_with(directory) &&

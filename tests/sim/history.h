@@ -194,6 +194,9 @@ class History {
 Tree read_tree(MemoryFileSystem& disk, History& history);
 std::optional<Shown> read_path(MemoryFileSystem& disk, History& history, const std::string& path);
 
+// Returns whether `part` is `whole` torn by a power loss: truncated, or with zeros for some bytes.
+bool is_torn(const std::string& part, const std::string& whole);
+
 bool is_below(std::string_view path, std::string_view directory);  // or equal
 std::string join(const std::string& directory, const std::string& name);
 

@@ -199,14 +199,17 @@ void Node::plan_tick() {
 }
 
 void Node::plan_group(std::uint64_t within_us) {
-  if (process_->group_planned) return;
-  process_->group_planned = true;
-  later(within_us, [this] { group_commit(); });
+  const std::uint64_t due = world_.queue.now_us() + within_us;
+  if (due >= process_->group_at_us) return;
+  process_->group_at_us = due;
+  later(within_us, [this, due] {
+    if (process_->group_at_us == due) group_commit();
+  });
 }
 
 void Node::group_commit() {
   Process& p = *process_;
-  p.group_planned = false;
+  p.group_at_us = UINT64_MAX;
   const std::uint64_t applied = kv_->applied();
   in_call_ = true;
   const Status synced = p.folder->sync();

@@ -169,7 +169,7 @@ class Node {
     std::vector<std::unique_ptr<ChangeDetector>> detectors;  // closed ones still have timers
     std::map<std::string, std::uint64_t> apply_ordered_us;   // by path
     std::uint64_t tick_at_us = UINT64_MAX;
-    bool group_planned = false;
+    std::uint64_t group_at_us = UINT64_MAX;
   };
 
   bool has_bytes(const Conflict& conflict) const;
@@ -210,10 +210,9 @@ class Node {
   bool died_in_call();
   void die();
   void lose_power();
-  std::set<std::size_t> all_bytes(std::string_view but_below = {}) const;
+  std::set<std::size_t> all_bytes() const;
   bool is_recorded(const Write& write) const;  // as long as it is there
   bool is_unknown_removal(const Index& index, const Write& write) const;
-  bool passes_for_older(const Write& write) const;
   void fall_asleep();
   std::set<std::string> untold(const Index& index);
   void forget_folder();
@@ -256,7 +255,6 @@ class Node {
   std::uint64_t processes_ = 0, disks_ = 0, power_losses_ = 0;
   bool powered_ = true;
   std::uint64_t power_lost_us_ = 0;
-  std::uint64_t booted_us_ = 0;  // the machine
   bool in_call_ = false, in_hook_ = false;
   bool crash_armed_ = false, crash_by_power_ = false;
   std::uint64_t crash_operations_ = 0;

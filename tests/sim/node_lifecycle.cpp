@@ -30,8 +30,7 @@ void Node::start() {
   constexpr std::uint64_t off_us = 50'000;
   if (!powered_ && power_lost_us_ > 0 && world_.queue.now_us() < power_lost_us_ + off_us)
     return world_.queue.after(power_lost_us_ + off_us - world_.queue.now_us(), [this] { start(); });
-  if (!std::exchange(powered_, true))
-    booted_us_ = world_.queue.now_us() - std::min(world_.queue.now_us(), off_us / 2);
+  powered_ = true;
   if (process_) return;
   auto p = std::make_unique<Process>();
   p->id = ++processes_;
@@ -40,13 +39,8 @@ void Node::start() {
     return world_.violation("restart", fmt::format("{}: {}", name_, index.error().message));
   p->index = std::move(*index);
   world_.history.killed(number_, untold(*p->index));
-  if (p->index->after_power_loss()) {
+  if (p->index->after_power_loss())
     world_.history.started_forgetful(number_, world_.queue.now_us());
-    // After the clock was set back, an old file may look newer than this start.
-    for (const auto& [path, shown] : read_tree(*disk_, world_.history))
-      if (shown.ctime_ns / 1'000'000 >= static_cast<std::int64_t>(wall_ms()))
-        world_.history.imaged_untold(path, shown.state);
-  }
   world_.history.lose(
       number_, [&](const Write& w) { return is_unknown_removal(*p->index, w); }, anyone_knows);
   auto folder = Folder::open(*disk_, world_.hash_key, folder_identity());
@@ -76,7 +70,6 @@ void Node::start() {
   if (world_.conditions.hostile != 0)
     options.history.protect_after_seconds = kProtectAfterSeconds, options.history.brake_files = 5;
   options.modes[1] = mode_;
-  options.up_ms = (world_.queue.now_us() - booted_us_) / 1000;
   if (given_up_) options.folders.clear();
   if (world_.conditions.one_near != 0) options.gossip = {.all_up_to = 0, .factor = limits::members};
   p->replica = std::make_unique<Replica>(*p->index, options);
@@ -106,9 +99,7 @@ bool Node::is_unknown_removal(const Index& index, const Write& w) const {
   if (w.after || !w.before) return false;
   const auto entry = index.get(1, w.path);
   if (!entry || !entry->live) return true;  // a power loss erased the record too
-  const bool is_sure =
-      !index.is_distrusted(1, w.path) || (entry->disk && entry->disk->state.print == Fingerprint{});
-  if (entry->disk && entry->disk->state.present() && is_sure) return false;
+  if (entry->disk && entry->disk->state.present()) return false;
   const auto is_live = [&, &live = entry->live->content](const std::optional<State>& state) {
     if (!state) return false;
     if (state->type == FileType::symlink)
@@ -151,12 +142,12 @@ void Node::crash(bool power, std::uint64_t operations) {
   });
 }
 
-// Returns the files and links on the disk that the index lacks or distrusts.
+// Returns the files and links on the disk that the index lacks.
 std::set<std::string> Node::untold(const Index& index) {
   std::set<std::string> out;
   for (const auto& [path, shown] : read_tree(*disk_, world_.history)) {
     const auto entry = index.get(1, path);
-    const bool known = entry && entry->disk && !index.is_distrusted(1, path);
+    const bool known = entry && entry->disk;
     if (shown.state.type != FileType::directory && !known) out.insert(path);
   }
   return out;
@@ -174,7 +165,7 @@ void Node::die() {
   if (crash_by_power_)
     lose_power();
   else
-    kv_->crash(kv_->applied(), false), fall_asleep();
+    kv_->crash(false), fall_asleep();
 }
 
 // Opens a copy of the index, to show the checkers what the node will know at its next start.
@@ -184,11 +175,10 @@ void Node::fall_asleep() {
   sleeping_ = index ? std::move(*index) : nullptr;
 }
 
-// Returns the contents of all files, including the node's own, except those below `but_below`.
-std::set<std::size_t> Node::all_bytes(std::string_view but_below) const {
+// Returns the contents of all files, including the node's own.
+std::set<std::size_t> Node::all_bytes() const {
   std::set<std::size_t> out;
   for (const std::string& path : disk_->app_paths()) {
-    if (!but_below.empty() && is_below(path, but_below)) continue;
     if (const auto bytes = disk_->app_bytes(path)) out.insert(world_.history.content(bytes));
   }
   return out;
@@ -210,7 +200,7 @@ void Node::lose_power() {
         knows(w))
       links.insert(w.id);
   application_->lose_power();
-  kv_->crash(random_.between(kv_->durable(), kv_->applied()), true);
+  kv_->crash(true);
   const std::uint64_t first_lost = disk_->crash([this] { return random_.next(); });
   synced_ = disk_->changes();
   for (const std::string& path : disk_->app_paths()) {
@@ -246,25 +236,17 @@ void Node::lose_power() {
   // holds for bytes that were moved aside.
   std::set<std::size_t> gone = bytes;
   for (const std::size_t content : all_bytes()) gone.erase(content);
-  // A write that raced with an apply and is still in staging looks like a torn copy of the replaced
-  // file (Folder::clean_staging).
-  const std::set<std::size_t> filed = all_bytes(".syncline/staging");
   fall_asleep();
   const auto is_lost = [&](const Write& w) {
-    if (w.change >= first_lost || passes_for_older(w) || (links.contains(w.id) && !knows(w)))
-      return true;
+    if (w.change >= first_lost || (links.contains(w.id) && !knows(w))) return true;
     if (!w.after || w.after->type != FileType::file) return false;
-    return gone.contains(w.after->content) || (w.racing && !filed.contains(w.after->content));
+    return gone.contains(w.after->content);
   };
   const auto is_known = [&](const Write& w) {
     const bool only_alike = w.node == number_ && w.change >= first_lost && alike.contains(w.path);
-    return only_alike || passes_for_older(w) ? others_know(w) : anyone_knows(w);
+    return only_alike ? others_know(w) : anyone_knows(w);
   };
   world_.history.lose(number_, is_lost, is_known);
-  // An apply may have set the mode but not yet the version mark (KNOWN.md).
-  for (const auto& [path, shown] : after) {
-    if (has_untold_mode(path, shown.state)) world_.history.imaged_untold(path, shown.state);
-  }
   on_power_loss();
 }
 
@@ -340,9 +322,8 @@ void Node::put_image(const Image& image, std::size_t since) {
   world_.history.killed(number_, {});
   set_up_disk(image.disk->copy(disk_clock()));
   kv_ = image.kv->copy();
-  kv_->crash(kv_->applied(), true);
+  kv_->crash(true);
   fall_asleep();
-  booted_us_ = world_.queue.now_us();
   world_.history.set_back(number_, since, anyone_knows);
   world_.queue.after(kStartSettleUs / 10, [this] { start(); });
 }

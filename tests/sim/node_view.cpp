@@ -135,25 +135,6 @@ bool Node::is_recorded(const Write& write) const {
   return !entry->disk->state.present();
 }
 
-// Returns whether `write` looks like an older file that a power loss brought back. That happens if
-// it overwrote a possibly unsynced version of this node while the clock was behind.
-bool Node::passes_for_older(const Write& write) const {
-  const auto shown = read_path(*disk_, world_.history, write.path);
-  const auto entry = sleeping_ ? sleeping_->get(1, write.path) : std::nullopt;
-  if (write.node != number_ || !shown || shown->state != write.after ||
-      shown->state.type != FileType::file)
-    return false;
-  if (!entry || !entry->disk || entry->disk->state.print.ctime_ns != 0 ||
-      is_anothers(sleeping_.get(), entry, write))
-    return false;
-  const Content& known = entry->disk->state.content;
-  const bool is_behind =
-      shown->mtime_ns < known.mtime_ns &&
-      shown->ctime_ns / 1'000'000 <= static_cast<std::int64_t>(entry->disk->hlc.ms());
-  return is_behind && known.kind == Kind::file &&
-         known.hash != world_.hash_key.hash(world_.history.bytes(shown->state.content));
-}
-
 bool Node::has_heard_of(const std::string& path) const {
   const Index* index = process_ ? process_->index.get() : sleeping_.get();
   if (index == nullptr) return true;  // without an index, excuse nothing

@@ -12,7 +12,6 @@ void Node::open_folder() {
   options.key = &world_.hash_key;
   if (world_.conditions.windows != 0) options.attributes.owners = Owners::number;
   options.looks_as_of = [&p] { return p.replica->looks_as_of(); };
-  options.recovering = [&p] { return p.replica->recovering(); };
   options.is_ahead = [this, &p] { return p.replica->is_ahead(now()); };
   options.is_busy = [&p] { return p.replica->is_busy(1); };
   options.forget_disk = [&p](const std::string& after) { return p.replica->forget_disk(1, after); };

@@ -217,20 +217,13 @@ void Requests::judge(Node& node, const Wait& wait, const WaitView& view) {
   }
 }
 
-// Returns whether `part` is `whole` torn by a power loss: truncated, or with zeros for some bytes.
-static bool is_torn(const std::string& part, const std::string& whole) {
-  return part.size() <= whole.size() &&
-         std::equal(part.begin(), part.end(), whole.begin(),
-                    [](char a, char b) { return a == b || a == '\0'; });
-}
-
 void Requests::check_durable(std::size_t number) {
   for (const Promise& promise : promises_) {
     if (promise.node != number || !only_by(promise.writer, promise.path, true)) continue;
     if (shows_no_older(*nodes_[number], promise.writer, promise.path, promise.state,
                        promise.writes))
       continue;
-    // The power loss may have torn a newer, unsynced version (KNOWN.md).
+    // The power loss may have torn a newer version: an application's own, or one at a vacant path.
     const auto shown = nodes_[number]->shown(promise.path);
     const auto& writes = world_.history.writes();
     const auto is_part_of = [&](const Write& w) {
@@ -239,9 +232,13 @@ void Requests::check_durable(std::size_t number) {
              is_torn(world_.history.bytes(shown->state.content),
                      world_.history.bytes(w.after->content));
     };
+    const auto vacates = [&](const Write& w) {
+      return w.path == promise.path && !w.after && !w.by_crash;
+    };
+    const auto since = writes.begin() + static_cast<std::ptrdiff_t>(promise.writes);
     if (shown && shown->state.type == FileType::file &&
-        std::any_of(writes.begin() + static_cast<std::ptrdiff_t>(promise.writes), writes.end(),
-                    is_part_of))
+        std::any_of(since, writes.end(), is_part_of) &&
+        (number == promise.writer || std::any_of(since, writes.end(), vacates)))
       continue;
     world_.violation("durability",
                      fmt::format("n{} has lost {} with its power, and had said that it is durable",

@@ -187,13 +187,13 @@ void expect_failure(const std::string& name, std::string_view checker, bool is_c
   for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, checker) << v.text;
 }
 
-// About one seed in 50 hits this race.
-TEST(ExpectedFailure, AFileReturnsIfThePowerFailsBeforeItsRemovalIsTold) {
-  expect_failure("power_loss_removal_of_a_forgotten_version", "no resurrection", true);
-}
-
-TEST(ExpectedFailure, AFileReturnsIfTheClockIsSetBackBeforeThePowerFails) {
-  expect_failure("clock_set_back_before_a_power_loss", "no resurrection");
+TEST(ExpectedFailure, AChangeThatNobodyHadHeardOfLosesToAForgottenVersion) {
+  for (const char* name :
+       {"power_loss_removal_of_a_forgotten_version", "power_loss_edit_of_a_version_that_had_lost",
+        "power_loss_write_while_a_version_was_looked_at", "windows_edit_after_forgotten_apply"}) {
+    SCOPED_TRACE(name);
+    expect_failure(name, "no resurrection", true);
+  }
 }
 
 TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
@@ -202,14 +202,6 @@ TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
 
 TEST(ExpectedFailure, RotInAFileThatWasJustReplacedPassesForALateWrite) {
   expect_failure("rot_in_a_file_that_was_just_replaced", "rot is not published");
-}
-
-TEST(ExpectedFailure, ATouchOfATornFileIsLostWithThePower) {
-  expect_failure("touch_of_a_torn_file_between_power_losses", "no lost write");
-}
-
-TEST(ExpectedFailure, AFileReturnsIfThePowerFailsAfterItsDirectoryWasRenamed) {
-  expect_failure("directory_renamed_before_a_power_loss", "no resurrection");
 }
 
 TEST(ExpectedFailure, AFileReturnsIfARepairHidesItsReplacement) {

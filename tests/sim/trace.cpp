@@ -100,8 +100,8 @@ struct JobText {
   std::string operator()(const StageDeltaJob& j) const {
     return "stage delta " + short_hash(j.hash);
   }
-  std::string operator()(const StageVersionJob& j) const {
-    return "keep version " + short_hash(j.hash);
+  std::string operator()(const StageBytesJob& j) const {
+    return (j.to_version ? "keep version " : "stage bytes ") + short_hash(j.hash);
   }
   std::string operator()(const StageDropJob& j) const {
     return "drop staged " + short_hash(j.hash);

@@ -66,11 +66,12 @@ struct StageDeltaJob {
   std::string base_path;
   SharedBytes delta;
 };
-// Writes a small content to the kept versions. Result<Staged>.
-struct StageVersionJob {
+// Stages a content that is in memory. Result<Staged>.
+struct StageBytesJob {
   Hash128 hash;
   std::uint64_t size = 0;
   SharedBytes bytes;
+  bool to_version = false;
 };
 // Removes a staging file. Result<Staged>.
 struct StageDropJob {
@@ -130,7 +131,7 @@ struct FileJob {
   std::string strand;
   bool bulk = false;  // may have to wait for jobs that are not bulk
   std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob,
-               StageDeltaJob, StageVersionJob, StageDropJob, SpaceProbeJob, HasVersionJob,
+               StageDeltaJob, StageBytesJob, StageDropJob, SpaceProbeJob, HasVersionJob,
                DropVersionJob, MakeDeltaJob, RestoreTimeJob, TrimHistoryJob, FindKeptJob,
                ListHistoryJob>
       work;
@@ -213,7 +214,6 @@ struct OrphanedWriteFound {
 struct KeptFound {
   FolderId folder = 0;
   std::vector<Hash128> contents;
-  std::vector<Record> losers{};  // as far as Folder::loser() knows them
 };
 struct Tick {};
 

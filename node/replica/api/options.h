@@ -37,7 +37,6 @@ struct ReplicaOptions {
   std::map<FolderId, FolderMode> modes{};  // default: FolderMode::send_receive
   std::vector<NodeId> members{};           // known before their records arrive
   std::uint64_t random_seed = 0;           // for jitter and the choice among peers
-  std::uint64_t up_ms = 0;                 // a lower bound of the machine's uptime
   ReadyLimits limits{};
   GossipLimits gossip{};
   HistoryPolicy history = kNoHistory;

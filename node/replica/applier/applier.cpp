@@ -18,19 +18,18 @@ constexpr unsigned kFailuresUntilCopy = 2;
 using Outcome = ApplyResult::Outcome;
 
 Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& contents,
-                 Observer& observer, IntentLog& intents, Durability& durability,
-                 const PowerLoss& power, const Peers& peers)
+                 Observer& observer, IntentLog& intents, Durability& durability, const Peers& peers)
     : backlog(folder, budget),
       retries(folder, tasks, backlog),
       space(folder, tasks, contents, backlog, retries),
-      renames(folder, tasks, observer, intents, durability, power),
+      renames(folder, tasks, observer, intents, durability),
       folder_(folder),
       tasks_(tasks),
       budget_(budget),
       contents_(contents),
       observer_(observer),
       intents_(intents),
-      power_(power),
+      durability_(durability),
       peers_(peers) {}
 
 void Applier::begin(const Record& version, Payload payload, TransferGrant grant,
@@ -197,7 +196,6 @@ bool Applier::try_move(Task& task) {
   removal.intent = intent;
   task.moved_from = source;
   apply(task);
-  if (!tasks_.contains(path)) on_not_moved(source, std::nullopt);
   return true;
 }
 
@@ -207,16 +205,72 @@ void Applier::apply(Task& task) {
   if (folder_.hold_back(target.path, entry) ||
       folder_.policy.ignores(target.path, target.content.kind))
     return end(task);
+  const bool has_waited = task.intent.has_value();
+  !has_waited&& needs_sync(task, entry) ? await_sync(task, entry) : start_job(task, entry);
+}
+
+bool Applier::needs_sync(const Task& task, const PathEntry& entry) const {
+  if (disk_kind(entry) == Kind::directory &&
+      same_but_for_mtime(entry.disk->state.content, task.target.content))
+    return false;
+  // A receive-only folder cannot publish a torn file and let it lose. So its new paths wait, too.
+  if (is_on_disk(entry) || !task.moved_from.empty() || folder_.policy.receive_only()) return true;
+  // An upload must not overtake the change that closes its directory.
+  for (auto above = parent_path(task.target.path); !above.empty() && !awaiting_sync_.empty();
+       above = parent_path(above)) {
+    const auto other = tasks_.find(std::string(above));
+    if (other != tasks_.end() && other->second.intent && !other->second.applying) return true;
+  }
+  return false;
+}
+
+void Applier::await_sync(Task& task, const PathEntry& entry) {
+  const Content &content = task.target.content, old = disk_state(entry).content;
+  if (task.payload.bytes && needs_bytes(content) && !same_bytes(old, content))
+    return stage_payload(task);
+  task.intent = intents_.begin_apply(task.target);
+  if (!task.intent) return retry(task);
+  if (needs_bytes(old) && !same_bytes(old, content))  // the claim must be durable, too
+    contents_.history.claim(*entry.disk, task.target);
+  awaiting_sync_.emplace_back(durability_.request(), &task);
+}
+
+// In staging, the bytes of all waiting tasks share one sync of the file system.
+void Applier::stage_payload(Task& task) {
+  const Content& content = task.target.content;
+  if (!contents_.locks.acquire(task.target.path, content.hash)) return;  // see end()
+  task.writing_bytes.set(kApplyOverheadBytes + task.payload.bytes->size());
+  StageBytesJob job{content.hash, content.size, *std::exchange(task.payload.bytes, std::nullopt)};
+  const auto done = [this, &task](const Result<Staged>& result) {
+    task.writing_bytes.set(0);
+    task.payload_bytes.set(task.payload.size());
+    if (result || result.error().code == Error::Code::full) return on_staged(task, result);
+    if (result.error().code == Error::Code::invalid) return retry(task);
+    on_disk_error(task.target.path, result.error().message);
+    end(task);
+  };
+  folder_.jobs.start<Result<Staged>>(content_strand(content.hash), false, std::move(job), done);
+}
+
+void Applier::on_durable() {
+  renames.on_durable();
+  while (!awaiting_sync_.empty() && durability_.is_durable(awaiting_sync_.front().first)) {
+    Task& task = *awaiting_sync_.front().second;
+    awaiting_sync_.pop_front();
+    apply(task);
+  }
+}
+
+void Applier::start_job(Task& task, const PathEntry& entry) {
+  const Record& target = task.target;
   task.expected = disk_state(entry);
   const Content& old = task.expected.content;
   const bool loses_bytes = needs_bytes(old) && !same_bytes(old, target.content);
-  // After a power loss a member may yet report the old version as a conflict.
-  task.keep_displaced =
-      loses_bytes && (power_.recovering() || folder_.index.conflict_needs(old.hash));
+  task.keep_displaced = loses_bytes && folder_.index.conflict_needs(old.hash);
   if (task.keep_displaced && contents_.kept.is_being_dropped(old.hash)) return retry(task);
   if (loses_bytes && contents_.history.is_being_dropped(old.hash)) return retry(task);
   task.to_history = loses_bytes && contents_.history.claim(*entry.disk, target);
-  task.intent = intents_.begin_apply(target);
+  if (!task.intent) task.intent = intents_.begin_apply(target);
   if (!task.intent) return retry(task);
 
   ApplyRequest request{.path = target.path,
@@ -226,14 +280,8 @@ void Applier::apply(Task& task) {
                        .keep_displaced = task.keep_displaced,
                        .to_history = task.to_history && !task.keep_displaced,
                        .yields = folder_.policy.receive_only(),
-                       .dot = target.dot,
-                       .hlc = target.hlc,
                        .from = task.moved_from};
   if (!request.from.empty()) request.from_known = tasks_.at(request.from).expected;
-  if (task.keep_displaced) {
-    if (const auto conflict = folder_.conflict_with(target.path, old.hash))
-      request.loser = conflict->loser;
-  }
   task.applying = true;
   if (request.bytes && !request.bytes->empty())
     task.writing_bytes.set(kApplyOverheadBytes + request.bytes->size());
@@ -342,9 +390,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
       on_unsupported(task.target, result);
       break;
     case Outcome::failed:
-      space.on_error(path);
-      folder_.problems.report_stuck(path, result.problem);
-      retries.add(path, kMaxRetryMs);
+      on_disk_error(path, result.problem);
   }
   const bool misfit = result.outcome == Outcome::not_empty || result.outcome == Outcome::blocked;
   if ((misfit && retries.failures(path) >= kFailuresUntilScan) || !result.made_parents.empty())
@@ -364,7 +410,7 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
     }
     if (const auto other = tasks_.find(parent); other != tasks_.end())
       other->second.recreated = true;
-    else if (shows_version(entry) && is_leaf_on_disk(entry) && !folder_.is_distrusted(parent))
+    else if (shows_version(entry) && is_leaf_on_disk(entry))
       observer_.publisher.remove(parent, entry, !folder_.scanned);  // no look can see that now
     record_implicit_directory(folder_, observer_.races, parent);
   }
@@ -427,6 +473,12 @@ void Applier::on_obstacle(const std::string& path, std::string what) {
   retries.add(path);
 }
 
+void Applier::on_disk_error(const std::string& path, std::string what) {
+  space.on_error(path);
+  folder_.problems.report_stuck(path, std::move(what));
+  retries.add(path, kMaxRetryMs);
+}
+
 void Applier::fail_for_space(Task& task, std::uint64_t bytes) {
   const Hash128 hash = task.target.content.hash;
   space.on_full(task.target.path, bytes);
@@ -444,6 +496,7 @@ void Applier::end(Task& task) {
   const std::string& path = ended.key();
   const Hash128& hash = task.target.content.hash;
   end_intent(task);
+  if (!task.moved_from.empty()) on_not_moved(task.moved_from, std::nullopt);
   if (contents_.locks.holds(path, hash)) {
     if (const auto next = contents_.locks.release(hash)) folder_.post(*next, LockGranted{});
     const PathEntry& entry = folder_.peek(path);

@@ -1,4 +1,6 @@
 #pragma once
+#include <deque>
+
 #include "node/replica/applier/disk_space.h"
 #include "node/replica/applier/renames.h"
 #include "node/replica/contents/contents.h"
@@ -7,10 +9,14 @@ namespace syncline::core {
 
 // Runs the tasks of one folder: finds the bytes, starts the apply job, and records its outcome.
 // Posts TaskEnded for every task. The Scheduler decides when a task begins.
+//
+// A job that replaces, moves or removes something waits for a group commit, which makes its intent
+// and its staged bytes durable. So no power loss can leave a torn file in a whole one's place, or
+// a change that the index cannot explain. A new path does not wait: see PowerLoss.
 class Applier {
  public:
   Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& contents, Observer& observer,
-          IntentLog& intents, Durability& durability, const PowerLoss& power, const Peers& peers);
+          IntentLog& intents, Durability& durability, const Peers& peers);
 
   Backlog backlog;
   Retries retries;
@@ -20,6 +26,7 @@ class Applier {
   // The path must have no task. See Task for the arguments.
   void begin(const Record& version, Payload payload, TransferGrant grant, std::uint64_t since_ms);
   void on_lock_granted(const std::string& path) { find_content(tasks_.at(path)); }
+  void on_durable();
   // Ends the path's task if it is fetching another content than `wanted`.
   void cancel_fetch(const std::string& path, const Content& wanted);
   // Ends the intents of all running jobs. For a folder that is given up.
@@ -36,6 +43,9 @@ class Applier {
   void on_fetched(Task& task, const FetchResult& result);
   bool try_move(Task& task);
   void apply(Task& task);
+  void await_sync(Task& task, const PathEntry& entry);
+  void stage_payload(Task& task);
+  void start_job(Task& task, const PathEntry& entry);
   void on_job_done(Task& task, const ApplyResult& result);
   void on_not_moved(const std::string& source, const std::optional<Fingerprint>& given_back);
   void finish(Task& task, const ApplyResult& result);
@@ -43,6 +53,7 @@ class Applier {
   void retry(Task& task, std::uint64_t min_delay_ms = kMinRetryMs);
   void end(Task& task);
 
+  bool needs_sync(const Task& task, const PathEntry& entry) const;
   bool is_move_source(const std::string& path, const Content& content);
   void end_intent(Task& task);
   void record_parents(const Task& task, const ApplyResult& result);
@@ -50,6 +61,7 @@ class Applier {
   void on_unsupported(const Record& version, const ApplyResult& result);
   void on_not_empty(const std::string& path);
   void on_obstacle(const std::string& path, std::string what);
+  void on_disk_error(const std::string& path, std::string what);
 
   FolderScope& folder_;
   Tasks& tasks_;
@@ -57,8 +69,9 @@ class Applier {
   Contents& contents_;
   Observer& observer_;
   IntentLog& intents_;
-  const PowerLoss& power_;
+  Durability& durability_;
   const Peers& peers_;
+  std::deque<std::pair<Durability::Ticket, Task*>> awaiting_sync_;  // at most one for each task
 };
 
 }  // namespace syncline::core

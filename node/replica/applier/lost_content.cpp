@@ -4,7 +4,8 @@ namespace syncline::core {
 
 namespace {
 
-constexpr unsigned kLiveDenials = 8;
+// An emptied file must go before its path counts as stuck, which lets readers come.
+constexpr unsigned kLiveDenials = 8, kEmptiedDenials = 5;
 
 // The writer decides. If it is no member any more, the member with the least id decides.
 bool decides_for(const FolderScope& folder, const Dot& version) {
@@ -27,12 +28,32 @@ std::optional<Record> newest_loser(const FolderScope& folder, const PathEntry& e
   return newest;
 }
 
+// True if the disk has an empty file that the live version's writer had not replaced: a torn copy.
+bool is_emptied(const PathEntry& entry) {
+  const Content here = disk_state(entry).content;
+  return entry.live && here.kind == Kind::file && here.size == 0 && here.hash != entry.live->base;
+}
+
+// Returns what `lost` has overwritten, or else a deletion. Never goes back to bytes that `lost`
+// itself stands in for.
+Content content_before(const Contents& contents, const Record& lost) {
+  constexpr std::size_t kRowsSearched = 16;
+  for (const HistoryRow& row : contents.history.table.list(lost.path, false, "", kRowsSearched)) {
+    const Record& past = row.record;
+    if (needs_bytes(past.content) && past.content.hash == lost.base &&
+        past.base != lost.content.hash)
+      return past.content;
+  }
+  return {};
+}
+
 }  // namespace
 
 void on_content_lost(FolderScope& folder, Contents& contents, const std::string& path,
                      const Hash128& content) {
-  if (contents.fetcher.denials(content) < kLiveDenials) return;
   const PathEntry entry = folder.get(path);
+  if (contents.fetcher.denials(content) < (is_emptied(entry) ? kEmptiedDenials : kLiveDenials))
+    return;
   const bool waits = entry.pending() && entry.live->content.hash == content;
   if (waits && !decides_for(folder, entry.live->dot)) {
     // A receive-only folder with rules of its own may want a file that all others ignore by now.
@@ -50,6 +71,8 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
   if (is_on_disk(entry)) draft.follow(*entry.disk);
   if (loser)
     draft.follow(*loser);
+  else if (is_emptied(entry))
+    draft.record.content = content_before(contents, *entry.live);
   else
     draft.on_disk = disk_state(entry);
   if (loser && loser->content.kind == Kind::file) contents.kept.pin(loser->content.hash);

@@ -25,7 +25,7 @@ bool Renames::is_worthwhile(const std::string& from, const std::string& to) {
       return false;
   }
   if (!folder_.scanned || folder_.policy.send_only() || folder_.policy.receive_only() ||
-      power_.recovering() || observer_.crash.has_intents())
+      folder_.recovering || observer_.crash.has_intents())
     return false;
   const PathEntry source = folder_.get(from);
   const std::size_t enough = folder_.env.options.whole_from_paths;
@@ -90,9 +90,7 @@ bool Renames::has_tasks(const Rename& rename) const {
 
 // True if the records say that what is on disk at `source` has moved to `target` unchanged.
 bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const {
-  if (!source.pending() || exists(source) || !target.pending() || is_on_disk(target) ||
-      folder_.is_distrusted(source.live->path))
-    return false;
+  if (!source.pending() || exists(source) || !target.pending() || is_on_disk(target)) return false;
   for (const PathEntry* entry : {&source, &target}) {
     if (observer_.is_publishing(entry->live->path) ||
         folder_.problems.is_unreadable(entry->live->path))
@@ -119,8 +117,6 @@ bool Renames::check_slice(Rename& rename) {
       const DiskState& state = source.disk->state;
       rename.inside->push_back({path, state});
       rename.results.push_back(as_version_if_equal(state, *target.live));
-      if (state.content.kind == Kind::file)
-        rename.newest_ctime_ns = std::max(rename.newest_ctime_ns, state.print.ctime_ns);
     }
     rename.cursor = path;
   }
@@ -129,24 +125,18 @@ bool Renames::check_slice(Rename& rename) {
 }
 
 bool Renames::start_job(Rename& rename) {
-  // A VersionMark holds only at the path where it was written. After the move a torn file would not
-  // be recognised, so all files must be durable first.
-  if (rename.sync == 0 && rename.newest_ctime_ns / 1'000'000 >=
-                              static_cast<std::int64_t>(durability_.synced_wall_ms())) {
-    if (rename.inside->size() <= 4 * folder_.env.options.whole_from_paths) return false;  // faster
+  if (!rename.intent) {  // it must survive a power loss: see Applier
+    rename.intent = intents_.begin_rename(folder_.id, rename.from, rename.to);
     rename.sync = durability_.request();
   }
   if (!durability_.is_durable(rename.sync)) return true;
   const PathEntry source = folder_.get(rename.from), target = folder_.get(rename.to);
   if (!has_moved(source, target)) return false;
   rename.phase = Phase::moving;
-  rename.intent = intents_.begin_rename(folder_.id, rename.from, rename.to);
   ApplyJob job{{.path = rename.to,
                 .content = target.live->content,
                 .expect = {},
                 .bytes = {},
-                .dot = target.live->dot,
-                .hlc = target.live->hlc,
                 .from = rename.from,
                 .from_known = source.disk->state,
                 .inside = rename.inside}};

@@ -15,13 +15,12 @@ namespace syncline::core {
 class Renames {
  public:
   Renames(FolderScope& folder, const Tasks& tasks, Observer& observer, IntentLog& intents,
-          Durability& durability, const PowerLoss& power)
+          Durability& durability)
       : folder_(folder),
         tasks_(tasks),
         observer_(observer),
         intents_(intents),
-        durability_(durability),
-        power_(power) {}
+        durability_(durability) {}
 
   void on(const std::string& path, const VersionArrived& arrival);
   void on_task_ended(const std::string& path);
@@ -57,7 +56,6 @@ class Renames {
     // By old names. The job shares the list.
     std::shared_ptr<std::vector<KnownFile>> inside = std::make_shared<std::vector<KnownFile>>();
     std::vector<OnDisk> results{};  // what each of `inside` is under its new name
-    std::int64_t newest_ctime_ns = 0;
     Durability::Ticket sync = 0;
     std::optional<unsigned> intent{};
     std::size_t recorded = 0;
@@ -82,7 +80,6 @@ class Renames {
   Observer& observer_;
   IntentLog& intents_;
   Durability& durability_;
-  const PowerLoss& power_;
   std::list<Rename> renames_;
 };
 

@@ -14,8 +14,7 @@ bool Scheduler::schedule(const std::string& path, Payload payload) {
   }
   const PathEntry entry = cached;
   // Until a look the index may be wrong about the disk, and an application's change would be lost.
-  if (tasks_.contains(path) || (folder_.scanned && !folder_.is_distrusted(path)))
-    return begin(entry, std::move(payload));
+  if (tasks_.contains(path) || folder_.scanned) return begin(entry, std::move(payload));
   await_look(path, std::move(payload));
   return false;
 }

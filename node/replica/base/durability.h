@@ -19,21 +19,12 @@ class Durability {
     return next_ticket_;
   }
   bool is_durable(Ticket ticket) const { return ticket < next_ticket_ - waiting_.size(); }
-  // What was on the disk at this wall-clock time is durable.
-  std::uint64_t synced_wall_ms() const { return synced_wall_ms_; }
 
   void on_commit(std::uint64_t batch) {
-    if (std::exchange(requested_, false)) {
-      waiting_.push_back(batch);
-      ++next_ticket_;
-      on_durable(durable_batch_);
-    }
-    if (sample_.batch > 0 && durable_batch_ >= sample_.batch)
-      synced_wall_ms_ = std::exchange(sample_, {}).wall_ms;
-    if (durable_batch_ >= batch)
-      synced_wall_ms_ = env_.now.wall_ms;
-    else if (sample_.batch == 0)
-      sample_ = {batch, env_.now.wall_ms};
+    if (!std::exchange(requested_, false)) return;
+    waiting_.push_back(batch);
+    ++next_ticket_;
+    on_durable(durable_batch_);
   }
   void on_durable(std::uint64_t batch) {
     durable_batch_ = std::max(durable_batch_, batch);
@@ -41,16 +32,11 @@ class Durability {
   }
 
  private:
-  struct Commit {
-    std::uint64_t batch = 0, wall_ms = 0;
-  };
-
   Env& env_;
   bool requested_ = false;
   Ticket next_ticket_ = 1;
   std::deque<std::uint64_t> waiting_;  // the batches of the latest tickets
-  std::uint64_t durable_batch_ = 0, synced_wall_ms_ = 0;
-  Commit sample_;  // gives the next synced_wall_ms_
+  std::uint64_t durable_batch_ = 0;
 };
 
 }  // namespace syncline::core

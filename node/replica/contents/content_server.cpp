@@ -31,7 +31,8 @@ void ContentServer::serve(const NodeId& peer, const Want::Item& want) {
       return start_read(peer, want, {.path = path, .expect = file.print});
   }
   if (kept_.may_have(want.hash)) return start_read(peer, want, {});
-  folder_.is_distrusted(want.path) ? say_not_now(peer, want) : deny(peer, want);
+  // The index may have forgotten a file that has these bytes.
+  folder_.recovering ? say_not_now(peer, want) : deny(peer, want);
 }
 
 void ContentServer::start_read(const NodeId& peer, const Want::Item& want, ReadJob source) {

@@ -59,9 +59,7 @@ void HistoryStore::release(HistoryRow& row) {
 void HistoryStore::drop_second_copy(const Content& content) {
   constexpr std::size_t kNamesSearched = 4;
   if (!table.keeps(content.hash) || folder_.index.conflict_needs(content.hash)) return;
-  const auto stays = [&](const std::string& path) {
-    return !folder_.peek(path).behind() && !folder_.is_distrusted(path);
-  };
+  const auto stays = [&](const std::string& path) { return !folder_.peek(path).behind(); };
   if (std::ranges::none_of(folder_.index.paths_with(folder_.id, content.hash, kNamesSearched),
                            stays))
     return;

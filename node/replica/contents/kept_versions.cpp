@@ -33,7 +33,7 @@ void KeptVersions::on(const ConflictChanged& note) {
 void KeptVersions::on(const LoserArrived& note) {
   const Content& content = note.content;
   folder_.jobs.start_detached(content_strand(content.hash), false,
-                              StageVersionJob{content.hash, content.size, note.bytes});
+                              StageBytesJob{content.hash, content.size, note.bytes, true});
 }
 
 void KeptVersions::recheck(const std::optional<Hash128>& content) {
@@ -99,7 +99,7 @@ void KeptVersions::on_fetched(const Record& loser, const FetchResult& result) {
   if (!conflict) return;
   if (result.ok)
     return start_job(conflict->loser, false,
-                     StageVersionJob{hash, loser.content.size, *result.bytes},
+                     StageBytesJob{hash, loser.content.size, *result.bytes, true},
                      &KeptVersions::on_stored);
   const unsigned denials = fetcher_.denials(hash);
   if (!result.denied_by_all || denials < kLoserDenials) {

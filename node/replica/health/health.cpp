@@ -11,13 +11,11 @@ constexpr std::uint64_t kRepeatOfferMs = 10'000;
 
 using State = Readiness::State;
 
-Health::Health(Env& env, const Members& members, Gossip& gossip, Trees& trees,
-               const PowerLoss& power)
+Health::Health(Env& env, const Members& members, Gossip& gossip, Trees& trees)
     : env_(env),
       members_(members),
       gossip_(gossip),
       trees_(trees),
-      power_(power),
       lag_(env, gossip, trees),
       was_ever_ready_(!env.load(kWasReadyKey).empty()) {}
 
@@ -43,8 +41,9 @@ bool Health::judge_fitness(DrainView::Phase drain) {
   if (!verdict && drain >= Phase::leaving)
     verdict = {State::drained, "out of service until `syncline resume`"};
   // After an ordinary restart the index says what is on disk, and readers need not wait for a scan.
-  const auto needs_scan = [&](const Tree& tree) {
-    return !tree.folder().scanned && (power_.recovering() || tree.folder().was_never_scanned());
+  const auto needs_scan = [](const Tree& tree) {
+    return tree.folder().recovering ||
+           (!tree.folder().scanned && tree.folder().was_never_scanned());
   };
   if (!verdict && any_tree(trees_, needs_scan)) verdict = {State::starting, "first scan under way"};
   if (!verdict) verdict = find_isolation();

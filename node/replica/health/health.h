@@ -15,7 +15,7 @@ namespace syncline::core {
 // receivers behind, and the writer alone could not take their readers.
 class Health {
  public:
-  Health(Env& env, const Members& members, Gossip& gossip, Trees& trees, const PowerLoss& power);
+  Health(Env& env, const Members& members, Gossip& gossip, Trees& trees);
 
   // As of the last tick.
   const Readiness& readiness() const { return readiness_; }
@@ -51,7 +51,6 @@ class Health {
   const Members& members_;
   Gossip& gossip_;
   const Trees& trees_;
-  const PowerLoss& power_;
   LagMeter lag_;
   Readiness readiness_{.reason = "first scan under way"};
   std::map<NodeId, Offer> offers_;

@@ -12,9 +12,8 @@ namespace syncline::core {
 inline constexpr std::uint64_t kRepairMargin = 32, kWriteMargin = 2 * kRepairMargin;
 
 // Record::base of a directory that is written only because something below it is live. A repair has
-// the rights of a former directory. An implied directory has those of its writer's disk.
+// the rights of a former directory.
 inline constexpr Hash128 kRepairedBase{{'r', 'e', 'p', 'a', 'i', 'r', 'e', 'd'}};
-inline constexpr Hash128 kImpliedBase{{'i', 'm', 'p', 'l', 'i', 'e', 'd'}};
 
 // A version that this node is about to write. Ledger::write() gives it a dot and a time.
 struct Draft {

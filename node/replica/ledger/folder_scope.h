@@ -36,6 +36,7 @@ class FolderScope {
   bool scanned = false;               // a scan has ended since the start, or since the last stop
   std::multiset<std::string> urgent;  // paths that readers wait for, once for each wait
 
+  bool recovering = false;        // see PowerLoss, which sets it
   std::uint64_t progress_ms = 0;  // when a peer's bytes last arrived, or a version was applied
 
   bool stopped() const { return !stop_reason.empty(); }
@@ -48,7 +49,6 @@ class FolderScope {
   void set(const std::string& path, const PathEntry& entry) { ledger.set(id, path, entry); }
   void amend(const std::string& path, const PathEntry& entry) { ledger.amend(id, path, entry); }
   IndexCounts counts() const { return index.counts(id); }
-  bool is_distrusted(std::string_view path) const { return index.is_distrusted(id, path); }
   bool has_live_child(const std::string& path) const { return index.has_live_child(id, path); }
   std::vector<Conflict> conflicts_of(const std::string& path) const {
     return index.conflicts_of(id, path);

@@ -266,10 +266,6 @@ bool Ledger::undo_needless_repair(const Record& repair, const PathEntry& entry) 
   if (entry.behind() && policy_of(repair.folder).send_only()) return false;
   // Only its writer renews a file or link, so that there is one new version and its bytes exist.
   if (exists(entry) && (entry.behind() || !members.is_own(replaced.dot))) return false;
-  // After a power loss a forgotten apply may have replaced it on the disk already.
-  if (exists(entry) && (index_.is_distrusted(repair.folder, repair.path) ||
-                        !env_.load(Index::recovery_meta).empty()))
-    return false;
   Draft again(replaced);
   // A context with the repair would cover its actor's earlier versions, and end their conflicts.
   again.date_after(repair.hlc);
@@ -287,7 +283,6 @@ bool Ledger::undo_needless_repair(const Record& repair, const PathEntry& entry) 
 void Ledger::collect(const Record& live) {
   if (live.content.kind != Kind::deleted || live.folder == kClusterFolder ||
       !horizon.held().covers(live.dot) || get(live.folder, live.path).disk ||
-      index_.is_distrusted(live.folder, live.path) ||
       !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))
     return;
   index_.erase(live.folder, live.path);

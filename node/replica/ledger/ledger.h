@@ -61,9 +61,7 @@ class Ledger {
 
   HistoryTable history_table(FolderId folder) { return {index_, folder}; }
 
-  // See Index::is_distrusted().
-  void distrust(FolderId folder, const std::string& path) { index_.distrust(folder, path); }
-  void trust(FolderId folder, const std::string& path) { index_.trust(folder, path); }
+  void end_recovery(FolderId folder) { index_.end_recovery(folder); }
   // Keeps the signature of a file's new content, so that the next edit travels as a delta. Drops
   // the signature of `old` unless another path has that content.
   void replace_signature(FolderId folder, const std::string& path, const Content& old,

@@ -72,18 +72,11 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWr
   if (!is_first_report(folder, path, written) ||
       (live && !worth_a_conflict(live->content, written)))
     return;
-  for (const Conflict& conflict : folder.conflicts_of(path)) {  // reported before a power loss
-    if (!conflict.resolved && !worth_a_conflict(conflict.loser.content, written)) return;
-  }
   Draft draft(folder.id, path, written);
   draft.record.base = write.replaced;
   if (opened) draft.follow(opened->loser);
-  // After a power loss this may be an old report, which must not win over the writes since then.
-  const auto written_ms = static_cast<std::uint64_t>(written.mtime_ns / 1'000'000);
-  const std::uint64_t start_ms = folder.env.now.wall_ms - (folder.now_ms() - folder.env.started_ms);
-  if (live && folder.index.after_power_loss() && written_ms < start_ms &&
-      live->content.hash != write.by && live->content.hash != write.replaced)
-    draft.written_ms = written_ms;
+  if (folder.recovering)  // the write may be torn, or an old report: see PowerLoss
+    draft.written_ms = Draft::kEarliest;
   else if (live)
     draft.date_after(live->hlc);
   write_from_kept(folder, kept, std::move(draft));

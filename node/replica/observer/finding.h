@@ -18,6 +18,7 @@ struct Finding {
   // Set if a crash interrupted an apply here, and the path shows neither the old nor the new
   // version. The writer may have seen either. The value is the new version's time.
   std::optional<Hlc> interrupted{};
+  bool may_be_torn = false;  // see PowerLoss::covers()
 
   const std::string& path() const { return seen.path; }
   const Content& content() const { return seen.disk.content; }

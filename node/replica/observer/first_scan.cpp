@@ -30,7 +30,7 @@ const DiskState* FirstScan::private_directory(std::uint64_t inode) {
     any_below(folder_.index, folder_.id, "", [&](const std::string&, const PathEntry& entry) {
       if (disk_kind(entry) != Kind::directory) return false;
       const DiskState& state = entry.disk->state;
-      if (state.print.inode != 0 && (state.content.mode & kOpenToAll) != kOpenToAll)
+      if (state.print.is_known() && (state.content.mode & kOpenToAll) != kOpenToAll)
         all.emplace(state.print.inode, state);
       return all.size() >= kMaxPrivateDirectories;
     });
@@ -40,7 +40,7 @@ const DiskState* FirstScan::private_directory(std::uint64_t inode) {
 }
 
 void FirstScan::finish_if_complete() {
-  if (!folder_.scanned || !repeated_.empty()) return;
+  if (!is_complete()) return;
   private_directories_.reset();
   if (folder_.was_never_scanned()) folder_.env.save(FolderScope::scanned_key(folder_.id), "1");
 }

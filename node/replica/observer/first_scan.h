@@ -18,6 +18,7 @@ class FirstScan {
   bool covers(const std::string& path) const {
     return !folder_.scanned || repeated_.contains(path);
   }
+  bool is_complete() const { return folder_.scanned && repeated_.empty(); }
   // Call one of these two for each look.
   void on_dropped(const Observation& seen);
   void on_judged(const std::string& path);

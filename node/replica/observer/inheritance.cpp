@@ -6,16 +6,12 @@ namespace syncline::core {
 namespace {
 
 // Returns the states that the path may be in without an application's help, the likeliest first.
-std::vector<DiskState> possible_states(const FolderScope& folder, const CrashRecovery& crash,
-                                       const std::string& path, const PathEntry& entry) {
+std::vector<DiskState> possible_states(const CrashRecovery& crash, const std::string& path,
+                                       const PathEntry& entry) {
   std::vector<DiskState> states;
   for (Content& target : crash.targets_of(path)) states.push_back({std::move(target), {}});
   if (is_on_disk(entry)) states.push_back(entry.disk->state);
   if (exists(entry) && entry.behind()) states.push_back({entry.live->content, {}});
-  if (folder.is_distrusted(path)) {
-    for (const Conflict& conflict : folder.conflicts_of(path))
-      states.push_back({conflict.loser.content, {}});
-  }
   return states;
 }
 
@@ -50,10 +46,7 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   // Publisher::imply_parents() has only guessed the attributes.
   if (shows_version(entry) && entry.disk->state == DiskState{implicit_directory(), {}})
     return found.content;
-  std::vector<DiskState> states = possible_states(folder, crash, seen.path, entry);
-  // After a power loss only the file's mark may tell that the live version was applied.
-  if (seen.mark && entry.behind() && seen.mark->dot == entry.live->dot)
-    states.insert(states.begin(), {entry.live->content, {}});
+  std::vector<DiskState> states = possible_states(crash, seen.path, entry);
   std::erase_if(states, [&](const auto& s) { return s.content.kind != found.content.kind; });
   // An upload to a disk with modes is spared this search.
   if (states.empty() && found.content.kind == Kind::file &&
@@ -69,8 +62,7 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   return inherit_attributes(found, origin_of(found, states, traits), traits);
 }
 
-bool lacks_live_metadata(const FolderScope& folder, const CrashRecovery& crash,
-                         const Finding& finding) {
+bool lacks_live_metadata(const CrashRecovery& crash, const Finding& finding) {
   const PathEntry& entry = finding.entry;
   if (!finding.is_present() || !entry.live || entry.held != Held::no) return false;
   const Content &live = entry.live->content, &found = finding.content();
@@ -84,8 +76,7 @@ bool lacks_live_metadata(const FolderScope& folder, const CrashRecovery& crash,
   };
   // The mode is set last, so a crash may have left only the mode wrong.
   if (interrupted && was_here && differs_from_live(known)) return true;
-  return differs_from_live(found) &&
-         (interrupted || folder.is_distrusted(finding.path()) || (finding.offline && !was_here));
+  return differs_from_live(found) && (interrupted || (finding.offline && !was_here));
 }
 
 }  // namespace syncline::core

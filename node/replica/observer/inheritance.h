@@ -14,7 +14,6 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
 // True if the finding is the live version with other metadata, and the index cannot tell whether an
 // application has changed that: after a crash, or in a copied folder. The live version's metadata
 // is then applied.
-bool lacks_live_metadata(const FolderScope& folder, const CrashRecovery& crash,
-                         const Finding& finding);
+bool lacks_live_metadata(const CrashRecovery& crash, const Finding& finding);
 
 }  // namespace syncline::core

@@ -5,30 +5,33 @@
 namespace syncline::core {
 
 Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, DeltaCache& deltas,
-                   IntentLog& intents, PowerLoss& power)
+                   IntentLog& intents)
     : races(folder),
       first_scan(folder),
       crash(folder, races, intents),
-      distrusted(folder, power),
-      publisher(folder, tasks, races, crash, distrusted),
-      leftovers(folder, power, distrusted, crash, publisher),
+      power_loss(folder, first_scan),
+      publisher(folder, tasks, races, crash, power_loss),
       holds(folder, publisher),
       folder_(folder),
       tasks_(tasks),
       peers_(peers),
-      deltas_(deltas),
-      power_(power) {}
+      deltas_(deltas) {}
 
 void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
   judge(seen, as_of, renaming_below) ? first_scan.on_judged(seen.path)
                                      : first_scan.on_dropped(seen);
+  power_loss.end_if_scanned();
 }
 
 // Returns false if the look may have raced with a change of ours. Another look follows then.
 bool Observer::judge(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
   const std::string& path = seen.path;
-  if (is_busy(path)) return races.look_when_free(path), false;
+  if (is_busy(path)) {
+    races.look_when_free(path);
+    return false;
+  }
   Finding finding{seen, folder_.get(path), first_scan.covers(path), as_of};
+  if (power_loss.covers(path)) finding.offline = finding.may_be_torn = true;
   PathEntry& entry = finding.entry;
   // A path that vanished while it was ignored was not deleted. Note that even if this look is
   // dropped below: the next look may come after the scan's end has released the path.
@@ -38,15 +41,16 @@ bool Observer::judge(const Observation& seen, std::uint64_t as_of, bool renaming
     folder_.amend(path, entry);
   }
   if (may_be_side_effect(finding) &&
-      (renaming_below || any_task_below(tasks_, path, std::mem_fn(&Task::applying))))
-    return races.look_after_change_below(path), false;
+      (renaming_below || any_task_below(tasks_, path, std::mem_fn(&Task::applying)))) {
+    races.look_after_change_below(path);
+    return false;
+  }
   if (races.is_stale(seen, as_of)) {
-    // Only the first scan lists leftovers, and the next look may come after it.
-    if (power_.recovering() && !folder_.is_distrusted(path))
-      distrusted.check(finding, crash.has_intent(path));
-    return folder_.look_at(path), false;
+    folder_.look_at(path);
+    return false;
   }
   inspect(finding);
+  power_loss.on_judged(finding);
   return true;
 }
 
@@ -59,14 +63,13 @@ void Observer::inspect(Finding& finding) {
   if (!changed && !finding.is_absent() && folder_.policy.is_still_kept(path, entry))
     return folder_.problems.clear(path);
   release_hold(finding);
-  if (!power_.recovering() && crash.follow_rename(finding)) return;
+  if (crash.follow_rename(finding)) return;
   update_problem(finding);
-  if (lacks_live_metadata(folder_, crash, finding))
+  if (lacks_live_metadata(crash, finding))
     await_live_metadata(finding);
-  else if (!leftovers.judge(finding) && !is_left_by_crash(finding))
+  else if (!is_left_by_crash(finding))
     compare(finding);
-  if (!is_publishing(path) && !folder_.is_distrusted(path))
-    folder_.post(path, PathInspected{changed});
+  if (!is_publishing(path)) folder_.post(path, PathInspected{changed});
 }
 
 // True for what an apply below the path can cause: a new directory, a new mtime, a brief absence.
@@ -124,7 +127,7 @@ void Observer::await_live_metadata(Finding& finding) {
   crash.forget(finding.path());
   publisher.keep_signature(finding);
   finding.entry.disk = placeholder(finding.seen.disk);
-  distrusted.trust(finding.path(), finding.entry);
+  folder_.amend(finding.path(), finding.entry);
 }
 
 bool Observer::is_left_by_crash(Finding& finding) {
@@ -181,13 +184,11 @@ bool Observer::remove_files_above(const Finding& finding) {
       races.close_question(above);  // it was there just now: no running look can prove it gone
       continue;
     }
-    const PathEntry file = folder_.get(above);
-    if (folder_.is_distrusted(above))
-      distrusted.trust(above, {file.live, std::nullopt, file.held});  // lost, not deleted
-    else if (races.confirms(above, finding.as_of) || finding.offline)
-      publisher.remove(above, file, finding.offline, finding.interrupted);
-    else
-      return folder_.look_at(finding.path()), false;
+    if (!races.confirms(above, finding.as_of) && !finding.offline) {
+      folder_.look_at(finding.path());
+      return false;
+    }
+    publisher.remove(above, folder_.get(above), finding.offline, finding.interrupted);
   }
   return true;
 }
@@ -226,7 +227,7 @@ bool Observer::is_no_news(Finding& finding) {
   PathEntry& entry = finding.entry;
   DiskState& known = entry.disk->state;
   const bool untouched = !seen.written && known.content.kind == Kind::file &&
-                         known.print.ctime_ns != 0 && known.print == seen.disk.print;
+                         known.print.is_exact() && known.print == seen.disk.print;
   if (untouched && known.content.hash != finding.content().hash) {
     folder_.problems.report(seen.path,
                             "its bytes are not what they were, though nobody has written to it: "
@@ -238,7 +239,7 @@ bool Observer::is_no_news(Finding& finding) {
   if (!finding.is_directory()) {
     // An equal copy in the file's place is a write: a deletion elsewhere has not seen it.
     const bool replaced =
-        !finding.offline && known.print.inode != 0 && known.print.inode != seen.disk.print.inode;
+        !finding.offline && known.print.is_known() && known.print.inode != seen.disk.print.inode;
     if (replaced || !same_time) return false;
   } else if (!same_time && shows_version(entry)) {
     if (races.dirty_times.contains(seen.path)) return true;  // our own doing
@@ -280,7 +281,7 @@ void Observer::adopt_live(Finding& finding) {
 bool Observer::start_delta(const Finding& finding) {
   const Observation& seen = finding.seen;
   const Content& content = finding.content();
-  if (finding.interrupted || content.kind != Kind::file || seen.content ||
+  if (finding.interrupted || finding.may_be_torn || content.kind != Kind::file || seen.content ||
       disk_kind(finding.entry) != Kind::file || folder_.policy.receive_only())
     return false;
   const Hash128 base = finding.entry.disk->state.content.hash;

@@ -4,7 +4,7 @@
 #include "node/replica/contents/delta_cache.h"
 #include "node/replica/observer/first_scan.h"
 #include "node/replica/observer/holds.h"
-#include "node/replica/observer/leftovers.h"
+#include "node/replica/peers/peers.h"
 
 namespace syncline::core {
 
@@ -13,14 +13,13 @@ namespace syncline::core {
 class Observer {
  public:
   Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, DeltaCache& deltas,
-           IntentLog& intents, PowerLoss& power);
+           IntentLog& intents);
 
   Races races;
   FirstScan first_scan;
   CrashRecovery crash;
-  DistrustedPaths distrusted;
+  PowerLoss power_loss;
   Publisher publisher;
-  Leftovers leftovers;
   Holds holds;
 
   // `renaming_below`: a directory below the path is being renamed by this node.
@@ -60,7 +59,6 @@ class Observer {
   const Tasks& tasks_;
   const Peers& peers_;
   DeltaCache& deltas_;
-  const PowerLoss& power_;
   std::set<std::string> publishing_;
   unsigned unique_in_a_row_ = 0;  // new files that were no copies
 };

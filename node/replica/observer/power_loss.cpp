@@ -2,49 +2,57 @@
 
 namespace syncline::core {
 
-constexpr std::uint64_t kHearMembersMs = 60'000;
+constexpr std::size_t kMaxUnreadPaths = 16'384;
 
-PowerLoss::PowerLoss(Env& env, const Members& members, const Peers& peers)
-    : env_(env), members_(members), peers_(peers) {
-  const Bytes saved = env.load(Index::recovery_meta);
-  recovering_ = !saved.empty() || env.index.distrusts_any();
-  if (saved.size() < sizeof boot_wall_ms_) return;
-  Reader in(saved);
-  boot_wall_ms_ = in.u64();
-  while (in.left() >= sizeof(FolderId)) scanned_.insert(in.u32());
+PowerLoss::PowerLoss(FolderScope& folder, const FirstScan& first_scan)
+    : folder_(folder), first_scan_(first_scan) {
+  const auto survived = folder.index.recovery(folder.id);
+  if (!survived) return;
+  survived_ = *survived;
+  folder.recovering = true;
+  folder.env.warn(
+      "recovering from a power loss: what the scan finds gives way to the other members' versions");
 }
 
-void PowerLoss::save() {
-  if (!recovering_) return;
-  Writer out;
-  out.u64(boot_wall_ms_);
-  for (const FolderId folder : scanned_) out.u32(folder);
-  env_.save(Index::recovery_meta, out.data());
+// File systems store a name before its bytes, so an empty file is the usual torn one.
+bool PowerLoss::is_emptied(const Finding& finding) const {
+  return finding.content().kind == Kind::file && finding.content().size == 0 &&
+         needs_bytes(disk_state(finding.entry).content) && folder_.ledger.members.ids().size() > 1;
 }
 
-void PowerLoss::on_first_step() {
-  const std::uint64_t now_ms = env_.now.wall_ms;
-  boot_wall_ms_ = std::min(boot_wall_ms_, now_ms - std::min(env_.options.up_ms, now_ms));
-  save();
+Draft PowerLoss::draft_of(const Finding& finding) const {
+  const PathEntry& entry = finding.entry;
+  Draft draft(folder_.id, finding.path(), finding.content());
+  draft.written_ms = Draft::kEarliest;
+  if (is_emptied(finding)) return draft;  // loses even to the version that was here
+  if (shows_version(entry) && !finding.interrupted) {
+    draft.overwrite(*entry.disk);
+  } else if (entry.disk) {
+    draft.follow(*entry.disk);
+  } else if (has_tombstone(entry) && survived_.covers(entry.live->dot) && !finding.interrupted &&
+             !folder_.was_never_scanned()) {
+    draft.follow(*entry.live);  // a later tombstone may be that of this very file
+  }
+  // All members may have lost the record. A whole copy must then win over an empty one.
+  if (needs_bytes(finding.content())) draft.date_after(draft.record.hlc.next());
+  return draft;
 }
 
-void PowerLoss::set_scanned(FolderId folder, bool scanned) {
-  if (scanned ? scanned_.insert(folder).second : scanned_.erase(folder) > 0) save();
+void PowerLoss::on_judged(const Finding& finding) {
+  if (finding.is_conclusive())
+    unread_.erase(finding.path());
+  else if (finding.may_be_torn && unread_.size() < kMaxUnreadPaths)
+    unread_.insert(finding.path());
 }
 
-void PowerLoss::finish() {
-  recovering_ = false;
-  env_.save(Index::recovery_meta, "");
+void PowerLoss::end_if_scanned() {
+  if (!folder_.recovering || !first_scan_.is_complete()) return;
+  end();
+  folder_.env.info("the scan after the power loss has ended");
 }
 
-bool PowerLoss::has_heard_members() {
-  const auto has_heard = [&](const NodeId& member) {
-    const Peer* peer = peers_.greeted(member);
-    return member == env_.options.self || (peer && peers_.has_caught_up_with(*peer));
-  };
-  heard_members_ = heard_members_ || env_.now.mono_ms >= env_.started_ms + kHearMembersMs ||
-                   (members_.ids().size() > 1 && std::ranges::all_of(members_.ids(), has_heard));
-  return heard_members_;
+void PowerLoss::end() {
+  if (std::exchange(folder_.recovering, false)) folder_.ledger.end_recovery(folder_.id);
 }
 
 }  // namespace syncline::core

@@ -1,39 +1,40 @@
 #pragma once
 #include <set>
 
-#include "node/replica/peers/peers.h"
+#include "node/replica/observer/finding.h"
+#include "node/replica/observer/first_scan.h"
 
 namespace syncline::core {
 
-// The node's progress in recovering from a power loss. Kept in the index, so that a kill -9 changes
-// nothing. See Leftovers for what happens meanwhile.
+// The recovery of one folder from a power loss. It lasts for one scan, and outlives a kill -9.
+//
+// The index is back at its last sync. Intents explain what applies have replaced since, as after a
+// kill -9 (see Applier). Any other difference may be an application's write, a new file from a
+// peer, or a torn copy of either. Nobody guesses which: it is published, and loses to every version
+// that the index had not known. The merge keeps it as a conflict then.
 class PowerLoss {
  public:
-  PowerLoss(Env& env, const Members& members, const Peers& peers);
+  PowerLoss(FolderScope& folder, const FirstScan& first_scan);
 
-  bool recovering() const { return recovering_; }
-  // True while the disk may show what the index has forgotten.
-  bool may_have_leftovers() const { return recovering_ || env_.index.distrusts_any(); }
-  // True until a scan has listed the folder's leftovers.
-  bool awaits_scan(FolderId folder) const { return recovering_ && !scanned_.contains(folder); }
-  // The wall-clock time of the first boot after the power loss. A later change is no leftover.
-  std::uint64_t boot_wall_ms() const { return boot_wall_ms_; }
-  // True once this node holds all that the members knew, or has waited long enough for them.
-  bool has_heard_members();
+  // True if a look at the path may find what the power loss has left.
+  bool covers(const std::string& path) const {
+    return (folder_.recovering && first_scan_.covers(path)) || unread_.contains(path);
+  }
+  // Returns the version for a finding at such a path.
+  Draft draft_of(const Finding& finding) const;
 
-  void on_first_step();
-  void set_scanned(FolderId folder, bool scanned);
-  void finish();
+  // Call for each look that the observer has believed.
+  void on_judged(const Finding& finding);
+  void end_if_scanned();
+  void end();
 
  private:
-  void save();
+  bool is_emptied(const Finding& finding) const;
 
-  Env& env_;
-  const Members& members_;
-  const Peers& peers_;
-  bool recovering_ = false, heard_members_ = false;
-  std::uint64_t boot_wall_ms_ = UINT64_MAX;
-  std::set<FolderId> scanned_;
+  FolderScope& folder_;
+  const FirstScan& first_scan_;
+  VersionVector survived_;        // what the index held after the power loss
+  std::set<std::string> unread_;  // paths that the scan found busy or unreadable
 };
 
 }  // namespace syncline::core

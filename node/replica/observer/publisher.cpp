@@ -21,6 +21,18 @@ static bool may_overrule_live(const Finding& finding) {
 void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
   if (folder_.policy.receive_only()) return hold_unpublished(finding);
   const PathEntry& entry = finding.entry;
+  Draft draft = finding.may_be_torn ? power_loss_.draft_of(finding) : draft_of(finding);
+  draft.is_found = finding.offline && !is_new_directory_time(finding);
+  draft.on_disk = finding.seen.disk;
+  draft.attachment = std::move(attachment);
+  if (!entry.live || folder_.ledger.time_of(draft) > entry.live->hlc) imply_parents(finding.path());
+  keep_signature(finding);
+  folder_.ledger.write(std::move(draft), entry);
+}
+
+// Says what the writer had seen, and when it wrote.
+Draft Publisher::draft_of(const Finding& finding) const {
+  const PathEntry& entry = finding.entry;
   // A new member's files may be an old copy. Their writer has seen nothing of what happened since.
   const bool brought_along = finding.offline && folder_.was_never_scanned();
   Draft draft(folder_.id, finding.path(), finding.content());
@@ -44,12 +56,7 @@ void Publisher::publish(const Finding& finding, std::optional<Entries::Attachmen
   if (is_new_directory_time(finding) && may_overrule_live(finding))
     draft.date_after(entry.live->hlc);
   draft.written_ms = written_ms(finding, brought_along);
-  draft.is_found = finding.offline && !is_new_directory_time(finding);
-  draft.on_disk = finding.seen.disk;
-  draft.attachment = std::move(attachment);
-  if (!entry.live || folder_.ledger.time_of(draft) > entry.live->hlc) imply_parents(finding.path());
-  keep_signature(finding);
-  folder_.ledger.write(std::move(draft), entry);
+  return draft;
 }
 
 // Dates an offline change by its ctime, which an application cannot set.
@@ -63,13 +70,16 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
   const bool is_copy =
       brought_along && !content.metadata.empty() && folder_.ledger.members.ids().size() > 1;
   if (is_copy && finding.is_directory()) return Draft::kEarliest;
-  std::uint64_t ms = ctime_ms(finding.seen);
+  const Fingerprint& print = finding.seen.disk.print;
+  std::uint64_t ms = folder_.env.now.wall_ms;  // a racy fingerprint is that of a write just now
+  if (print.is_exact() && print.ctime_ns >= 1'000'000)
+    ms = static_cast<std::uint64_t>(print.ctime_ns / 1'000'000);
   if (brought_along && content.kind == Kind::file) {  // a copy's ctime is the time of copying
     const auto mtime_ms = static_cast<std::uint64_t>(
         std::max<std::int64_t>(content.mtime_ns / 1'000'000 - is_copy, 1));
-    ms = ms == 0 ? mtime_ms : std::min(ms, mtime_ms);
+    ms = std::min(ms, mtime_ms);
   }
-  return ms > 0 && ms < folder_.env.now.wall_ms ? std::optional(ms) : std::nullopt;
+  return ms < folder_.env.now.wall_ms ? std::optional(ms) : std::nullopt;
 }
 
 // Records the directories above `child` as being on disk, where no look has reported them yet.
@@ -87,16 +97,7 @@ void Publisher::imply_parents(const std::string& child) {
     if (tasks_.contains(*path)) return;
     PathEntry entry = folder_.get(*path);
     Draft draft(folder_.id, *path, implicit_directory());
-    if (folder_.is_distrusted(*path)) {
-      // After a power loss the directory waits for the members, but a new upload does not. The
-      // peers need the directory's rights with it. A member's own record wins over this one.
-      const OnDisk* seen = distrusted_.last_seen(*path);
-      if (!seen || seen->state.content.kind != Kind::directory) return;
-      draft.record.content = seen->state.content;
-      draft.record.base = kImpliedBase;
-    } else {
-      draft.on_disk = {implicit_directory(), {}};
-    }
+    draft.on_disk = {implicit_directory(), {}};
     if (entry.live) draft.follow(*entry.live);
     draft.written_ms = Draft::kEarliest;
     folder_.ledger.write(std::move(draft), std::move(entry));
@@ -140,7 +141,7 @@ void Publisher::remove_below(const std::string& directory, bool offline) {
   std::ranges::sort(gone, preorder_less);  // the index orders very long paths differently
   for (auto path = gone.rbegin(); path != gone.rend(); ++path) {
     const PathEntry entry = folder_.get(*path);
-    if (entry.disk && !distrusted_.may_be_lost(*path, entry)) remove(*path, entry, offline);
+    if (entry.disk) remove(*path, entry, offline);
   }
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 #include "node/replica/base/tasks.h"
 #include "node/replica/observer/crash_recovery.h"
-#include "node/replica/observer/distrusted.h"
+#include "node/replica/observer/power_loss.h"
 
 namespace syncline::core {
 
@@ -9,8 +9,8 @@ namespace syncline::core {
 class Publisher {
  public:
   Publisher(FolderScope& folder, const Tasks& tasks, Races& races, CrashRecovery& crash,
-            DistrustedPaths& distrusted)
-      : folder_(folder), tasks_(tasks), races_(races), crash_(crash), distrusted_(distrusted) {}
+            const PowerLoss& power_loss)
+      : folder_(folder), tasks_(tasks), races_(races), crash_(crash), power_loss_(power_loss) {}
 
   // Publishes a file, link or directory.
   void publish(const Finding& finding, std::optional<Entries::Attachment> attachment = {});
@@ -29,6 +29,7 @@ class Publisher {
   void keep_signature(const Finding& finding);
 
  private:
+  Draft draft_of(const Finding& finding) const;
   std::optional<std::uint64_t> written_ms(const Finding& finding, bool brought_along) const;
   void imply_parents(const std::string& child);
   void hold_unpublished(const Finding& finding);
@@ -37,7 +38,7 @@ class Publisher {
   const Tasks& tasks_;
   Races& races_;
   CrashRecovery& crash_;
-  DistrustedPaths& distrusted_;
+  const PowerLoss& power_loss_;
 };
 
 }  // namespace syncline::core

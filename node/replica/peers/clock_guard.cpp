@@ -127,9 +127,7 @@ void ClockGuard::restamp_slice() {
         !ledger_.clock.is_far_future(old->hlc))
       continue;
     PathEntry entry = ledger_.get(old->folder, old->path);
-    if (entry.held != Held::no || entry.live->dot != old->dot ||
-        env_.index.is_distrusted(old->folder, old->path))
-      continue;
+    if (entry.held != Held::no || entry.live->dot != old->dot) continue;
     Draft draft(*old);
     if (!entry.behind()) draft.on_disk = disk_state(entry);
     ledger_.write(std::move(draft), std::move(entry));

@@ -7,13 +7,12 @@ namespace syncline::core {
 
 Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, FolderId id,
            FolderMode mode)
-    : power_(shared.power),
-      folder_(env, ledger, id, mode),
+    : folder_(env, ledger, id, mode),
       transfers_(folder_, shared.budget),
       contents_(folder_, peers, shared.wants, shared.deltas, tasks_),
-      observer_(folder_, tasks_, peers, shared.deltas, shared.intents, shared.power),
+      observer_(folder_, tasks_, peers, shared.deltas, shared.intents),
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
-               shared.durability, shared.power, peers),
+               shared.durability, peers),
       scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
                  peers),
       directory_times_(folder_, tasks_, applier_.renames, observer_.races.dirty_times) {
@@ -24,7 +23,7 @@ std::vector<JobId> Tree::close() {
   contents_.fetcher.cancel_all();
   applier_.forget_intents();
   observer_.crash.forget_all();
-  power_.set_scanned(folder_.id, false);
+  observer_.power_loss.end();
   return folder_.jobs.running();
 }
 
@@ -96,7 +95,7 @@ void Tree::on(const ScanFinished&) {
   if (folder_.stopped() || clock_wrong_) return;
   folder_.scanned = true;
   observer_.first_scan.on_scan_finished();
-  power_.set_scanned(folder_.id, true);
+  observer_.power_loss.end_if_scanned();
   applier_.backlog.request_pass();
   observer_.holds.on_scan_finished();
   scheduler_.begin_awaited();
@@ -109,7 +108,6 @@ void Tree::on(const OrphanedWriteFound& event) {
 
 void Tree::on(const KeptFound& event) {
   for (const Hash128& content : event.contents) contents_.kept.pin(content);
-  for (const Record& loser : event.losers) observer_.leftovers.relist(loser);
 }
 
 void Tree::on_link_up() {
@@ -131,7 +129,7 @@ void Tree::tick() {
   directory_times_.tick();
   folder_.problems.tick();
   contents_.fetcher.tick();
-  contents_.kept.tick(power_.recovering() || folder_.index.after_power_loss());
+  contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss());
   if (observer_.holds.tick()) applier_.backlog.request_pass();
   applier_.space.tick();
   scheduler_.tick();
@@ -161,7 +159,7 @@ Status Tree::repair(const std::string& path, const DiskState& known, const Hash1
 bool Tree::reapply_owner(const std::string& path) {
   PathEntry entry = folder_.get(path);
   if (!exists(entry) || entry.behind() || entry.held != Held::no || is_changing(path) ||
-      folder_.stopped() || folder_.is_distrusted(path))
+      folder_.stopped())
     return false;
   Content& shown = entry.disk->state.content;
   Metadata metadata = metadata_of(shown);

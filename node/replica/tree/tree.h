@@ -8,15 +8,13 @@ namespace syncline::core {
 
 // What the trees of a node have in common.
 struct TreeResources {
-  TreeResources(Env& env, const Members& members, const Peers& peers)
-      : wants(env), intents(env), durability(env), power(env, members, peers) {}
+  explicit TreeResources(Env& env) : wants(env), intents(env), durability(env) {}
 
   Budget budget;
   Wants wants;
   DeltaCache deltas;
   IntentLog intents;
   Durability durability;
-  PowerLoss power;
 };
 
 // Everything that this node does in one folder. Wires the folder's parts together, and hands each
@@ -42,7 +40,7 @@ class Tree {
   void on(const KeptFound& event);
   // Returns false for another tree's job.
   bool on(const FileDone& event) { return folder_.jobs.complete(event); }
-  void on_durable() { applier_.renames.on_durable(); }
+  void on_durable() { applier_.on_durable(); }
   void on_link_up();
   void on_link_down(const NodeId& peer);
   // While the node's clock is wrong, looks are dropped. A scan makes up for them.
@@ -53,8 +51,6 @@ class Tree {
   void schedule_arrived() { scheduler_.schedule_arrived(); }
   void tick();
   std::uint64_t next_tick_ms() const;
-  // See DistrustedPaths::look_at_next_slice().
-  bool look_at_leftovers() { return observer_.distrusted.look_at_next_slice(); }
 
   // See the methods of Replica with these names.
   Result<std::size_t> revert(const std::string& path) { return observer_.holds.revert(path); }
@@ -87,7 +83,6 @@ class Tree {
  private:
   void observe(const Observation& seen, std::uint64_t as_of);
 
-  PowerLoss& power_;
   FolderScope folder_;
   TransferQueue transfers_;
   Tasks tasks_;

@@ -99,6 +99,19 @@ Schedule power_cuts(std::uint64_t seed) {
   return out;
 }
 
+// A durable file is overwritten. The file is too large for a message, so its bytes are staged.
+Schedule overwrite_then_power_cut(std::uint64_t seed) {
+  return *parse_schedule("seed " + std::to_string(seed) + R"(
+nodes 2
+set sync_ms 5000
+   0 n0 settle
+1000 n0 write a 500
+1300 n0 wait a 12
+3000 n0 write a 300000
+4000 n1 power 0
+)");
+}
+
 // An application races with every second apply.
 Schedule ambushes(std::uint64_t seed) {
   Schedule out = fair(seed);
@@ -176,6 +189,8 @@ constexpr Planted kPlanted[] = {
     {"silence_is_no", Fault::silence_is_no, "honest answers", 300, with_requests},
     {"known_is_had", Fault::known_is_had, "honest answers", 300, with_requests},
     {"durable_at_once", Fault::durable_at_once, "durability", 300, with_requests_power_cuts},
+    {"replaced_unsynced", Fault::replaced_unsynced, "durability", 300, overwrite_then_power_cut},
+    {"torn_file_is_news", Fault::torn_file_is_news, "no torn file wins", 300, power_cuts},
     {"records_are_enough", Fault::records_are_enough, "honest answers", 1000, with_requests},
     {"receiver_publishes", Fault::receiver_publishes, "a receiver publishes nothing", 100, held},
     {"sender_takes_over", Fault::sender_takes_over, "a sender keeps to itself", 100, held},

@@ -34,6 +34,9 @@ enum class Fault : std::uint8_t {
   records_are_enough,  // a member with all records counts as having all bytes
   members_miscounted,  // linked members are not recounted when the membership changes
   departed_is_ready,   // a node that has left takes readers
+  // power loss
+  replaced_unsynced,  // an apply replaces a file before the new bytes are synced
+  torn_file_is_news,  // what a power loss has left is published like an edit
   // what is damaged
   rot_published,     // bit rot is published as an edit
   rot_passed_over,   // bit rot is not detected

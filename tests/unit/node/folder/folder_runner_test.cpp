@@ -34,7 +34,6 @@ class FolderRunnerTest : public ::testing::Test {
     options.path = path_;
     options.key = &key_;
     options.looks_as_of = [] { return std::uint64_t{0}; };
-    options.recovering = [] { return false; };
     options.slot = slot_;
     options.is_held_up = [this] { return held_up_; };
     options.forget_disk = [this](const std::string& after) { return forget_disk_(after); };

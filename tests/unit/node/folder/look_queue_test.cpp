@@ -32,7 +32,6 @@ class LookQueueTest : public ::testing::Test {
   LookQueueTest() {
     EXPECT_TRUE(Folder::create_marker(*disk_, {}));
     context_.options.looks_as_of = [] { return std::uint64_t{0}; };
-    context_.options.recovering = [] { return false; };
     context_.options.slot->put(
         std::make_shared<OpenFolder>(OpenFolder{disk_, *Folder::open(*disk_, key_, {})}));
     disk_->app_make_directory("d");

@@ -45,6 +45,7 @@ class ReplicaFarm {
     bool blind = false;         // looks are not made
     bool slow = false;          // job results are held back
     bool flushing = false;      // a flush was requested
+    bool never_syncs = false;   // flushes are held back
     std::int64_t ahead_ms = 0;  // its clock
   };
 
@@ -120,6 +121,16 @@ class ReplicaFarm {
     make_replica(n);
   }
 
+  // The same, but the index is back at its last sync. The disk keeps everything.
+  void restart_after_power_loss(std::size_t n) {
+    restart(n);
+    Machine& m = machines[n];
+    m.replica.reset();
+    m.kv->crash(true);
+    m.index = *Index::open(*m.kv);
+    make_replica(n);
+  }
+
   // Runs until only `held` messages and the looks of `blind` nodes remain.
   void run() {
     for (bool more = true; more;) {
@@ -144,7 +155,7 @@ class ReplicaFarm {
           more = true;
         }
         while (!machines[n].blind && !machines[n].looks.empty()) more = true, look_once(n);
-        if (std::exchange(machines[n].flushing, false)) {
+        if (!machines[n].never_syncs && std::exchange(machines[n].flushing, false)) {
           more = true;
           machines[n].kv->make_durable();
           feed(n, Durable{machines[n].kv->durable()});

@@ -35,11 +35,11 @@ class PrivateDirectoryTest : public ::testing::Test {
       disk(n).app_remove(path), farm_.observe(n, path);
     settle();
   }
-  // Node 0 starts after a power loss. Its recovery waits for node 2.
+  // Node 0 starts after a power loss.
   void recover_with_a_new_directory(std::uint32_t mode) {
     disk(0).app_make_directory("unsynced", mode);
-    farm_.machines[0].index->distrust(1, "unsynced");
-    farm_.restart(0);
+    farm_.machines[0].kv->make_durable();
+    farm_.restart_after_power_loss(0);
     farm_.link(0, 1);
     farm_.observe(0, "unsynced"), farm_.feed(0, ScanFinished{1});
   }

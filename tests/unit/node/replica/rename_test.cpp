@@ -92,19 +92,16 @@ TEST_F(RenameTest, ANameThatComesLateIsWaitedFor) {
   expect_equal();
 }
 
-// What is not on the disk yet is moved by files, which are marked anew
-// (storage/folder/version_mark.h).
-TEST_F(RenameTest, WhatHasJustComeMovesByItself) {
-  farm_.upload(0, "old/c", "just now");
-  farm_.now_ms += 50;
-  farm_.run();
+TEST_F(RenameTest, TheDirectoryMovesOnlyOnceItsIntentIsDurable) {
+  farm_.machines[1].never_syncs = true;
   rename();
   notice_end();
   farm_.run();
   farm_.advance(10);
-  EXPECT_NE(inode("new"), inode_);
-  EXPECT_EQ(farm_.shown(1, "new/c"), "just now") << "and at once";
+  EXPECT_EQ(inode("old"), inode_);
+  farm_.machines[1].never_syncs = false;
   settle();
+  EXPECT_EQ(inode("new"), inode_);
   expect_equal();
 }
 

@@ -218,6 +218,7 @@ TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
   for (const char* path : {"p0", "new"}) {
     farm.machines[0].disk->app_write(path, bytes('x'));
     Observation seen = farm.machines[0].folder->observe(path, {}, false);
+    seen.disk.print.trust = Fingerprint::Trust::exact;
     seen.disk.print.ctime_ns = long_ago_ns;  // as in a directory that was prepared and moved in
     farm.feed(0, Observed{1, std::move(seen)});
   }

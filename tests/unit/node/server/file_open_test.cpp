@@ -162,7 +162,7 @@ TEST_F(FileOpenTest, tags_stand_for_contents) {
   EXPECT_EQ(tag.find("0707"), std::string::npos);  // nor is the content hash shown
   entries_["a"].disk->state.content.hash.bytes.fill(8);
   EXPECT_NE(open(a)->etag, tag);
-  entries_["b"].disk->state.print.ctime_ns = 0;  // looked at too soon, and that was just now
+  entries_["b"].disk->state.print.make_racy();  // looked at too soon, and that was just now
   EXPECT_TRUE(open(b)->etag.starts_with("W/"));
   write("a", "other");
   EXPECT_TRUE(open(a)->etag.starts_with("W/"));

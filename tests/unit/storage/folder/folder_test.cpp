@@ -68,7 +68,7 @@ TEST_P(FolderTest, ObserveTellsWhatIsThere) {
   world->chmod("a", 0640);
   const DiskState a = known("a");
   EXPECT_EQ(a.content, file("hello", 0640, a.print.mtime_ns));
-  EXPECT_NE(a.print.ctime_ns, 0);
+  EXPECT_TRUE(a.print.is_exact());
   EXPECT_EQ(folder->observe("a", a).state, State::unchanged);
   EXPECT_EQ(folder->observe("a", a, true).state, State::present) << "forced";
   EXPECT_EQ(folder->observe("a/below", {}).state, State::absent);
@@ -98,7 +98,7 @@ TEST_P(FolderTest, ObserveBringsContentAndSignature) {
 TEST_P(FolderTest, AFreshFileIsReadAgainLater) {
   world->write("a", "1");
   const Observation fresh = folder->observe("a", {});
-  EXPECT_EQ(fresh.disk.print.ctime_ns, 0) << "a second write in the same tick would not show";
+  EXPECT_FALSE(fresh.disk.print.is_exact()) << "a second write in the same tick would not show";
   EXPECT_EQ(folder->observe("a", fresh.disk).state, State::present);
 }
 
@@ -165,7 +165,7 @@ TEST_P(FolderTest, AChangedFileIsReplaced) {
 TEST_P(FolderTest, AFreshFileIsReplacedOnlyIfItsBytesAreThoseExpected) {
   world->write("a", "old");
   DiskState expect = folder->observe("a", {}).disk;
-  ASSERT_EQ(expect.print.ctime_ns, 0);
+  ASSERT_FALSE(expect.print.is_exact());
   expect.content = file(
       "odd", 0644, expect.content.mtime_ns);  // as if it had been written again in the same tick
   const ApplyResult changed = put("a", "new", expect);
@@ -297,9 +297,9 @@ TEST_P(FolderTest, HardLinksAreSeparateFiles) {
 TEST_P(FolderTest, ALookDoesNotRelyOnAFileToBeOneStill) {
   world->write("target", "bytes");
   ASSERT_TRUE(folder->file_system().make_symlink("link", "target"));
-  EXPECT_EQ(folder->observe("link", {}, false, false, true).disk.content.kind, Kind::symlink);
-  EXPECT_EQ(folder->observe("none", {}, false, false, true).state, Observation::State::absent);
-  EXPECT_EQ(folder->observe("target", {}, false, false, true).disk.content.hash, key.hash("bytes"));
+  EXPECT_EQ(folder->observe("link", {}, false, true).disk.content.kind, Kind::symlink);
+  EXPECT_EQ(folder->observe("none", {}, false, true).state, Observation::State::absent);
+  EXPECT_EQ(folder->observe("target", {}, false, true).disk.content.hash, key.hash("bytes"));
 }
 
 TEST_P(FolderTest, BytesThatLieAreRefused) {

@@ -39,10 +39,8 @@ class MetadataTest : public ::testing::Test, public Bench {
 };
 
 TEST_F(MetadataTest, AMemberCannotMakeAPrivilegedProgram) {
-  const Metadata sent{
-      .user = "root",
-      .xattrs = {
-          {"security.capability", "x"}, {kMarkXattr, "x"}, {kAclXattr, "x"}, {"user.a", "1"}}};
+  const Metadata sent{.user = "root",
+                      .xattrs = {{"security.capability", "x"}, {kAclXattr, "x"}, {"user.a", "1"}}};
   EXPECT_EQ(metadata_of(with({}, sent)).xattrs, (Xattrs{{"user.a", "1"}}));
   EXPECT_EQ(apply("a", 06755, sent).mode, 0755u);
   EXPECT_EQ(xattrs("a"), (Xattrs{{"user.a", "1"}}));

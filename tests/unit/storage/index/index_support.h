@@ -104,7 +104,7 @@ inline OnDisk random_disk(Rng& rng, Dots& dots, const std::optional<Record>& liv
   d.state.print = {rng() % 100, d.state.content.size, d.state.content.mtime_ns,
                    static_cast<std::int64_t>(rng())};
   if (rng() % 4 == 0) d.state.print.size += 7;
-  if (rng() % 4 == 0) d.state.print.ctime_ns = 0;
+  d.state.print.trust = static_cast<Fingerprint::Trust>(rng() % 3);
   if (shows_live) {
     d.dot = live->dot, d.context = live->context, d.hlc = live->hlc;
   } else if (rng() % 4 != 0) {

@@ -130,64 +130,32 @@ TEST(Index, SignaturesAreKeptUntilDropped) {
   EXPECT_EQ(index->signature(hash), nullptr);
 }
 
-TEST(Index, AfterPowerLossWhatWasNotDurableIsDistrusted) {
+TEST(Index, ARecoveryKeepsTheVectorThatSurvivedUntilItEnds) {
   auto kv = make_memory_kv();
   auto index = must_open(*kv);
-  Rng rng(2);
-  Dots dots;
-  const auto put = [&](const std::string& path, Kind kind) {
-    PathEntry e;
-    e.live = random_record(rng, dots, 1, path);
-    e.live->content = {};
-    e.live->content.kind = kind;
-    e.disk = OnDisk{{e.live->content, {1, 0, 0, 77}}, e.live->dot, {}, {}};
-    index->put(1, path, e);
-    return e;
-  };
-  const std::string long_path = "d/" + std::string(250, 'x') + "/" + std::string(250, 'y');
-  put("durable", Kind::file);
-  ASSERT_TRUE(index->commit());
-  kv->make_durable();
-  put("d/tail", Kind::file), put("gone", Kind::deleted), put(long_path, Kind::file);
-  ASSERT_TRUE(index->commit());
-  const std::uint64_t kept = kv->applied();
-  put("lost", Kind::file);
-  ASSERT_TRUE(index->commit());
-  kv->crash(kept);
-  index = must_open(*kv);
-  for (int i = 0; i < 2; ++i) {
-    EXPECT_EQ(index->distrusted(1, "", 10),
-              (std::vector<std::string>{"d/tail", long_path, "gone"}));
-    EXPECT_TRUE(index->is_distrusted(1, long_path));
-    EXPECT_FALSE(index->is_distrusted(1, "durable"));
-    EXPECT_EQ(index->get(1, "durable")->disk->state.print.ctime_ns, 77);
-    EXPECT_EQ(index->get(1, "d/tail")->disk->state.print.ctime_ns, -77);
-    EXPECT_EQ(index->get(1, "lost"), std::nullopt);
-    kv->make_durable();
-    kv->crash(kv->applied(), false);  // the marks outlive a further, harmless restart
+  const auto restart = [&](bool power_loss) {
+    ASSERT_TRUE(index->commit());
+    kv->crash(power_loss);
     index = must_open(*kv);
-  }
-  auto e = *index->get(1, "d/tail");
-  e.live->dot = dots.next(rng);
-  index->put(1, "d/tail", e);
-  EXPECT_TRUE(index->is_distrusted(1, "d/tail")) << "nobody has looked yet";
-  e.disk->state.print.ctime_ns = 99;
-  index->put(1, "d/tail", e);
-  EXPECT_FALSE(index->is_distrusted(1, "d/tail"));
-}
-
-TEST(Index, AnOrdinaryRestartTrustsWhatItKnew) {
-  auto kv = make_memory_kv();
-  auto index = must_open(*kv);
-  PathEntry e;
-  e.disk.emplace();
-  e.disk->state.print.ctime_ns = 77;
-  index->put(1, "p", e);
-  ASSERT_TRUE(index->commit());
-  kv->crash(kv->applied(), false);
-  index = must_open(*kv);
-  EXPECT_TRUE(index->distrusted(1, "", 10).empty());
-  EXPECT_EQ(index->get(1, "p")->disk->state.print.ctime_ns, 77);
+    index->begin_recovery({1, 2});
+  };
+  const ActorId actor{{7}};
+  index->advance(actor, 1);
+  restart(false);
+  EXPECT_FALSE(index->is_recovering(1));
+  kv->make_durable();
+  index->advance(actor, 2);
+  restart(true);
+  EXPECT_EQ(index->recovery(1).value().get(actor), 1u);
+  EXPECT_FALSE(index->is_recovering(3));
+  index->advance(actor, 3);
+  index->end_recovery(2);
+  restart(false);
+  EXPECT_FALSE(index->is_recovering(2));
+  kv->make_durable();
+  restart(true);
+  EXPECT_EQ(index->recovery(1).value().get(actor), 1u);
+  EXPECT_EQ(index->recovery(2).value().get(actor), 3u);
 }
 
 TEST(Index, ForeignDatabasesAreInvalidAndNewerOnesUnsupported) {

@@ -41,7 +41,7 @@ TEST_F(JournalTest, ACursorSkipsNothingAfterAPowerLossOrWithAClockSetBack) {
   kv->make_durable();
   commit("read, then lost");
   const std::uint64_t cursor = journal->last();
-  kv->crash(0);
+  kv->crash(true);
   open(2000), commit("after the power loss");
   open(5), commit("with a wrong clock");
   const auto items = journal->read(cursor, 10);

@@ -28,22 +28,18 @@ TEST(KvLmdb, RecoveryTellsHowTheLastRunEnded) {
     auto kv = must_open(log_only(temp / "index"));
     EXPECT_FALSE(kv->recovery().clean);
     EXPECT_FALSE(kv->recovery().power_loss);
-    EXPECT_EQ(kv->recovery().replayed_keys, (std::vector<Bytes>{"b", "c"}));
+    EXPECT_EQ(all_of(*kv), (Model{{"a", "1"}, {"c", "1"}}));
   }
   KvOptions after = log_only(temp / "index");
   after.boot_id = "boot-2";
-  for (int i = 0; i < 2;
-       ++i) {  // the second time after a crash before anything became durable: still distrusted
+  for (int i = 0; i < 2; ++i) {  // the second time after a crash before anything became durable
     auto kv = must_open(after);
     EXPECT_TRUE(kv->recovery().power_loss);
-    EXPECT_EQ(kv->recovery().replayed_keys, (std::vector<Bytes>{"b", "c"}));
-    EXPECT_EQ(all_of(*kv), (Model{{"a", "1"}, {"c", "1"}}));
+    EXPECT_EQ(all_of(*kv), (Model{{"a", "1"}})) << "the log may speak of files that are torn";
   }
   after.sync_files = nullptr;
   ASSERT_TRUE(must_open(after)->flush_wait());
-  auto kv = must_open(after);
-  EXPECT_TRUE(kv->recovery().clean);
-  EXPECT_TRUE(kv->recovery().replayed_keys.empty());
+  EXPECT_TRUE(must_open(after)->recovery().clean);
 }
 
 // What kill -9 would leave of an open one.
@@ -68,11 +64,12 @@ TEST(KvLmdb, ALossOfPowerIsToldUntilABatchIsAppliedUponIt) {
     EXPECT_TRUE(must_open(in_boot("boot-2", options_for(after)))->recovery().power_loss)
         << "also where the first start after it has failed";
   ASSERT_TRUE(must_open(in_boot("boot-2", log_only(after)))->apply({{"mark", "1"}}));
-  EXPECT_TRUE(must_open(in_boot("boot-3", log_only(after)))->recovery().power_loss)
-      << "the mark was not durable yet";
   kv = must_open(in_boot("boot-2", log_only(after)));
   EXPECT_FALSE(kv->recovery().power_loss);
   EXPECT_EQ(kv->get("mark"), "1");
+  kv.reset();
+  EXPECT_TRUE(must_open(in_boot("boot-3", log_only(after)))->recovery().power_loss)
+      << "the mark was not durable yet";
 }
 
 TEST(KvLmdb, AStartThatFailsAfterALossOfPowerLeavesTheIndexInDoubt) {
@@ -86,7 +83,6 @@ TEST(KvLmdb, AStartThatFailsAfterALossOfPowerLeavesTheIndexInDoubt) {
     const auto index = Index::open(*started);
     ASSERT_TRUE(index);
     EXPECT_TRUE((*index)->after_power_loss());
-    EXPECT_EQ((*index)->meta(Index::recovery_meta), Index::power_lost);
   }
 }
 

@@ -23,7 +23,7 @@ struct OnLmdb {
 };
 struct OnMemory {
   std::unique_ptr<MemoryKv> kv = make_memory_kv();
-  void reopen() { kv->crash(kv->applied(), false); }
+  void reopen() { kv->crash(false); }
 };
 
 template <class World>
@@ -158,14 +158,13 @@ TEST(KvMemory, ACrashKeepsADurableBeginning) {
     if (i == 10) kv->make_durable();
   }
   auto image = kv->copy();
-  kv->crash(20);
-  EXPECT_EQ(kv->applied(), 20u);
-  EXPECT_EQ(all_of(*kv), states[20]);
-  EXPECT_TRUE(kv->recovery().power_loss);
-  EXPECT_FALSE(kv->recovery().replayed_keys.empty());
-  kv->crash(3);
+  kv->crash(false);
+  EXPECT_EQ(all_of(*kv), states[30]);
+  EXPECT_FALSE(kv->recovery().power_loss);
+  kv->crash(true);
+  EXPECT_EQ(kv->applied(), 10u);
   EXPECT_EQ(all_of(*kv), states[10]) << "what was durable is never lost";
-  EXPECT_TRUE(kv->recovery().replayed_keys.empty());
+  EXPECT_TRUE(kv->recovery().power_loss);
   EXPECT_EQ(all_of(*image), states[30]);
 }
 

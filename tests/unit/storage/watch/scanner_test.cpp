@@ -52,7 +52,7 @@ TEST(Scanner, DifferencesAreFound) {
   world.write("new/file");
   for (const char* path : {"gone/1", "gone/2", "gone"}) world.fs.app_remove(path);
   OnDisk racy = *world.index->get(kFolder, "racy")->disk;
-  racy.state.print.ctime_ns = 0;
+  racy.state.print.make_racy();
   world.put("racy", racy);
   const Found found = world.scan();
   EXPECT_EQ(found.state, State::done);

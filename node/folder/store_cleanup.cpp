@@ -1,4 +1,4 @@
-#include "node/folder/leftovers.h"
+#include "node/folder/store_cleanup.h"
 
 #include <spdlog/spdlog.h>
 
@@ -10,10 +10,9 @@
 
 namespace syncline {
 
-// Asks the disk, too: a loss of power may have torn a file that the index calls whole.
+// Asks the disk, too: the file may have changed while the node was down.
 static bool is_in_tree(const Index& index, FolderId id, Folder& folder, const Hash128& hash) {
   constexpr std::size_t paths_tried = 4;
-  if (index.after_power_loss()) return false;
   for (const std::string& path : index.paths_with(id, hash, paths_tried)) {
     const auto entry = index.get(id, path);
     if (entry && entry->disk && folder.is_unchanged(path, entry->disk->state)) return true;
@@ -21,7 +20,7 @@ static bool is_in_tree(const Index& index, FolderId id, Folder& folder, const Ha
   return false;
 }
 
-void clean_leftovers(const FolderContext& context, Folder& folder) {
+void clean_store(const FolderContext& context, Folder& folder) {
   const Index& index = context.index;
   const FolderId id = context.options.id;
   std::set<Hash128> wanted;
@@ -29,14 +28,14 @@ void clean_leftovers(const FolderContext& context, Folder& folder) {
     const auto entry = index.get(id, path);
     if (entry && entry->live) wanted.insert(entry->live->content.hash);
   }
-  const auto synced = [&](const std::string& path) {
-    const auto entry = index.get(id, path);
-    return entry && entry->disk && !index.is_distrusted(id, path) ? entry->disk->state.content
-                                                                  : Content{};
-  };
-  folder.clean_staging([&](const Hash128& hash) { return wanted.contains(hash); },
-                       index.after_power_loss(), synced);
-  const bool recovering = context.options.recovering();
+  folder.clean_staging([&](const Hash128& hash) { return wanted.contains(hash); });
+  const bool recovering = index.is_recovering(id);
+  // These writes may be torn, so they must be reported before the recovery ends. No writer has
+  // outlived the power loss.
+  if (recovering) {
+    for (OrphanedWrite& write : folder.settle_retired(true))
+      context.tell(OrphanedWriteFound{id, std::move(write)});
+  }
   const HistoryTable history(context.index, id);
   KeptFound orphaned{id, {}};
   for (const Hash128& hash : folder.versions().value_or(std::vector<Hash128>{})) {
@@ -45,8 +44,6 @@ void clean_leftovers(const FolderContext& context, Folder& folder) {
       history.keeps(hash) ? folder.history().take_from_versions(hash) : folder.drop_version(hash);
     } else if (folder.has_version(hash, recovering)) {
       orphaned.contents.push_back(hash);
-      if (auto loser = recovering ? folder.loser(hash) : std::nullopt)
-        orphaned.losers.push_back(*std::move(loser));
     }
   }
   if (orphaned.contents.empty()) return;

@@ -6,6 +6,6 @@ namespace syncline {
 // Cleans up what an earlier run left in .syncline/ of a folder that was just opened. A partial
 // download stays if a pending path can use it. Kept versions that no conflict needs are dropped if
 // the tree has their bytes, and else reported by a KeptFound event. Blocks the loop's thread.
-void clean_leftovers(const FolderContext& context, Folder& folder);
+void clean_store(const FolderContext& context, Folder& folder);
 
 }  // namespace syncline

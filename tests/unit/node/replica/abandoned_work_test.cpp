@@ -3,7 +3,7 @@
 
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::leftover_cases {
+namespace syncline::abandoned_work_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -81,4 +81,4 @@ TEST_F(OrphanedWriteTest, ThatOfADeletionIsKeptAndListed) {
 }
 
 }  // namespace
-}  // namespace syncline::leftover_cases
+}  // namespace syncline::abandoned_work_cases

@@ -1,0 +1,177 @@
+// Tests which applies wait for the disk, and what becomes of the files that a power loss leaves.
+#include <gtest/gtest.h>
+
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::power_loss_cases {
+namespace {
+
+using Farm = testing::ReplicaFarm;
+
+// Both nodes have the file "old", and have synced it.
+class PowerLossTest : public ::testing::Test {
+ protected:
+  explicit PowerLossTest(FolderMode mode = FolderMode::send_receive) : farm_(2, true, {{1, mode}}) {
+    for (std::size_t n : {0u, 1u}) farm_.feed(n, ScanFinished{1});
+    farm_.link_all();
+    upload(0, "old", "synced");
+    for (auto& machine : farm_.machines) machine.kv->make_durable();
+  }
+  MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
+  void upload(std::size_t n, const std::string& path, const std::string& bytes) {
+    farm_.advance(100);
+    farm_.upload(n, path, bytes);
+    farm_.run();
+  }
+  // Leaves `bytes` at the path of node 1, under its mtime and with a much later ctime.
+  void tear(const std::string& path, const std::string& bytes) {
+    const std::int64_t mtime_ns = disk(1).app_stat(path)->print.mtime_ns;
+    farm_.now_ms += 60'000;
+    disk(1).app_write(path, bytes), disk(1).app_set_mtime(path, mtime_ns);
+  }
+  void scan(const std::string& path) {
+    farm_.observe(1, path), farm_.feed(1, ScanFinished{1});
+    farm_.link_all();
+    for (int i = 0; i < 10; ++i) farm_.advance(1000);
+  }
+  void expect_everywhere(const std::string& path, const std::string& bytes, std::size_t conflicts) {
+    for (std::size_t n : {0u, 1u}) {
+      EXPECT_EQ(farm_.shown(n, path), bytes) << "node " << n;
+      EXPECT_EQ(farm_.machines[n].index->counts(1).open_conflicts, conflicts) << "node " << n;
+    }
+  }
+
+  Farm farm_;
+};
+
+TEST_F(PowerLossTest, OnlyANewFileAppearsBeforeTheDiskIsSynced) {
+  upload(0, "gone", "removed");
+  farm_.machines[1].never_syncs = true;
+  upload(0, "old", "replaced");
+  disk(0).app_remove("gone"), farm_.observe(0, "gone");
+  upload(0, "new", "new");
+  EXPECT_EQ(farm_.shown(1, "new"), "new");
+  EXPECT_EQ(farm_.shown(1, "old"), "synced");
+  EXPECT_EQ(farm_.shown(1, "gone"), "removed");
+  farm_.machines[1].never_syncs = false;
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "old"), "replaced");
+  EXPECT_FALSE(disk(1).app_stat("gone"));
+}
+
+TEST_F(PowerLossTest, ANewFileDoesNotOvertakeTheChmodOfItsDirectory) {
+  disk(0).app_make_directory("d"), farm_.observe(0, "d");
+  farm_.run();
+  farm_.machines[1].never_syncs = true;
+  disk(0).app_chmod("d", 0700), farm_.observe(0, "d");
+  upload(0, "d/secret", "secret");
+  EXPECT_FALSE(disk(1).app_stat("d/secret"));
+  farm_.machines[1].never_syncs = false;
+  farm_.run();
+  EXPECT_EQ(disk(1).app_stat("d")->mode, 0700u);
+  EXPECT_EQ(farm_.shown(1, "d/secret"), "secret");
+}
+
+TEST_F(PowerLossTest, AnEmptiedCopyLosesAndIsNoConflict) {
+  upload(0, "new", "whole");
+  tear("new", "");
+  farm_.restart_after_power_loss(1);
+  scan("new");
+  expect_everywhere("new", "whole", 0);
+}
+
+TEST_F(PowerLossTest, ATornWriteLosesToItsOwnForgottenRecord) {
+  upload(1, "old", "written here");
+  tear("old", "written");
+  farm_.restart_after_power_loss(1);
+  scan("old");
+  expect_everywhere("old", "written here", 1);
+}
+
+TEST_F(PowerLossTest, AnEmptiedFileLosesToWhatItHasReplaced) {
+  farm_.restart_after_power_loss(1);
+  farm_.now_ms += 100;
+  disk(1).app_write("old", "");
+  scan("old");
+  expect_everywhere("old", "synced", 1);
+}
+
+TEST_F(PowerLossTest, AWriteThatNobodyHadHeardOfIsPublished) {
+  farm_.restart_after_power_loss(1);
+  disk(1).app_write("old", "just before the end");
+  scan("old");
+  expect_everywhere("old", "just before the end", 0);
+}
+
+TEST_F(PowerLossTest, AnEmptiedFileDoesNotStandInForBytesThatAreLostEverywhere) {
+  farm_.history.days = 7;
+  farm_.held = [](const Farm::Packet& packet) { return packet.is<Piece>(); };
+  for (const char* path : {"old", "new"}) upload(1, path, std::string(1 << 20, 'x'));
+  tear("old", ""), tear("new", "");
+  farm_.restart_after_power_loss(1);
+  farm_.held = nullptr;
+  farm_.observe(1, "old");
+  scan("new");
+  for (int i = 0; i < 30; ++i) farm_.advance(1000);
+  EXPECT_EQ(farm_.shown(0, "old"), "synced");
+  EXPECT_EQ(farm_.shown(1, "old"), "synced");
+  EXPECT_FALSE(disk(0).app_stat("new") || disk(1).app_stat("new"));
+}
+
+TEST_F(PowerLossTest, TheRecoveryOutlivesAKill) {
+  upload(0, "new", "whole");
+  tear("new", "");
+  farm_.restart_after_power_loss(1);
+  farm_.feed(1, Tick{});
+  farm_.restart(1);
+  scan("new");
+  expect_everywhere("new", "whole", 0);
+  EXPECT_FALSE(farm_.machines[1].index->is_recovering(1));
+}
+
+TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesLater) {
+  upload(0, "new", "whole");
+  tear("new", "");
+  farm_.restart_after_power_loss(1);
+  Observation busy;
+  busy.state = Observation::State::busy, busy.path = "new";
+  farm_.feed(1, Observed{1, busy});
+  farm_.feed(1, ScanFinished{1});
+  scan("new");
+  expect_everywhere("new", "whole", 0);
+}
+
+TEST_F(PowerLossTest, ARemovalThatArrivesDuringTheScanWins) {
+  upload(0, "new", "whole");
+  farm_.restart_after_power_loss(1);
+  disk(0).app_remove("new"), farm_.observe(0, "new");
+  farm_.link_all();
+  scan("new");
+  expect_everywhere("new", "(nothing)", 1);
+}
+
+TEST_F(PowerLossTest, TheNodeIsNotReadyBeforeItsScanHasEnded) {
+  farm_.restart_after_power_loss(1);
+  farm_.link_all();
+  for (int i = 0; i < 10; ++i) farm_.advance(1000);
+  EXPECT_FALSE(farm_.machines[1].replica->readiness().takes_readers());
+  scan("old");
+  EXPECT_TRUE(farm_.machines[1].replica->readiness().takes_readers());
+}
+
+class ReceiverPowerLossTest : public PowerLossTest {
+ protected:
+  ReceiverPowerLossTest() : PowerLossTest(FolderMode::receive_only) {}
+};
+
+TEST_F(ReceiverPowerLossTest, ANewFileWaitsToo) {
+  farm_.machines[1].never_syncs = true;
+  upload(0, "new", "new");
+  EXPECT_FALSE(disk(1).app_stat("new"));
+  farm_.machines[1].never_syncs = false;
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "new"), "new");
+}
+
+}  // namespace
+}  // namespace syncline::power_loss_cases
