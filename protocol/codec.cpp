@@ -118,7 +118,7 @@ static void write_fields_of_kind(Writer& w, const Content& v) {
       w.id(v.hash), w.varint(v.size), w.varint(v.mode), w.signed_varint(v.mtime_ns);
       break;
     case Kind::directory:
-      w.varint(v.mode), w.signed_varint(v.mtime_ns);
+      w.varint(v.mode);
       break;
     case Kind::symlink:
       w.bytes(v.target), w.signed_varint(v.mtime_ns);
@@ -145,7 +145,7 @@ static Content read_fields_of_kind(Reader& r, unsigned kind) {
       v.mtime_ns = r.signed_varint();
       break;
     case Kind::directory:
-      v.mode = read_mode(r), v.mtime_ns = r.signed_varint();
+      v.mode = read_mode(r);
       break;
     case Kind::symlink:
       v.target = r.bytes(limits::symlink_target_bytes), v.mtime_ns = r.signed_varint();
@@ -225,15 +225,57 @@ BytesView read_trailing_extensions(Reader& r) {
   return r.left() > 0 ? read_extensions(r) : BytesView{};
 }
 
+// The flags of a revision, and those of a lineage. A lineage has the cause above its flags.
+constexpr unsigned kChangesMode = 1, kChangesMetadata = 2;
+constexpr unsigned kHasBase = 1, kHasRevision = 2, kCauseShift = 2;
+
+void write(Writer& w, const Revision& v) {
+  w.u64(v.origin.hlc.value), write(w, v.origin.dot);
+  w.varint((v.mode_by.seq > 0 ? kChangesMode : 0) | (v.metadata_by.seq > 0 ? kChangesMetadata : 0));
+  if (v.mode_by.seq > 0) w.varint(v.mode_bits), write(w, v.mode_by);
+  if (v.metadata_by.seq > 0) write(w, v.metadata_by);
+}
+
+static Dot read_version_dot(Reader& r) {
+  const Dot dot = read_dot(r);
+  if (dot.seq == 0) r.fail();
+  return dot;
+}
+
+Revision read_revision(Reader& r) {
+  Revision v{.origin = {{r.u64()}, read_version_dot(r)}};
+  const std::size_t flags = r.count(kChangesMode | kChangesMetadata);
+  if (flags & kChangesMode) v.mode_bits = read_mode(r), v.mode_by = read_version_dot(r);
+  if (flags & kChangesMetadata) v.metadata_by = read_version_dot(r);
+  return v;
+}
+
+void write_lineage(Writer& w, const Record& v) {
+  w.varint((v.base.is_zero() ? 0 : kHasBase) | (v.revision ? kHasRevision : 0) |
+           static_cast<unsigned>(v.cause) << kCauseShift);
+  if (!v.base.is_zero()) w.id(v.base);
+  if (v.revision) write(w, *v.revision);
+}
+
+void read_lineage(Reader& r, Record& v) {
+  const std::size_t flags =
+      r.count(kHasBase | kHasRevision | static_cast<unsigned>(Cause::merge) << kCauseShift);
+  v.cause = static_cast<Cause>(flags >> kCauseShift);
+  if (flags & kHasBase) v.base = r.id<Hash128>();
+  if (flags & kHasRevision) v.revision = read_revision(r);
+  // Only the record's own time is checked against the clock. A later origin would win for ever.
+  if (!has_lineage(v) || origin_of(v).hlc > v.hlc) r.fail();
+}
+
 // The flags of a record and of a conflict.
-constexpr unsigned kHasBase = 1, kIsResolved = 1, kHasExtensions = 2;
+constexpr unsigned kHasLineage = 1, kIsResolved = 1, kHasExtensions = 2;
 
 void write(Writer& w, const Record& v) {
   const Bytes extensions = extensions_with_metadata(v);
   w.varint(v.folder), w.bytes(v.path), w.u8(static_cast<std::uint8_t>(v.content.kind));
   write_fields_of_kind(w, v.content), write(w, v.dot), write(w, v.context), w.u64(v.hlc.value);
-  w.varint((v.base.is_zero() ? 0 : kHasBase) | (extensions.empty() ? 0 : kHasExtensions));
-  if (!v.base.is_zero()) w.id(v.base);
+  w.varint((has_lineage(v) ? kHasLineage : 0) | (extensions.empty() ? 0 : kHasExtensions));
+  if (has_lineage(v)) write_lineage(w, v);
   write_extensions(w, extensions);
 }
 
@@ -245,8 +287,8 @@ Record read_record(Reader& r) {
   v.dot = read_dot(r);
   v.context = read_vector(r, limits::context_entries);
   v.hlc.value = r.u64();
-  const std::size_t flags = r.count(kHasBase | kHasExtensions);
-  if (flags & kHasBase) v.base = r.id<Hash128>();
+  const std::size_t flags = r.count(kHasLineage | kHasExtensions);
+  if (flags & kHasLineage) read_lineage(r, v);
   if (flags & kHasExtensions) v.extensions = read_extensions(r);
   take_metadata(v);
   const bool is_value = v.content.kind == Kind::value;

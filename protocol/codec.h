@@ -99,6 +99,15 @@ Content read_content(Reader& r);
 Record read_record(Reader& r);
 Conflict read_conflict(Reader& r);
 
+// A record's lineage is its base, its cause and its revision. Read the record's HLC first.
+inline bool has_lineage(const Record& v) {
+  return !v.base.is_zero() || v.cause != Cause::edit || v.revision;
+}
+void write_lineage(Writer& w, const Record& v);
+void read_lineage(Reader& r, Record& v);
+void write(Writer& w, const Revision& v);
+Revision read_revision(Reader& r);
+
 // The fields of later releases (PROTOCOL.md, "Growing the protocol"). An empty block is not
 // written, and is malformed when read.
 void write_extensions(Writer& w, BytesView extensions);

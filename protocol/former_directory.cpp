@@ -34,7 +34,6 @@ std::optional<Content> last_directory(const Record& record) {
     directory = read_content(in);
     if (!in.ok() || directory.kind != Kind::directory) return std::nullopt;
   }
-  directory.mtime_ns = 0;
   return directory;
 }
 

@@ -9,7 +9,7 @@
 namespace syncline {
 
 // Returns the record's content if it is a directory, or else the directory that the record
-// remembers. The result's mtime is zero. A malformed field counts as none.
+// remembers. A malformed field counts as none.
 std::optional<Content> last_directory(const Record& record);
 
 // Makes `record` remember `directory`, in place of an earlier one. Removes the record's signature.

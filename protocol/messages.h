@@ -122,7 +122,7 @@ struct Probe {
   FolderId folder = 0;
   std::string path;
   Dot dot;
-  Hlc hlc;
+  Hlc hlc;  // of the version's origin
   bool durable = false;
   bool operator==(const Probe&) const = default;
 };

@@ -35,9 +35,6 @@ inline bool needs_bytes(const Content& content) {
   return content.kind == Kind::file && content.size > 0;
 }
 
-// Record::base of a version that an administrator has restored. The brake lets such versions pass.
-inline constexpr Hash128 kRestoredBase{{'r', 'e', 's', 't', 'o', 'r', 'e', 'd'}};
-
 void write(Writer& w, const PastVersion& v);
 PastVersion read_past_version(Reader& r);
 

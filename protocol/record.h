@@ -1,7 +1,9 @@
 #pragma once
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "protocol/hlc.h"
 #include "protocol/ids.h"
@@ -23,7 +25,7 @@ struct Content {
   Hash128 hash{};          // files: HashKey::hash() of all bytes
   std::uint64_t size = 0;  // files: bytes
   std::uint32_t mode = 0;  // files and directories: permission bits (07777)
-  // Files, directories, symlinks: since the Unix epoch; an attribute, never the clock.
+  // Files and symlinks: since the Unix epoch; an attribute, never the clock.
   std::int64_t mtime_ns = 0;
   std::string target{};  // symlinks: where to; values: the payload
   Bytes metadata{};      // owner, ACLs and extended attributes, encoded; see protocol/metadata.h
@@ -33,6 +35,31 @@ struct Content {
 // True if the loser is a file or symlink that differs from the winner in its data or its mode.
 bool worth_a_conflict(const Content& winner, const Content& loser);
 
+// Why a version was written.
+enum class Cause : std::uint8_t {
+  edit,     // an application has changed the path
+  revival,  // a live path needs this directory
+  restore,  // an administrator has brought it back; the brake lets it pass
+  repeat,   // a tombstone that repeats a collected one; it is no deletion by its writer
+  merge,    // see merge_attributes()
+};
+
+// The time and the name of the version that has written some data.
+struct Origin {
+  Hlc hlc{};
+  Dot dot{};
+  auto operator<=>(const Origin&) const = default;
+};
+
+// Marks a version that brings no new data, such as a chmod. It stands in for its origin: it wins
+// and loses against other data exactly as its origin does.
+struct Revision {
+  Origin origin{};
+  std::uint32_t mode_bits = 0;   // that have changed since the origin
+  Dot mode_by{}, metadata_by{};  // the latest changes since the origin; zero for none
+  bool operator==(const Revision&) const = default;
+};
+
 // One version of one path. It is the same on every node, and never changes.
 struct Record {
   FolderId folder = 0;
@@ -41,14 +68,27 @@ struct Record {
   Dot dot{};                // who wrote it
   VersionVector context{};  // the earlier versions of this path that the writer had seen
   Hlc hlc{};                // above that of everything in `context`
-  Hash128 base{};           // hash of the content this replaced, a tag (PROTOCOL.md), or zero
+  Hash128 base{};           // hash of the content this replaced, or zero
   Bytes extensions{};       // fields of later releases: stored and forwarded unchanged
+  Cause cause = Cause::edit;
+  std::optional<Revision> revision{};
   bool operator==(const Record&) const = default;
 };
 
+// `version` is a Record or an OnDisk.
+template <class Version>
+Origin origin_of(const Version& version) {
+  return version.revision ? version.revision->origin : Origin{version.hlc, version.dot};
+}
+
+// Returns the version whose writer answers for the record's data. A merge is nobody's work.
+inline const Dot& author_of(const Record& record) {
+  return record.cause == Cause::merge && record.revision ? record.revision->origin.dot : record.dot;
+}
+
 // Orders the versions of one path totally. The live version is the greatest ever written.
 inline bool newer(const Record& a, const Record& b) {
-  return a.hlc != b.hlc ? a.hlc > b.hlc : a.dot > b.dot;
+  return std::tuple(origin_of(a), a.hlc, a.dot) > std::tuple(origin_of(b), b.hlc, b.dot);
 }
 
 // A losing version that the winner's writer had not seen. It is replicated like a record, under its

@@ -65,8 +65,8 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"msgs2stderr", 0, false, false, kNot, kOutput},
     {"outbuf", 0, true, true, kNot, kOutput},
     {"archive", 'a', false, false, kTaken,
-     "directories, symlinks, modes, times and owners travel; devices (-D) and set-ID bits of files "
-     "do not"},
+     "directories, symlinks, modes, times and owners travel; devices (-D), set-ID bits of files "
+     "and times of directories do not"},
     {"recursive", 'r', false, false, kTaken, "the whole folder is synced"},
     {"dirs", 'd', false, false, kTaken,
      "directories travel, empty ones too; always with what is in them"},
@@ -130,8 +130,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"atimes", 'U', false, false, kNo, "access times are not synced"},
     {"open-noatime", 0, false, false, kNot, "a file is read once, when it changes"},
     {"crtimes", 'N', false, false, kNo, "creation times are not synced"},
-    {"omit-dir-times", 'O', false, false, kNo,
-     "directories' times travel; they cannot be left out"},
+    {"omit-dir-times", 'O', false, false, kTaken, "times of directories are never synced"},
     {"omit-link-times", 'J', false, false, kNo, "symlinks' times travel; they cannot be left out"},
     {"sparse", 'S', false, false, kTaken, "[attributes] holes = true, the default"},
     {"preallocate", 0, false, false, kNot,

@@ -2,7 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
-#include "node/folder/marker_repair.h"
+#include "node/folder/marker_restore.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
 #include "protocol/control/native_path.h"

@@ -104,10 +104,6 @@ struct Runner {
   FileOutcome operator()(const ListHistoryJob& job) {
     return folder.history().list_from(job.first_byte);
   }
-
-  FileOutcome operator()(const RestoreTimeJob& job) {
-    return folder.restore_directory_time(job.path, job.mtime_ns);
-  }
 };
 
 }  // namespace

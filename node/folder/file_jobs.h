@@ -12,7 +12,6 @@ namespace syncline {
 //                                     Result<Staged>; the signature only of a finished file that is
 //                                     large enough to have one
 //   HasVersionJob                     bool
-//   RestoreTimeJob                    Result<Fingerprint>
 // Blocks for as long as the disk does. Thread-safe, as Folder is: the caller keeps the order of
 // each strand.
 FileOutcome run_job(Folder& folder, const FileJob& job);

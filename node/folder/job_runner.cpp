@@ -20,9 +20,6 @@ struct ClosedFolder {
   }
   FileOutcome operator()(const StageProgressJob&) const { return StageProgress{}; }
   FileOutcome operator()(const HasVersionJob&) const { return true; }
-  FileOutcome operator()(const RestoreTimeJob&) const {
-    return Result<Fingerprint>(fail(Error::Code::io, kWhy));
-  }
   FileOutcome operator()(const SpaceProbeJob&) const {
     return Result<std::uint64_t>(fail(Error::Code::io, kWhy));
   }

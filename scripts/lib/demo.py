@@ -210,7 +210,7 @@ class Demo:
         say("  all there, byte for byte.\n")
         self.show_conflict()
         self.show_kill()
-        say("Comparing the three folders with rsync -anic --delete and diff -r ...")
+        say("Comparing the three folders with rsync -aOnic --delete and diff -r ...")
         self.farm.wait_equal(30)
         say("  they are equal: names, bytes, modes, times.\n")
         self.table()

@@ -70,6 +70,7 @@ Content with_safe_attributes(Content content) {
   content.mode &= content.kind == Kind::file        ? 01777u
                   : content.kind == Kind::directory ? 03777u
                                                     : 0u;
+  if (content.kind == Kind::directory) content.mtime_ns = 0;  // changes with every upload
   return content;
 }
 

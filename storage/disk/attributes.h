@@ -20,7 +20,7 @@ bool has_attributes(const FileStat& stat, const DiskState& known);
 Content inherit_attributes(const DiskState& found, const DiskState& before,
                            const DiskTraits& traits);
 
-// Returns `content` without the attributes that must never pass from one node to another.
+// Returns `content` without the attributes that never pass from one node to another.
 Content with_safe_attributes(Content content);
 
 }  // namespace syncline

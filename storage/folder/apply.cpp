@@ -96,7 +96,6 @@ void Applier::create(Built& built) {
 void Applier::create_directory_in_tree() {
   const std::uint32_t mode = default_mode(Kind::directory);
   if (!occupy([&] { return f_.fs.make_directory(r_.path, mode); })) return;
-  (void)f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns);
   out_.disk = {r_.content, {}, LocalAttributes{mode}};  // the next look takes the fingerprint
   set(Outcome::applied);
 }
@@ -307,9 +306,9 @@ void Applier::change_attributes() {
   const bool is_directory = r_.content.kind == Kind::directory;
   const auto local = is_directory ? change_directory_metadata(*stat) : local_attributes(*stat);
   const Status changed = local.and_then([&](const LocalAttributes& wanted) {
-    const bool keeps_mode = !is_directory || same_attributes(r_.content, r_.expect.content);
-    return f_.fs.set_attributes(r_.path, keeps_mode ? std::nullopt : std::optional(wanted.mode),
-                                r_.content.mtime_ns);
+    if (!is_directory) return f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns);
+    if (r_.content == r_.expect.content) return Status{};
+    return f_.fs.set_attributes(r_.path, wanted.mode, std::nullopt);
   });
   if (!changed && changed.error().code == Error::Code::not_found) return set(Outcome::changed);
   if (!changed) return fail_with(changed.error());
@@ -320,10 +319,10 @@ void Applier::change_attributes() {
     out_.disk.print = stat->print;
     out_.disk.print.make_racy();
   }
-  if (out_.disk.print.mtime_ns != f_.attributes.traits.rounded(r_.content.mtime_ns))
-    out_.disk.print.make_racy();  // an entry came or went meanwhile
-  // An application's new symlink may have reused the inode number, so the target is compared too.
-  if (!is_directory && f_.fs.read_link(r_.path).value_or("") != r_.content.target)
+  // An application's new symlink may have reused the inode number.
+  if (!is_directory &&
+      (out_.disk.print.mtime_ns != f_.attributes.traits.rounded(r_.content.mtime_ns) ||
+       f_.fs.read_link(r_.path).value_or("") != r_.content.target))
     out_.disk.print.make_racy();
   set(Outcome::applied);
 }

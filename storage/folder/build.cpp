@@ -160,11 +160,11 @@ bool Applier::finish_file(Built& built, const AttributePlan& plan) {
 bool Applier::finish_other(Built& built, const AttributePlan& plan) {
   const auto local = set_metadata(built.at, r_.content.kind, plan);
   if (!local) return give_up(local.error());
-  std::optional<std::uint32_t> mode;
-  if (r_.content.kind == Kind::directory) {
-    mode = local->mode | 0700;  // renaming a directory needs the right to write to it
-  }
-  const Status done = f_.fs.set_attributes(built.at, mode, r_.content.mtime_ns);
+  const bool is_directory = r_.content.kind == Kind::directory;
+  // Renaming a directory needs the right to write to it.
+  const Status done = is_directory
+                          ? f_.fs.set_attributes(built.at, local->mode | 0700, std::nullopt)
+                          : f_.fs.set_attributes(built.at, std::nullopt, r_.content.mtime_ns);
   if (!done) return give_up(done.error());
   const auto stat = f_.fs.stat(built.at);
   if (!stat) return give_up(stat.error());

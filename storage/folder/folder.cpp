@@ -10,22 +10,6 @@ namespace syncline {
 
 namespace names = folder_names;
 
-Result<Fingerprint> Folder::restore_directory_time(std::string_view path, std::int64_t mtime_ns) {
-  if (!Impl::is_tree_path(path)) return fail(Error::Code::unsupported, "not a path of the folder");
-  const auto stat = impl_->fs.stat(path);
-  if (!stat) return tl::unexpected(stat.error());
-  if (stat->type != FileType::directory) return fail(Error::Code::busy, "no longer a directory");
-  auto set = impl_->fs.set_attributes(path, std::nullopt, mtime_ns);
-  // The entry is readable, but may belong to another user.
-  if (!set) return fail(Error::Code::refused, set.error().message);
-  return impl_->fs.stat(path).map([&](const FileStat& after) {
-    Fingerprint print = after.print;
-    // After a concurrent change, the next scan must not skip the path.
-    if (print.mtime_ns != traits().rounded(mtime_ns)) print.make_racy();
-    return print;
-  });
-}
-
 void Folder::sync_before_showing(bool strict) { impl_->strict = strict; }
 bool Folder::syncs_before_showing() const { return impl_->strict; }
 

@@ -186,9 +186,6 @@ class Folder {
   // clean_staging().
   std::vector<OrphanedWrite> settle_retired(bool at_once = false);
   std::size_t retired_count() const;
-  // Resets a directory's mtime after apply() has changed its entries. Fails with Error::busy if the
-  // path is no longer a directory, and with Error::refused if the time cannot be set.
-  Result<Fingerprint> restore_directory_time(std::string_view path, std::int64_t mtime_ns);
 
   // Reads up to limits::message_bytes of a visible file. Fails with Error::busy if the file differs
   // from `expect`.

@@ -54,10 +54,6 @@ void Applier::move_directory() {
   const auto stat = f_.fs.stat(r_.path);
   if (!stat || stat->type != FileType::directory) return;
   out_.disk = {r_.from_known.content, stat->print, r_.from_known.local};
-  if (stat->print.mtime_ns == f_.attributes.traits.rounded(r_.content.mtime_ns))
-    out_.disk.content.mtime_ns = r_.content.mtime_ns;
-  else
-    out_.disk.content.mtime_ns = stat->print.mtime_ns;
 }
 
 constexpr std::uint64_t kHashedMax = 1 << 30;  // bytes of racy files hashed per directory rename

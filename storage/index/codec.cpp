@@ -15,9 +15,9 @@ namespace {
 enum : std::uint8_t {
   kLive = 1,
   kDisk = 2,
-  kSameVersion = 4,  // disk's dot, context and HLC are those of live
+  kSameVersion = 4,  // disk's dot, context, HLC and revision are those of live
   kSameContent = 8,  // so is its content
-  kBase = 16,        // live has a base
+  kLineage = 16,     // live has a lineage
   kPlainPrint = 32,  // the fingerprint's size and mtime are those of disk's content
   kInexact = 64,     // the fingerprint is not exact, and a byte with its trust follows
   kMore = 128,       // a byte with the hold and kLocal follows
@@ -53,12 +53,13 @@ void append_dot(Bytes& key, const Dot& dot) {
 std::uint8_t flags_of(const PathEntry& e) {
   std::uint8_t flags = 0;
   if (e.live) flags |= kLive;
-  if (e.live && !e.live->base.is_zero()) flags |= kBase;
+  if (e.live && has_lineage(*e.live)) flags |= kLineage;
   if (e.held != Held::no || (e.disk && e.disk->state.local)) flags |= kMore;
   if (!e.disk) return flags;
   flags |= kDisk;
   const OnDisk& d = *e.disk;
-  if (e.live && d.dot == e.live->dot && d.context == e.live->context && d.hlc == e.live->hlc)
+  if (e.live && d.dot == e.live->dot && d.context == e.live->context && d.hlc == e.live->hlc &&
+      d.revision == e.live->revision)
     flags |= kSameVersion;
   if (e.live && d.state.content == e.live->content) flags |= kSameContent;
   if (d.state.print.size == d.state.content.size &&
@@ -77,7 +78,10 @@ std::int64_t plus(std::int64_t a, std::int64_t b) {
 }
 
 void write_disk(Writer& w, std::uint8_t flags, const OnDisk& d) {
-  if (!(flags & kSameVersion)) write(w, d.dot), write(w, d.context), w.u64(d.hlc.value);
+  if (!(flags & kSameVersion)) {
+    write(w, d.dot), write(w, d.context), w.u64(d.hlc.value), w.u8(d.revision.has_value());
+    if (d.revision) write(w, *d.revision);
+  }
   if (!(flags & kSameContent)) write(w, d.state.content);
   const Fingerprint& print = d.state.print;
   w.varint(print.inode);
@@ -89,9 +93,10 @@ void write_disk(Writer& w, std::uint8_t flags, const OnDisk& d) {
 OnDisk read_disk(Reader& r, std::uint8_t flags, const std::optional<Record>& live) {
   OnDisk d;
   if (flags & kSameVersion) {
-    d.dot = live->dot, d.context = live->context, d.hlc = live->hlc;
+    d.dot = live->dot, d.context = live->context, d.hlc = live->hlc, d.revision = live->revision;
   } else {
     d.dot = read_dot(r), d.context = read_vector(r, limits::context_entries), d.hlc.value = r.u64();
+    if (r.count(1) == 1) d.revision = read_revision(r);
   }
   d.state.content = (flags & kSameContent) ? live->content : read_content(r);
   Fingerprint& print = d.state.print;
@@ -235,7 +240,7 @@ Bytes encode_entry(std::string_view path, const PathEntry& e) {
   if (e.live) {
     write(w, e.live->content), write(w, e.live->dot), write(w, e.live->context),
         w.u64(e.live->hlc.value);
-    if (flags & kBase) w.id(e.live->base);
+    if (flags & kLineage) write_lineage(w, *e.live);
   }
   if (e.disk) write_disk(w, flags, *e.disk);
   if (flags & kMore) write_more(w, e);
@@ -246,7 +251,7 @@ Bytes encode_entry(std::string_view path, const PathEntry& e) {
 std::optional<NamedEntry> decode_entry(FolderId folder, BytesView key, BytesView value) {
   Reader r(value);
   const std::uint8_t flags = r.u8();
-  const bool needs_live = (flags & (kSameVersion | kSameContent | kBase)) != 0;
+  const bool needs_live = (flags & (kSameVersion | kSameContent | kLineage)) != 0;
   const bool needs_disk = (flags & (kSameVersion | kSameContent | kPlainPrint | kInexact)) != 0;
   if ((needs_live && !(flags & kLive)) || (needs_disk && !(flags & kDisk))) return std::nullopt;
   auto path = path_of(key, key.size() < kPathKeyBytes ? BytesView{} : r.bytes(limits::path_bytes));
@@ -258,7 +263,7 @@ std::optional<NamedEntry> decode_entry(FolderId folder, BytesView key, BytesView
     live.content = read_content(r), live.dot = read_dot(r),
     live.context = read_vector(r, limits::context_entries);
     live.hlc.value = r.u64();
-    if (flags & kBase) live.base = r.id<Hash128>();
+    if (flags & kLineage) read_lineage(r, live);
   }
   if (flags & kDisk) out.entry.disk = read_disk(r, flags, out.entry.live);
   if (flags & kMore) read_more(r, out.entry);

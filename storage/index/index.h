@@ -21,6 +21,7 @@ struct OnDisk {
   Dot dot;  // zero for an implicit directory, whose own record has not arrived
   VersionVector context;
   Hlc hlc;
+  std::optional<Revision> revision{};
   bool operator==(const OnDisk&) const = default;
 };
 

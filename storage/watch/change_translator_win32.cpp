@@ -95,7 +95,7 @@ bool ChangeTranslator::report_if_closed(std::string path, Unclosed& state) {
   const auto stat = paths_.find(path, kExcludeWriters).and_then(&NtFile::stat);
   if (!stat && stat.error().code == Error::Code::busy) return state.written = true, false;
   if (is_own_path(path)) return true;
-  if (state.added) emit(EventKind::created, path, false);  // the time of its directory has changed
+  if (state.added) emit(EventKind::created, path, false);
   if (stat && stat->type == FileType::directory)
     emit(EventKind::attributes, std::move(path), true);
   else

@@ -103,14 +103,10 @@ Look* Intake::schedule_quiet(const std::string& path, TimePoint now) {
   return &entry.look;
 }
 
-// A directory's times change whenever it gains or loses an entry.
+// Windows reports a directory whenever it gains or loses an entry.
 void Intake::touch_directory(const std::string& directory, TimePoint now) {
   if (Look* look = schedule_quiet(directory.empty() ? std::string(kRootPath) : directory, now))
     look->directory = true;
-}
-
-void Intake::touch_parent(const std::string& path, TimePoint now) {
-  touch_directory(std::string(parent_path(path)), now);
 }
 
 void Intake::on_moved(const WatchEvent& event, TimePoint now) {
@@ -138,8 +134,6 @@ void Intake::on_moved(const WatchEvent& event, TimePoint now) {
     if (event.subtree) look->reason = "directory renamed";
     reschedule(*entries_.find(event.from), now);
   }
-  touch_parent(event.path, now);
-  touch_parent(event.from, now);
 }
 
 IntakeDelays::Duration Intake::unclosed_delay() const {
@@ -214,8 +208,6 @@ void Intake::on_entry(const WatchEvent& event, TimePoint now) {
     if (event.kind != Kind::attributes) look->attempts = 0;
     if (event.subtree) look->reason = "directory moved out";
   }
-  if (event.kind != Kind::closed_write && event.kind != Kind::attributes)
-    touch_parent(event.path, now);
 }
 
 void Intake::on_event(const WatchEvent& event, TimePoint now) {

@@ -96,7 +96,6 @@ class Intake {
   Look* merge(const Look& look, TimePoint due);
   Look take_first(std::set<Slot>& slots);
   void touch_directory(const std::string& directory, TimePoint now);
-  void touch_parent(const std::string& path, TimePoint now);
   void on_moved(const WatchEvent& event, TimePoint now);
   void on_entry(const WatchEvent& event, TimePoint now);
   bool defer(const WatchEvent& event, TimePoint now);

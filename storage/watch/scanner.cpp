@@ -36,9 +36,9 @@ bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& tr
   const DiskState& state = known->disk->state;
   if (!has_attributes(found, state) || (traits.has_extended() && !state.local)) return true;
   if (found.type != FileType::directory) return state.print != found.print;
-  // Only the ctime shows a new ACL or extended attribute.
-  if (traits.has_extended() && state.print.ctime_ns != found.print.ctime_ns) return true;
-  return traits.rounded(state.content.mtime_ns) != found.print.mtime_ns;
+  // Only the ctime shows a new ACL. A directory that could not be removed may be empty by now.
+  if (traits.has_extended() || known->behind()) return state.print != found.print;
+  return state.print.inode != found.print.inode;
 }
 
 }  // namespace

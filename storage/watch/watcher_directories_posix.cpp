@@ -215,7 +215,7 @@ void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, co
 // `known` was renamed to `at`, and the events that say so are still to come or were lost.
 bool DirectoryWatches::take_over(Id known, const Name& at, const Sink& sink) {
   if (tree_.is_below(at.parent, known)) {
-    // It would be below itself: the tree is too old to be repaired piecemeal. Listing again forgets
+    // It would be below itself: the tree is too old to be updated piecemeal. Listing again forgets
     // `known` and finds it anew.
     sink(event(EventKind::rescan, "", true,
                "directories were renamed faster than they could be followed"));

@@ -39,7 +39,6 @@ Content a_directory() {
   Content content;
   content.kind = Kind::directory;
   content.mode = 0755;
-  content.mtime_ns = 1'500'000'000'000'000'000;
   return content;
 }
 

@@ -149,7 +149,6 @@ void Machine::applied(const ApplyRequest& request, const ApplyResult& result) {
     Content made;
     made.kind = Kind::directory;
     made.mode = stat->mode;
-    made.mtime_ns = stat->print.mtime_ns;
     put(parent, {std::nullopt, OnDisk{{made, stat->print}, {}, {}, {}}});
   }
   entry.disk.reset();

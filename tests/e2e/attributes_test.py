@@ -6,9 +6,10 @@ import subprocess
 
 import e2e_case
 import needs
+from e2e_case import tree
 
 # A filter rule makes rsync compare system.* as well.
-COMPARE = ["rsync", "-aAXnic", "--delete", "--exclude=/.syncline/",
+COMPARE = ["rsync", "-aAXOnic", "--delete", "--exclude=/.syncline/",
            "--filter=-x system.*"]
 
 TREE = """
@@ -98,17 +99,17 @@ class Attributes(e2e_case.ClusterTest):
         os.removexattr(source / "shared", "user.origin")
         os.setxattr(source / "read-only", "user.origin", b"new")
         subprocess.run([*copy, self.b.folder], check=True)
-        self.wait_like(source, "--omit-dir-times")
+        self.wait_like(source)
 
         self.say("changes while the node is down; a copy and an edit keep their holes")
         self.a.stop()
         for folder in (source, self.a.folder):
             shell("setfacl -m d:u:bin:r closed; chgrp adm plain plain/2; cp -a sparse copy", folder)
         self.a.start()
-        self.wait_like(source, "--omit-dir-times")
+        self.wait_like(source)
         shell("echo tail >> sparse", self.a.folder)
         self.spread(self.a, "sparse")
-        self.wait_like(self.a.folder, "--omit-dir-times")
+        self.wait_like(self.a.folder)
         for name in ("sparse", "copy"):
             self.assertLess((self.b.folder / name).stat().st_blocks * 512, 64 << 10)
         self.assertEqual([], self.a.conflicts())
@@ -148,7 +149,7 @@ class Attributes(e2e_case.ClusterTest):
         self.restart(self.a, 'owners = "number"')
         self.restart(self.b, 'owners = "number"', self.with_other_accounts())
         shell("install -o daemon -g mail -m 640 /etc/passwd file", self.a.folder)
-        self.wait_like(self.a.folder, "--omit-dir-times")
+        self.wait_like(self.a.folder)
 
     def test_what_is_turned_off_is_neither_applied_nor_removed_elsewhere(self):
         self.restart(self.b, 'owners = "off"\nacls = false\nxattrs = false\nholes = false')
@@ -174,7 +175,7 @@ class Attributes(e2e_case.ClusterTest):
         subprocess.run(["rsync", "-rtp", self.a.folder / "d", late.folder], check=True)
         late.join(self.a.invite())
         late.start()
-        self.wait_like(self.a.folder, "--omit-dir-times")
+        self.wait_like(self.a.folder)
         self.assertEqual(["www-data"] * 2, [rights(late.folder / p)[0] for p in ("d", "d/file")])
         self.assertEqual([], self.a.conflicts())
 
@@ -184,7 +185,7 @@ class Attributes(e2e_case.ClusterTest):
                        "chown bin d/a; setfacl -m u:mail:r d/empty",
                        "ln b d/b; echo through the new name >> d/b"):
             shell(script, self.a.folder)
-            self.wait_like(self.a.folder, "--omit-dir-times")
+            self.wait_like(self.a.folder)
 
     def test_safe_links(self):
         self.restart(self.b, "safe_links = true")
@@ -223,14 +224,77 @@ class Split(e2e_case.ClusterTest):
                 node.command("wait", path, "--nodes", "1")
 
         self.farm.isolate(a)
-        change(b, "echo secret > removed/file", "removed/file", "removed")
+        change(b, "echo secret > removed/file", "removed/file")
         change(a, f"rmdir removed; mv renamed other; d=closed; {close}", "other", "closed")
-        change(b, "echo secret | tee closed/file renamed/file", "closed", "renamed")
+        change(b, "echo secret | tee closed/file renamed/file", "closed/file", "renamed/file")
         self.farm.reunite(a)
         names = ("closed", "removed", "renamed")
         self.wait_equal(also=lambda: all((a.folder / name / "file").exists() for name in names))
         for name in names:
             self.assertEqual(wanted, shell(f"getfacl {name} | tail -n +2", a.folder), name)
+
+
+class BootScripts(e2e_case.ClusterTest):
+    """Boot scripts and Kubernetes' fsGroup change every owner and mode at each start."""
+
+    links_can_be_cut = True
+    MEND = "chown -R www-data: *; chmod -R g+w *"
+
+    def setUp(self):
+        needs.root()
+        super().setUp()
+        self.a, self.b, self.c = self.farm.nodes
+        shell("umask 022; mkdir -p gone/empty old/inner; "
+              "for f in deleted edited secret kept gone/f old/inner/f; do echo old > $f; done",
+              self.a.folder)
+        self.wait_equal()
+
+    def work(self):
+        shell("rm -r deleted gone; mv old new; chmod 600 secret; echo new > edited", self.a.folder)
+        e2e_case.wait_until(lambda: tree.snapshot(self.a.folder) == tree.snapshot(self.b.folder),
+                            "the work has spread", self.deadline(30))
+
+    def expect_the_work(self, edited_mode):
+        modes = {"edited": edited_mode, "secret": 0o620, "kept": 0o664}
+        self.wait_equal(also=lambda: all(rights(self.a.folder / name)[2] == mode
+                                         for name, mode in modes.items()))
+        for node in self.farm.nodes:
+            self.assertEqual(["edited", "kept", "new", "new/inner", "new/inner/f", "secret"],
+                             sorted(tree.snapshot(node.folder)))
+            self.assertEqual("new\n", (node.folder / "edited").read_text())
+            self.assertEqual("www-data", rights(node.folder / "kept")[0])
+            self.assertEqual([], node.conflicts())
+
+    def test_a_server_that_was_down_undoes_nothing(self):
+        self.c.stop()
+        self.work()
+        shell(self.MEND, self.c.folder)
+        self.c.start()
+        self.expect_the_work(0o644)
+
+    def test_a_server_that_was_cut_off_undoes_nothing_and_closes_an_edit(self):
+        self.farm.isolate(self.c)
+        self.work()
+        shell(f"{self.MEND}; chmod 600 edited", self.c.folder)
+        for path in tree.snapshot(self.c.folder):
+            self.c.command("wait", path, "--nodes", "1")
+        self.farm.reunite(self.c)
+        self.expect_the_work(0o600)
+
+    def test_all_servers_at_once_cause_no_conflict(self):
+        shell("umask 022; for d in $(seq 10); do mkdir $d; for f in $(seq 30); do echo $f > $d/$f; "
+              "done; done", self.a.folder)
+        self.wait_equal()
+        scripts = [subprocess.Popen(["sh", "-ec", self.MEND], cwd=n.folder) for n in self.farm.nodes]
+        self.assertEqual([0, 0, 0], [script.wait() for script in scripts])
+        paths = [node.folder / path for node in self.farm.nodes for path in tree.snapshot(node.folder)]
+        for node in self.farm.nodes:
+            for path in ("10/30", "secret", "old"):
+                node.command("wait", path, "--nodes", "3")
+        self.wait_equal()
+        self.assertEqual({("www-data", "www-data", 0o664), ("www-data", "www-data", 0o775)},
+                         set(map(rights, paths)))
+        self.assertEqual([[], [], []], [node.conflicts() for node in self.farm.nodes])
 
 
 if __name__ == "__main__":

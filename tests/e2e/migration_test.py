@@ -74,7 +74,7 @@ class Migration(e2e_case.ClusterTest):
             return rsync("-a", "--delete", "--exclude=/.syncline/", *more, f"{app1.folder}/", f"{app2.folder}/")
 
         def compare():
-            return rsync("-anic", "--delete", "--no-owner", "--no-group", "--exclude=/.syncline/", f"{app1.folder}/",
+            return rsync("-aOnic", "--delete", "--no-owner", "--no-group", "--exclude=/.syncline/", f"{app1.folder}/",
                          f"{app2.folder}/").stdout.replace(".d..t...... ./\n", "")
 
         self.assertEqual(0, job().returncode)

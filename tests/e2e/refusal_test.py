@@ -30,13 +30,13 @@ class Refusal(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: self.stopped(node), lambda: f"the folder is stopped: {node.status()['folders']}",
                             self.deadline(30))
 
-    def nothing_is_deleted_and_sync_goes_on(self, repair):
+    def nothing_is_deleted_and_sync_goes_on(self, cure):
         first, second = self.farm.nodes
         (second.folder / "later").write_text("written meanwhile")
         self.expected["later"] = tree.digest(b"written meanwhile")
         second.command("wait", "later", "--nodes", "1")
         self.assertEqual(self.expected, tree.contents(second.folder))
-        repair()
+        cure()
         if not first.running():
             first.start()
         first.wait_ready(self.deadline(60))
@@ -128,7 +128,7 @@ class Refusal(e2e_case.ClusterTest):
         self.assertEqual("second", (second.folder / "disk" / "1").read_text())
         self.assertEqual([], second.status()["problems"])
 
-    def test_resume_repairs_a_restored_folder_without_a_marker(self):
+    def test_resume_accepts_a_restored_folder_without_a_marker(self):
         first = self.farm.nodes[0]
         first.stop()
         shutil.rmtree(first.folder / tree.OWN_DIRECTORY)
@@ -138,7 +138,7 @@ class Refusal(e2e_case.ClusterTest):
         self.wait_stopped(first)
         self.assertIn("syncline folder resume", first.status()["folders"][0]["reason"])
         self.nothing_is_deleted_and_sync_goes_on(
-            lambda: self.assertIn("Repaired", first.command("folder", "resume")))
+            lambda: self.assertIn("Restored", first.command("folder", "resume")))
 
     def test_everything_removed_with_the_marker(self):
         first = self.farm.nodes[0]

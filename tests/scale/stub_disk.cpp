@@ -31,9 +31,6 @@ struct Answer {
   FileOutcome operator()(const MakeDeltaJob&) const {
     return Result<SharedBytes>(tl::unexpected(Error{Error::Code::full, "no deltas here"}));
   }
-  FileOutcome operator()(const RestoreTimeJob&) const {
-    return Result<Fingerprint>(directory_on_disk().print);
-  }
   template <class Staging>
   FileOutcome operator()(const Staging&) const {
     return Result<Staged>(Staged{});

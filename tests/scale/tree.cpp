@@ -111,7 +111,7 @@ DiskState file_on_disk(const std::string& path, std::uint64_t version, std::uint
 
 DiskState directory_on_disk() {
   DiskState state;
-  state.content = {.kind = Kind::directory, .mode = 0755, .mtime_ns = kMtimeNs};
+  state.content = {.kind = Kind::directory, .mode = 0755};
   state.print = {1, 0, kMtimeNs, kMtimeNs, Fingerprint::Trust::exact};
   return state;
 }

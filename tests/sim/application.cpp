@@ -268,6 +268,7 @@ void Application::change_mode(const std::string& path, std::uint32_t mode) {
   State now = *old;
   now.mode = mode;
   wrote(path, old, now);
+  history_.last_changed_only_attributes();
   note(Change::attributes, path, old->type == FileType::directory);
 }
 
@@ -276,6 +277,7 @@ void Application::change_owner(const std::string& path, std::uint32_t uid) {
   if (!old || old->uid == uid || holds(path)) return;
   disk_.app_chown(path, uid);
   wrote(path, old->state, old->state);
+  history_.last_changed_only_attributes();
   note(Change::attributes, path, old->state.type == FileType::directory);
 }
 
@@ -301,6 +303,7 @@ void Application::touch(const std::string& path) {
   disk_.app_set_mtime(path, old->mtime_ns + 1'000'000'000 +
                                 static_cast<std::int64_t>(random_.below(1'000'000'000)));
   wrote(path, old->state, old->state);
+  history_.last_changed_only_attributes();
   note(Change::attributes, path, old->state.type == FileType::directory);
 }
 

@@ -105,14 +105,10 @@ bool is_version(const Write& w, const State& state, bool any_mode = false) {
   return other == *w.after;
 }
 
-// Returns whether a chmod at the path set the mode of `state`. A version may then combine that mode
-// with the bytes of `w`.
-bool got_mode(const History& history, const Write& w, const State& state) {
-  const auto& all = history.writes();
-  return std::any_of(all.begin(), all.end(), [&](const Write& m) {
-    const bool mode_only = m.before && m.after && m.before->content == m.after->content &&
-                           m.before->mode != m.after->mode;
-    return mode_only && m.path == w.path && m.after->mode == state.mode;
+// Returns whether some node has run a chmod at the path. Its mode may then go with any bytes.
+bool had_chmod(const History& history, const std::string& path) {
+  return std::ranges::any_of(history.writes(), [&](const Write& m) {
+    return m.only_attributes && m.path == path && m.before != m.after;
   });
 }
 
@@ -120,7 +116,7 @@ bool got_mode(const History& history, const Write& w, const State& state) {
 bool listed(const History& history, const NodeView& node, const Write& w) {
   return std::any_of(node.conflicts.begin(), node.conflicts.end(), [&](const ConflictView& c) {
     return !c.resolved && c.path == w.path && c.loser &&
-           is_version(w, *c.loser, got_mode(history, w, *c.loser));
+           is_version(w, *c.loser, had_chmod(history, w.path));
   });
 }
 
@@ -152,9 +148,10 @@ bool overwritten(const History& history, const Write& w) {
   return std::any_of(
       all.begin() + static_cast<std::ptrdiff_t>(since) + 1, all.end(), [&](const Write& later) {
         return later.path == w.path && !later.by_crash && !later.unpublished && later.before &&
+               !later.only_attributes &&
                is_version(w, *later.before,
                           later.racing || uploaded_again(history, w, *later.before) ||
-                              got_mode(history, w, *later.before)) &&
+                              had_chmod(history, w.path)) &&
                later.after != w.after && (later.node != w.node || later.id > w.id);
       });
 }
@@ -193,24 +190,6 @@ bool passes_for_another(const History& history, const Write& write) {
   });
 }
 
-// Returns whether `live` combines one writer's mode with another's bytes, and `w` is one of the
-// two. That happens when a node applies a mode to an edit that its watcher has missed.
-bool joined(const History& history, const Write& w, const State& live) {
-  const auto mode_only = [](const Write& m) {
-    return m.before && m.after && m.before->type == FileType::file &&
-           m.after->type == FileType::file && m.before->content == m.after->content;
-  };
-  const auto& all = history.writes();
-  const bool written = std::any_of(
-      all.begin(), all.end(), [&](const Write& o) { return o.path == w.path && o.after == live; });
-  if (written || live.type != FileType::file || w.after->type != FileType::file) return false;
-  if (mode_only(w)) return w.after->mode == live.mode;
-  return w.after->content == live.content &&
-         std::any_of(all.begin(), all.end(), [&](const Write& m) {
-           return m.path == w.path && mode_only(m) && m.after->mode == live.mode;
-         });
-}
-
 // Returns whether `write` only moved an overwritten file that a power loss had brought back. If its
 // directory is renamed before the node looks, the last content wins (KNOWN.md).
 bool moved_back_to_life(const History& history, const Write& write) {
@@ -232,23 +211,24 @@ bool moved_back_to_life(const History& history, const Write& write) {
 }
 
 // Checks that every written file or link is live, was overwritten, or is a conflict on every node.
+// A change of attributes writes nothing: see check_closed().
 void check_lost_writes(World& world, const std::vector<NodeView>& nodes,
                        const Exemptions& exemptions) {
   for (const Write& w : world.history.writes()) {
-    if (!w.after || w.forgiven || w.after->type == FileType::directory ||
+    if (!w.after || w.forgiven || w.only_attributes || w.after->type == FileType::directory ||
         w.after->type == FileType::other)
       continue;
     if (w.unpublished || exemptions.was_ignored(w.path) || world.history.has_stand_in(w.path))
       continue;
     if (world.history.is_let_go(w) || overwritten(world.history, w)) continue;
-    // A chmod that races with an apply adds no content that could be lost.
+    // A write of the same bytes that races with an apply adds no content that could be lost.
     const bool mode_only = w.racing && w.before && is_version(w, *w.before);
     if (mode_only || passes_for_another(world.history, w) || moved_back_to_life(world.history, w))
       continue;
     const auto is_live = [&](const NodeView& node) {
       const auto live = node.tree.find(w.path);
       return live != node.tree.end() &&
-             (is_version(w, live->second.state) || joined(world.history, w, live->second.state));
+             is_version(w, live->second.state, had_chmod(world.history, w.path));
     };
     if (is_live(nodes.front())) continue;
     if (exemptions.is_exempt(w.path, nodes.front()) &&
@@ -268,6 +248,7 @@ void check_lost_writes(World& world, const std::vector<NodeView>& nodes,
 }
 
 // Checks that a version does not return after an application has removed or overwritten it.
+// A change of its attributes does not bring it back either.
 void check_resurrection(World& world, const NodeView& node, const Exemptions& exemptions) {
   for (const auto& [path, shown] : node.tree) {
     if (exemptions.was_ignored(path) || world.history.has_stand_in(path)) continue;
@@ -275,19 +256,27 @@ void check_resurrection(World& world, const NodeView& node, const Exemptions& ex
     if (node.unholdable.contains(path)) continue;  // a link has replaced it
     const Write* made = nullptr;
     std::size_t count = 0;
+    const bool any_mode = had_chmod(world.history, path);
+    const auto is_shown = [&](std::optional<State> state) {
+      if (state && any_mode) state->mode = shown.state.mode;
+      return state == shown.state;
+    };
+    bool imaged_untold = false;
     for (const Write& w : world.history.writes()) {
       if (w.path != path || !w.after) continue;
-      if (w.after == shown.state) made = &w;
-      count += is_version(w, shown.state);  // a racing write may have got the apply's mode
+      imaged_untold |= w.imaged_untold && w.after == shown.state;
+      if (w.only_attributes) continue;
+      if (is_shown(w.after)) made = &w;
+      count += is_version(w, shown.state, any_mode);  // a racing write may have the apply's mode
     }
     // check_fabricated() handles a state without a write. With several writes, the origin is
     // unclear.
-    if (count != 1 || !made || made->imaged_untold) continue;
+    if (count != 1 || !made || made->imaged_untold || imaged_untold) continue;
     // A power loss may have erased the record that this symlink was published (KNOWN.md).
     if (made->racing && made->exposed && made->after->type == FileType::symlink) continue;
     for (const Write& w : world.history.writes()) {
       if (w.forgiven || w.by_crash || w.of_untold || w.unpublished || w.id <= made->id ||
-          w.path != path || w.before != shown.state || w.after == shown.state)
+          w.path != path || !is_shown(w.before) || is_shown(w.after))
         continue;
       // Two kinds of write may lose to the older version, if they are listed as conflicts. One is a
       // symlink not synced before a power loss, because links carry no version mark. The other is
@@ -323,6 +312,59 @@ void check_torn_files(World& world, const NodeView& node, const Exemptions& exem
     world.violation("no torn file wins",
                     fmt::format("{}: {} shows {} and lists {}", node.name, c.path,
                                 history.describe(state), history.describe(c.loser)));
+  }
+}
+
+// Checks that a change of attributes does not bring back a removed directory. Anything that is put
+// into the directory may, unless its remover had already seen it.
+void check_removed_directories(World& world, const NodeView& node, const Exemptions& exemptions) {
+  const auto& all = world.history.writes();
+  for (const Write& removal : all) {
+    if (!removal.before || removal.before->type != FileType::directory || removal.after ||
+        removal.forgiven || removal.of_untold || removal.unpublished || removal.racing ||
+        !node.tree.contains(removal.path) || exemptions.is_exempt(removal.path, node) ||
+        exemptions.was_ignored(removal.path))
+      continue;
+    const auto is_within = [&](const Write& w) { return is_below(w.path, removal.path); };
+    const auto is_attribute = [&](const Write& w) { return is_within(w) && w.only_attributes; };
+    const auto may_revive = [&](const Write& w) {
+      return is_within(w) && w.after && !w.only_attributes &&
+             (w.node != removal.node || w.id > removal.id || w.exposed);
+    };
+    if (std::ranges::any_of(all, is_attribute) && std::ranges::none_of(all, may_revive))
+      world.judge(
+          removal, "no resurrection",
+          fmt::format("{} shows the directory {}, which n{} removed at {:.6f} s", node.name,
+                      removal.path, removal.node, static_cast<double>(removal.at_us) / 1e6));
+  }
+}
+
+// Checks that the rights which a chmod has taken stay away, whatever other nodes write meanwhile.
+void check_closed(World& world, const NodeView& node, const Exemptions& exemptions) {
+  const auto& all = world.history.writes();
+  for (const Write& chmod : all) {
+    if (!chmod.only_attributes || chmod.forgiven || chmod.racing || chmod.unpublished ||
+        chmod.exposed || chmod.lost || chmod.of_untold || exemptions.was_ignored(chmod.path) ||
+        world.history.has_stand_in(chmod.path))
+      continue;
+    const std::uint32_t taken = chmod.before->mode & ~chmod.after->mode;
+    const auto shown = node.tree.find(chmod.path);
+    if (shown == node.tree.end() || (shown->second.state.mode & taken) == 0) continue;
+    const auto may_open = [&](const Write& w) {
+      if (w.path != chmod.path || w.id == chmod.id) return false;
+      if (!w.after || w.racing || w.by_crash || w.restored) return true;
+      if (w.only_attributes) return (w.after->mode & ~w.before->mode & taken) != 0;
+      // The chmod may have become part of a write, which can lose as a whole.
+      return w.after->type != chmod.after->type ||
+             (w.before && (w.before->mode & taken) != taken) ||
+             (w.node == chmod.node && (w.id > chmod.id || w.before || w.unwatched));
+    };
+    const auto is_creation = [&](const Write& w) { return w.path == chmod.path && !w.before; };
+    if (std::ranges::any_of(all, may_open) || std::ranges::count_if(all, is_creation) > 1) continue;
+    world.violation("a chmod closes",
+                    fmt::format("{}: {} is {}, though n{} gave it mode {:o} at {:.6f} s", node.name,
+                                chmod.path, world.history.describe(shown->second.state), chmod.node,
+                                chmod.after->mode, static_cast<double>(chmod.at_us) / 1e6));
   }
 }
 
@@ -421,12 +463,16 @@ void DotRegister::saw(World& world, const std::string& node, const Entries::Item
                               to_hex(dot.actor).substr(0, 8), dot.seq));
 }
 
+// The order of PROTOCOL.md, "Merge".
+static bool later(const Record& a, const Record& b) {
+  return std::tuple(origin_of(a), a.hlc, a.dot) > std::tuple(origin_of(b), b.hlc, b.dot);
+}
+
 // Returns whether the index has this version or a greater one.
 static bool holds(const Index& index, const Record& r) {
   const auto entry = index.get(r.folder, r.path);
   if (!entry || !entry->live) return false;
-  const Record& live = *entry->live;
-  return std::pair(live.hlc.value, live.dot) >= std::pair(r.hlc.value, r.dot);
+  return !later(r, *entry->live);
 }
 
 static bool holds(const Index& index, const Conflict& c) {
@@ -440,8 +486,7 @@ bool DotRegister::lacks_what_overwrote(const Index& index, const Record& r) cons
   return std::any_of(seen_.begin(), seen_.end(), [&](const auto& seen) {
     const Record* other = std::get_if<Record>(&seen.second);
     return other != nullptr && other->folder == r.folder && other->path == r.path &&
-           std::pair(other->hlc.value, other->dot) > std::pair(r.hlc.value, r.dot) &&
-           index.vector().get(seen.first.actor) < seen.first.seq;
+           later(*other, r) && index.vector().get(seen.first.actor) < seen.first.seq;
   });
 }
 
@@ -513,6 +558,8 @@ void check_all(World& world, std::vector<NodeView> nodes) {
   }
   if (!one_tree) return;
   check_lost_writes(world, nodes, exemptions);
+  check_removed_directories(world, nodes.front(), exemptions);
+  check_closed(world, nodes.front(), exemptions);
   for (const NodeView& node : nodes) {
     if (node.mode == FolderMode::send_receive)
       check_conflicts_are_concurrent(world, node, exemptions);

@@ -141,7 +141,10 @@ void History::imaged_untold(const std::string& path, const State& state) {
 bool History::is_let_go(const Write& write) const {
   return std::any_of(let_go_.begin(), let_go_.end(), [&](const auto& dropped) {
     State state = dropped.second;
-    if (write.racing) state.mode = write.after->mode;
+    const auto is_its_chmod = [&](const Write& w) {
+      return w.only_attributes && w.path == write.path && w.before != w.after;
+    };
+    if (write.racing || std::ranges::any_of(writes_, is_its_chmod)) state.mode = write.after->mode;
     return dropped.first == write.path && state == write.after;
   });
 }

@@ -61,6 +61,7 @@ struct Write {
   bool restored = false;  // An administrator restored it from a conflict.
   // A restored disk image has this write and its index does not, so it is published again.
   bool imaged_untold = false;
+  bool only_attributes = false;  // A chmod, a chown or a touch.
 };
 
 class History {
@@ -103,6 +104,7 @@ class History {
   void told(std::size_t node, const std::string& path) { untold_[node].erase(path); }
   void wrote(std::uint64_t at_us, std::size_t node, const std::string& path,
              std::optional<State> before, std::optional<State> after, std::uint64_t change = 0);
+  void last_changed_only_attributes() { writes_.back().only_attributes = true; }
   // Excuses the last write: the clock was set back, and the write changed no timestamp.
   void left_no_trace(std::size_t node, const std::string& path) {
     if (!writes_.empty() && writes_.back().node == node && writes_.back().path == path)

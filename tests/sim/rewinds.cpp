@@ -31,7 +31,7 @@ void Node::note_replaced(const ApplyRequest& request, const ApplyResult& result)
   const Bytes position = history_position(request.path, entry->disk->hlc, entry->disk->dot);
   if (power_losses_ + images() > 0 && !HistoryTable(*process_->index, 1).get(position)) return;
   world_.replaced.push_back({number_, request.path, old, power_losses_ + disks_, shown_us,
-                             entry->live->base == kRestoredBase});
+                             entry->live->cause == Cause::restore});
 }
 
 void Node::note_replaced_synced() {

@@ -204,20 +204,12 @@ TEST(ExpectedFailure, RotInAFileThatWasJustReplacedPassesForALateWrite) {
   expect_failure("rot_in_a_file_that_was_just_replaced", "rot is not published");
 }
 
-TEST(ExpectedFailure, AFileReturnsIfARepairHidesItsReplacement) {
-  expect_failure("repair_hides_a_change_in_a_paused_folder", "no resurrection");
-}
-
 TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }
 
 TEST(ExpectedFailure, OneNodeLacksTheBytesOfALoserThatHadRotted) {
   expect_failure("rotten_loser_is_not_fetched_again", "restorable conflicts");
-}
-
-TEST(ExpectedFailure, AKeptDirectoryIsTriedAgainWhenAllIsQuiet) {
-  expect_failure("kept_directory_is_tried_again", "quiescence");
 }
 
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {

@@ -121,9 +121,6 @@ struct JobText {
   std::string operator()(const FindKeptJob&) const { return "find kept"; }
   std::string operator()(const ListHistoryJob&) const { return "list history"; }
   std::string operator()(const MakeDeltaJob& j) const { return "make delta " + j.path; }
-  std::string operator()(const RestoreTimeJob& j) const {
-    return fmt::format("restore time {} {}", j.path, j.mtime_ns);
-  }
 };
 
 std::string error_text(const Error& e) {
@@ -150,8 +147,9 @@ std::string to_text(const Content& c) {
 }
 
 std::string to_text(const Record& r) {
-  return fmt::format("{} {} = {} hlc {}.{} ctx {}", dot_text(r.dot), r.path, to_text(r.content),
-                     r.hlc.ms() % 100'000'000, r.hlc.value & 0xffff, vector_text(r.context));
+  return fmt::format("{} {} = {} hlc {}.{} ctx {}{}", dot_text(r.dot), r.path, to_text(r.content),
+                     r.hlc.ms() % 100'000'000, r.hlc.value & 0xffff, vector_text(r.context),
+                     r.revision ? " revises " + dot_text(r.revision->origin.dot) : "");
 }
 
 std::string to_text(const Conflict& c) {

@@ -11,7 +11,9 @@ namespace {
 bool directly_follows(const Record& version, const Record& before) {
   VersionVector seen = before.context;
   seen.raise(before.dot);
-  return version.base == before.content.hash && version.context == seen;
+  const bool had_bytes =
+      version.revision ? version.cause == Cause::edit : version.base == before.content.hash;
+  return had_bytes && version.context == seen;
 }
 
 // True if the writer of `version` may have lost the record `before` with the power, and no log has

@@ -115,11 +115,6 @@ struct MakeDeltaJob {
   Hash128 hash;
   std::size_t max_bytes = 0;
 };
-// Sets a directory's mtime back. Result<Fingerprint>.
-struct RestoreTimeJob {
-  std::string path;
-  std::int64_t mtime_ns = 0;
-};
 
 using JobId = std::uint64_t;
 
@@ -132,8 +127,7 @@ struct FileJob {
   bool bulk = false;  // may have to wait for jobs that are not bulk
   std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob,
                StageDeltaJob, StageBytesJob, StageDropJob, SpaceProbeJob, HasVersionJob,
-               DropVersionJob, MakeDeltaJob, RestoreTimeJob, TrimHistoryJob, FindKeptJob,
-               ListHistoryJob>
+               DropVersionJob, MakeDeltaJob, TrimHistoryJob, FindKeptJob, ListHistoryJob>
       work;
 };
 

@@ -128,7 +128,7 @@ void Applier::fetch(Task& task, bool has_base) {
                        .size = target.content.size,
                        .fresh = task.fresh};
   // After a failure any peer may be asked: the copy of the likeliest one may be the damaged one.
-  if (!retries.contains(target.path)) request.version = target.dot;
+  if (!retries.contains(target.path)) request.version = author_of(target);
   if (!std::exchange(task.tried_delta, true) && has_base &&
       request.size >= limits::signature_min_file_bytes)
     request.delta_base = target.base;
@@ -300,7 +300,6 @@ void Applier::on_job_done(Task& task, const ApplyResult& result) {
     finish(task, result);
     return finish(tasks_.at(source), removed);
   }
-  observer_.races.dirty_parent_time(source);  // the file may have been away for a moment
   on_not_moved(source, result.given_back);
   if (result.outcome != Outcome::no_content) return finish(task, result);
   end_intent(task);
@@ -337,22 +336,10 @@ static void record_vacated(FolderScope& folder, Contents& contents, const Task& 
     publish_displaced(folder, contents.kept, path, result.displaced->content, before);
 }
 
-// Every upload elsewhere changes the mtime of its directory. If that made looks below it stale, a
-// large file in a busy directory would be read again and again.
-static void note_job(Races& races, const Task& task, const ApplyResult& result) {
-  const Record& target = task.target;
-  const bool unordered =
-      result.outcome == Outcome::applied && (result.unordered || !task.expected.present());
-  if (target.content.kind == Kind::directory &&
-      same_but_for_mtime(task.expected.content, target.content))
-    races.note_new_time(target.path, unordered);
-  else
-    races.note_change(target.path, unordered);
-}
-
 void Applier::finish(Task& task, const ApplyResult& result) {
   const std::string& path = task.target.path;
-  note_job(observer_.races, task, result);
+  observer_.races.note_change(
+      path, result.outcome == Outcome::applied && (result.unordered || !task.expected.present()));
   record_parents(task, result);
   switch (result.outcome) {
     case Outcome::applied:
@@ -394,7 +381,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
   }
   const bool misfit = result.outcome == Outcome::not_empty || result.outcome == Outcome::blocked;
   if ((misfit && retries.failures(path) >= kFailuresUntilScan) || !result.made_parents.empty())
-    folder_.ledger.repair_tree(folder_.id, path);
+    folder_.ledger.revive_directories(folder_.id, path);
   end(task);
 }
 
@@ -402,17 +389,16 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
   for (const std::string& parent : result.made_parents) {
     const PathEntry entry = folder_.get(parent);
     // No peer will send a record for the directory of our own version. A rewind has written one.
-    const bool is_restored = entry.pending() && entry.live->base == kRestoredBase;
+    const bool is_restored = entry.pending() && entry.live->cause == Cause::restore;
     if (task.target.dot.actor == folder_.env.options.actor && !is_restored) {
       folder_.look_at(parent);
-      observer_.races.dirty_parent_time(parent);
       continue;
     }
     if (const auto other = tasks_.find(parent); other != tasks_.end())
       other->second.recreated = true;
     else if (shows_version(entry) && is_leaf_on_disk(entry))
       observer_.publisher.remove(parent, entry, !folder_.scanned);  // no look can see that now
-    record_implicit_directory(folder_, observer_.races, parent);
+    record_implicit_directory(folder_, parent);
   }
 }
 
@@ -435,12 +421,12 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
                                    task.signature.get());
   if (task.keep_displaced) contents_.kept.drop_later(task.expected.content.hash);
   if (task.to_history) contents_.history.drop_if_unclaimed(task.expected.content.hash);  // purged?
-  if (target.base == kRestoredBase) contents_.history.drop_second_copy(target.content);
+  if (target.cause == Cause::restore) contents_.history.drop_second_copy(target.content);
   contents_.kept.unpin(target.content.hash);
   folder_.progress_ms = folder_.now_ms();
   folder_.problems.clear_stuck(path);
-  observer_.races.dirty_parent_time(path);
-  if (target.content.kind == Kind::directory) observer_.races.dirty_time(path);
+  // A directory that was made in the tree has no fingerprint yet.
+  if (target.content.kind == Kind::directory && result.disk.print.inode == 0) folder_.look_at(path);
   if (deleted) folder_.post(parent_of(path), ChildRemoved{});
   if (result.displaced)
     publish_displaced(folder_, contents_.kept, path, result.displaced->content, before);

@@ -22,7 +22,7 @@ std::optional<Record> newest_loser(const FolderScope& folder, const PathEntry& e
   for (const Conflict& conflict : folder.conflicts_of(entry.live->path)) {
     const Record& loser = conflict.loser;
     if (!conflict.resolved && loser.context.covers(entry.disk->dot) &&
-        (!newest || newest->hlc < loser.hlc))
+        (!newest || newer(loser, *newest)))
       newest = loser;
   }
   return newest;

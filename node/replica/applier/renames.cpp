@@ -150,8 +150,6 @@ void Renames::on_moved(Rename& rename, const ApplyResult& result) {
   Races& races = observer_.races;
   races.note_change(rename.to);
   races.note_change(rename.from, true);
-  races.dirty_parent_time(rename.from);
-  races.dirty_parent_time(rename.to);
   if (result.outcome != ApplyResult::Outcome::applied) return end(rename);
   rename.phase = Phase::recording;
   record(rename, rename.from, as_version_if_equal(result.disk, *folder_.get(rename.to).live));
@@ -164,9 +162,6 @@ void Renames::record(const Rename& rename, const std::string& path, OnDisk resul
   target.disk = std::move(result);
   folder_.set(path, source);
   folder_.set(new_path, target);
-  Races& races = observer_.races;
-  if (races.dirty_times.contains(path)) races.dirty_time(new_path);
-  races.dirty_times.erase(path);
   folder_.problems.clear(path);
 }
 

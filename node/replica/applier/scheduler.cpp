@@ -68,7 +68,8 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     return false;
   }
   if (Payload parked = unpark(path); payload.sender.is_zero()) payload = std::move(parked);
-  if (payload.dot != live.dot) payload = {.sender = payload.sender};
+  if (payload.dot != live.dot && payload.dot != author_of(live))
+    payload = {.sender = payload.sender};
   if (observer_.crash.has_intent(path) ||
       (is_on_disk(entry) && folder_.problems.is_unreadable(path))) {
     folder_.look_at(path);

@@ -26,7 +26,7 @@ inline bool shows_version(const PathEntry& entry) { return shown(entry) == Shown
 
 inline OnDisk placeholder(const DiskState& state) { return {state, {}, {}, {}}; }
 inline OnDisk as_version(const DiskState& state, const Record& version) {
-  return {state, version.dot, version.context, version.hlc};
+  return {state, version.dot, version.context, version.hlc, version.revision};
 }
 // Returns `state` as `version` if all attributes match, else as a placeholder for it.
 inline OnDisk as_version_if_equal(const DiskState& state, const Record& version) {

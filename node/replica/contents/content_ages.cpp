@@ -27,7 +27,8 @@ bool ContentAges::is_on_disk_before(const Record& version) const {
 
 void ContentAges::on_arrived(const Record& version, bool is_kept) {
   const Hash128& content = version.content.hash;
-  if (!is_kept && version.base != content && is_recent(version) && !is_on_disk_before(version))
+  const bool is_new = !version.revision && version.base != content;
+  if (!is_kept && is_new && is_recent(version) && !is_on_disk_before(version))
     remember(content, folder_.now_ms() + youth_ms_);
 }
 

@@ -11,10 +11,10 @@ Brake::Brake(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retentio
 
 // Returns zero if the version does not count. An approved program may still be running.
 NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
-  if (store_.policy.brake == BrakeMode::off || version.base == kRestoredBase ||
-      version.base == kRepeatedBase)
+  if (store_.policy.brake == BrakeMode::off || version.cause == Cause::restore ||
+      version.cause == Cause::repeat)
     return {};
-  const NodeId writer = folder_.ledger.members.node_of(version.dot.actor);
+  const NodeId writer = folder_.ledger.members.node_of(author_of(version).actor);
   const auto [judged, approves] = book_.last_verdict(writer);
   const bool counts = writer != folder_.env.options.self && !book_.own(writer).is_mass &&
                       at_ms > judged.last_ms + (approves ? DamageMeter::kWindowMs : 0);

@@ -22,11 +22,12 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
   HistoryRow row{{version, arrival_ms(version, now_ms), arrival_ms(successor, now_ms),
                   successor.dot.actor, successor.content.kind},
                  now_ms};
-  // A repair, or the removal of a directory that nothing needs, has no time: see Draft::kEarliest.
-  const std::uint64_t margin = successor.content.kind == Kind::deleted ? kRepairMargin : 0;
-  if ((successor.hlc.value <= version.hlc.next().value + margin ||
+  // A revival, its undoing, and the removal of a directory that nothing needs have no time of their
+  // own: see Draft::kEarliest.
+  const bool undoes_revival = successor.content.kind == Kind::deleted && successor.revision;
+  if ((undoes_revival || successor.hlc <= version.hlc.next() ||
        successor.hlc.ms() == Draft::kEarliest) &&
-      successor.content.kind != Kind::file && successor.base != kRepeatedBase &&
+      successor.content.kind != Kind::file && successor.cause != Cause::repeat &&
       !found_ms(successor))
     row.until_ms = std::max(row.until_ms, now_ms);
   // So a tombstone's time may be too early. So may a directory's.
@@ -55,14 +56,14 @@ bool FolderHistory::record(HistoryRow& row) {
 // True if a new member has brought the directory along, and the cluster's own version replaces it.
 // Its owner and mode were never the folder's, so no rewind may bring them back.
 static bool is_overruled_copy(const Record& directory, const Record& successor) {
-  return directory.hlc.ms() == Draft::kEarliest && successor.content.kind == Kind::directory &&
-         !successor.context.covers(directory.dot);
+  return origin_of(directory).hlc.ms() == Draft::kEarliest &&
+         successor.content.kind == Kind::directory && !successor.context.covers(directory.dot);
 }
 
 void FolderHistory::on_replaced(const VersionReplaced& note) {
   const auto& [version, successor] = *note.versions;
   const bool was_directory = version && version->content.kind == Kind::directory;
-  if (was_directory && same_but_for_mtime(version->content, successor.content)) return;
+  if (was_directory && version->content == successor.content) return;
   if (was_directory && is_overruled_copy(*version, successor)) return;
   if (version && needs_bytes(version->content)) store.ages.on_replaced(version->content.hash);
   if (needs_bytes(successor.content))
@@ -70,7 +71,7 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
   if (version) {
     HistoryRow row = row_of(*version, successor);
     row.is_protected = !store.ages.is_recent(*version);
-    row.is_overruled = successor.base == kRestoredBase;
+    row.is_overruled = successor.cause == Cause::restore;
     brake.on_replaced(row, successor, note.folder_bytes);
     // A conflict can arrive before its winner. The loser then has a row, but stays live for longer.
     if (HistoryRow known = row; record(known) && known != row) {

@@ -6,7 +6,8 @@ constexpr std::uint64_t kCreditPerVersionMs = 10, kRepeatProbeMs = 1'000;
 
 void Pacer::on_written(const Record& version) {
   if (latest_.id == 0) start_seq_ = version.dot.seq - 1;
-  latest_ = {kProbeBit | version.dot.seq, folder_.id, version.path, version.dot, version.hlc};
+  latest_ = {kProbeBit | version.dot.seq, folder_.id, version.path, version.dot,
+             origin_of(version).hlc};
   ++in_batch_;
 }
 

@@ -21,7 +21,7 @@ void Restorer::restore(FoundVersion version) {
   leave_directories(path);
   const Content live = folder_.get(path).live.value_or(Record{}).content;
   const bool is_directory = live.kind == Kind::directory;
-  if (is_directory ? same_but_for_mtime(live, content) : live == content) return;
+  if (live == content) return;
   if (content.kind == Kind::deleted && !order_.remove_new)
     view_.kept += !is_directory;
   else if (is_directory && content.kind != Kind::directory)
@@ -90,7 +90,6 @@ bool Restorer::restore_parents(const std::string& path) {
   for (auto above = parent_of(path); !above.empty() && !exists(folder_.peek(above));
        above = parent_of(above)) {
     Record& parent = missing.emplace_back(Record{.path = above, .content = implicit_directory()});
-    parent.content.mtime_ns = static_cast<std::int64_t>(began_.ms()) * 1'000'000;
     for (const HistoryRow& row : history_.store.table.list(above, false, "", kRowsSearched)) {
       if (row.record.content.kind != Kind::directory) continue;
       parent = row.record;
@@ -107,9 +106,9 @@ void Restorer::write(const Record& version) {
   const PathEntry entry = folder_.get(version.path);
   Draft draft(folder_.id, version.path, version.content);
   draft.record.extensions = version.extensions;
-  draft.record.base = kRestoredBase;
-  // A later write wins even if this node has not heard of it. A directory's new mtime must not.
-  if (live_kind(entry) != Kind::directory) draft.written_ms = began_.ms();
+  draft.record.cause = Cause::restore;
+  // A later write wins even if this node has not heard of it.
+  draft.written_ms = began_.ms();
   if (entry.live) draft.follow(*entry.live);
   if (shows_version(entry)) draft.follow(*entry.disk);
   draft.defers_signature = true;

@@ -148,7 +148,7 @@ bool Run::prefers(const FoundVersion& version) {
     return !choice_ || choice_->is_live() || newer(record, choice_->record);  // in a tie
   if (order.what == Action::reject && !version.is_live()) return rejects_successor(version);
   if (order.what == Action::reject)
-    return is_writer(record.dot.actor) && record.base != kRestoredBase;
+    return is_writer(record.dot.actor) && record.cause != Cause::restore;
   if (record.content.kind == Kind::deleted) return false;
   if (order.what == Action::version) {
     if (!conflict_id(record).starts_with(order.match)) return false;
@@ -175,7 +175,7 @@ bool Run::rejects_successor(const FoundVersion& version) {
     by_writer &= !trail_.successor || is_writer(trail_.successor->dot.actor);
   }
   const auto successor = std::exchange(trail_.successor, record);
-  if (successor && successor->base == kRestoredBase) trail_.state = State::closed;
+  if (successor && successor->cause == Cause::restore) trail_.state = State::closed;
   const bool was_touched =
       successor && same_bytes(record.content, successor->content) && record.dot != successor->dot;
   if (trail_.state == State::open && !by_writer && !was_touched) trail_.state = State::foreign;

@@ -4,16 +4,14 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxOverwritten = 4096, kMaxRenewals = 4096;
+constexpr std::size_t kMaxOverwritten = 4096;
 
 // A context covers all earlier versions of an actor, even those that lost unseen. The base tells
 // what the writer really had.
 bool Conflicts::overwrites(const Record& version, const Record& loser) const {
-  const auto original = originals_.find(loser.dot);
-  const bool saw_original = original != originals_.end() &&
-                            version.content.hash != loser.content.hash &&
-                            version.context.covers(original->second);
-  return (saw_original || version.context.covers(loser.dot)) && !version.base.is_zero() &&
+  const bool saw_origin =
+      version.content.hash != loser.content.hash && version.context.covers(origin_of(loser).dot);
+  return (saw_origin || version.context.covers(loser.dot)) && !version.base.is_zero() &&
          version.base == loser.content.hash;
 }
 
@@ -25,10 +23,14 @@ std::optional<Conflict> Conflicts::find_open(FolderId folder, const std::string&
 }
 
 void Conflicts::open(const Record& loser, const Dot& winner) {
-  if (loser.folder == kClusterFolder || was_overwritten_here(loser.dot)) return;
+  if (loser.folder == kClusterFolder || was_overwritten_here(loser)) return;
   // The loser may arrive after its own successor, which may have lost as well.
   for (const Conflict& known : index_.conflicts_of(loser.folder, loser.path)) {
     if (known.loser.dot == loser.dot || overwrites(known.loser, loser)) return;
+    // One entry is enough for the same bytes with other attributes.
+    if (!known.resolved && origin_of(known.loser) == origin_of(loser) &&
+        !overwrites(loser, known.loser))
+      return;
   }
   Conflict conflict{.loser = loser, .winner = winner, .detected = Hlc::at_ms(env_.now.wall_ms)};
   log_.sign(conflict.loser);  // its signature may have been deferred
@@ -70,7 +72,7 @@ void Conflicts::accept(const Conflict& conflict) {
   if (known && (known->resolved || !conflict.resolved)) return;
   env_.post(loser.folder, loser.path, ConflictChanged{conflict, !conflict.resolved});
   if (conflict.resolved) return;
-  if (was_overwritten_here(loser.dot)) return resolve(conflict);
+  if (was_overwritten_here(loser)) return resolve(conflict);
   // The version that makes the conflict void may have arrived first.
   const auto entry = index_.get(loser.folder, loser.path);
   if (entry && entry->live) resolve_overwritten_by(*entry->live);
@@ -85,13 +87,8 @@ void Conflicts::remember_overwritten(const Dot& version) {
   if (overwritten_.size() > kMaxOverwritten) overwritten_.pop_front();
 }
 
-void Conflicts::remember_renewal(const Dot& renewal, const Dot& original) {
-  originals_[renewal] = originals_.contains(original) ? originals_.at(original) : original;
-  if (originals_.size() > kMaxRenewals) originals_.erase(originals_.begin());
-}
-
-bool Conflicts::was_overwritten_here(const Dot& version) const {
-  return std::ranges::find(overwritten_, version) != overwritten_.end();
+bool Conflicts::was_overwritten_here(const Record& version) const {
+  return std::ranges::find(overwritten_, origin_of(version).dot) != overwritten_.end();
 }
 
 }  // namespace syncline::core

@@ -1,6 +1,5 @@
 #pragma once
 #include <deque>
-#include <map>
 
 #include "node/replica/ledger/members.h"
 #include "node/replica/ledger/own_log.h"
@@ -32,20 +31,17 @@ class Conflicts {
   // Notes that a local application has overwritten `version`. The successor may be overwritten in
   // turn before a peer hears of it. Then only this node knows that `version` is no conflict.
   void remember_overwritten(const Dot& version);
-  // Notes that `renewal` only repeats `original`. Who overwrites the original overwrites both.
-  void remember_renewal(const Dot& renewal, const Dot& original);
 
  private:
   bool overwrites(const Record& version, const Record& loser) const;
-  bool was_overwritten_here(const Dot& version) const;
+  bool was_overwritten_here(const Record& version) const;
   void publish(Conflict conflict);
 
   Env& env_;
   Index& index_;
   OwnLog& log_;
   const Members& members_;
-  std::deque<Dot> overwritten_;   // the latest last
-  std::map<Dot, Dot> originals_;  // by renewal
+  std::deque<Dot> overwritten_;  // origins, the latest last
 };
 
 }  // namespace syncline::core

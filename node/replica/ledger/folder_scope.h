@@ -78,10 +78,6 @@ class FolderScope {
 
   // Brings the entry's hold up to date. Returns true if the path must be left alone.
   bool hold_back(const std::string& path, const PathEntry& entry) {
-    if (policy.send_only()) {
-      PathEntry adopted = entry;
-      if (policy.adopt_directory_time(adopted)) return set(path, adopted), true;
-    }
     const Held held = policy.hold_for(path, entry);
     if (held != entry.held && (entry.live || entry.disk))
       amend(path, {entry.live, entry.disk, held});

@@ -7,8 +7,6 @@ namespace syncline::core {
 // A tombstone stays for at least this much of the node's running time.
 inline constexpr std::uint64_t kTombstoneHours = 30 * 24,
                                kTombstoneMs = kTombstoneHours * 3'600'000;
-// Record::base of a tombstone that only repeats a collected one. It is no deletion by its writer.
-inline constexpr Hash128 kRepeatedBase{{'r', 'e', 'p', 'e', 'a', 't', 'e', 'd'}};
 
 // Covers the tombstones that this node or another member may have collected. A peer's claim is
 // stored and passed on only as far as this node holds the logs, so a false claim does not last.

@@ -52,7 +52,7 @@ class Ledger {
   // Notes that this node holds the actor's log up to `seq`.
   void advance(const ActorId& actor, std::uint64_t seq) { index_.advance(actor, seq); }
   // Writes directory versions where live paths at or below `path` lack their directory.
-  void repair_tree(FolderId folder, const std::string& path);
+  void revive_directories(FolderId folder, const std::string& path);
 
   // Erases the path of a live record, if that is a tombstone with nothing left to do here.
   void collect(const Record& live);
@@ -75,9 +75,11 @@ class Ledger {
   void store(const Record& record, const PathEntry& entry);
   void repeat_deletion(Record version);
   void prune_context(VersionVector& context) const;
-  void write_directory(FolderId folder, std::string_view path);
-  void keep_closed(FolderId folder, const std::string& path, Content unseen);
-  bool undo_needless_repair(const Record& repair, const PathEntry& entry);
+  void keep_attributes(const Record& loser);
+  // In revivals.cpp.
+  void revive(FolderId folder, std::string_view path);
+  void keep_closed(const Record& unseen);
+  bool undo_needless_revival(const Record& revival, const PathEntry& entry);
 
   Env& env_;
   Index& index_;

@@ -1,6 +1,5 @@
 #include "node/replica/ledger/policy.h"
 
-#include "node/replica/ledger/horizon.h"
 #include "storage/index/codec.h"
 
 namespace syncline::core {
@@ -31,7 +30,7 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   if (ignores(path, entry) || (entry.held == Held::ignored && awaits_scan)) return Held::ignored;
   if (is_still_kept(path, entry)) return Held::kept;
   if (!entry.behind()) return Held::no;
-  if (entry.held == Held::unapplied && entry.live->base == kRepeatedBase && !braked.empty())
+  if (entry.held == Held::unapplied && entry.live->cause == Cause::repeat && !braked.empty())
     return Held::unapplied;
   if (entry.held == Held::unapplied && may_wait_for_room(entry)) return Held::unapplied;
   if (is_braked(entry) || (!braked.empty() && is_below_held_file(path, Held::unapplied)))
@@ -41,24 +40,25 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
     return Held::unapplied;
   if (!send_only()) return Held::no;
   // A send-only folder does take back its own versions, which a power loss may have destroyed.
-  const bool restores = members_.is_own(entry.live->dot) && entry.live->base != kRepeatedBase &&
+  const bool restores = members_.is_own(entry.live->dot) &&
+                        (entry.live->cause == Cause::edit || entry.live->cause == Cause::restore) &&
                         !is_below_held_file(path, Held::unapplied);
   return restores ? Held::no : Held::unapplied;
 }
 
 // New files still arrive, so that uploads to the braked node keep working.
 bool Policy::is_braked(const PathEntry& entry) const {
-  return !braked.empty() && is_on_disk(entry) && entry.live->base != kRestoredBase &&
+  return !braked.empty() && is_on_disk(entry) && entry.live->cause != Cause::restore &&
          !same_data(entry.disk->state.content, entry.live->content) &&
-         braked.contains(members_.node_of(entry.live->dot.actor));
+         braked.contains(members_.node_of(author_of(*entry.live).actor));
 }
 
 // A directory is never held: others' uploads into it need its rights.
 bool Policy::may_wait_for_room(const PathEntry& entry) const {
   return !crowding.empty() && exists(entry) && live_kind(entry) != Kind::directory &&
-         entry.live->base != kRestoredBase &&
+         entry.live->cause != Cause::restore &&
          !same_data(disk_state(entry).content, entry.live->content) &&
-         crowding.contains(members_.node_of(entry.live->dot.actor));
+         crowding.contains(members_.node_of(author_of(*entry.live).actor));
 }
 
 bool Policy::is_below_held_file(const std::string& path, Held held) const {
@@ -87,7 +87,7 @@ bool Policy::has_synced_child(const std::string& directory) const {
   for (std::string after;;) {
     const auto page = index_.below(folder_, directory, after, limit);
     for (const auto& [path, entry] : page) {
-      // A stale verdict does no harm: the sweep of the new rules repairs the directories.
+      // A stale verdict does no harm: the sweep of the new rules revives the directories.
       if (entry.held == Held::ignored && !entry.behind() && !awaits_scan) continue;
       if (exists(entry) && !ignores(path, live_kind(entry))) return true;
     }
@@ -113,15 +113,6 @@ bool Policy::has_only_held(const std::string& directory) const {
 bool Policy::is_still_kept(const std::string& path, const PathEntry& entry) const {
   return entry.held == Held::kept && entry.live && live_kind(entry) != Kind::directory &&
          disk_kind(entry) == Kind::directory && has_only_held(path);
-}
-
-bool Policy::adopt_directory_time(PathEntry& entry) const {
-  if (!send_only() || disk_kind(entry) != Kind::directory || !entry.behind() ||
-      !same_but_for_mtime(entry.disk->state.content, entry.live->content))
-    return false;
-  entry.disk = as_version(entry.disk->state, *entry.live);
-  entry.held = Held::no;
-  return true;
 }
 
 bool release_if_outdated(PathEntry& entry, const Content& original) {

@@ -39,9 +39,6 @@ class Policy {
   bool has_only_held(const std::string& directory) const;
   // True if the entry is Held::kept, and the reason still exists.
   bool is_still_kept(const std::string& path, const PathEntry& entry) const;
-  // In a send-only folder, counts a directory's live version as shown if only its time differs.
-  // Returns whether it did.
-  bool adopt_directory_time(PathEntry& entry) const;
 
  private:
   bool is_braked(const PathEntry& entry) const;

@@ -2,14 +2,13 @@
 
 namespace syncline::core {
 
-void record_implicit_directory(FolderScope& folder, Races& races, const std::string& path) {
+void record_implicit_directory(FolderScope& folder, const std::string& path) {
   PathEntry entry = folder.get(path);
   if (entry.held == Held::unpublished && !is_on_disk(entry)) entry.held = Held::no;
   entry.disk = placeholder({implicit_directory(), {}});
   release_if_equal(entry);
   if (entry.held == Held::no) entry.held = folder.policy.hold_for(path, entry);
   folder.amend(path, entry);
-  races.dirty_parent_time(path);
   if (live_kind(entry) == Kind::directory) folder.post(path, PathChanged{});
 }
 
@@ -43,6 +42,15 @@ bool CrashRecovery::explain(Finding& finding) {
         same_but_for_mtime(unfinished, finding.content()))
       return adopt(finding, target);
   }
+  for (const Record& target : targets) {
+    // The apply was done, and an application has changed the attributes since.
+    if (!same_data(target.content, finding.content()) ||
+        same_data(disk_state(finding.entry).content, finding.content()))
+      continue;
+    finding.entry.disk = as_version({target.content, finding.seen.disk.print}, target);
+    folder_.amend(finding.path(), finding.entry);
+    return false;
+  }
   for (const Record& target : targets)
     finding.interrupted = std::max(finding.interrupted.value_or(Hlc{}), target.hlc);
   return false;
@@ -60,7 +68,7 @@ bool CrashRecovery::adopt(Finding& finding, const Record& target) {
   } else if (finding.is_directory() ||
              (disk && disk->state.content.mtime_ns == found.content.mtime_ns)) {
     if (!disk) disk.emplace();
-    disk->state = found;  // still pending: the time is yet to be set
+    disk->state = found;  // still pending: the mode or the time is yet to be set
   } else {
     disk = as_version({target.content, found.print}, target);
     explained = false;
@@ -69,7 +77,7 @@ bool CrashRecovery::adopt(Finding& finding, const Record& target) {
   if (!explained || finding.is_absent()) return explained;
   for (auto above = parent_of(finding.path()); !above.empty() && !folder_.peek(above).disk;
        above = parent_of(above))
-    record_implicit_directory(folder_, races_, above);
+    record_implicit_directory(folder_, above);
   return true;
 }
 

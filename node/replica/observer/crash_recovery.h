@@ -6,13 +6,13 @@
 namespace syncline::core {
 
 // Notes that an apply has made the directory `path` to hold something below it.
-void record_implicit_directory(FolderScope& folder, Races& races, const std::string& path);
+void record_implicit_directory(FolderScope& folder, const std::string& path);
 
 // Recognises what an earlier run was doing in this folder when it was killed. See IntentLog.
 class CrashRecovery {
  public:
-  CrashRecovery(FolderScope& folder, Races& races, IntentLog& log)
-      : folder_(folder), races_(races), log_(log), open_(log.take_interrupted(folder.id)) {}
+  CrashRecovery(FolderScope& folder, IntentLog& log)
+      : folder_(folder), log_(log), open_(log.take_interrupted(folder.id)) {}
 
   bool has_intents() const { return !open_.applies.empty(); }
   bool has_intent(const std::string& path) const { return open_.applies.contains(path); }
@@ -35,7 +35,6 @@ class CrashRecovery {
   bool adopt(Finding& finding, const Record& target);
 
   FolderScope& folder_;
-  Races& races_;
   IntentLog& log_;
   IntentLog::Interrupted open_;
 };

@@ -47,14 +47,24 @@ void write_from_kept(FolderScope& folder, KeptVersions& kept, Draft draft) {
 void publish_displaced(FolderScope& folder, KeptVersions& kept, const std::string& path,
                        const Content& written, const PathEntry& before) {
   Draft draft(folder.id, path, written);
-  if (shows_version(before)) draft.overwrite(*before.disk);
+  if (before.disk && same_data(before.disk->state.content, written))
+    draft.revise(shows_version(before) ? *before.disk : placeholder({}),
+                 before.disk->state.content);
+  else if (shows_version(before))
+    draft.overwrite(*before.disk);
   is_first_report(folder, path, written);
+  const bool is_revision = draft.record.revision.has_value();
   write_from_kept(folder, kept, std::move(draft));
+  const auto& live = folder.peek(path).live;
+  if (is_revision && live && !same_data(live->content, written)) kept.unpin(written.hash);
 }
 
 void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWrite& write) {
   kept.recheck(write.replaced);  // that very file may have been kept for a conflict
   Content written = write.disk.content;
+  // Only its attributes have changed, and the version that has replaced it stays.
+  if (written.kind == Kind::file && written.hash == write.replaced)
+    return kept.drop_later(written.hash);
   const std::string path = path_of(folder, write);
   if (path.empty()) {
     kept.pin(written.hash);

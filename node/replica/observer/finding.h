@@ -25,6 +25,9 @@ struct Finding {
   bool is_present() const { return seen.state == Seen::present; }
   bool is_absent() const { return seen.state == Seen::absent; }
   bool is_directory() const { return is_present() && content().kind == Kind::directory; }
+  bool has_other_inode() const {
+    return entry.disk && entry.disk->state.print.inode != seen.disk.print.inode;
+  }
   // True if the look has established what is at the path.
   bool is_conclusive() const {
     return is_present() || is_absent() || seen.state == Seen::unchanged;

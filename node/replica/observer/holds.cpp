@@ -56,7 +56,7 @@ bool Holds::tick() {
       folder_.hold_back(path, entry);
     if (!releases) continue;
     folder_.release(path, Held::kept);
-    folder_.ledger.repair_tree(folder_.id, path);  // ignored paths kept no directory alive
+    folder_.ledger.revive_directories(folder_.id, path);  // ignored paths kept no directory alive
   }
   if (!page.empty()) return sweep_->cursor = page.back().first, false;
   if (releases) folder_.env.save(rules_key(), folder_.policy.rules->text());

@@ -43,7 +43,7 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   const DiskTraits& traits = folder.policy.traits;
   const DiskState& found = seen.disk;
   const PathEntry entry = folder.get(seen.path);
-  // Publisher::imply_parents() has only guessed the attributes.
+  // Publisher::publish_parents() has only guessed the attributes.
   if (shows_version(entry) && entry.disk->state == DiskState{implicit_directory(), {}})
     return found.content;
   std::vector<DiskState> states = possible_states(crash, seen.path, entry);

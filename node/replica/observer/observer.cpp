@@ -8,7 +8,7 @@ Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, 
                    IntentLog& intents)
     : races(folder),
       first_scan(folder),
-      crash(folder, races, intents),
+      crash(folder, intents),
       power_loss(folder, first_scan),
       publisher(folder, tasks, races, crash, power_loss),
       holds(folder, publisher),
@@ -72,13 +72,10 @@ void Observer::inspect(Finding& finding) {
   if (!is_publishing(path)) folder_.post(path, PathInspected{changed});
 }
 
-// True for what an apply below the path can cause: a new directory, a new mtime, a brief absence.
+// True for what an apply below the path can cause: a new directory, or a brief absence.
 bool Observer::may_be_side_effect(const Finding& finding) const {
   if (!finding.is_directory()) return finding.is_absent();
-  if (!finding.entry.disk) return true;
-  const Content& known = finding.entry.disk->state.content;
-  return known != finding.content() && same_but_for_mtime(known, finding.content()) &&
-         !races.dirty_times.contains(finding.path());
+  return !finding.entry.disk || finding.has_other_inode();
 }
 
 void Observer::on_ignored(Finding& finding) {
@@ -215,7 +212,8 @@ void Observer::on_present(Finding& finding) {
     return folder_.ledger.write(std::move(root), entry);
   }
   entry = folder_.get(path);
-  if (finding.offline && entry.pending() &&
+  // A revival may be undone. The directory that an application has made must outlast that.
+  if (finding.offline && entry.pending() && entry.live->cause != Cause::revival &&
       same_but_for_mtime(entry.live->content, finding.content()))
     return adopt_live(finding);
   if (!start_delta(finding)) publisher.publish(finding, attachment_for(finding));
@@ -234,27 +232,9 @@ bool Observer::is_no_news(Finding& finding) {
                             "see `syncline verify --repair`");
     return true;
   }
-  if (!same_but_for_mtime(known.content, finding.content())) return false;
-  const bool same_time = known.content == finding.content();
-  if (!finding.is_directory()) {
-    // An equal copy in the file's place is a write: a deletion elsewhere has not seen it.
-    const bool replaced =
-        !finding.offline && known.print.is_known() && known.print.inode != seen.disk.print.inode;
-    if (replaced || !same_time) return false;
-  } else if (!same_time && shows_version(entry)) {
-    if (races.dirty_times.contains(seen.path)) return true;  // our own doing
-    // A new mtime alone does not undo a deletion. It may come from our own applies, before or after
-    // a crash, or from a change that is not published.
-    const bool is_emptied =
-        known.print.inode == seen.disk.print.inode && !folder_.has_live_child(seen.path);
-    const bool may_be_unpublished =
-        folder_.policy.has_rules() || finding.offline || folder_.policy.receive_only();
-    const bool doomed = entry.live && live_kind(entry) != Kind::directory;
-    // Nor does it undo a new mode or owner that is yet to be applied.
-    const bool is_outdated =
-        !doomed && entry.pending() && !same_but_for_mtime(entry.live->content, known.content);
-    if (!is_outdated && (!doomed || !(is_emptied || may_be_unpublished))) return false;
-  }
+  // An equal copy in the path's place is a write: a deletion elsewhere has not seen it.
+  const bool replaced = !finding.offline && known.print.is_known() && finding.has_other_inode();
+  if (replaced || known.content != finding.content()) return false;
   if (std::exchange(known, seen.disk) != seen.disk) {
     folder_.amend(seen.path, entry);
     publisher.keep_signature(finding);

@@ -34,7 +34,7 @@ Draft PowerLoss::draft_of(const Finding& finding) const {
     draft.follow(*entry.live);  // a later tombstone may be that of this very file
   }
   // All members may have lost the record. A whole copy must then win over an empty one.
-  if (needs_bytes(finding.content())) draft.date_after(draft.record.hlc.next());
+  if (needs_bytes(finding.content())) draft.date_after(draft.record.hlc, Lead::maybe_torn_bytes);
   return draft;
 }
 

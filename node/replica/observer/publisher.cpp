@@ -2,46 +2,30 @@
 
 namespace syncline::core {
 
-// True if only the mtime of a directory has changed. Every upload into the directory does that.
-static bool is_new_directory_time(const Finding& finding) {
-  return finding.is_directory() &&
-         same_but_for_mtime(disk_state(finding.entry).content, finding.content());
-}
-
-// Returns whether a directory's new mtime wins over the live version, even if that is not applied.
-// An offline change may be our own apply, just before a crash. A send-only folder may hold back a
-// chmod.
-static bool may_overrule_live(const Finding& finding) {
-  const std::optional<Record>& live = finding.entry.live;
-  return live && !finding.offline &&
-         (live->content.kind != Kind::directory ||
-          same_but_for_mtime(live->content, finding.content()));
-}
-
-void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
-  if (folder_.policy.receive_only()) return hold_unpublished(finding);
+// True for a chmod, a chown or a touch. Writing the same bytes again is a write, where the look can
+// tell. While the node was down, all inodes may have changed with the disk.
+static bool changes_only_attributes(const Finding& finding) {
   const PathEntry& entry = finding.entry;
-  Draft draft = finding.may_be_torn ? power_loss_.draft_of(finding) : draft_of(finding);
-  draft.is_found = finding.offline && !is_new_directory_time(finding);
-  draft.on_disk = finding.seen.disk;
-  draft.attachment = std::move(attachment);
-  if (!entry.live || folder_.ledger.time_of(draft) > entry.live->hlc) imply_parents(finding.path());
-  keep_signature(finding);
-  folder_.ledger.write(std::move(draft), entry);
+  if (!entry.disk || shown(entry) == Shown::unpublished) return false;
+  const Content& known = entry.disk->state.content;
+  const bool has_new_mtime = known.mtime_ns != finding.content().mtime_ns;
+  const bool is_written = finding.has_other_inode() ? has_new_mtime || !finding.offline
+                                                    : has_new_mtime && finding.seen.written;
+  return same_data(known, finding.content()) && !is_written;
 }
 
-// Says what the writer had seen, and when it wrote.
-Draft Publisher::draft_of(const Finding& finding) const {
+// Says in the draft what the finding's writer has replaced.
+static void follow_disk(Draft& draft, const Finding& finding, bool brought_along) {
   const PathEntry& entry = finding.entry;
-  // A new member's files may be an old copy. Their writer has seen nothing of what happened since.
-  const bool brought_along = finding.offline && folder_.was_never_scanned();
-  Draft draft(folder_.id, finding.path(), finding.content());
+  if (changes_only_attributes(finding)) {
+    const OnDisk& disk = *entry.disk;
+    return draft.revise(shows_version(entry) ? disk : placeholder(disk.state), disk.state.content);
+  }
   switch (shown(entry)) {
     case Shown::version:
       finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
-      // One more than remove() gives: an edit wins over a concurrent deletion.
       if (finding.offline && finding.content().kind == Kind::file)
-        draft.date_after_repairs(entry.disk->hlc.next());
+        draft.date_after(entry.disk->hlc, Lead::found_edit);
       break;
     case Shown::unpublished:
       draft.follow(*entry.disk);
@@ -52,9 +36,32 @@ Draft Publisher::draft_of(const Finding& finding) const {
     case Shown::placeholder:
       break;
   }
+}
+
+void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
+  if (folder_.policy.receive_only()) return hold_unpublished(finding);
+  const PathEntry& entry = finding.entry;
+  // A file with the bytes that were synced is not torn.
+  const bool may_be_torn = finding.may_be_torn && !changes_only_attributes(finding);
+  Draft draft = may_be_torn ? power_loss_.draft_of(finding) : draft_of(finding);
+  draft.is_found = finding.offline;
+  draft.on_disk = finding.seen.disk;
+  draft.attachment = std::move(attachment);
+  const auto& revision = draft.record.revision;
+  if (!entry.live || (revision ? revision->origin >= origin_of(*entry.live)
+                               : folder_.ledger.time_of(draft) > origin_of(*entry.live).hlc))
+    publish_parents(finding.path());
+  keep_signature(finding);
+  folder_.ledger.write(std::move(draft), entry);
+}
+
+// Says what the writer had seen, and when it wrote.
+Draft Publisher::draft_of(const Finding& finding) const {
+  // A new member's files may be an old copy. Their writer has seen nothing of what happened since.
+  const bool brought_along = finding.offline && folder_.was_never_scanned();
+  Draft draft(folder_.id, finding.path(), finding.content());
+  follow_disk(draft, finding, brought_along);
   draft.date_after(finding.interrupted.value_or(Hlc{}));
-  if (is_new_directory_time(finding) && may_overrule_live(finding))
-    draft.date_after(entry.live->hlc);
   draft.written_ms = written_ms(finding, brought_along);
   return draft;
 }
@@ -63,9 +70,8 @@ Draft Publisher::draft_of(const Finding& finding) const {
 std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
                                                    bool brought_along) const {
   const Content& content = finding.content();
-  // An upload must not undo a chmod or chown of its directory that this node has not heard of.
-  if (is_new_directory_time(finding)) return Draft::kEarliest;
   if (!finding.offline) return std::nullopt;
+  if (finding.may_be_torn) return Draft::kEarliest;  // no clock is trusted across a power loss
   // The owners and modes of a copy are often those of whoever made it. The originals must win.
   const bool is_copy =
       brought_along && !content.metadata.empty() && folder_.ledger.members.ids().size() > 1;
@@ -84,9 +90,9 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
 
 // Records the directories above `child` as being on disk, where no look has reported them yet.
 // Looks end in any order, but a path that was seen proves its directories. Without these records
-// Ledger::repair_tree() would order the directories to be made, perhaps after the application has
-// removed them. A look follows, which finds their real attributes or their removal.
-void Publisher::imply_parents(const std::string& child) {
+// Ledger::revive_directories() would order the directories to be made, perhaps after the
+// application has removed them. A look follows, which finds their real attributes or their removal.
+void Publisher::publish_parents(const std::string& child) {
   std::vector<std::string> unknown;
   for (auto above = parent_path(child); !above.empty(); above = parent_path(above)) {
     const PathEntry& entry = folder_.peek(above);
@@ -108,7 +114,6 @@ void Publisher::imply_parents(const std::string& child) {
 void Publisher::remove(const std::string& path, const PathEntry& entry, bool offline,
                        std::optional<Hlc> interrupted) {
   if (folder_.policy.ignores(path, entry)) return;
-  races_.dirty_times.erase(path);
   if (!folder_.problems.is_stuck(path)) folder_.problems.clear(path);
   const Observation absence = observation_of(path);
   Finding finding{.seen = absence, .entry = entry, .interrupted = interrupted};
@@ -120,7 +125,7 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, bool off
   draft.date_after(finding.interrupted.value_or(Hlc{}));
   if (offline) {  // nobody knows when it happened
     draft.written_ms = Draft::kEarliest;
-    draft.date_after_repairs(entry.disk->hlc);
+    draft.date_after(entry.disk->hlc, Lead::found_deletion);
     draft.is_found = true;
   }
   draft.on_disk = DiskState{};

@@ -31,7 +31,7 @@ class Publisher {
  private:
   Draft draft_of(const Finding& finding) const;
   std::optional<std::uint64_t> written_ms(const Finding& finding, bool brought_along) const;
-  void imply_parents(const std::string& child);
+  void publish_parents(const std::string& child);
   void hold_unpublished(const Finding& finding);
 
   FolderScope& folder_;

@@ -4,23 +4,7 @@ namespace syncline::core {
 
 constexpr std::size_t kMaxStampedPaths = 8192;
 
-void Races::dirty_time(const std::string& directory) {
-  if (!dirty_times.is_running(directory))
-    dirty_times.set(directory, folder_.now_ms() + kMinRetryMs);
-}
-
-void Races::dirty_parent_time(const std::string& path) {
-  const std::string_view parent = parent_path(path);
-  if (path != kRootPath) dirty_time(std::string(parent.empty() ? kRootPath : parent));
-}
-
 void Races::note_change(const std::string& path, bool unordered) {
-  note_new_time(path, unordered);
-  Stamps& own = stamps_[path];
-  own.change_beyond_time = own.change;
-}
-
-void Races::note_new_time(const std::string& path, bool unordered) {
   if (stamps_.size() > kMaxStampedPaths) {
     stamps_.clear();
     forgotten_upto_ = folder_.env.look_stamp;
@@ -46,7 +30,7 @@ bool Races::is_stale(const Observation& seen, std::uint64_t as_of) const {
   if (as_of < forgotten_upto_ || as_of < (seen.unordered ? own.change : own.unordered_change))
     return true;
   for (auto above = parent_path(seen.path); !above.empty(); above = parent_path(above)) {
-    if (as_of < stamps_of(above).change_beyond_time) return true;
+    if (as_of < stamps_of(above).change) return true;
   }
   const bool is_directory =
       seen.state == Observation::State::present && seen.disk.content.kind == Kind::directory;

@@ -12,16 +12,9 @@ class Races {
  public:
   explicit Races(FolderScope& folder) : folder_(folder) {}
 
-  // Directories whose mtime our own changes have disturbed, and when to set it back.
-  PathTimers dirty_times;
-  void dirty_time(const std::string& directory);
-  void dirty_parent_time(const std::string& path);
-
   // Notes the end of a job that may have changed the path. `unordered`: the job did not wait for
   // the looks at this path.
   void note_change(const std::string& path, bool unordered = false);
-  // The same for a job that only set a directory's mtime. Looks below the directory stay valid.
-  void note_new_time(const std::string& path, bool unordered);
   bool is_stale(const Observation& seen, std::uint64_t as_of) const;
   bool has_changed_since(const std::string& path, std::uint64_t as_of) const;
 
@@ -38,7 +31,6 @@ class Races {
  private:
   struct Stamps {
     std::uint64_t change = 0, unordered_change = 0, change_below = 0, question = 0;
-    std::uint64_t change_beyond_time = 0;
   };
   Stamps stamps_of(std::string_view path) const;
 

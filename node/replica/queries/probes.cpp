@@ -3,13 +3,14 @@
 namespace syncline::core {
 
 // True if the disk shows the probed version, or a greater one.
-static bool shows(const PathEntry& entry, const Probe& probe) {
+static bool shows(const PathEntry& entry, const Probe& probe, const VersionVector& held) {
   if (entry.held == Held::unpublished) return false;
   if (entry.disk && (entry.disk->dot == probe.dot || entry.disk->context.covers(probe.dot)))
     return true;
-  return entry.live && !entry.behind() &&
-         (entry.live->dot == probe.dot || entry.live->hlc > probe.hlc ||
-          entry.live->context.covers(probe.dot));
+  if (!entry.live || entry.behind()) return false;
+  const Hlc written = origin_of(*entry.live).hlc;
+  return entry.live->dot == probe.dot || entry.live->context.covers(probe.dot) ||
+         written > probe.hlc || (written == probe.hlc && held.covers(probe.dot));
 }
 
 void Probes::on_probe(const NodeId& peer, Probe probe) {
@@ -46,9 +47,9 @@ void Probes::inspect(Open& open) {
   if (!tree) return;
   const FolderScope& folder = tree->folder();
   const PathEntry entry = folder.get(probe.path);
-  if (shows(entry, probe))
+  if (shows(entry, probe, env_.index.vector()))
     open.shown = probe.durable ? durability_.request() : 0;
-  else if (folder.problems.is_unholdable(probe.path) && entry.live->hlc >= probe.hlc)
+  else if (folder.problems.is_unholdable(probe.path) && origin_of(*entry.live).hlc >= probe.hlc)
     open.never = open.unholdable = true;
   else
     open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||

@@ -36,7 +36,7 @@ void Waits::advance(Wait& wait) {
     const PathEntry entry = tree->folder().get(probe.path);
     if (!shows_version(entry)) return finish(wait);  // removed meanwhile
     probe.dot = entry.disk->dot;
-    probe.hlc = entry.disk->hlc;
+    probe.hlc = origin_of(*entry.disk).hlc;
     if (probe.durable) wait.own_sync = durability_.request();
   }
   if (env_.now.mono_ms >= wait.ask_ms) {

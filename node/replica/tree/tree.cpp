@@ -14,8 +14,7 @@ Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, 
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
                shared.durability, peers),
       scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
-                 peers),
-      directory_times_(folder_, tasks_, applier_.renames, observer_.races.dirty_times) {
+                 peers) {
   contents_.kept.recheck();
 }
 
@@ -126,7 +125,6 @@ void Tree::set_clock_wrong(bool wrong) {
 }
 
 void Tree::tick() {
-  directory_times_.tick();
   folder_.problems.tick();
   contents_.fetcher.tick();
   contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss());
@@ -138,9 +136,9 @@ void Tree::tick() {
 
 std::uint64_t Tree::next_tick_ms() const {
   if (!observer_.holds.idle()) return 0;
-  return std::min({observer_.races.dirty_times.next_ms(), folder_.problems.next_tick_ms(),
-                   transfers_.next_tick_ms(), applier_.retries.next_tick_ms(),
-                   applier_.backlog.next_tick_ms(), applier_.renames.next_tick_ms()});
+  return std::min({folder_.problems.next_tick_ms(), transfers_.next_tick_ms(),
+                   applier_.retries.next_tick_ms(), applier_.backlog.next_tick_ms(),
+                   applier_.renames.next_tick_ms()});
 }
 
 // The damaged file becomes a placeholder. An edit of it before the repair causes a conflict.
@@ -176,7 +174,7 @@ bool Tree::is_busy() const {
 
 bool Tree::idle() const {
   return !is_busy() && applier_.renames.idle() && contents_.fetcher.idle() &&
-         contents_.kept.idle() && observer_.races.dirty_times.empty() && observer_.holds.idle();
+         contents_.kept.idle() && observer_.holds.idle();
 }
 
 void Tree::set_urgent(const std::string& path, bool urgent) {

@@ -1,7 +1,6 @@
 #pragma once
 #include <map>
 
-#include "node/replica/applier/directory_times.h"
 #include "node/replica/applier/scheduler.h"
 
 namespace syncline::core {
@@ -90,7 +89,6 @@ class Tree {
   Observer observer_;
   Applier applier_;
   Scheduler scheduler_;
-  DirectoryTimes directory_times_;
   bool clock_wrong_ = false;
 };
 

@@ -37,8 +37,9 @@ def snapshot(folder):
         except FileNotFoundError:
             continue
         size = info.st_size if stat.S_ISREG(info.st_mode) else 0
-        # Permissions of a symlink mean nothing; its time is synced.
-        result[path] = (info.st_mode, size, info.st_mtime_ns, target)
+        # Permissions of a symlink mean nothing; its time is synced. That of a directory is not.
+        mtime = 0 if stat.S_ISDIR(info.st_mode) else info.st_mtime_ns
+        result[path] = (info.st_mode, size, mtime, target)
     return result
 
 
@@ -60,14 +61,13 @@ def differences(first, second):
     """What rsync would do to make `second` like `first`, and what diff says: empty when the folders
     are equal.
 
-    Owner and group are left out: they are not synced. The time of the top directory itself is left
-    out too: it is no entry of the tree, and making the node's own directory in it sets it.
+    Owner and group are left out, and so are the times of directories.
     """
     rsync = subprocess.run(
-        ["rsync", "-anic", "--no-owner", "--no-group", "--delete", "--exclude=/" + OWN_DIRECTORY, f"{first}/", f"{second}/"],
+        ["rsync", "-aOnic", "--no-owner", "--no-group", "--delete", "--exclude=/" + OWN_DIRECTORY, f"{first}/", f"{second}/"],
         capture_output=True, text=True, errors="surrogateescape", env={**os.environ, "LC_ALL": "C"},
     )
-    lines = [line for line in rsync.stdout.splitlines() + rsync.stderr.splitlines() if line != ".d..t...... ./"]
+    lines = rsync.stdout.splitlines() + rsync.stderr.splitlines()
     diff = subprocess.run(
         ["diff", "-r", "-q", "--no-dereference", "-x", OWN_DIRECTORY, str(first), str(second)],
         capture_output=True, text=True, errors="surrogateescape",

@@ -166,6 +166,19 @@ set job_us_max 100000
 )");
 }
 
+// A node that is cut off closes a file which another node edits.
+Schedule chmod_during_an_edit(std::uint64_t) {
+  return *parse_schedule(R"(
+nodes 2
+   0 n0 put a old
+   0 n0 settle
+ 100 n0 cut n1
+ 200 n1 chmod a 600
+ 900 n0 put a new
+2000 n0 mend n1
+)");
+}
+
 constexpr Planted kPlanted[] = {
     {"tie_not_broken", Fault::tie_not_broken, "convergence of logs", 50},
     {"arrival_decides", Fault::arrival_decides, "convergence of trees", 50},
@@ -177,6 +190,8 @@ constexpr Planted kPlanted[] = {
     {"loser_never_listed", Fault::loser_never_listed, "no lost write", 100},
     {"loser_bytes_lost", Fault::loser_bytes_lost, "restorable conflicts", 100},
     {"resolution_undone", Fault::resolution_undone, "convergence of conflicts", 1000},
+    {"chmod_is_a_write", Fault::chmod_is_a_write, "no resurrection", 300},
+    {"closing_forgotten", Fault::closing_forgotten, "a chmod closes", 1, chmod_during_an_edit},
     {"dot_used_again", Fault::dot_used_again, "no dot used twice", 10},
     {"counter_restored", Fault::counter_restored, "no dot used twice", 100, rare},
     {"gap_skipped", Fault::gap_skipped, "vector truthfulness", 100},

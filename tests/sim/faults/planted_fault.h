@@ -17,6 +17,8 @@ enum class Fault : std::uint8_t {
   loser_never_listed,  // a version that loses unseen is forgotten
   loser_bytes_lost,    // a loser is listed, but its bytes are not kept
   resolution_undone,   // the last state of a conflict to arrive wins
+  chmod_is_a_write,    // a change of attributes beats deletions and newer bytes
+  closing_forgotten,   // a chmod that loses leaves the winner open
   // replication
   dot_used_again,         // two versions of one actor get the same number
   counter_restored,       // a restart reuses the actor, so a crash or a backup resets its counter

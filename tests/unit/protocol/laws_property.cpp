@@ -52,7 +52,8 @@ rc::Gen<Content> content() {
     if (c.kind == Kind::file || c.kind == Kind::directory)
       c.mode = *rc::gen::inRange<std::uint32_t>(0, 07777);
     if (c.kind == Kind::symlink) c.target = *text(100);
-    if (c.kind != Kind::deleted) c.mtime_ns = *rc::gen::arbitrary<std::int64_t>();
+    if (c.kind == Kind::file || c.kind == Kind::symlink)
+      c.mtime_ns = *rc::gen::arbitrary<std::int64_t>();
     return c;
   });
 }
@@ -67,6 +68,9 @@ rc::Gen<Record> record() {
     r.context = *vector();
     r.hlc.value = *rc::gen::inRange<std::uint64_t>(1, 40);
     if (*rc::gen::arbitrary<bool>()) r.base.bytes.fill(7);
+    r.cause = static_cast<Cause>(*rc::gen::inRange(0, 5));
+    if (*rc::gen::arbitrary<bool>())
+      r.revision = {{{*rc::gen::inRange<std::uint64_t>(0, r.hlc.value)}, *dot()}, 044, *dot()};
     return r;
   });
 }
@@ -153,10 +157,32 @@ RC_GTEST_PROP(MergeLaws, WhatTheWinnersWriterHadSeenIsNeverAConflict, ()) {
   const auto v = *versions();
   RC_PRE(v.size() >= 2);
   Record later = v[1];
-  later.context.raise(v[0].dot);
+  later.revision.reset();
+  later.context.raise(v[0].dot), later.context.raise(origin_of(v[0]).dot);
   later.hlc = {v[0].hlc.value + 1};
   RC_ASSERT(!merge(v[0], later).loser_unseen);
   RC_ASSERT(merge(v[0], later).incoming_wins);
+}
+
+RC_GTEST_PROP(MergeLaws, ARevisionWinsAndLosesAsItsOriginDoes, ()) {
+  const auto v = *versions();
+  RC_PRE(v.size() >= 2 && origin_of(v[0]) != origin_of(v[1]));
+  Record revised = v[0];
+  revised.revision = {origin_of(v[0])};
+  revised.hlc = {1000};
+  RC_ASSERT(newer(revised, v[0]));
+  RC_ASSERT(newer(revised, v[1]) == newer(v[0], v[1]));
+}
+
+TEST(CodecLaws, RefusesAnOriginAfterItsRevision) {
+  const Dot dot{{}, 1};
+  for (const std::uint64_t origin : {5u, 6u}) {
+    Writer w;
+    write(w, Record{.path = "a", .dot = dot, .hlc = {5}, .revision = Revision{{{origin}, dot}}});
+    Reader in(w.data());
+    read_record(in);
+    EXPECT_EQ(in.done(), origin == 5);
+  }
 }
 
 RC_GTEST_PROP(CodecLaws, ReadsWhatItWrites, ()) {

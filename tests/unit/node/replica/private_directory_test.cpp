@@ -18,7 +18,7 @@ class PrivateDirectoryTest : public ::testing::Test {
   void settle() {
     for (int i = 0; i < 30; ++i) farm_.advance(200);
   }
-  // Publishes the file, and then the new mtime of its directory.
+  // Publishes the file, and then looks at its directory.
   void upload(std::size_t n, const std::string& path) {
     farm_.advance(1000);
     farm_.upload(n, path, "");
@@ -46,7 +46,8 @@ class PrivateDirectoryTest : public ::testing::Test {
   // Node 2 gets the log of node 0, which has the files. The record of `closed` is in that of
   // node 1.
   void join_without_the_record() {
-    upload(1, "closed/new");
+    disk(1).app_chmod("closed", 0750), farm_.observe(1, "closed");
+    disk(1).app_chmod("closed", 0700), upload(1, "closed/new");
     const ActorId late = farm_.machines[1].index->get(1, "closed")->live->dot.actor;
     farm_.withhold_log(late, 2);
     farm_.link(0, 2);
@@ -92,7 +93,7 @@ TEST_F(PrivateDirectoryTest, ItComesBackPrivateThoughItsRemoverKnewItOpen) {
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRepairedItFirst) {
+TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRevivedItFirst) {
   farm_.cut(0, 1);
   close_for_an_upload(1), remove(0, "open");
   farm_.held = [](const ReplicaFarm::Packet& packet) {
@@ -106,7 +107,7 @@ TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRepairedItFirst) {
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRepair) {
+TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRevival) {
   farm_.cut(0, 1), farm_.link(0, 2);
   close_for_an_upload(1), remove(2, "open");
   farm_.cut(0, 2), farm_.link(0, 1);
@@ -131,9 +132,11 @@ TEST_F(PrivateDirectoryTest, ItsGroupLosesItsRightsIfTheTwoSidesKnewOtherOwners)
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, ALaterChmodOpensIt) {
+TEST_F(PrivateDirectoryTest, OnlyAChmodThatHasSeenItClosedOpensIt) {
   farm_.cut(0, 1);
   close_for_an_upload(1);
+  disk(0).app_chmod("open", 0751), farm_.observe(0, "open");
+  expect_private_after_the_split("open");
   disk(0).app_chmod("open", 0775), farm_.observe(0, "open");
   farm_.link_all();
   settle();

@@ -60,7 +60,6 @@ inline Content directory(std::uint32_t mode = 0755) {
   Content content;
   content.kind = Kind::directory;
   content.mode = mode;
-  content.mtime_ns = 1'500'000'000'000'000'000;
   return content;
 }
 inline Content symlink(const std::string& target) {

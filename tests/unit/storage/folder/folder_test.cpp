@@ -212,7 +212,6 @@ TEST_P(FolderTest, DirectoriesAndSymlinks) {
   ASSERT_EQ(made.outcome, Outcome::applied) << made.problem;
   EXPECT_EQ(folder->observe("d/e", {}).disk.content, directory(0750));
   ASSERT_EQ(put("d/e/f", "x").outcome, Outcome::applied);
-  EXPECT_TRUE(folder->restore_directory_time("d/e", made.disk.content.mtime_ns));
   EXPECT_EQ(folder->observe("d/e", {}).disk.content, directory(0750));
   EXPECT_EQ(put("d/e", directory(0700), made.disk).outcome, Outcome::applied);
   EXPECT_EQ(put("d/e", Content{}, {directory(0700), {}}).outcome, Outcome::not_empty);
@@ -221,7 +220,6 @@ TEST_P(FolderTest, DirectoriesAndSymlinks) {
 
   const ApplyResult linked = put("l", symlink("d"));
   ASSERT_EQ(linked.outcome, Outcome::applied) << linked.problem;
-  EXPECT_FALSE(folder->restore_directory_time("l", 1)) << "its stamps would pass for a directory's";
   EXPECT_EQ(put("l", symlink("d/e"), linked.disk).outcome, Outcome::applied);
   EXPECT_EQ(folder->observe("l", {}).disk.content, symlink("d/e"));
 }

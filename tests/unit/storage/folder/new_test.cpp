@@ -56,7 +56,6 @@ TEST_P(FolderNewTest, AllOfItIsThereAndKnown) {
   EXPECT_EQ(world->read("d/a"), "one");
   const auto made = world->fs().stat("d");
   EXPECT_EQ(made->mode, 0750U);
-  EXPECT_EQ(made->print.mtime_ns, directory().mtime_ns);
 }
 
 TEST_P(FolderNewTest, ADirectoryThatIsThereStays) {

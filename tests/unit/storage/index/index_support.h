@@ -50,12 +50,7 @@ inline Content random_content(Rng& rng) {
     case 0:
       break;
     case 1:
-      c = {.kind = Kind::directory,
-           .hash = {},
-           .size = 0,
-           .mode = 0755,
-           .mtime_ns = 5,
-           .target = {}};
+      c = {.kind = Kind::directory, .mode = 0755};
       break;
     case 2:
       c = {.kind = Kind::symlink, .hash = {}, .size = 0, .mode = 0, .mtime_ns = -3, .target = "to"};
@@ -94,6 +89,8 @@ inline Record random_record(Rng& rng, Dots& dots, FolderId folder, const std::st
   }
   r.dot = dots.next(rng), r.context = random_context(rng), r.hlc.value = rng();
   if (rng() % 3 == 0) r.base = id_of<Hash128>(9);
+  if (rng() % 5 == 0) r.cause = Cause::restore;
+  if (rng() % 5 == 0) r.revision = {{{r.hlc.value / 2}, dots.next(rng)}, 044, r.dot};
   return r;
 }
 
@@ -106,9 +103,10 @@ inline OnDisk random_disk(Rng& rng, Dots& dots, const std::optional<Record>& liv
   if (rng() % 4 == 0) d.state.print.size += 7;
   d.state.print.trust = static_cast<Fingerprint::Trust>(rng() % 3);
   if (shows_live) {
-    d.dot = live->dot, d.context = live->context, d.hlc = live->hlc;
+    d.dot = live->dot, d.context = live->context, d.hlc = live->hlc, d.revision = live->revision;
   } else if (rng() % 4 != 0) {
     d.dot = dots.next(rng), d.context = random_context(rng), d.hlc.value = rng();
+    if (rng() % 5 == 0) d.revision = {.origin = {{}, dots.next(rng)}, .metadata_by = d.dot};
   }
   return d;
 }

@@ -136,12 +136,7 @@ TEST(Intake, WhenAnEventLeadsToALook) {
     EXPECT_EQ(looks[0].force, c.force);
     EXPECT_EQ(looks[0].directory, c.event.directory);
     EXPECT_EQ(looks[0].subtree, c.event.kind == EventKind::rescan);
-    const bool entries_changed = c.event.kind == EventKind::created ||
-                                 c.event.kind == EventKind::arrived ||
-                                 c.event.kind == EventKind::vanished;
-    const std::vector<std::string> later = {std::string(kRootPath)};
-    EXPECT_EQ(paths(intake.take(kStart + 10s, kAll)),
-              entries_changed ? later : std::vector<std::string>());
+    EXPECT_THAT(intake.take(kStart + 10s, kAll), IsEmpty()) << "no look at its directory";
   }
 }
 
@@ -160,7 +155,7 @@ TEST(Intake, WithoutLeasesACreatedFileWaitsLonger) {
   Intake intake;
   intake.set_lease_known(false);
   intake.on_event(file(EventKind::created, "f"), kStart);
-  EXPECT_THAT(intake.take(kStart + 2s - 1ms, kAll), ElementsAre(Field(&Look::path, kRootPath)));
+  EXPECT_THAT(intake.take(kStart + 2s - 1ms, kAll), IsEmpty());
   EXPECT_THAT(intake.take(kStart + 2s, kAll), ElementsAre(Field(&Look::path, "f")));
 }
 
@@ -186,8 +181,7 @@ TEST(Intake, ADirectoryIsLookedAtOnceItIsQuiet) {
   TimePoint now = kStart;
   std::size_t directory_looks = 0;
   for (int i = 0; i < 1000; ++i, now += 1ms) {
-    intake.on_event(file(EventKind::created, "d/f" + std::to_string(i)), now);
-    intake.on_event(file(EventKind::closed_write, "d/f" + std::to_string(i)), now);
+    intake.on_event(directory(EventKind::attributes, "d"), now);
     for (const Look& look : intake.take(now, kAll)) directory_looks += look.path == "d";
   }
   EXPECT_EQ(directory_looks, 0u);
@@ -202,7 +196,7 @@ TEST(Intake, ADirectoryThatIsNeverQuietIsLookedAtAfterFiveSeconds) {
   TimePoint now = kStart;
   std::vector<TimePoint> looked;
   for (; now < kStart + 11s; now += 100ms) {
-    intake.on_event(file(EventKind::arrived, "d/f"), now);
+    intake.on_event(directory(EventKind::attributes, "d"), now);
     for (const Look& look : intake.take(now, kAll)) {
       if (look.path == "d") looked.push_back(now);
     }
@@ -221,15 +215,12 @@ TEST(Intake, ATemporaryFileIsLookedAtOnlyWhereItStays) {
   intake.on_event(moved(".a.jpg.x7Uq2c", "a.jpg"), kStart + 200ms);
   EXPECT_THAT(paths(intake.take(kStart + 200ms, kAll)), ElementsAre("a.jpg", ".a.jpg.x7Uq2c"));
   const auto looks = intake.take(kStart + 500ms, kAll);
-  ASSERT_THAT(paths(looks), ElementsAre("d", "d/.b.txt.swp"));
-  EXPECT_TRUE(looks[1].written);
+  ASSERT_THAT(paths(looks), ElementsAre("d/.b.txt.swp"));
+  EXPECT_TRUE(looks[0].written);
 }
 
 TEST(Intake, TheRootIsADirectoryLikeAnyOther) {
   Intake intake;
-  intake.on_event(file(EventKind::arrived, "f"), kStart);
-  EXPECT_THAT(paths(intake.take(kStart + 499ms, kAll)), ElementsAre("f"));
-  EXPECT_THAT(paths(intake.take(kStart + 500ms, kAll)), ElementsAre(kRootPath));
   intake.on_event(directory(EventKind::attributes, ""), kStart + 1s);
   EXPECT_THAT(paths(intake.take(kStart + 1500ms, kAll)), ElementsAre(kRootPath));
 }
@@ -249,8 +240,7 @@ TEST(Intake, OfARenameTheNewPathComesFirst) {
   ASSERT_THAT(paths(looks), ElementsAre("e/final", "d/temporary"));
   EXPECT_EQ(looks[0].moved_from, "d/temporary");
   EXPECT_EQ(looks[1].moved_from, "");
-  EXPECT_THAT(paths(intake.take(kStart + 1s, kAll)), ElementsAre("e", "d"))
-      << "both directories have changed";
+  EXPECT_THAT(intake.take(kStart + 1s, kAll), IsEmpty());
 }
 
 TEST(Intake, AChainOfRenamesLeadsBackToTheNameThatOthersKnow) {
@@ -333,8 +323,7 @@ TEST(Intake, TooManyPathsBecomeOneScanOfWhatTheyHaveInCommon) {
 
 TEST(Intake, TheRootHasNothingInCommonWithWhatIsBelowIt) {
   Intake intake({}, 10);
-  intake.on_event(file(EventKind::arrived, "f"), kStart);
-  intake.take(kStart, kAll);
+  intake.on_event(directory(EventKind::attributes, ""), kStart);
   for (int i = 0; i < 10; ++i)
     intake.on_event(file(EventKind::closed_write, "d/" + std::to_string(i)), kStart);
   const auto looks = intake.take(kStart, kAll);

@@ -1,4 +1,4 @@
-#include "node/folder/marker_repair.h"
+#include "node/folder/marker_restore.h"
 
 #include <fmt/format.h>
 

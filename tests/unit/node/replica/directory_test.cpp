@@ -1,11 +1,11 @@
-// Directories get their mtime back after an apply. Waiting directories cause no work.
+// The mtime of a directory is not synced. Its other attributes are.
 #include <gtest/gtest.h>
 
 #include "node/replica/base/path_timers.h"
 #include "node/replica/observer/finding.h"
 #include "tests/unit/node/replica/farm.h"
 
-namespace syncline::directory_times_cases {
+namespace syncline::directory_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
@@ -26,9 +26,9 @@ TEST(PathTimersTest, GivesWhatIsDueAndKeepsItUntilItIsSettled) {
   EXPECT_TRUE(times.empty());
 }
 
-class DirectoryTimesTest : public ::testing::Test {
+class DirectoryTest : public ::testing::Test {
  protected:
-  DirectoryTimesTest() {
+  DirectoryTest() {
     for (std::size_t n : {0u, 1u}) farm_.feed(n, ScanFinished{1});
     farm_.link_all();
     farm_.machines[0].disk->app_make_directory("d");
@@ -42,18 +42,20 @@ class DirectoryTimesTest : public ::testing::Test {
   Farm farm_{2};
 };
 
-TEST_F(DirectoryTimesTest, AnApplyLeavesTheDirectorysTimeAsItWas) {
-  const std::int64_t before = mtime(1);
+TEST_F(DirectoryTest, ItsTimeMakesNoVersion) {
+  const Dot before = farm_.machines[1].index->get(1, "d")->live->dot;
   farm_.now_ms += 5000;
-  farm_.machines[0].disk->app_write("d/f", "two");
-  farm_.observe(0, "d/f");
+  farm_.upload(0, "d/g", "two");
+  farm_.machines[0].disk->app_set_mtime("d", 1000);
   farm_.run();
-  farm_.advance(1000);
-  EXPECT_EQ(farm_.shown(1, "d/f"), "two");
-  EXPECT_EQ(mtime(1), before);
+  for (std::size_t n : {0u, 1u}) farm_.observe(n, "d"), farm_.advance(1000);
+  EXPECT_EQ(farm_.shown(1, "d/g"), "two");
+  EXPECT_EQ(mtime(0), 1000);
+  EXPECT_NE(mtime(1), 1000);
+  for (auto& machine : farm_.machines) EXPECT_EQ(machine.index->get(1, "d")->live->dot, before);
 }
 
-TEST_F(DirectoryTimesTest, ALookSurvivesANewTimeOfItsDirectoryButNotANewMode) {
+TEST_F(DirectoryTest, ALookSurvivesANewTimeOfItsDirectoryButNotANewMode) {
   Farm::Machine& other = farm_.machines[1];
   other.blind = true;  // no second look
   const auto upload_during = [&](const std::string& path, const auto& change) {
@@ -62,7 +64,6 @@ TEST_F(DirectoryTimesTest, ALookSurvivesANewTimeOfItsDirectoryButNotANewMode) {
     change(*farm_.machines[0].disk);
     farm_.observe(0, "d");
     farm_.run();
-    EXPECT_GT(other.replica->looks_as_of(), look.as_of) << "the change was not applied";
     farm_.feed(1, look);
     farm_.run();
     return farm_.shown(0, path);
@@ -71,16 +72,15 @@ TEST_F(DirectoryTimesTest, ALookSurvivesANewTimeOfItsDirectoryButNotANewMode) {
   EXPECT_EQ(upload_during("d/b", [](auto& disk) { disk.app_chmod("d", 0700); }), "(nothing)");
 }
 
-TEST_F(DirectoryTimesTest, ALaterTimeOfTheRootDoesNotOutvoteItsMode) {
+TEST_F(DirectoryTest, ALaterLookAtTheRootDoesNotOutvoteItsMode) {
   const std::string root(kRootPath);
-  const auto see_root = [&](std::size_t n, std::uint32_t mode, std::int64_t mtime_ns) {
-    const Content content{.kind = Kind::directory, .mode = mode, .mtime_ns = mtime_ns};
+  const auto see_root = [&](std::size_t n, std::uint32_t mode, std::int64_t ctime_ns) {
+    const Content content{.kind = Kind::directory, .mode = mode};
     farm_.advance(1000);
-    farm_.feed(n, Observed{1, core::observation_of(root, {content, {}})});
+    farm_.feed(n, Observed{1, core::observation_of(root, {content, {.ctime_ns = ctime_ns}})});
   };
   farm_.cut(0, 1);
   see_root(1, 0777, 1), see_root(0, 0750, 2), see_root(1, 0777, 3);
-  ASSERT_EQ(farm_.machines[1].index->get(1, root)->live->content.mtime_ns, 3);
   for (auto& machine : farm_.machines) machine.blind = true;
   farm_.link_all();
   for (auto& machine : farm_.machines)
@@ -89,7 +89,7 @@ TEST_F(DirectoryTimesTest, ALaterTimeOfTheRootDoesNotOutvoteItsMode) {
 
 // Thousands of directories may wait for their own change while their entries are applied: an
 // unpacked archive.
-TEST_F(DirectoryTimesTest, ADirectoryThatWaitsForItsOwnChangeKeepsTheNodeAsleep) {
+TEST_F(DirectoryTest, ADirectoryThatWaitsForItsOwnChangeKeepsTheNodeAsleep) {
   Farm::Machine& other = farm_.machines[1];
   farm_.upload(0, "d/f", "two");
   farm_.run();
@@ -104,31 +104,7 @@ TEST_F(DirectoryTimesTest, ADirectoryThatWaitsForItsOwnChangeKeepsTheNodeAsleep)
   farm_.run();
   farm_.advance(1000), farm_.advance(1000);
   EXPECT_EQ(other.disk->stat("d")->mode, 0711u);
-  EXPECT_EQ(mtime(1), mtime(0));
-}
-
-// Killed after the directory and a file in it were made, before the index knew of either.
-TEST_F(DirectoryTimesTest, ADirectoryMadeBeforeAKillGetsItsTimeAfterIt) {
-  Farm::Machine& other = farm_.machines[1];
-  farm_.machines[0].disk->app_make_directory("new");
-  farm_.machines[0].disk->app_set_mtime("new", 1'000'000'000'000'000'000);
-  farm_.observe(0, "new");
-  other.slow = true;
-  farm_.run();
-  farm_.upload(0, "new/f", "three");
-  farm_.machines[0].disk->app_set_mtime("new", 1'000'000'000'000'000'000);
-  farm_.run();
-  ASSERT_EQ(farm_.shown(1, "new/f"), "three");
-  farm_.restart(1);
-  other.slow = false;
-  for (const char* path : {"d", "d/f", "new", "new/f"}) farm_.observe(1, path);
-  farm_.feed(1, ScanFinished{1});
-  farm_.link(0, 1);
-  farm_.run();
-  for (int i = 0; i < 5; ++i) farm_.advance(1000);
-  EXPECT_EQ(other.disk->stat("new")->print.mtime_ns, 1'000'000'000'000'000'000);
-  EXPECT_EQ(farm_.machines[0].disk->stat("new")->print.mtime_ns, 1'000'000'000'000'000'000);
 }
 
 }  // namespace
-}  // namespace syncline::directory_times_cases
+}  // namespace syncline::directory_cases

@@ -1,0 +1,97 @@
+// A live path needs its directory. If that was removed or replaced, the Ledger revives it.
+// A revival and its undoing are revisions of the version that replaced the directory. So they
+// outrank each other, and never another change of an application.
+#include "node/replica/ledger/ledger.h"
+#include "protocol/former_directory.h"
+#include "protocol/metadata.h"
+
+namespace syncline::core {
+
+void Ledger::revive_directories(FolderId folder, const std::string& path) {
+  const Policy policy = policy_of(folder);
+  if (folder == kClusterFolder || path == kRootPath || is_own_path(path) || policy.send_only())
+    return;
+  const PathEntry* entry = index_.peek(folder, path);
+  if (!entry || !entry->live) return;
+  const Kind kind = live_kind(*entry);
+  if (kind != Kind::directory && policy.has_synced_child(path)) return revive(folder, path);
+  if (kind == Kind::deleted || policy.ignores(path, kind)) return;
+  // The nearest directories may have no records: their maker may have crashed before it told.
+  for (auto parent = parent_path(path); !parent.empty(); parent = parent_path(parent)) {
+    const PathEntry* above = index_.peek(folder, parent);
+    if (!above || !above->live) continue;
+    if (live_kind(*above) != Kind::directory) revive(folder, parent);
+    return;
+  }
+}
+
+// The content depends on the replaced record alone, so nodes that revive at the same time agree.
+void Ledger::revive(FolderId folder, std::string_view path) {
+  const PathEntry entry = get(folder, path);
+  const Record& replaced = *entry.live;
+  Draft draft(folder, replaced.path, last_directory(replaced).value_or(implicit_directory()));
+  const Origin origin = origin_of(replaced);
+  draft.record.cause = Cause::revival;
+  draft.record.revision = {origin};
+  // The revival has not "seen" what it replaces, so the merge lists a file that has to give way.
+  for (const auto& [actor, seq] : replaced.context.entries())
+    draft.record.context.raise(actor, actor == origin.dot.actor ? origin.dot.seq - 1 : seq);
+  draft.date_after(replaced.hlc);
+  draft.written_ms = Draft::kEarliest;
+  draft.keeps_hold = true;
+  write(std::move(draft), entry);
+}
+
+// A revival has the rights that the directory's remover knew. `unseen` has lost, and may have been
+// made private for the very upload that brings it back. The mode only ever gets narrower here, so
+// nodes cannot answer each other without end.
+void Ledger::keep_closed(const Record& unseen) {
+  constexpr std::uint32_t kGroup = 0070, kGroupAndOthers = 0077;
+  const PathEntry entry = get(unseen.folder, unseen.path);
+  const Record& revival = *entry.live;
+  if (revival.cause != Cause::revival || revival.context.covers(unseen.dot) ||
+      (revival.content.mode & ~unseen.content.mode & kGroupAndOthers) == 0 ||
+      metadata_of(unseen.content).mode_assumed)
+    return;
+  Draft closed(unseen.folder, unseen.path, unseen.content);
+  std::uint32_t& mode = closed.record.content.mode;
+  mode &= revival.content.mode | ~kGroupAndOthers;
+  // With another group or ACL, the same bits would let other users in.
+  if (unseen.content.metadata != revival.content.metadata) mode &= ~kGroup;
+  closed.revise(revival, revival.content);
+  closed.record.context = revival.context;  // see undo_needless_revival()
+  closed.record.cause = Cause::revival;
+  closed.keeps_hold = true;
+  write(std::move(closed), entry);
+}
+
+// Logs of different actors arrive in any order. A peer that hears of a directory's removal before
+// the removal of its entries revives the directory. If `revival` is such a record and nothing below
+// is live here, writes the replaced version again and returns true. If something below is live
+// after all, whoever knows of it revives the directory once more.
+bool Ledger::undo_needless_revival(const Record& revival, const PathEntry& entry) {
+  const Record& replaced = *entry.live;
+  if (revival.cause != Cause::revival || live_kind(entry) == Kind::directory ||
+      origin_of(revival) != origin_of(replaced) || !newer(revival, replaced) ||
+      policy_of(revival.folder).receive_only() ||
+      index_.has_live_child(revival.folder, revival.path))
+    return false;
+  // A send-only folder applies its own versions, so it must not adopt a removal that it holds back.
+  if (entry.behind() && policy_of(revival.folder).send_only()) return false;
+  // Only its writer repeats a file or link, so that there is one new version and its bytes exist.
+  if (exists(entry) && (entry.behind() || !members.is_own(replaced.dot))) return false;
+  Draft again(replaced);
+  again.revise(replaced, replaced.content);
+  // A context with the revival would cover its actor's earlier versions, and end their conflicts.
+  again.date_after(revival.hlc);
+  again.written_ms = Draft::kEarliest;
+  again.former_directory = last_directory(revival);
+  if (exists(entry)) {
+    again.record.base = replaced.content.hash;  // ends the conflict that the revival has listed
+    again.on_disk = disk_state(entry);
+  }
+  write(std::move(again), entry);
+  return true;
+}
+
+}  // namespace syncline::core
