@@ -20,6 +20,13 @@ thread_local Current current;
 constexpr ENetSocket kNoSocket = static_cast<ENetSocket>(0x7fffffff);
 constexpr std::size_t kPieces = ENET_BUFFER_MAXIMUM;
 
+// enet_link.cpp uses twenty of ENet's private fields. Read the changes of a new version, and run
+// the tests of node/link with it, before you allow it here.
+constexpr bool is_tested(ENetVersion version) {
+  return version >= ENET_VERSION_CREATE(1, 3, 17) && version <= ENET_VERSION_CREATE(1, 3, 18);
+}
+static_assert(is_tested(ENET_VERSION), "Syncline needs ENet 1.3.17 or 1.3.18");
+
 bool check() {
   use_enet_pools();
   ENetHost* host = enet_host_create(nullptr, 1, 1, 0, 0);
@@ -37,6 +44,8 @@ EnetScope::EnetScope(EnetWire& wire, std::uint32_t now_ms)
 }
 
 EnetScope::~EnetScope() { current = {outer_wire_, outer_ms_}; }
+
+bool enet_is_tested() { return is_tested(enet_linked_version()); }
 
 bool enet_is_ours() {
   static const bool ours = check();

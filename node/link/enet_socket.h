@@ -31,6 +31,9 @@ class EnetScope {
   std::uint32_t outer_ms_;
 };
 
+// Returns whether the shared library has a version whose private fields we know.
+bool enet_is_tested();
+
 // Returns whether libenet calls our overrides. It does not if it was linked with
 // -Bsymbolic-functions. Nothing may be sent then, because it would be unencrypted.
 bool enet_is_ours();

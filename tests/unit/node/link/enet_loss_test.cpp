@@ -78,6 +78,13 @@ TEST_F(EnetLossTest, WhatWasOvertakenIsSentAgainAtOnce) {
   EXPECT_EQ(from_->path().lost, 1u);
 }
 
+// ENet 1.3.18 keeps such data in another list than 1.3.17.
+TEST_F(EnetLossTest, DataThatIsNotSentYetSetsTheTimer) {
+  ASSERT_GT(from_->next_timer(a_.now), a_.now + milliseconds(100));
+  from_->enqueue(0, Bytes("1"));
+  EXPECT_EQ(from_->next_timer(a_.now), a_.now + milliseconds(1));
+}
+
 TEST_F(EnetLossTest, WhatIsOnlyLateIsNot) {
   for (const char* text : {"1", "2", "3", "4"}) send(text), pass(milliseconds(2));
   std::swap(b_.coming.at(b_.coming.size() - 1), b_.coming.at(b_.coming.size() - 2));
