@@ -8,8 +8,8 @@ target_precompile_headers(syncline_node PRIVATE <fmt/format.h> replica/base/env.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(syncline_node PRIVATE -Wno-maybe-uninitialized)
 endif()
-target_link_libraries(syncline_node PUBLIC syncline_storage PkgConfig::UV
-                      PRIVATE PkgConfig::ENET spdlog::spdlog nlohmann_json::nlohmann_json PkgConfig::HTTPLIB Threads::Threads
+target_link_libraries(syncline_node PUBLIC syncline_storage syncline_llhttp PkgConfig::UV
+                      PRIVATE PkgConfig::ENET spdlog::spdlog nlohmann_json::nlohmann_json Threads::Threads
                               PkgConfig::PROMETHEUS)
 
 if(TARGET PkgConfig::TCMALLOC)

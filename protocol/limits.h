@@ -78,15 +78,12 @@ inline constexpr std::size_t status_held = 1000;  // paths held by a folder's mo
 inline constexpr std::size_t conflicts_listed = 100'000;
 inline constexpr std::uint64_t wait_timeout_ms = 3600ull * 1000;
 
-// HTTP. Waits and files each get a share of the threads, so that health checks always find one.
+// HTTP. Waits and fetches each get a share of the threads, so that health checks always find one.
 inline constexpr std::size_t http_threads = 512;  // started on demand
 inline constexpr std::size_t http_waits = 256;    // enough for 100 uploads/s that wait 2 s
-inline constexpr std::size_t http_files = 192;
-inline constexpr std::size_t http_finds = 128;               // of http_files, for fetch on miss
-inline constexpr std::size_t http_queue = 64;                // connections waiting for a thread
-inline constexpr std::size_t http_ranges = 16;               // with more, the whole file is sent
-inline constexpr std::size_t http_piece_bytes = 256 * 1024;  // in memory per request
-inline constexpr std::size_t agent_clients = 64;             // HAProxy's agent-check
+inline constexpr std::size_t http_finds = 128;    // for fetch on miss
+inline constexpr std::size_t http_queue = 64;     // connections waiting for a thread
+inline constexpr std::size_t agent_clients = 64;  // HAProxy's agent-check
 
 // Fetch on miss: the members' answers, the whole fetch, and HTTP's wait for the result.
 inline constexpr std::uint64_t lookup_timeout_ms = 2'000;

@@ -18,7 +18,7 @@ endforeach()
 
 target_link_libraries(storage_tests PRIVATE memory_disk)
 target_link_libraries(node_tests PRIVATE memory_disk)
-target_link_libraries(node_tests PRIVATE PkgConfig::HTTPLIB) # its definitions decide how large the library's classes are
+target_link_libraries(node_tests PRIVATE PkgConfig::HTTPLIB) # as a client
 target_link_libraries(cli_tests PRIVATE syncline_node) # what import writes must be what the node reads
 
 if(benchmark_FOUND)

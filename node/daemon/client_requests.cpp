@@ -111,7 +111,7 @@ void ClientRequests::expire_waits() {
   wait_alarm_.set(next);
 }
 
-Result<OpenedFile> ClientRequests::open(const std::string& name, std::string& path) {
+Result<std::unique_ptr<File>> ClientRequests::open(const std::string& name, std::string& path) {
   const auto known = folders_.id_of(name);
   if (!known) return fail(Error::Code::refused, "no folder of this name");
   const FolderId id = *known;
@@ -119,8 +119,7 @@ Result<OpenedFile> ClientRequests::open(const std::string& name, std::string& pa
   if (!folder) return fail(Error::Code::busy, "the folder is not available");
   const IndexReader index(driver_.kv());
   const FileOpener opener{folder->folder->file_system(),
-                          [&index, id](const std::string& p) { return index.get(id, p); },
-                          home_.cluster.hash_key};
+                          [&index, id](const std::string& p) { return index.get(id, p); }};
   return opener.open(path);
 }
 
@@ -141,9 +140,9 @@ Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& 
 
 void ClientRequests::find(const std::string& name, const std::string& path, FindAnswer answer) {
   const auto folder = folders_.id_of(name);
-  if (!folder) return answer({FoundFile::Where::nowhere, ""});
+  if (!folder) return answer({FoundFile::Where::nowhere});
   const auto id = driver_.replica().start_find(*folder, path, members_.peers(), current_time());
-  if (!id) return answer({FoundFile::Where::unavailable, id.error().message});
+  if (!id) return answer({FoundFile::Where::unavailable});
   finds_[*id].push_back(std::move(answer));
   driver_.post(Tick{});  // carries out the request's effects
 }
@@ -164,12 +163,6 @@ void ClientRequests::end_find(std::uint64_t id) {
     found.where = FoundFile::Where::here;
   } else if (view.state == FindView::State::nowhere) {
     found.where = FoundFile::Where::nowhere;
-  } else {
-    std::string names;
-    for (const NodeId& node : view.silent)
-      names += (names.empty() ? "" : ", ") + members_.name_of(node);
-    found.reason = names.empty() ? "the file did not arrive in time; try again"
-                                 : names + " could not be asked; try again";
   }
   auto waiting = finds_.extract(id);
   if (waiting.empty()) return;

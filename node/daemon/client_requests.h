@@ -12,7 +12,7 @@ class ClientRequests final : public FileSource {
                  const Folders& folders);
 
   void wait(const WaitRequest& request, ControlAnswer answer);
-  Result<OpenedFile> open(const std::string& folder, std::string& path) override;
+  Result<std::unique_ptr<File>> open(const std::string& folder, std::string& path) override;
   Result<Bytes> read_kept(const std::string& folder, const Hash128& hash,
                           std::size_t size) override;
   void find(const std::string& folder, const std::string& path, FindAnswer answer) override;

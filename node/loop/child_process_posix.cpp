@@ -16,7 +16,7 @@ namespace syncline {
 
 constexpr const char* kLaunch = "__launch";  // synclined __launch UID GID PROGRAM ARGUMENT...
 
-// LMDB and cpp-httplib leave their descriptors inheritable. Through them a child of another user
+// LMDB leaves its descriptors inheritable. Through them a child of another user
 // could write to the index, or accept requests with tokens.
 static bool close_all_on_exec() {
   std::error_code error;

@@ -1,21 +1,30 @@
 #pragma once
-#include <httplib.h>
-
 #include <atomic>
+#include <functional>
 #include <mutex>
 #include <thread>
 
+#include "node/server/http_message.h"
 #include "node/server/http_server_pool.h"
+#include "node/server/tcp_socket.h"
+#include "protocol/address.h"
 
 namespace syncline {
 
-// httplib's server with our own connection handling. The library's has no size limit, restarts its
-// timeouts with every byte, and stops at the first failed accept().
-class HttpListener final : public httplib::Server {
+// Accepts connections, and reads one request from each on a thread of its pool. Bounds the size and
+// the duration of every request.
+class HttpListener {
  public:
-  ~HttpListener() override { end(); }
+  // Fills in the response. Runs on many threads at once, and may block.
+  using Handler = std::function<void(const http::Request&, http::Response&)>;
 
-  // Starts accepting. Call after bind_to_port(), instead of listen().
+  explicit HttpListener(Handler handler) : handler_(std::move(handler)) {}
+  ~HttpListener() { end(); }
+
+  // Returns the address with the port that it has got. Fails with Error::busy if the port is in
+  // use.
+  Result<Address> bind(Address address);
+  // Starts accepting. Call after bind().
   void begin();
   // Stops the server without waiting for slow clients.
   void end();
@@ -23,8 +32,10 @@ class HttpListener final : public httplib::Server {
  private:
   void accept_all();
   void listen_again();
-  void serve(socket_t socket);
+  void serve(tcp::Socket socket);
 
+  const Handler handler_;
+  tcp::Socket socket_ = tcp::kNoSocket;
   HttpPool pool_;
   std::atomic<bool> ending_{false};
   std::mutex listening_;  // serializes listen() and the final shutdown of the socket

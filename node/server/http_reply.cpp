@@ -22,10 +22,9 @@ int http_status_of(Error::Code code) {
   }
 }
 
-void http_reply_error(httplib::Response& response, int status, Error::Code code,
-                      std::string message) {
+void http_reply_error(http::Response& response, int status, Error::Code code, std::string message) {
   response.status = status;
-  if (status == 503) response.set_header("Retry-After", "1");
+  if (status == 503) response.headers["Retry-After"] = "1";
   response.set_content(encode_reply(fail(code, std::move(message))) + "\n", "application/json");
 }
 

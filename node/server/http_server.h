@@ -10,8 +10,8 @@ namespace syncline {
 
 class FileSource;
 
-// Serves health checks, metrics, status, events, wait, files and the web page over HTTP/1.1. The
-// ControlHandler answers all but file requests. Each connection carries one request, because an
+// Serves health checks, metrics, status, events, wait, fetches and the web page over HTTP/1.1. The
+// ControlHandler answers all but fetches. Each connection carries one request, because an
 // idle one would hold a thread.
 class HttpServer {
  public:
@@ -23,7 +23,7 @@ class HttpServer {
   // Runs a function on the loop's thread soon. Called from any thread.
   using Post = std::function<void(std::function<void()>)>;
 
-  // Starts listening. Without `files` there is no /v1/file. Returns Error::busy if the port is in
+  // Starts listening. Without `files` there is no /v1/fetch. Returns Error::busy if the port is in
   // use. `handler` and `files` must outlive the server.
   static Result<std::unique_ptr<HttpServer>> start(const Options& options, ControlHandler& handler,
                                                    Post post, FileSource* files = nullptr);

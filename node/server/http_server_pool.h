@@ -11,8 +11,8 @@
 
 namespace syncline {
 
-// Connection threads, started on demand up to limits::http_threads. Unlike httplib's pool, the
-// queue is bounded: when it is full, the accepting thread blocks.
+// Connection threads, started on demand up to limits::http_threads. When the queue is full, the
+// accepting thread blocks.
 class HttpPool {
  public:
   // Idle threads beyond this number exit.

@@ -134,8 +134,7 @@ std::string metrics_text(const StatusReply& status, const std::vector<FileReques
   if (status.uploads) add_upload_metrics(out, *status.uploads);
   add_peer_metrics(out, status);
   add_folder_metrics(out, status);
-  each(out, requests, "syncline_file_requests_total", kCounter,
-       "Requests of /v1/file and /v1/fetch, by result.",
+  each(out, requests, "syncline_file_requests_total", kCounter, "Requests of /v1/fetch, by result.",
        [](const FileRequests& r) { return r.count; });
   return prometheus::TextSerializer().Serialize(out);
 }

@@ -7,10 +7,12 @@
 namespace syncline::tcp {
 
 using Socket = uv_os_sock_t;
+inline constexpr Socket kNoSocket = static_cast<Socket>(-1);
 
-// Call before bind(). Lets a restarted node have its port at once, and no other program share it.
-void claim_port(Socket listener);
-// Returns a non-blocking socket, or INVALID_SOCKET. Blocks until a client or wake_acceptor() comes.
+// Returns a socket for bind(), or kNoSocket. A restarted node can have its port at once, and no
+// other program can share the port.
+Socket open_listener(int family);
+// Returns a non-blocking socket, or kNoSocket. Blocks until a client or wake_acceptor() comes.
 // May also give up after a moment, with UV_EAGAIN.
 Socket accept(Socket listener);
 void wake_acceptor(Socket listener);

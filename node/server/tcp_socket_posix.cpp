@@ -8,9 +8,11 @@
 
 namespace syncline::tcp {
 
-void claim_port(Socket listener) {
+Socket open_listener(int family) {
+  const Socket listener = ::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const int yes = 1;
-  ::setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+  if (listener != kNoSocket) ::setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+  return listener;
 }
 
 Socket accept(Socket listener) {

@@ -5,18 +5,22 @@
 namespace syncline::tcp {
 
 // SO_REUSEADDR would let any user take over the port.
-void claim_port(Socket listener) {
+Socket open_listener(int family) {
+  const Socket listener = ::WSASocketW(family, SOCK_STREAM, 0, nullptr, 0,
+                                       WSA_FLAG_OVERLAPPED | WSA_FLAG_NO_HANDLE_INHERIT);
+  if (listener == kNoSocket) return listener;
   u_long yes = 1;
   ::setsockopt(listener, SOL_SOCKET, SO_EXCLUSIVEADDRUSE, reinterpret_cast<char*>(&yes),
                sizeof yes);
   ::ioctlsocket(listener, FIONBIO, &yes);  // accepted sockets inherit this
+  return listener;
 }
 
 Socket accept(Socket listener) {
   constexpr int patience_ms = 200;
   wait(listener, Ready::to_read, patience_ms);
   const Socket socket = ::accept(listener, nullptr, nullptr);
-  if (socket != INVALID_SOCKET)
+  if (socket != kNoSocket)
     ::SetHandleInformation(reinterpret_cast<HANDLE>(socket), HANDLE_FLAG_INHERIT, 0);
   return socket;
 }

@@ -38,7 +38,7 @@ std::string csp_hash(std::string_view text) {
                                                       sodium_base64_VARIANT_ORIGINAL));
 }
 
-void refuse_page_request(httplib::Response& response, const Error& why) {
+void refuse_page_request(http::Response& response, const Error& why) {
   http_reply_error(response, http_status_of(why.code), why.code, why.message);
 }
 
@@ -66,21 +66,21 @@ bool WebPage::knows(std::string_view given) const {
   });
 }
 
-// The policy names the script by its hash. 'self' would admit any upload, through /v1/file.
-void WebPage::send_page(httplib::Response& response) {
+// The policy names the script by its hash.
+void WebPage::send_page(http::Response& response) {
   static const std::string policy = fmt::format(
       "default-src 'none'; script-src {}; style-src {}; img-src data:; connect-src 'self'; "
       "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
       "require-trusted-types-for 'script'",
       csp_hash(kPageScript), csp_hash(kPageStyle));
-  response.set_header("Content-Security-Policy", policy);
-  response.set_header("Cache-Control", "no-store");
+  response.headers["Content-Security-Policy"] = policy;
+  response.headers["Cache-Control"] = "no-store";
   response.set_content(fmt::format(fmt::runtime(kPageHtml), fmt::arg("style", kPageStyle),
                                    fmt::arg("script", kPageScript)),
                        "text/html; charset=utf-8");
 }
 
-void WebPage::ask(const httplib::Request& request, httplib::Response& response) {
+void WebPage::ask(const http::Request& request, http::Response& response) {
   const auto question = decode_request(request.body);
   if (!question) return refuse_page_request(response, question.error());
   if (!page_may_ask(*question))
@@ -92,16 +92,16 @@ void WebPage::ask(const httplib::Request& request, httplib::Response& response) 
   response.set_content(encode_reply(*reply), "application/json");
 }
 
-void WebPage::send_conflict_side(const httplib::Request& request, httplib::Response& response) {
+void WebPage::send_conflict_side(const http::Request& request, http::Response& response) {
   const HttpPermit permit(requests_, kMaxPageRequests);
-  const ConflictShowRequest show{request.get_param_value("id")};
+  const ConflictShowRequest show{request.parameter("id").value_or("")};
   const auto reply = permit.got() && files_ ? bridge_->ask(show, kPagePatience) : std::nullopt;
   if (!reply) return http_reply_silent(response);
   if (!*reply) return refuse_page_request(response, reply->error());
   const auto bytes = read_side(std::get<ConflictShowReply>(**reply).conflict,
-                               request.get_param_value("side") == "loser");
+                               request.parameter("side") == "loser");
   if (!bytes) return refuse_page_request(response, bytes.error());
-  response.set_header("Cache-Control", "no-store");
+  response.headers["Cache-Control"] = "no-store";
   response.set_content(*bytes, "application/octet-stream");
 }
 
@@ -114,8 +114,9 @@ Result<Bytes> WebPage::read_side(const ConflictEntry& conflict, bool loser) {
   const auto opened = files_->open(conflict.folder, path);
   if (!opened) return tl::unexpected(opened.error());
   Bytes bytes(side.size, '\0');
-  if (path != conflict.path || opened->stat.print.size != side.size ||
-      opened->file->read_at(0, bytes).value_or(0) != side.size)
+  const auto stat = (*opened)->stat();
+  if (path != conflict.path || !stat || stat->print.size != side.size ||
+      (*opened)->read_at(0, bytes).value_or(0) != side.size)
     return fail(Error::Code::busy, "the file has just changed; try again");
   return bytes;
 }

@@ -1,10 +1,9 @@
 #pragma once
-#include <httplib.h>
-
 #include <deque>
 
 #include "node/server/file_source.h"
 #include "node/server/http_bridge.h"
+#include "node/server/http_message.h"
 #include "protocol/address.h"
 
 namespace syncline {
@@ -23,10 +22,10 @@ class WebPage {
   UiReply open(Address local);
   bool knows(std::string_view token) const;
 
-  static void send_page(httplib::Response& response);
+  static void send_page(http::Response& response);
   // The caller of these two has checked the token.
-  void ask(const httplib::Request& request, httplib::Response& response);
-  void send_conflict_side(const httplib::Request& request, httplib::Response& response);
+  void ask(const http::Request& request, http::Response& response);
+  void send_conflict_side(const http::Request& request, http::Response& response);
 
  private:
   struct Token {

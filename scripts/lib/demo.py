@@ -11,8 +11,8 @@ import time
 
 from farm.arrivals import Arrivals, percentile
 from farm.cluster import Cluster, Timeout, die_with_parent, wait_until
-from farm.nginx import Nginx
 from farm.ports import free_port, prefer_port
+from farm.web_server import WebServer, parts_of
 
 HERE = pathlib.Path(__file__).resolve().parent
 SERVERS = 3
@@ -64,7 +64,7 @@ class Demo:
         self.payload_bytes = 0
         self.apps = {}
         self.conflicts_seen = 0
-        self.nginx = None
+        self.web_servers = []
 
     # The farm.
 
@@ -80,13 +80,26 @@ class Demo:
         for node in nodes:
             self.start_app(node)
         self.port = prefer_port(8080)
-        self.nginx = Nginx(self.farm.directory / "nginx", self.port, self.app_ports.values())
-        self.nginx.start()
+        self.site_ports = {node.name: free_port() for node in nodes}
+        for node in nodes:
+            printed = self.print_configuration(node, "--app-backend", f"127.0.0.1:{self.app_ports[node.name]}")
+            self.start_nginx(node.name, parts_of(printed, node.name))
+        self.start_nginx("balancer", parts_of(self.print_configuration(nodes[0])))
         self.client = Client(self.port)
         for _ in range(SERVERS):
             wait_until(self.balancer_answers, "the balancer and its servers answer", 15)
         self.arrivals = {node.name: Arrivals(node.folder) for node in nodes}
-        say(f"One upload application per server, and nginx in front on port {self.port}: round robin for every method.\n")
+        say(f"Each server has an upload application behind nginx. One more nginx balances on port {self.port}.")
+        say("All four run on what `syncline lb nginx` prints.\n")
+
+    def print_configuration(self, node, *options):
+        servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.site_ports.items()]
+        return node.json("lb", "nginx", "--uri", "/upload/", "--listen", self.port, *servers, *options)
+
+    def start_nginx(self, name, parts):
+        server = WebServer("nginx", self.farm.directory / "nginx" / name, parts)
+        self.web_servers.append(server)
+        server.start()
 
     def balancer_answers(self):
         try:
@@ -96,8 +109,8 @@ class Demo:
             return False
 
     def stop(self):
-        if self.nginx:
-            self.nginx.stop()
+        for server in self.web_servers:
+            server.stop()
         for app in self.apps.values():
             app.kill()
             app.wait()
@@ -143,7 +156,8 @@ class Demo:
         for name in names:
             digest, taker = self.digests[name]
             wanted = {node.name for node in self.farm.nodes} - {taker}
-            for _ in range(20 * SERVERS):
+            deadline = time.monotonic() + 30  # the balancer leaves a failed server out for a while
+            while time.monotonic() < deadline:
                 status, server, body = self.client.request("GET", f"/upload/{name}")
                 if status != 200 or hashlib.blake2b(body).digest() != digest:
                     raise Failed(f"{name}, uploaded to {taker}: {server} answers {status} with {len(body)} bytes")
@@ -237,7 +251,7 @@ class Demo:
         say("Everything stays up until Ctrl-C. To try:")
         say(f"  balancer        http://127.0.0.1:{self.port}/   curl -T FILE http://127.0.0.1:{self.port}/upload/NAME")
         for node in self.farm.nodes:
-            say(f"  {node.name}            http://127.0.0.1:{self.app_ports[node.name]}/   status http://127.0.0.1:"
+            say(f"  {node.name}            http://127.0.0.1:{self.site_ports[node.name]}/   status http://127.0.0.1:"
                 f"{node.http_port}/v1/status   folder {node.folder}")
         node = self.farm.nodes[0]
         say(f"  command line    {self.farm.binaries}/syncline status --watch --home {node.home}")

@@ -71,8 +71,6 @@ class File {
   // Removes the attribute if there is no `value`. Fails with Error::unsupported if the file system
   // cannot keep the value.
   virtual Status set_extended_attribute(const std::string& name, std::optional<BytesView> value);
-  // Returns false if an ACL that FileStat::mode does not reflect may keep some user from reading.
-  virtual bool acl_lets_all_read() { return true; }
   virtual Status sync() = 0;
 };
 

@@ -50,10 +50,6 @@ class HandleFile : public File {
   Status set_owner(std::uint32_t, std::uint32_t) override {
     return os_error(ERROR_NOT_SUPPORTED, "set the owner of", path_);
   }
-  bool acl_lets_all_read() override {
-    const auto file = handle(READ_CONTROL);
-    return file && Security((*file)->get()).lets_all_read();
-  }
 
  protected:
   using Shared = std::shared_ptr<NtFile>;

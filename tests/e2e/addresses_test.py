@@ -5,7 +5,7 @@ import sys
 
 import e2e_case
 import needs
-from lb_farm import program
+from farm.web_server import program
 
 sys.path.insert(0, str(e2e_case.ROOT / "tests" / "bench"))
 import network  # noqa: E402  (the path is set above)

@@ -34,7 +34,9 @@ class Failover(e2e_case.ClusterTest):
     def fetch(self, number):
         """Asks the first node for a file that the second node has just been given."""
         (self.farm.nodes[1].folder / f"f{number}").write_text("fresh")
-        return timed(self.farm.nodes[0], f"/v1/file/f{number}")
+        status, _, seconds = timed(self.farm.nodes[0], f"/v1/fetch/uploads/f{number}")
+        file = self.farm.nodes[0].folder / f"f{number}"
+        return status, file.exists() and file.read_text(), seconds
 
     def load(self, fail, recover):
         """Returns the answers to uploads, to unknown URLs, and to reads of fresh files."""
@@ -50,7 +52,7 @@ class Failover(e2e_case.ClusterTest):
                     recover()
                 uploads.append(pool.submit(self.upload, number))
                 if number in outage:
-                    misses += [pool.submit(timed, self.farm.nodes[0], f"/v1/file/{name}{number}")
+                    misses += [pool.submit(timed, self.farm.nodes[0], f"/v1/fetch/uploads/{name}{number}")
                                for name in "xy"]
                     if number % 6 == 0:
                         fetches.append(pool.submit(self.fetch, number))
@@ -59,14 +61,14 @@ class Failover(e2e_case.ClusterTest):
     def check(self, fail, recover, reason):
         uploads, misses, fetches = self.load(fail, recover)
         failed = [answer for answer in uploads if answer[0] != 200]
-        unserved = [answer for answer in fetches if answer[:2] != (200, "fresh")]
+        unserved = [answer for answer in fetches if answer[:2] != (204, "fresh")]
         self.say(f"{self._testMethodName}: {len(failed)} of {len(uploads)} uploads failed, "
                  f"p99 {p99(uploads):.2f} s; unknown URLs p99 {p99(misses):.2f} s, in the second "
                  f"half {p99(misses[len(misses) // 2:]):.3f} s; "
                  f"{len(unserved)} of {len(fetches)} fresh files not served")
         self.assertEqual([], failed[:3] + unserved[:3])
         self.assertLessEqual(max(p99(uploads), p99(misses)), self.deadline(1.5))
-        self.assertEqual(503, misses[0][0], "only the missing member can say that it lacks a file")
+        self.assertEqual(504, misses[0][0], "only the missing member can say that it lacks a file")
         for node in self.farm.nodes[:2]:
             log = node.log.read_text()
             self.assertRegex(log, f"link to web3 is down: .*{reason}")

@@ -1,4 +1,4 @@
-"""GET /v1/file: an upload that any member has taken is there for a reader of any other, at once."""
+"""GET /v1/fetch: an upload that any member has taken is there for a reader of any other, at once."""
 import hashlib
 import http.client
 import os
@@ -6,7 +6,8 @@ import time
 import urllib.parse
 
 import e2e_case
-from farm import nginx, ports
+from farm import ports
+from farm.web_server import WebServer, parts_of
 
 MIB = 1 << 20
 LARGE = 200 * MIB
@@ -24,25 +25,18 @@ def ask(port, path, method="GET", headers=None, timeout=30):
         connection.close()
 
 
-def answers(port):
-    try:
-        return ask(port, "/.syncline")[0] == 404
-    except ConnectionRefusedError:
-        return False
-
-
 class FetchOnMiss(e2e_case.ClusterTest):
     many_files = True  # or rather 600 MB, to be removed again
 
-    def get(self, node, path, **options):
-        """Retries like a balancer, if the response asks for that."""
+    def get(self, node, path):
+        """Fetches a file, and returns its bytes or None. Retries like a balancer."""
         deadline = time.monotonic() + self.deadline(30)
-        while True:
-            status, headers, body = ask(node.http_port, "/v1/file/" + path, **options)
-            if status != 503 or time.monotonic() > deadline:
-                return status, headers, body
+        while (status := ask(node.http_port, "/v1/fetch/uploads/" + path)[0]) != 204:
+            self.assertIn(status, (503, 504))
+            self.assertLess(time.monotonic(), deadline, path)
             self.unavailable += 1
-            time.sleep(float(headers["Retry-After"]))
+            time.sleep(0.1)
+        return (node.folder / path).read_bytes() if (node.folder / path).is_file() else None
 
     def setUp(self):
         super().setUp()
@@ -90,43 +84,17 @@ class FetchOnMiss(e2e_case.ClusterTest):
             data = os.urandom(self.random.choice((0, 1, 3000, 65536, 300_000)))
             self.upload(writer, path, data, in_place=i % 2 == 0)
             began = time.monotonic()
-            status, _, body = self.get(reader, path)
+            body = self.get(reader, path)
             slowest = max(slowest, time.monotonic() - began)
-            if status != 200 or body != data:
-                wrong.append((path, status, len(body), len(data)))
+            if body != data:
+                wrong.append((path, body and len(body), len(data)))
         self.assertEqual([], wrong)
         fetched = self.counted("fetched")
         self.say(f"400 uploads read elsewhere at once: {fetched} fetched, {self.counted('served')} there already, "
                  f"{self.unavailable} put off, slowest {slowest * 1000:.0f} ms")
         self.assertGreater(fetched, 0)
         self.assertEqual(0, self.counted("missed"))
-        self.replaced()
         self.wait_equal(30)
-
-    def replaced(self):
-        """A new version of a known file: the reader gets a whole one, and the tag is the same
-        wherever it is read.
-        """
-        first, second, third = self.farm.nodes
-        for text in (b"one" * 1000, b"two" * 1000):
-            self.upload(first, "page.html", text, in_place=False)
-            first.command("wait", "page.html")
-            for node in self.farm.nodes:
-                status, headers, body = self.get(node, "page.html")
-                self.assertEqual((200, text, "text/html"), (status, body, headers["Content-Type"]))
-
-        def tags():
-            found = {self.get(node, "page.html")[1]["ETag"] for node in self.farm.nodes}
-            return not any(tag.startswith("W/") for tag in found) and found
-
-        tags = e2e_case.wait_until(tags, "the tag is that of the content", self.deadline(10))
-        self.assertEqual(1, len(tags), tags)
-        tag = tags.pop()
-        self.assertEqual(304, self.get(second, "page.html", headers={"If-None-Match": tag})[0])
-        status, headers, body = self.get(third, "page.html", headers={"Range": "bytes=3-5", "If-Range": tag})
-        self.assertEqual((206, b"two", "bytes 3-5/3000"), (status, body, headers["Content-Range"]))
-        status, headers, body = self.get(third, "page.html", method="HEAD")
-        self.assertEqual((200, b"", "3000"), (status, body, headers["Content-Length"]))
 
     def test_large_file(self):
         first, second, _ = self.farm.nodes
@@ -139,8 +107,7 @@ class FetchOnMiss(e2e_case.ClusterTest):
                 expected.update(piece)
         os.rename(first.folder / "video.part", first.folder / "video.mp4")
         began = time.monotonic()
-        status, headers, body = self.get(second, "video.mp4")
-        self.assertEqual((200, "video/mp4", str(LARGE)), (status, headers["Content-Type"], headers["Content-Length"]))
+        body = self.get(second, "video.mp4")
         self.assertEqual(expected.hexdigest(), hashlib.blake2b(body).hexdigest())
         self.say(f"{LARGE // MIB} MiB fetched by the request in {time.monotonic() - began:.1f} s, {self.unavailable} times put off")
         memory = [line for line in open(f"/proc/{second.process.pid}/status") if line.startswith("VmRSS")]
@@ -149,42 +116,43 @@ class FetchOnMiss(e2e_case.ClusterTest):
     def test_who_could_not_be_asked(self):
         first, _, third = self.farm.nodes
         (first.folder / "dir").mkdir()
-        self.assertEqual(404, ask(first.http_port, "/v1/file/nothing")[0])
-        self.assertEqual(404, ask(first.http_port, "/v1/file/dir")[0])
+        for path in ("nothing", "dir"):
+            self.assertEqual(204, ask(first.http_port, "/v1/fetch/uploads/" + path)[0])
         (third.folder / "only-there").write_bytes(b"x")
         third.kill9()  # perhaps before anybody has heard of it
-        for path in ("/v1/file/nothing", "/v1/file/nothing-else"):
-            status, headers, body = ask(first.http_port, path)
-            self.assertEqual((503, "1"), (status, headers["Retry-After"]), body)
-            self.assertIn(b"web3", body)
-        (first.folder / "here").write_bytes(b"served without asking")
-        self.assertEqual((200, b"served without asking"), ask(first.http_port, "/v1/file/here")[::2])
-        self.say("a member is dead: 503")
+        for path in ("nothing", "nothing-else"):
+            status, headers, _ = ask(first.http_port, "/v1/fetch/uploads/" + path)
+            self.assertEqual((504, "no-store"), (status, headers["Cache-Control"]))
+        (first.folder / "here").write_bytes(b"nobody needs to be asked")
+        self.assertEqual(204, ask(first.http_port, "/v1/fetch/uploads/here")[0])
+        self.say("a member is dead: 504")
         third.start()
-        status, _, body = self.get(first, "only-there")
-        self.assertEqual((200, b"x"), (status, body))
-        self.say(f"it is back: 200, after having been put off {self.unavailable} times")
+        self.assertEqual(b"x", self.get(first, "only-there"))
+        self.say(f"it is back: 204, after having been put off {self.unavailable} times")
         self.farm.wait_linked(self.deadline(30))
-        self.assertEqual(404, self.get(first, "nothing")[0])
+        self.assertIsNone(self.get(first, "nothing"))
 
     def test_nginx_in_front_of_a_folder(self):
         first, second, _ = self.farm.nodes
-        port = ports.free_port()
-        front = nginx.FolderNginx(self.farm.directory / "nginx", port, second)
+        sites = {node.name: ports.free_port() for node in self.farm.nodes}
+        port = sites[second.name]
+        printed = second.json("lb", "nginx", "--serve-files", "--app-backend", f"127.0.0.1:{ports.free_port()}",
+                              *(f"--server={name}=127.0.0.1:{each}" for name, each in sites.items()))
+        front = WebServer("nginx", self.farm.directory / "nginx", parts_of(printed, second.name))
         front.start()
         self.addCleanup(front.stop)
-        e2e_case.wait_until(lambda: answers(port), "nginx listens", self.deadline(10))
+        e2e_case.wait_until(front.listening(port), "nginx listens", self.deadline(10))
         wrong = []
         for i in range(200):
             path, data = f"n{i // 20}/{i} {NAMES[i % len(NAMES)]}", os.urandom(20_000)
             self.upload(first, path, data, in_place=True)
-            status, _, body = ask(port, "/" + path)
+            status, _, body = ask(port, "/uploads/" + path)
             if (status, body) != (200, data):
                 wrong.append((path, status, len(body)))
         self.assertEqual([], wrong)
         self.say(f"200 uploads read through nginx at once: {self.counted('fetched')} fetched")
-        for path in ("/nothing", "/n1", "/n1/", "/.syncline/folder", "/.syncline/", "/n1/%2e%2e/x"):
-            self.assertEqual(404, ask(port, path)[0], path)
+        for path in ("/nothing", "/.syncline/folder", "/.syncline/", "/n1/%2e%2e/x"):
+            self.assertEqual(404, ask(port, "/uploads" + path)[0], path)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,8 @@ import urllib.parse
 import e2e_case
 from examples_test import Example
 from farm.ports import free_port
-from lb_farm import Application, WebServer, parts_of
+from farm.web_server import WebServer, parts_of
+from lb_farm import Application
 
 NGINX = """
 map $request_method $pool {{ POST pinned; default all; }}

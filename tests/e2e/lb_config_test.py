@@ -12,7 +12,8 @@ import xml.etree.ElementTree
 
 import e2e_case
 from farm.ports import free_port
-from lb_farm import Application, SlowNode, WebServer, installed, parts_of
+from farm.web_server import WebServer, installed, parts_of
+from lb_farm import Application, SlowNode
 
 NAMES = ["plain.jpg", "with a space.jpg", "100%.jpg", "käse.jpg", "a+b&c=d.jpg", "sub/folder/x.jpg", "semi;colon.jpg"]
 
@@ -320,7 +321,7 @@ class WithToken(e2e_case.ClusterTest):
         self.assertEqual([f"0.0.0.0:{node.http_port}"], [member["http"] for member in node.json("cluster", "members")["members"]])
         for kind in filter(installed, ("nginx", "apache", "caddy")):
             self.assertEqual(404, self.status_of_a_miss(node, kind), f"{kind}: the node says that it has no such file")
-        self.assertEqual((401, 204), (node.http("/v1/file/a")[0], node.http("/v1/fetch/uploads/a")[0]))
+        self.assertEqual((401, 204), (node.http("/metrics")[0], node.http("/v1/fetch/uploads/a")[0]))
 
     def status_of_a_miss(self, node, kind):
         port = free_port()

@@ -8,7 +8,7 @@ import subprocess
 import e2e_case
 from farm.cluster import die_with_parent
 from farm.ports import free_port
-from lb_farm import WebServer, installed, parts_of, program
+from farm.web_server import WebServer, installed, parts_of, program
 
 APPLICATION = """<?php
 header('Cache-Control: max-age=3600');

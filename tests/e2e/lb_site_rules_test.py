@@ -12,7 +12,8 @@ import e2e_case
 import needs
 from farm.cluster import die_with_parent
 from farm.ports import free_port
-from lb_farm import SlowNode, WebServer, installed, parts_of, program
+from farm.web_server import WebServer, installed, parts_of, program
+from lb_farm import SlowNode
 
 PHP = b"<?php /* secret */ echo 'ran ', $_SERVER['REQUEST_URI'], ' ', $_SERVER['QUERY_STRING'];"
 UPLOADS = {
@@ -25,14 +26,14 @@ TARGETS = ["/uploads/" + urllib.parse.quote(name) for name in UPLOADS] + [
     "/uploads/a.txt?v=1", "/uploads/nowhere.txt?size=2", "/uploads/nowhere.jpg",
     "/uploads/nowhere.sql", "/uploads/outside/a.txt", "/uploads/dump.sq%6c", "/uploads/run.ph%70",
     "/uploads/%70rivate/2026/invoice.txt", "/uploads/a.txt%0d%0aX:%20y", "/uploads/a%3Fb",
-    "/page?x=1", "/nowhere.jpg", "/index.php", "/v1/file/dump.sql",
+    "/page?x=1", "/nowhere.jpg", "/index.php", "/v1/status",
 ]
 # These need not be fetched on a miss, but must never show a secret.
 TRICKS = [
     "/uploads//private/2026/invoice.txt", "/uploads/x/../dump.sql", "/uploads/run.php/x.txt",
     "/uploads/private%2f2026/invoice.txt", "/uploads/dump.sql%3f.txt", "/uploads/dump.sql%23.txt",
     "/uploads/dump.sq%256c", "/uploads/%252e%252e/%252e%252e/file/dump.sql", "/syncline-fetch",
-    "/syncline-readyz/../v1/file/dump.sql", "/uploads/.syncline/kept.txt",
+    "/syncline-readyz/../v1/status", "/uploads/.syncline/kept.txt",
     "/uploads/%2esyncline/kept.txt", "/html/index.php",
 ]
 

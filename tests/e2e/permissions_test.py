@@ -9,12 +9,6 @@ import sys
 import e2e_case
 import needs
 
-GET = """import http.client, sys
-for path in sys.argv[2:]:
-    connection = http.client.HTTPConnection("127.0.0.1", int(sys.argv[1]))
-    connection.request("GET", "/v1/file/" + path)
-    print(connection.getresponse().status)"""
-
 
 class Permissions(e2e_case.ClusterTest):
     nodes = 1
@@ -37,30 +31,6 @@ class Permissions(e2e_case.ClusterTest):
 
     def wait_for(self, condition, what):
         e2e_case.wait_until(condition, what, self.deadline(20))
-
-    def test_http_gives_a_user_only_what_that_user_could_open(self):
-        modes = {"public": 0o644, "group": 0o640, "root": 0o600, "closed/public": 0o644}
-        (self.first.folder / "closed").mkdir(0o700)
-        for path, mode in modes.items():
-            (self.first.folder / path).write_text(path)
-            (self.first.folder / path).chmod(mode)
-        (self.first.folder / "link").symlink_to("closed/public")
-        for user, expected in {"root": "200 200 200 200 200", "www-data": "200 200 404 404 404",
-                               "nobody": "200 404 404 404 404"}.items():
-            command = ["/usr/bin/python3", "-c", GET, str(self.first.http_port), *modes, "link"]
-            answers = subprocess.check_output(command, user=user, cwd="/", text=True)
-            self.assertEqual(expected.split(), answers.split(), user)
-
-    def test_http_honours_acls(self):
-        needs.program("setfacl")
-        script = """mkdir shut; touch granted denied masked shut/public; chmod 600 masked
-            setfacl -m u:nobody:r granted masked; setfacl -m u:www-data:- denied shut"""
-        subprocess.check_call(["sh", "-ec", script], cwd=self.first.folder, umask=0o022)
-        command = ["/usr/bin/python3", "-c", GET, str(self.first.http_port),
-                   "granted", "denied", "masked", "shut/public"]
-        for user, expected in {"root": "200 200 200 200", "www-data": "200 404 404 404"}.items():
-            answers = subprocess.check_output(command, user=user, cwd="/", text=True)
-            self.assertEqual(expected.split(), answers.split(), user)
 
     def test_capabilities_count_and_not_the_user(self):
         needs.program("setcap")

@@ -42,7 +42,7 @@ class Access(WatchingTest):
                      {"request": "restore", "id": conflict, "as": "x.php"},
                      {"request": "rewind", "path": "uploads", "remove_new": True}):
             self.assertIn("use the command line", request(node, "/ui/ask", token, more)[1])
-        for path in ("/", side, "/v1/status", "/v1/file/secret", "/metrics"):
+        for path in ("/", side, "/v1/status", "/metrics"):
             self.assertEqual(403, request(node, path, token, Host="127.0.0.1.evil.example")[0], path)
             self.assertEqual(200, request(node, path, token, Host="localhost:8000")[0], path)
         self.assertEqual(200, request(node, "/metrics", http_token(node), Host="web1.example")[0])
@@ -195,8 +195,6 @@ class Page(WatchingTest):
         svg = (f'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="{ATTACK}">'
                f"<script>{ATTACK}</script></svg>").encode()
         self.make_conflicts({name: (html, b"other"), "a.svg": (svg, svg + b"\n")})
-        self.upload(first, "a.html", html)
-        self.upload(first, "a.js", ATTACK.encode())
         self.open(first.command("ui"))
         self.browser.choose(f"uploads/{name}")
         self.shows("ins", "<script>")
@@ -204,12 +202,8 @@ class Page(WatchingTest):
         self.until_pictures(2)
         self.assertEqual([2, 1], self.browser.value("[document.images.length, document.scripts.length]"))
         self.assert_no_errors()
-        # Even a slip in the page's own code could not load an upload as a script.
-        self.assertEqual("refused", self.browser.value("import('/v1/file/a.js').catch(() => 'refused')"))
-        for path in ("a.html", "a.svg"):
-            self.browser.open(f"http://127.0.0.1:{first.http_port}/v1/file/{path}")
-            self.until_match(f"{path} complete 1 null", lambda: self.browser.value(
-                "[location, document.readyState, document.querySelectorAll('script').length, origin].join(' ')"))
+        # Even a slip in the page's own code could not load another script.
+        self.assertEqual("refused", self.browser.value("import('data:text/javascript,').then(() => 'run', () => 'refused')"))
         self.assertEqual([], self.browser.reported("Runtime.consoleAPICalled"))
 
 

@@ -1,7 +1,7 @@
 // Text from users, applications and HTTP clients.
 #include <sodium.h>
 
-#include "node/server/http_syntax.h"
+#include "node/server/http_message.h"
 #include "protocol/address.h"
 #include "protocol/codec.h"
 #include "protocol/control/control.h"
@@ -77,28 +77,25 @@ Seeds token_seeds() {
   return {body.data(), as_token(body.data()), "[2001:db8::1]:7440", "192.0.2.1:1"};
 }
 
-// The input serves as a request target, as the value of a header, and as a list of ranges.
+// The input is what a client sends. It arrives in two pieces.
 bool run_http(BytesView input) {
-  constexpr std::uint64_t kFileBytes = 100;
-  std::vector<std::pair<std::int64_t, std::int64_t>> wanted;
-  Reader r(input);
-  const auto bound = [&r] { return std::max<std::int64_t>(-1, r.signed_varint()); };
-  while (r.left() > 0) wanted.push_back({bound(), bound()});
-  std::uint64_t sent = 0;
-  for (const http::Slice& slice : http::choose_ranges(wanted, kFileBytes).slices) {
-    require(slice.first <= slice.last && slice.last < kFileBytes, "a range lies inside the file");
-    sent += slice.last - slice.first + 1;
-  }
-  require(sent <= kFileBytes, "ranges add up to the file at most");
-  http::content_type(input), http::none_match_names(input, "\"a\""),
-      http::range_holds(input, "\"a\"", 0);
-  const auto path = http::decode_path(input);
-  require(!path || path->find('\0') == Bytes::npos, "a path holds no NUL");
-  return path.has_value();
+  constexpr std::size_t kBodyBytes = 100;
+  http::RequestParser parser(kBodyBytes);
+  auto state = parser.feed(input.substr(0, input.size() / 2));
+  if (parser.wants_more()) state = parser.feed(input.substr(input.size() / 2));
+  if (state != http::RequestParser::State::complete) return false;
+  const http::Request& request = parser.request();
+  require(request.body.size() <= kBodyBytes, "a body keeps its limit");
+  for (const std::string& text :
+       {http::percent_decode(request.path()).value_or(""), request.parameter("path").value_or("")})
+    require(text.find('\0') == Bytes::npos, "a path holds no NUL");
+  return true;
 }
 
 Seeds http_seeds() {
-  return {"/v1/file/a%20b.JPG?x=1", "W/\"b\", \"a\"", http::date(0), "\2\x10\x20\1\1\4"};
+  return {"GET /v1/fetch/a%20b?x=1&path=c+%2F HTTP/1.1\r\nHost: localhost\r\n\r\n",
+          "POST /v1/wait HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}",
+          "POST /v1/wait HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"};
 }
 
 }  // namespace

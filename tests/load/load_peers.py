@@ -15,7 +15,8 @@ from contestant_rsync import Rsync  # noqa: E402
 from contestant_syncthing import Syncthing  # noqa: E402
 from farm.cluster import wait_until  # noqa: E402
 from farm.ports import free_port  # noqa: E402
-from lb_farm import Application, WebServer  # noqa: E402
+from farm.web_server import WebServer  # noqa: E402
+from lb_farm import Application  # noqa: E402
 
 _CRON_SECONDS = 60
 _LIMITS = "client_max_body_size 0; proxy_http_version 1.1;"

@@ -15,7 +15,8 @@ sys.path[:0] = [str(ROOT / "scripts" / "lib"), str(ROOT / "tests" / "e2e")]
 
 from farm.cluster import Cluster, wait_until  # noqa: E402  (the path is set above)
 from farm.ports import free_port  # noqa: E402
-from lb_farm import Application, WebServer, parts_of  # noqa: E402
+from farm.web_server import WebServer, parts_of  # noqa: E402
+from lb_farm import Application  # noqa: E402
 
 URI = "/upload/"
 _MISS, _NO_MISS = "set $syncline_missing 1;", ""

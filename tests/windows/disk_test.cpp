@@ -216,9 +216,9 @@ TEST_F(WindowsDisk, TimesAreRoundedDownAndSurviveTheRename) {
 TEST_F(WindowsDisk, AFileGetsThePermissionsOfItsNewPlace) {
   open_to_everybody("Dir");
   if (win32::is_wine()) win32::make_private(for_acl(kStaged).get());  // Wine inherits nothing
-  EXPECT_FALSE(fs->open(kStaged).value()->acl_lets_all_read());
+  EXPECT_FALSE(win32::Security(for_acl(kStaged).get()).lets_all_read());
   ASSERT_TRUE(fs->rename_new(kStaged, "Dir/new"));
-  EXPECT_TRUE(fs->open("Dir/new").value()->acl_lets_all_read());
+  EXPECT_TRUE(win32::Security(for_acl("Dir/new").get()).lets_all_read());
   ASSERT_TRUE(fs->rename_new("Dir/new", ".syncline/kept"));
   EXPECT_TRUE(win32::Security(for_acl(".syncline/kept").get()).is_private());
 }
@@ -228,7 +228,7 @@ TEST_F(WindowsDisk, AReplacedFileKeepsItsOwnPermissions) {
   open_to_everybody(kFile);
   ASSERT_TRUE(fs->rename_new(kFile, kAside));
   ASSERT_TRUE(fs->rename_new(kStaged, kFile));
-  EXPECT_TRUE(fs->open(kFile).value()->acl_lets_all_read());
+  EXPECT_TRUE(win32::Security(for_acl(kFile).get()).lets_all_read());
 }
 
 TEST_F(WindowsDisk, AnOwnDirectoryThatOthersCanEnterIsRefused) {

@@ -1,6 +1,6 @@
-// Readers cannot open files outside the folder, the node's own files, or half-written files.
-#include <fcntl.h>
+// Readers cannot open files outside the folder, or the node's own files.
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -8,7 +8,6 @@
 #include <map>
 
 #include "node/server/file_open.h"
-#include "protocol/content_hash.h"
 
 namespace syncline::file_open_cases {
 namespace {
@@ -32,21 +31,19 @@ class FileOpenTest : public ::testing::Test {
     fs::create_directories((root_ / path).parent_path());
     std::ofstream(root_ / path) << bytes;
   }
-  Result<OpenedFile> open(std::string& path) const {
-    const FileOpener opener{*disk_,
-                            [this](const std::string& p) -> std::optional<PathEntry> {
+  Result<std::unique_ptr<File>> open(std::string& path) const {
+    const FileOpener opener{*disk_, [this](const std::string& p) -> std::optional<PathEntry> {
                               const auto it = entries_.find(p);
                               return it == entries_.end() ? std::nullopt
                                                           : std::optional(it->second);
-                            },
-                            secret_};
+                            }};
     return opener.open(path);
   }
   std::string read(std::string path) const {
     auto opened = open(path);
     if (!opened) return "error " + std::to_string(static_cast<int>(opened.error().code));
     std::string bytes(1000, '\0');
-    bytes.resize(opened->file->read_at(0, bytes).value());
+    bytes.resize((*opened)->read_at(0, bytes).value());
     return bytes;
   }
   Error::Code error(std::string path) const {
@@ -67,7 +64,6 @@ class FileOpenTest : public ::testing::Test {
   fs::path base_, root_;
   std::unique_ptr<FileSystem> disk_;
   std::map<std::string, PathEntry> entries_;
-  Key32 secret_{};
 };
 
 constexpr auto kNotFound = Error::Code::not_found;
@@ -140,32 +136,6 @@ TEST_F(FileOpenTest, an_older_version_is_not_what_a_reader_wants) {
   entry.live->content = {};
   entries_["a"] = entry;
   EXPECT_EQ(error("a"), kNotFound);  // deleted elsewhere, not yet here
-}
-
-TEST_F(FileOpenTest, a_file_being_written_is_not_whole) {
-  write("a", "half");
-  const int writer = ::open((root_ / "a").c_str(), O_WRONLY | O_APPEND);
-  ASSERT_GE(writer, 0);
-  EXPECT_EQ(error("a"), Error::Code::busy);
-  ::close(writer);
-  EXPECT_EQ(read("a"), "half");
-}
-
-TEST_F(FileOpenTest, tags_stand_for_contents) {
-  write("a", "bytes"), write("b", "bytes");
-  std::string a = "a", b = "b";
-  EXPECT_TRUE(open(a)->etag.starts_with("W/\""));  // not looked at yet
-  entries_["a"] = known("a"), entries_["b"] = known("b");
-  const std::string tag = open(a)->etag;
-  EXPECT_EQ(tag.size(), 34u);
-  EXPECT_EQ(open(b)->etag, tag);  // on every node alike: neither inode nor time is in it
-  EXPECT_EQ(tag.find("0707"), std::string::npos);  // nor is the content hash shown
-  entries_["a"].disk->state.content.hash.bytes.fill(8);
-  EXPECT_NE(open(a)->etag, tag);
-  entries_["b"].disk->state.print.make_racy();  // looked at too soon, and that was just now
-  EXPECT_TRUE(open(b)->etag.starts_with("W/"));
-  write("a", "other");
-  EXPECT_TRUE(open(a)->etag.starts_with("W/"));
 }
 
 }  // namespace

@@ -320,6 +320,16 @@ TEST_F(HttpServerTest, a_packed_request_is_not_unpacked) {
   EXPECT_EQ(packing.Post("/v1/wait", R"({"path":"have"})", "application/json")->status, 400);
 }
 
+// .NET sends the body only after this answer, or after a delay.
+TEST_F(HttpServerTest, a_client_that_asks_is_told_to_continue) {
+  start();
+  RawClient client(server_->local_address());
+  client.say("POST /v1/wait HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 15\r\n\r\n");
+  EXPECT_EQ(client.hear(), "HTTP/1.1 100 Continue\r\n\r\n");
+  client.say(R"({"path":"have"})");
+  EXPECT_THAT(client.hear(), ::testing::StartsWith("HTTP/1.1 200 OK\r\n"));
+}
+
 TEST_F(HttpServerTest, a_trickle_does_not_keep_it_from_stopping) {
   start();
   RawClient client(server_->local_address());

@@ -1,0 +1,154 @@
+#include "node/server/http_message.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "protocol/ids.h"
+
+namespace syncline::http {
+
+std::string_view Request::path() const {
+  return std::string_view(target).substr(0, target.find_first_of("?#"));
+}
+
+std::string Request::header(const std::string& name) const {
+  const auto found = headers.find(name);
+  return found == headers.end() ? "" : found->second;
+}
+
+std::optional<std::string> Request::parameter(std::string_view name) const {
+  std::string_view query = std::string_view(target).substr(0, target.find('#'));
+  query.remove_prefix(path().size());
+  while (!query.empty()) {
+    query.remove_prefix(1);  // '?' or '&'
+    const std::string_view pair = query.substr(0, query.find('&'));
+    query.remove_prefix(pair.size());
+    if (!pair.starts_with(name) || !pair.substr(name.size()).starts_with('=')) continue;
+    std::string value(pair.substr(name.size() + 1));
+    std::ranges::replace(value, '+', ' ');
+    auto decoded = percent_decode(value);
+    return decoded ? std::optional(*std::move(decoded)) : std::nullopt;
+  }
+  return std::nullopt;
+}
+
+void Response::set_content(std::string text, std::string type) {
+  body = std::move(text);
+  headers["Content-Type"] = std::move(type);
+}
+
+static std::string_view reason_phrase(int status) {
+  static const std::map<int, std::string_view> phrases{{200, "OK"},
+                                                       {204, "No Content"},
+                                                       {400, "Bad Request"},
+                                                       {401, "Unauthorized"},
+                                                       {403, "Forbidden"},
+                                                       {404, "Not Found"},
+                                                       {409, "Conflict"},
+                                                       {413, "Content Too Large"},
+                                                       {500, "Internal Server Error"},
+                                                       {503, "Service Unavailable"},
+                                                       {504, "Gateway Timeout"}};
+  return phrases.contains(status) ? phrases.at(status) : "";
+}
+
+std::string Response::head() const {
+  std::string text =
+      fmt::format("HTTP/1.1 {} {}\r\nConnection: close\r\n", status, reason_phrase(status));
+  if (status != 204) text += fmt::format("Content-Length: {}\r\n", body.size());
+  for (const auto& [name, value] : headers) text += fmt::format("{}: {}\r\n", name, value);
+  return text + "\r\n";
+}
+
+Result<std::string> percent_decode(std::string_view text) {
+  std::string out;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    char c = text[i];
+    if (c == '%') {
+      const auto byte = from_hex(text.substr(i + 1, 2));
+      if (!byte || byte->size() != 1)
+        return fail(Error::Code::invalid, "a % lacks its two hexadecimal digits");
+      c = byte->front();
+      i += 2;
+    }
+    if (c == '\0') return fail(Error::Code::invalid, "the text has a NUL in it");
+    out += c;
+  }
+  return out;
+}
+
+static RequestParser& owner_of(llhttp_t* parser) {
+  return *static_cast<RequestParser*>(parser->data);
+}
+
+static int append_piece(std::string& text, const char* piece, std::size_t size) {
+  text.append(piece, size);
+  return HPE_OK;
+}
+
+const llhttp_settings_t& RequestParser::callbacks() {
+  static const llhttp_settings_t settings = [] {
+    llhttp_settings_t s;
+    llhttp_settings_init(&s);
+    s.on_url = [](llhttp_t* p, const char* at, std::size_t size) {
+      return append_piece(owner_of(p).request_.target, at, size);
+    };
+    s.on_header_field = [](llhttp_t* p, const char* at, std::size_t size) {
+      return append_piece(owner_of(p).name_, at, size);
+    };
+    s.on_header_value = [](llhttp_t* p, const char* at, std::size_t size) {
+      return append_piece(owner_of(p).value_, at, size);
+    };
+    s.on_header_value_complete = [](llhttp_t* p) -> int {
+      RequestParser& self = owner_of(p);
+      for (char& c : self.name_) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+      self.request_.headers.emplace(std::exchange(self.name_, {}), std::exchange(self.value_, {}));
+      return HPE_OK;
+    };
+    s.on_headers_complete = [](llhttp_t* p) -> int {
+      owner_of(p).request_.method = llhttp_method_name(static_cast<llhttp_method_t>(p->method));
+      owner_of(p).state_ = State::in_body;
+      return HPE_OK;
+    };
+    s.on_body = [](llhttp_t* p, const char* at, std::size_t size) {
+      return append_piece(owner_of(p).request_.body, at, size);
+    };
+    s.on_message_complete = [](llhttp_t* p) -> int {
+      owner_of(p).state_ = State::complete;
+      return HPE_PAUSED;
+    };
+    return s;
+  }();
+  return settings;
+}
+
+RequestParser::RequestParser(std::size_t body_bytes) : body_bytes_(body_bytes) {
+  llhttp_init(&parser_, HTTP_REQUEST, &callbacks());
+  parser_.data = this;
+}
+
+// A body that is a little too long is read to its end. Else the reset of the connection could
+// destroy the answer that says so.
+RequestParser::State RequestParser::feed(std::string_view piece) {
+  assert(wants_more());
+  while (wants_more() && !piece.empty()) {
+    const auto limit = [&] { return kHeadBytes + (state_ == State::in_body ? body_bytes_ : 0); };
+    const std::string_view part = piece.substr(0, limit() - fed_bytes_);
+    piece.remove_prefix(part.size());
+    fed_bytes_ += part.size();
+    const llhttp_errno_t error = llhttp_execute(&parser_, part.data(), part.size());
+    if (state_ == State::complete) {
+      if (request_.body.size() > body_bytes_) state_ = State::too_large;
+    } else if (error != HPE_OK) {
+      state_ = State::malformed;
+    } else if (fed_bytes_ == limit()) {
+      state_ = State::too_large;
+    }
+  }
+  return state_;
+}
+
+}  // namespace syncline::http

@@ -1,0 +1,70 @@
+#pragma once
+#include <llhttp.h>
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "protocol/error.h"
+
+// HTTP/1.1 requests and responses (RFC 9112), without I/O.
+namespace syncline::http {
+
+struct Request {
+  std::string method;
+  std::string target;                          // as sent: percent-encoded, with the query
+  std::map<std::string, std::string> headers;  // names in lower case; of equal names the first
+  std::string body;
+  std::string client;  // its numeric address
+
+  // Returns the target without its query, still percent-encoded.
+  std::string_view path() const;
+  // Returns the value of a header, or "". `name` must be in lower case.
+  std::string header(const std::string& name) const;
+  // Returns a decoded value of the query. Returns nullopt if it is missing or malformed.
+  std::optional<std::string> parameter(std::string_view name) const;
+};
+
+struct Response {
+  int status = 200;
+  std::map<std::string, std::string> headers{};
+  std::string body{};
+
+  void set_content(std::string text, std::string type);
+  // Returns the status line and the headers. They say that the connection ends after the body.
+  std::string head() const;
+};
+
+// Returns the percent-decoded text. Error::invalid means a bad escape or a NUL.
+Result<std::string> percent_decode(std::string_view text);
+
+// Reads one request from pieces of any size. Not thread-safe.
+class RequestParser {
+ public:
+  enum class State : std::uint8_t { in_head, in_body, complete, malformed, too_large };
+  static constexpr std::size_t kHeadBytes = 32 * 1024;
+
+  // Takes requests whose head has up to kHeadBytes, and whose body has up to `body_bytes`.
+  explicit RequestParser(std::size_t body_bytes);
+  RequestParser(const RequestParser&) = delete;
+  RequestParser& operator=(const RequestParser&) = delete;
+
+  // Requires wants_more(). Ignores what follows the end of the request.
+  State feed(std::string_view piece);
+  bool wants_more() const { return state_ == State::in_head || state_ == State::in_body; }
+  Request& request() { return request_; }
+
+ private:
+  static const llhttp_settings_t& callbacks();
+
+  const std::size_t body_bytes_;
+  llhttp_t parser_{};
+  State state_ = State::in_head;
+  std::size_t fed_bytes_ = 0;
+  Request request_;
+  std::string name_, value_;  // of the header that is being read
+};
+
+}  // namespace syncline::http
