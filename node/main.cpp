@@ -37,10 +37,10 @@ int report(const Home& home) {
   const NodeId admitted_by =
       std::ranges::find(home.members, home.identity.node, &Member::node)->admitted_by;
   const auto inviter = std::ranges::find(home.members, admitted_by, &Member::node);
-  fmt::print("{}\n", json_text(SetupReport{home.config.name, home.identity.node,
-                                           home.cluster.cluster, home.path, home.config.folder.path,
-                                           home.config.listen, home.config.http,
-                                           inviter == home.members.end() ? "" : inviter->name}));
+  fmt::print("{}\n", json_text(SetupReport{
+                         home.config.name, home.identity.node, home.cluster.cluster, home.path,
+                         home.folders.front().settings.path, home.config.listen, home.config.http,
+                         inviter == home.members.end() ? "" : inviter->name}));
   return kDone;
 }
 
@@ -85,7 +85,7 @@ int print_needs(const std::string& path) {
   if (!home) return failed(home.error());
   const auto& hook = home->config.hook.command;
   fmt::print("{}{}", hook.empty() ? "" : hook.front(), '\0');
-  for (const HomeFolder& folder : home->folders) fmt::print("{}{}", folder.config.path, '\0');
+  for (const HomeFolder& folder : home->folders) fmt::print("{}{}", folder.settings.path, '\0');
   return kDone;
 }
 

@@ -5,17 +5,13 @@
 
 namespace syncline {
 
-// Returns the hash key for a new cluster, made from random bytes. Its ending selects BLAKE3.
-Key32 make_hash_key(Key32 random);
-
 // The hash functions of one cluster. The key never changes. Thread-safe.
 class HashKey {
  public:
   explicit HashKey(const Key32& key);
 
   // Returns the name of a content: keyed BLAKE3, cut to 128 bits. Not even a member can find other
-  // bytes for a given name. A cluster founded before protocol 3 keeps checksum() for this, because
-  // its indexes are full of such names.
+  // bytes for a given name.
   Hash128 hash(BytesView content) const;
   // Returns keyed XXH3-128, which is several times as fast. A member can construct collisions, so
   // use it only where hash() checks the result.

@@ -10,8 +10,6 @@
 namespace syncline {
 namespace {
 
-// The ending of an actor's id says what the actor signs, so a relay cannot strip signatures.
-constexpr BytesView kSignsHeads = "SLg1", kSignsRecords = "SLg2";
 constexpr std::uint8_t kProofTag = 1;  // in Record::extensions
 // The metadata, and the fields that a version takes over from an old one, leave room for the proof.
 constexpr std::size_t kMaxSignedFieldBytes = limits::metadata_bytes + 128;
@@ -27,12 +25,10 @@ ChainLink follow_chain(ChainLink link, std::uint64_t steps) {
   return link;
 }
 
-ActorId actor_of(const LogHead& head, BytesView suffix) {
+ActorId actor_of(const LogHead& head) {
   Writer w;
   w.raw("syncline actor id"), w.id(head.node), w.id(head.key);
-  Bytes id(blake2b_128(w.data()).view());
-  id.resize(ActorId::size - suffix.size());
-  return ActorId::from(id.append(suffix));
+  return ActorId::from(blake2b_128(w.data()).view());
 }
 
 Bytes chain_statement(std::uint64_t number, const ChainLink& end) {
@@ -51,7 +47,7 @@ Bytes take_proof(Record& record) {
 }
 
 Hash128 public_hash(const Writer& text) {
-  static const HashKey key(make_hash_key({}));
+  static const HashKey key(Key32{});
   return key.hash(text.data());
 }
 
@@ -81,12 +77,7 @@ LogHead read_log_head(Reader& r) {
   return {r.id<NodeId>(), r.id<Key32>(), r.varint(), r.id<ChainLink>(), r.id<Signature64>()};
 }
 
-bool signs_its_log(const ActorId& actor) {
-  return actor.view().ends_with(kSignsHeads) || actor.view().ends_with(kSignsRecords);
-}
-
 bool RecordVerifier::is_authentic(const Record& record, const LogHead& head) {
-  if (!record.dot.actor.view().ends_with(kSignsRecords)) return true;
   Record bare = record;
   const Bytes proof = take_proof(bare);
   Reader in(proof);
@@ -108,8 +99,7 @@ bool RecordVerifier::is_authentic(const Record& record, const LogHead& head) {
 }
 
 bool verify(const LogHead& head, const ActorId& actor, const LogHead* earlier) {
-  if (actor_of(head, actor.view().substr(ActorId::size - kSignsHeads.size())) != actor)
-    return false;
+  if (actor_of(head) != actor) return false;
   const std::uint64_t chain = head.seq / kChainLength;
   if (earlier && earlier->seq / kChainLength == chain && earlier->seq <= head.seq &&
       earlier->signature == head.signature)
@@ -124,7 +114,7 @@ LogSigner::LogSigner(const NodeId& node, const Key32& secret) {
   crypto_sign_seed_keypair(head_.key.bytes.data(), signing_.bytes.data(), secret.bytes.data());
 }
 
-ActorId LogSigner::actor() const { return actor_of(head_, kSignsRecords); }
+ActorId LogSigner::actor() const { return actor_of(head_); }
 
 void LogSigner::sign(Record& record) const { sign(std::array{&record}); }
 

@@ -30,10 +30,6 @@ struct LogHead {
 void write(Writer& w, const LogHead& head);
 LogHead read_log_head(Reader& r);
 
-// True if the id comes from a LogSigner, so that entries of this actor need a LogHead. Indexes
-// from before schema 3 hold actors with random ids, which have none.
-bool signs_its_log(const ActorId& actor);
-
 // True if `actor` has made `head`. `earlier` is null or a verified head of the same actor. Within
 // one chain the check then costs one hash per entry in between; else it costs about 0.1 ms.
 bool verify(const LogHead& head, const ActorId& actor, const LogHead* earlier = nullptr);
@@ -48,9 +44,8 @@ class RecordVerifier {
   // Remembers up to `capacity` good signatures.
   explicit RecordVerifier(std::size_t capacity) : capacity_(capacity) {}
 
-  // True if the record bears the signature of its actor, whose verified head is `head`. Also true
-  // if the actor dates from before protocol 3, and signs no records. Costs 0.06 ms, unless the
-  // signature was checked recently.
+  // True if the record bears the signature of its actor, whose verified head is `head`. Costs
+  // 0.06 ms, unless the signature was checked recently.
   bool is_authentic(const Record& record, const LogHead& head);
 
  private:

@@ -231,7 +231,7 @@ Result<ClusterFolder> decode_folder(BytesView bytes) {
   if (r.u8() != kFormat) r.fail();
   ClusterFolder folder;
   folder.id = r.u32(), folder.name = r.bytes(limits::name_bytes);
-  if (!r.done()) folder.owner = read_folder_owner(r);  // older records end here
+  folder.owner = read_folder_owner(r);
   read_trailing_extensions(r);
   if (!r.done() || !valid_folder_name(folder.name) || folder.id != folder_id_of(folder.name))
     return tl::unexpected(malformed("folder").error());

@@ -15,8 +15,7 @@ namespace {
 void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor), w.u8(m.ready),
       write(w, m.vector);
-  if (m.version > 1) w.varint(m.epoch), w.varint(m.oldest_version);
-  if (m.version > 2) write(w, m.horizon);
+  w.varint(m.epoch), w.varint(m.oldest_version), write(w, m.horizon);
 }
 void get(Reader& r, Hello& m) {
   m.version = static_cast<std::uint32_t>(r.count(UINT32_MAX));
@@ -25,11 +24,9 @@ void get(Reader& r, Hello& m) {
   m.actor = r.id<ActorId>();
   m.ready = r.u8() != 0;
   m.vector = read_vector(r, limits::vector_entries);
-  // Version 1 ends here. Its Hello is still read, so that the refusal can name the version.
-  if (m.version <= 1) return;
   m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
   m.oldest_version = static_cast<std::uint32_t>(r.count(m.version));
-  if (m.version > 2) m.horizon = read_vector(r, limits::vector_entries);
+  m.horizon = read_vector(r, limits::vector_entries);
 }
 
 void put(Writer& w, const Announce& m) {

@@ -8,8 +8,8 @@ namespace syncline {
 
 // The range that this release speaks. It must include the newest version of the release before,
 // so that servers can be updated one after the other.
-inline constexpr std::uint32_t kOldestProtocolVersion = 4;
-inline constexpr std::uint32_t kProtocolVersion = 4;
+inline constexpr std::uint32_t kOldestProtocolVersion = 5;
+inline constexpr std::uint32_t kProtocolVersion = 5;
 
 // Returns the highest version that both this release and a peer speak, or nullopt if there is
 // none. The peer speaks `oldest` to `newest`, both included.

@@ -37,7 +37,8 @@ std::string without_user(std::string_view text) {
   return std::string(text.substr(0, start)) + std::string(text.substr(at + 1));
 }
 
-// The options that a key of [attributes] stands for, with its values for --OPTION and --no-OPTION.
+// The options that a key of [folders.NAME] stands for, with its values for --OPTION and
+// --no-OPTION.
 struct AttributeSwitch {
   std::string_view option;
   const char *key, *on, *off;  // null: the default
@@ -50,13 +51,13 @@ constexpr AttributeSwitch kAttributeSwitches[] = {
 
 void add_settings(std::string_view option, std::string_view value, ImportSettings& settings) {
   for (const AttributeSwitch& s : kAttributeSwitches)
-    if (s.option == option && s.on) settings["attributes"].emplace(s.key, s.on);
+    if (s.option == option && s.on) settings.emplace(s.key, s.on);
   if (option != "max-delete") return;
   int files = 0;
   std::from_chars(value.data(), value.data() + value.size(), files);
-  settings["history"] = {{"brake", "\"hold\""},
-                         {"brake_files", std::to_string(std::clamp(files, 1, 1'000'000))},
-                         {"brake_percent", "0"}};
+  settings["brake"] = "\"hold\"";
+  settings["brake_files"] = std::to_string(std::clamp(files, 1, 1'000'000));
+  settings["brake_percent"] = "0";
 }
 
 class Reader {
@@ -160,9 +161,9 @@ class Reader {
   void read_no(std::string_view name, const RsyncOption& option) {
     for (const AttributeSwitch& s : kAttributeSwitches) {
       if (s.option != option.name) continue;
-      if (s.off) out_.settings["attributes"][s.key] = s.off;
+      if (s.off) out_.settings[s.key] = s.off;
       return say(fmt::format("--{}", name), "", Verdict::taken,
-                 s.off ? fmt::format("[attributes] {} = {}", s.key, s.off) : "off by default");
+                 s.off ? fmt::format("[folders.NAME] {} = {}", s.key, s.off) : "off by default");
     }
     const bool taken = option.verdict == Verdict::taken;
     say(fmt::format("--{}", name), "", taken ? Verdict::unsupported : Verdict::not_needed,

@@ -45,8 +45,7 @@ void take_client(const ImportClient& client, ImportResult& result) {
   const std::string daemon = folder->path.empty() ? there.path : folder->path;
   folder->windows = folder->windows || here.windows || there.windows;
   folder->rules.insert(folder->rules.end(), client.rules.begin(), client.rules.end());
-  for (const auto& [section, values] : client.settings)
-    folder->settings[section].insert(values.begin(), values.end());
+  folder->settings.insert(client.settings.begin(), client.settings.end());
   const bool from_above = !client.sources.front().ends_with('/') && from.module.empty();
   if (from_above && std::ranges::any_of(
                         client.rules, [](const std::string& rule) { return rule.find(" /") == 1; }))

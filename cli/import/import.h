@@ -23,8 +23,8 @@ struct ImportAnswer {
   std::string text;
 };
 
-// Values of config.toml that differ from the defaults, by section and key.
-using ImportSettings = std::map<std::string, std::map<std::string, std::string>>;
+// The values of a section [folders.NAME] that differ from the defaults, by key.
+using ImportSettings = std::map<std::string, std::string>;
 
 // A folder that was synced: a module of the daemon, or the local side of a client.
 struct ImportFolder {

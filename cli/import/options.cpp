@@ -11,11 +11,12 @@ constexpr const char* kRuleFile =
     "its lines are rules of .synclineignore as they are: append them. The file was not read";
 constexpr const char* kNoSizes = "no rules by size: .synclineignore knows names";
 constexpr const char* kOwner =
-    "[attributes] owners = \"name\", the default; an unknown name becomes the directory's owner";
+    "[folders.NAME] owners = \"name\", the default; an unknown name becomes the directory's owner";
 constexpr const char* kOtherOwner =
-    "no mapping; with [attributes] owners = \"off\" a new file takes its directory's owner";
+    "no mapping; with [folders.NAME] owners = \"off\" a new file takes its directory's owner";
 constexpr const char* kHistory =
-    "[history] days = 7, the default: syncline history, restore and rewind bring old versions back";
+    "[folders.NAME] days = 7, the default: syncline history, restore and rewind bring old versions "
+    "back";
 constexpr const char* kDevices =
     "refused: the node runs as root, so a device would let the site reach beyond the folder; "
     "syncline status names them";
@@ -95,9 +96,9 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"links", 'l', false, false, kTaken, "symlinks travel as symlinks"},
     {"copy-links", 'L', false, false, kNo, kSymlinks},
     {"copy-unsafe-links", 0, false, false, kNo, kSymlinks},
-    {"safe-links", 0, false, false, kTaken, "[attributes] safe_links = true"},
+    {"safe-links", 0, false, false, kTaken, "[folders.NAME] safe_links = true"},
     {"munge-links", 0, false, false, kNo,
-     "targets are never changed; [attributes] safe_links = true leaves dangerous links out"},
+     "targets are never changed; [folders.NAME] safe_links = true leaves dangerous links out"},
     {"copy-dirlinks", 'k', false, false, kNo, kSymlinks},
     {"keep-dirlinks", 'K', false, false, kNo, kSymlinks},
     {"hard-links", 'H', false, false, kTaken,
@@ -106,15 +107,15 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"executability", 'E', false, false, kTaken, "the whole mode travels, the x bits with it"},
     {"chmod", 0, true, true, kNo,
      "modes travel as they are: set the umask of the application instead"},
-    {"acls", 'A', false, false, kTaken, "[attributes] acls = true, the default"},
+    {"acls", 'A', false, false, kTaken, "[folders.NAME] acls = true, the default"},
     {"xattrs", 'X', false, false, kTaken,
-     "[attributes] xattrs = true, the default; only user.*, because others can grant privileges"},
+     "[folders.NAME] xattrs = true, the default; only user.*, because others can grant privileges"},
     {"owner", 'o', false, false, kTaken, kOwner},
     {"group", 'g', false, false, kTaken, kOwner},
     {"chown", 0, true, true, kNo, kOtherOwner},
     {"usermap", 0, true, true, kNo, kOtherOwner},
     {"groupmap", 0, true, true, kNo, kOtherOwner},
-    {"numeric-ids", 0, false, false, kTaken, "[attributes] owners = \"number\""},
+    {"numeric-ids", 0, false, false, kTaken, "[folders.NAME] owners = \"number\""},
     {"copy-as", 0, true, true, kNo, kOtherOwner},
     {"fake-super", 0, false, false, kNot,
      "a node that runs as root sets owners; any other passes them on unchanged"},
@@ -132,9 +133,9 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"crtimes", 'N', false, false, kNo, "creation times are not synced"},
     {"omit-dir-times", 'O', false, false, kTaken, "times of directories are never synced"},
     {"omit-link-times", 'J', false, false, kNo, "symlinks' times travel; they cannot be left out"},
-    {"sparse", 'S', false, false, kTaken, "[attributes] holes = true, the default"},
+    {"sparse", 'S', false, false, kTaken, "[folders.NAME] holes = true, the default"},
     {"preallocate", 0, false, false, kNot,
-     "with [attributes] holes = false every block of a file is allocated"},
+     "with [folders.NAME] holes = false every block of a file is allocated"},
     {"dry-run", 'n', false, false, kTaken,
      "--dry-run of syncline cluster join, folder add, restore and rewind"},
     {"whole-file", 'W', false, false, kNot, kDelta},
@@ -187,7 +188,8 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"ignore-errors", 0, false, false, kNot,
      "an error reading a file never deletes it anywhere; it is a line in syncline status"},
     {"max-delete", 0, true, true, kTaken,
-     "[history] brake = \"hold\" with brake_files: further mass changes wait for syncline approve "
+     "[folders.NAME] brake = \"hold\" with brake_files: further mass changes wait for syncline "
+     "approve "
      "or reject"},
     {"force", 0, false, false, kNot, "a directory gives way only when nothing in it is live"},
     {"partial", 0, false, false, kNot, kResume},

@@ -175,36 +175,32 @@ void add_folder(const ImportResult& result, const ImportFolder& folder, const st
   out.push_back("syncline folder add " + path_word(other) + options);
 }
 
-// The first folder is named after its path, and the others by `folder add --name`.
-std::string settings_text(const ImportResult& result) {
-  std::string out;
-  for (const ImportFolder& folder : result.folders) {
-    const std::string path = usable_path(folder, folder.path);
-    const std::string name = &folder == &result.folders.front()
-                                 ? path.substr(path.find_last_of("/\\") + 1)
-                                 : plain_name(folder.name);
-    for (const auto& [section, values] : folder.settings) {
-      out += fmt::format("\n[{}.folders.{}]\n", section, toml(name));
-      for (const auto& [key, value] : values) out += fmt::format("{} = {}\n", key, value);
-    }
-  }
+// `init` names the first folder after its path. `folder add` names the others, and adds their
+// paths.
+std::string folder_section(const ImportResult& result, const ImportFolder& folder) {
+  const bool first = &folder == &result.folders.front();
+  if (!first && folder.settings.empty()) return "";
+  const std::string path = usable_path(folder, folder.path);
+  const std::string name =
+      first ? path.substr(path.find_last_of("/\\") + 1) : plain_name(folder.name);
+  std::string out = fmt::format("\n[folders.{}]\n", name == plain_name(name) ? name : toml(name));
+  if (first)
+    out += fmt::format("path = {}\ndurability = \"{}\"\n", toml(path),
+                       result.strict ? "strict" : "group");
+  for (const auto& [key, value] : folder.settings) out += fmt::format("{} = {}\n", key, value);
   return out;
 }
 
 }  // namespace
 
 std::string import_config(const ImportResult& result) {
-  const ImportFolder& folder = result.folders.front();
-  return fmt::format(
+  std::string out = fmt::format(
       "name = \"web1\" # different on each server; init and join take the host name\n"
       "listen = {}\n"
-      "http = \"127.0.0.1:{}\"\n"
-      "\n"
-      "[folder]\n"
-      "path = {}\n"
-      "durability = \"{}\"\n{}",
-      toml(listen_of(folder)), kHttpPort, toml(usable_path(folder, folder.path)),
-      result.strict ? "strict" : "group", settings_text(result));
+      "http = \"127.0.0.1:{}\"\n",
+      toml(listen_of(result.folders.front())), kHttpPort);
+  for (const ImportFolder& folder : result.folders) out += folder_section(result, folder);
+  return out;
 }
 
 std::string import_ignore(const ImportResult& result, std::size_t i) {

@@ -40,7 +40,7 @@ Bytes Admissions::answer(const Newcomer& newcomer, BytesView message) {
                              WallTime{current_time().wall_ms}};
   Admission admission = admit(message, newcomer.key, newcomer.token_id, newcomer.address, context);
   if (admission.admitted) {
-    admission.reply.owner = read_folder_owner(home_.folders.front().config.path);
+    admission.reply.owner = read_folder_owner(home_.folders.front().settings.path);
     driver_.replica().put_value(member_path(admission.admitted->node),
                                 encode_member(*admission.admitted), current_time());
     driver_.post(Tick{});

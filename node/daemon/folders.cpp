@@ -117,7 +117,7 @@ std::vector<ClusterFolder> Folders::cluster_folders() const {
 Status Folders::save() const {
   std::vector<HomeFolder> list;
   for (const auto& f : folders_) list.push_back(f->home);
-  return save_folders(home_.path, list);
+  return save_folder_states(home_.path, list);
 }
 
 // Creates the folder's runner without starting it.
@@ -137,9 +137,9 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.store_in_home = fmt::format("{}/work/{:08x}", real_path(home_.path), f.id());
   options.identity = {home_.cluster.cluster, f.id()};
   options.key = &hash_key_;
-  options.strict = f.home.config.durability == Durability::strict;
+  options.strict = f.home.settings.durability == DurabilityMode::strict;
   options.paused = f.home.paused;
-  options.attributes = home_.config.attributes.of(f.home.name);
+  options.attributes = f.home.settings.attributes;
   options.missing_percent = static_cast<std::uint32_t>(home_.config.mass_delete_percent);
   options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
   options.looks_as_of = [this] { return driver_.replica().looks_as_of(); };
@@ -169,7 +169,7 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   if (same != others.end() && same->removing)
     return fail(Error::Code::busy, add.name + " is still being removed; try again");
   if (same != others.end())
-    return fail(Error::Code::exists, same->config.path + " is already named " + add.name +
+    return fail(Error::Code::exists, same->settings.path + " is already named " + add.name +
                                          "; choose another name with --name");
   add.id = folder_id_of(add.name);
   const auto taken = std::ranges::find(others, add.id, &HomeFolder::id);
@@ -177,35 +177,37 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
     return fail(Error::Code::refused,
                 add.name + " has the same id as " + taken->name + "; use --name");
   if (others.size() >= limits::folders) return fail(Error::Code::full, "too many folders");
-  const auto mode = mode_named(request.mode.empty() ? mode_name({}) : request.mode);
+  const auto settings = read_folder_settings(home_.path, add.name);
+  if (!settings) return tl::unexpected(settings.error());
+  const auto mode = request.mode.empty() ? settings->mode : mode_named(request.mode);
   const auto durability =
-      durability_named(request.durability.empty() ? durability_name({}) : request.durability);
+      request.durability.empty() ? settings->durability : durability_named(request.durability);
   if (!mode || !durability)
     return fail(Error::Code::invalid, "no such mode or durability; see config.toml");
-  add.config = {*path, *durability, *mode};
+  add.settings = *settings;
+  add.settings.path = *path, add.settings.durability = *durability, add.settings.mode = *mode;
   return add;
 }
 
 Result<ControlReply> Folders::add(const FolderAddRequest& request) {
   auto add = validate(request);
   if (!add) return tl::unexpected(add.error());
-  if (const Status good = check_writable_directory(add->config.path); !good)
+  if (const Status good = check_writable_directory(add->settings.path); !good)
     return tl::unexpected(good.error());
-  auto files = open_file_system(add->config.path);
+  auto files = open_file_system(add->settings.path);
   if (!files) return tl::unexpected(files.error());
   if (const Status marked = Folder::create_marker(**files, {home_.cluster.cluster, add->id});
       !marked)
     return fail(marked.error().code,
-                fmt::format("folder {}: {}", add->config.path, marked.error().message));
+                fmt::format("folder {}: {}", add->settings.path, marked.error().message));
   // After a power loss the index may still hold entries from before an earlier removal.
   for (std::string at = driver_.replica().forget_disk(add->id, ""); !at.empty();)
     at = driver_.replica().forget_disk(add->id, at);
+  // A crash may have left the name in the list of removals.
+  const Status saved =
+      save().and_then([&] { return write_folder_settings(home_.path, add->name, add->settings); });
+  if (!saved) return tl::unexpected(saved.error());
   LocalFolder& f = open_folder(*std::move(add));
-  if (const Status saved = save(); !saved) {
-    const std::lock_guard lock(names_mutex_);
-    names_.erase(f.home.name), slots_->erase(f.id()), folders_.pop_back();
-    return tl::unexpected(saved.error());
-  }
   ClusterFolder known{f.id(), f.home.name, read_folder_owner(f.path())};
   for (const ClusterFolder& other : cluster_folders())
     if (other.id == f.id()) known = other;
@@ -216,7 +218,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request) {
   // An existing record stays as it is: it may have fields of a later release.
   if (reply.founded)
     driver_.replica().put_value(folder_path(f.id()), encode_folder(known), current_time());
-  driver_.replica().add_folder(f.id(), f.home.config.mode, current_time());
+  driver_.replica().add_folder(f.id(), f.home.settings, current_time());
   f.runner->start();
   spdlog::info("added folder {} at {}", f.home.name, f.path());
   driver_.post(Tick{});
@@ -295,9 +297,14 @@ void Folders::continue_removal() {
   driver_.post(Tick{});  // commits
   if (!f.removal_cursor.empty()) return;
   spdlog::info("folder {}: {} is not synced any more", f.home.name, f.path());
-  if (f.removal_answer) f.removal_answer(FolderReply{f.home.name, f.path(), false});
+  // After a failure folders.json still lists the removal, and the next start repeats it.
+  const FolderReply reply{f.home.name, f.path(), false};
+  const ControlAnswer answer = std::move(f.removal_answer);
   folders_.erase(leaving);
-  if (const Status saved = save(); !saved) spdlog::error("{}", saved.error().message);
+  const Status saved =
+      write_folder_settings(home_.path, reply.name, {}).and_then([this] { return save(); });
+  if (!saved) spdlog::error("{}", saved.error().message);
+  if (answer) answer(saved.map([&] { return ControlReply(reply); }));
 }
 
 Result<ControlReply> Folders::revert(const RevertRequest& request) {

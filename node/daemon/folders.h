@@ -12,7 +12,7 @@ struct LocalFolder {
   std::string removal_cursor;            // the index has forgotten the paths up to this one
   ControlAnswer removal_answer;          // empty if the removal began before a restart
   FolderId id() const { return home.id; }
-  const std::string& path() const { return home.config.path; }
+  const std::string& path() const { return home.settings.path; }
 };
 
 // Owns this node's folders and their runners, and carries out `syncline folder`.

@@ -32,7 +32,7 @@ static void preview_batch(std::shared_ptr<FolderPreview> preview, FolderId folde
 
 void preview_folder(const HomeFolder& folder, const Index& index, Scheduler& scheduler,
                     ControlAnswer answer) {
-  auto preview = FolderPreview::open(folder.config);
+  auto preview = FolderPreview::open(folder.settings);
   if (!preview) return answer(tl::unexpected(preview.error()));
   preview_batch(std::make_shared<FolderPreview>(*std::move(preview)), folder.id, index, scheduler,
                 std::move(answer));

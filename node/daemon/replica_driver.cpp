@@ -31,23 +31,15 @@ static ReplicaOptions replica_options(const Home& home) {
   replica.self = home.identity.node;
   replica.name = home.config.name;
   replica.cluster = home.cluster.cluster;
-  randombytes_buf(replica.actor_secret.emplace().bytes.data(), Key32::size);
-  replica.actor = LogSigner(replica.self, *replica.actor_secret).actor();
+  randombytes_buf(replica.actor_secret.bytes.data(), Key32::size);
+  replica.actor = LogSigner(replica.self, replica.actor_secret).actor();
   Actor actor{replica.actor, home.identity.node, {}};
   sign(actor, home.cluster.cluster, home.identity.signing);
   replica.actor_certificate = encode_actor(actor);
   for (const Member& member : home.members)
     if (member.state == MemberState::joined) replica.members.push_back(member.node);
-  replica.folders.clear();
-  for (const HomeFolder& folder : home.folders) {
-    if (folder.removing) continue;
-    replica.folders.push_back(folder.id);
-    replica.modes[folder.id] = folder.config.mode;
-  }
-  replica.history = home.config.history;
-  for (const auto& [name, policy] : home.config.folder_history)
-    replica.folder_history[name == home.folders.front().name ? kFirstFolder : folder_id_of(name)] =
-        policy;
+  for (const HomeFolder& folder : home.folders)
+    if (!folder.removing) replica.folders[folder.id] = folder.settings;
   randombytes_buf(&replica.random_seed, sizeof replica.random_seed);
   replica.limits = {home.config.balancer.seconds_behind * 1000, home.config.ready_without_majority};
   return replica;

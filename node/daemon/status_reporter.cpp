@@ -75,7 +75,7 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
   const IndexCounts c = driver_.index().counts(id);
   f.files = c.files, f.bytes = c.bytes, f.directories = c.directories, f.pending = c.pending,
   f.conflicts = c.open_conflicts;
-  f.mode = mode_name(local.home.config.mode);
+  f.mode = mode_name(local.home.settings.mode);
   f.rules = local.runner->rules();
   add_history(f, driver_.replica().history_summary(id), members_);
   f.unpublished = c.unpublished, f.unapplied = c.unapplied;

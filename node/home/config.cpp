@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <functional>
 #include <map>
 #include <optional>
@@ -67,8 +68,11 @@ Problem advertise(const toml::node& node, std::vector<std::string>& into) {
 template <class E, std::size_t N>
 Problem word(const toml::node& node, const std::array<std::string_view, N>& words, E& into) {
   const auto text = text_of(node);
-  for (std::size_t i = 0; text && i < N; ++i)
-    if (*text == words[i]) return into = static_cast<E>(i), std::nullopt;
+  for (std::size_t i = 0; text && i < N; ++i) {
+    if (*text != words[i]) continue;
+    into = static_cast<E>(i);
+    return std::nullopt;
+  }
   return fmt::format("must be one of \"{}\"", fmt::join(words, "\", \""));
 }
 
@@ -153,7 +157,11 @@ Keys hook_keys(HookConfig& hook) {
   };
   return {{"command", command},
           {"events", events},
-          {"user", [&hook](Node n) { return hook.user = text_of(n).value_or(""), Problem{}; }},
+          {"user",
+           [&hook](Node n) {
+             hook.user = text_of(n).value_or("");
+             return Problem{};
+           }},
           {"timeout_seconds",
            [&hook](Node n) { return number(n, 1, kMaxSeconds, hook.timeout_seconds); }}};
 }
@@ -182,38 +190,6 @@ class Loader {
   const std::string& file_;
 };
 
-Keys attribute_keys(AttributeOptions& into) {
-  using Node = const toml::node&;
-  return {{"owners", [&](Node n) { return word(n, kOwners, into.owners); }},
-          {"acls", [&](Node n) { return flag(n, into.acls); }},
-          {"xattrs", [&](Node n) { return flag(n, into.xattrs); }},
-          {"holes", [&](Node n) { return flag(n, into.holes); }},
-          {"safe_links", [&](Node n) { return flag(n, into.safe_links); }}};
-}
-
-Problem section(const toml::node& node) {
-  return node.is_table() ? Problem{} : "must be a section";
-}
-
-// Reads [SECTION] first, because each [SECTION.folders.NAME] begins as a copy of it.
-template <class Settings>
-Status take_per_folder(const Loader& loader, const toml::table& file, const std::string& title,
-                       Keys (*keys_of)(Settings&), Settings& all, auto& folders) {
-  const toml::table* table = file[title].as_table();
-  if (!table) return {};
-  Keys keys = keys_of(all);
-  keys["folders"] = section;
-  Status taken = loader.take(*table, keys, title + ".");
-  if (!taken || !table->contains("folders")) return taken;
-  for (const auto& [name, own] : *(*table)["folders"].as_table()) {
-    const std::string prefix = title + ".folders." + printable(name.str());
-    if (!own.is_table()) return loader.bad(own.source().begin.line, prefix + ": must be a section");
-    Settings& settings = folders[std::string(name.str())] = all;
-    if (taken = loader.take(*own.as_table(), keys_of(settings), prefix + "."); !taken) break;
-  }
-  return taken;
-}
-
 // Reads a key whose value is a table. Stores an error in that table, with its line, in `inner`.
 Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) {
   return [&loader, name = std::move(name), keys = std::move(keys),
@@ -225,19 +201,47 @@ Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) 
   };
 }
 
-Keys history_keys(HistoryPolicy& policy) {
+Keys folder_keys(FolderSettings& folder) {
   constexpr std::int64_t kMaxDays = 3650, kMaxCount = 100'000'000;
+  using Node = const toml::node&;
   const auto within = [](std::int64_t least, std::int64_t most, std::uint64_t& into) -> Take {
-    return [=, &into](const toml::node& n) { return number(n, least, most, into); };
+    return [=, &into](Node n) { return number(n, least, most, into); };
   };
-  return {{"days", within(0, kMaxDays, policy.days)},
-          {"max_disk_percent", within(0, 100, policy.max_disk_percent)},
-          {"min_free_percent", within(0, 100, policy.min_free_percent)},
-          {"max_versions", within(1, kMaxCount, policy.max_versions)},
-          {"protect_after_seconds", within(0, kMaxCount, policy.protect_after_seconds)},
-          {"brake", [&policy](const toml::node& n) { return word(n, kBrakeModes, policy.brake); }},
-          {"brake_files", within(1, kMaxCount, policy.brake_files)},
-          {"brake_percent", within(0, 100, policy.brake_percent)}};
+  AttributeOptions& attributes = folder.attributes;
+  HistoryPolicy& history = folder.history;
+  return {{"path", [&](Node n) { return absolute_path(n, folder.path); }},
+          {"durability", [&](Node n) { return word(n, kDurabilities, folder.durability); }},
+          {"mode", [&](Node n) { return word(n, kModes, folder.mode); }},
+          {"owners", [&](Node n) { return word(n, kOwners, attributes.owners); }},
+          {"acls", [&](Node n) { return flag(n, attributes.acls); }},
+          {"xattrs", [&](Node n) { return flag(n, attributes.xattrs); }},
+          {"holes", [&](Node n) { return flag(n, attributes.holes); }},
+          {"safe_links", [&](Node n) { return flag(n, attributes.safe_links); }},
+          {"days", within(0, kMaxDays, history.days)},
+          {"max_disk_percent", within(0, 100, history.max_disk_percent)},
+          {"min_free_percent", within(0, 100, history.min_free_percent)},
+          {"max_versions", within(1, kMaxCount, history.max_versions)},
+          {"protect_after_seconds", within(0, kMaxCount, history.protect_after_seconds)},
+          {"brake", [&](Node n) { return word(n, kBrakeModes, history.brake); }},
+          {"brake_files", within(1, kMaxCount, history.brake_files)},
+          {"brake_percent", within(0, 100, history.brake_percent)}};
+}
+
+// Reads the sections [folders.NAME]. Stores an error in one of them, with its line, in `inner`.
+Problem folder_sections(const Loader& loader, const toml::node& node, Config& into, Status& inner) {
+  const toml::table* table = node.as_table();
+  if (!table || table->size() > limits::folders)
+    return fmt::format("must be at most {} sections, [folders.NAME]", limits::folders);
+  for (const auto& [key, section] : *table) {
+    const std::string name(key.str());
+    if (!section.is_table() || !valid_folder_name(name))
+      return fmt::format("\"{}\" must be a section with a folder's name, [folders.NAME]",
+                         printable(name));
+    inner =
+        loader.take(*section.as_table(), folder_keys(into.folders[name]), "folders." + name + ".");
+    if (!inner) break;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -251,11 +255,6 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
   using Node = const toml::node&;
   Config c;
   Status folder, bounds, balancer, hook;
-  const Keys folder_keys{
-      {"path", [&](Node n) { return absolute_path(n, c.folder.path); }},
-      {"durability", [&](Node n) { return word(n, kDurabilities, c.folder.durability); }},
-      {"mode", [&](Node n) { return word(n, kModes, c.folder.mode); }},
-  };
   const Keys limits_keys{
       {"rescan_seconds",
        [&](Node n) { return number(n, kRescanMin, kRescanMax, c.rescan_seconds); }},
@@ -275,24 +274,15 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
       {"advertise", [&](Node n) { return advertise(n, c.advertise); }},
       {"log", [&](Node n) { return word(n, kLevels, c.log); }},
       {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
-      {"attributes", section},
-      {"history", section},
-      {"folder", table_of(loader, "folder", folder_keys, folder)},
+      {"folders", [&](Node n) { return folder_sections(loader, n, c, folder); }},
       {"limits", table_of(loader, "limits", limits_keys, bounds)},
       {"balancer", table_of(loader, "balancer", balancer_keys, balancer)},
       {"hook", table_of(loader, "hook", hook_keys(c.hook), hook)},
   };
-  Status all = loader.take(parsed.table(), keys, "");
-  for (const Status* status : {&all, &folder, &bounds, &balancer, &hook})
-    if (!*status) return tl::unexpected(status->error());
-  all = take_per_folder(loader, parsed.table(), "attributes", attribute_keys, c.attributes.all,
-                        c.attributes.folders);
-  if (all)
-    all = take_per_folder(loader, parsed.table(), "history", history_keys, c.history,
-                          c.folder_history);
-  if (!all) return tl::unexpected(all.error());
+  const Status all = loader.take(parsed.table(), keys, "");
+  for (const Status& status : {all, folder, bounds, balancer, hook})
+    if (!status) return tl::unexpected(status.error());
   if (c.name.empty()) return loader.bad(1, "\"name\" is missing");
-  if (c.folder.path.empty()) return loader.bad(1, "[folder] with \"path\" is missing");
   if (!c.hook.command.empty() && c.hook.user.empty())
     return loader.bad(parsed.table().get("hook")->source().begin.line,
                       "[hook] needs the name of a user to run as, such as user = \"www-data\"");
@@ -300,9 +290,6 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
 }
 
 std::string_view mode_name(FolderMode mode) { return kModes[static_cast<std::size_t>(mode)]; }
-std::string_view durability_name(Durability durability) {
-  return kDurabilities[static_cast<std::size_t>(durability)];
-}
 
 template <class E, std::size_t N>
 static std::optional<E> named(std::string_view name, const std::array<std::string_view, N>& words) {
@@ -312,8 +299,8 @@ static std::optional<E> named(std::string_view name, const std::array<std::strin
 std::optional<FolderMode> mode_named(std::string_view name) {
   return named<FolderMode>(name, kModes);
 }
-std::optional<Durability> durability_named(std::string_view name) {
-  return named<Durability>(name, kDurabilities);
+std::optional<DurabilityMode> durability_named(std::string_view name) {
+  return named<DurabilityMode>(name, kDurabilities);
 }
 
 // A TOML basic string.
@@ -332,10 +319,43 @@ static std::string quoted(std::string_view text) {
   return out + '"';
 }
 
-static std::string history_text(std::string_view section, const HistoryPolicy& p) {
-  return fmt::format(R"([{}]
-# How long replaced and deleted files are kept; 0 keeps none. A section [history.folders.NAME] sets
-# other values for one folder.
+template <class E, std::size_t N>
+static std::string quoted_word(E value, const std::array<std::string_view, N>& words) {
+  return quoted(words[static_cast<std::size_t>(value)]);
+}
+
+static std::string folder_heading(std::string_view name) {
+  const bool is_bare = std::ranges::all_of(
+      name, [](unsigned char c) { return c < 0x80 && (std::isalnum(c) || c == '-' || c == '_'); });
+  return fmt::format("[folders.{}]\n", is_bare ? std::string(name) : quoted(name));
+}
+
+static std::string path_line(std::string_view path) {
+  return path.empty() ? "" : "path = " + quoted(path) + "\n";
+}
+
+static std::string folder_text(const std::string& name, const FolderSettings& folder) {
+  const AttributeOptions& a = folder.attributes;
+  const HistoryPolicy& h = folder.history;
+  return fmt::format(
+      R"(
+# Each folder has a section like this one. `syncline folder add` and `remove` set its path.
+{}{}# group: a received file is visible at once, and is synced to disk together with others.
+# strict: each file is synced to disk before it becomes visible.
+durability = {}
+# send-receive, receive-only (local changes are not published), or send-only (remote changes are
+# not applied). `syncline folder list` shows what is held back.
+mode = {}
+
+# What is synced besides modes and times. Owners travel by "name" or "number", or are "off".
+# safe_links leaves out symlinks that lead out of the folder.
+owners = {}
+acls = {}
+xattrs = {}
+holes = {}
+safe_links = {}
+
+# How long the history keeps replaced and deleted files; 0 keeps none.
 days = {}
 # What had been live for so long is protected: it stays for all its days, unless you approve.
 protect_after_seconds = {}
@@ -345,15 +365,14 @@ min_free_percent = {}
 max_versions = {}
 # What to do if another server destroys so many files, and this share of the folder's bytes, within
 # ten minutes: off, alarm, or hold (also apply no more of it until `syncline approve` or `reject`).
-brake = "{}"
+brake = {}
 brake_files = {}
 brake_percent = {}
-
 )",
-                     section, p.days, p.protect_after_seconds, p.max_disk_percent,
-                     p.min_free_percent, p.max_versions,
-                     kBrakeModes[static_cast<std::size_t>(p.brake)], p.brake_files,
-                     p.brake_percent);
+      folder_heading(name), path_line(folder.path), quoted_word(folder.durability, kDurabilities),
+      quoted_word(folder.mode, kModes), quoted_word(a.owners, kOwners), a.acls, a.xattrs, a.holes,
+      a.safe_links, h.days, h.protect_after_seconds, h.max_disk_percent, h.min_free_percent,
+      h.max_versions, quoted_word(h.brake, kBrakeModes), h.brake_files, h.brake_percent);
 }
 
 static std::string hook_text(const HookConfig& hook) {
@@ -373,27 +392,9 @@ timeout_seconds = {})",
                      hook.timeout_seconds);
 }
 
-static std::string attributes_text(const AttributesConfig& config) {
-  const auto lines = [](const AttributeOptions& o) {
-    return fmt::format("owners = {}\nacls = {}\nxattrs = {}\nholes = {}\nsafe_links = {}\n",
-                       quoted(kOwners[static_cast<std::size_t>(o.owners)]), o.acls, o.xattrs,
-                       o.holes, o.safe_links);
-  };
-  std::string text = R"([attributes]
-# What is synced besides modes and times. Owners travel by "name" or "number", or are "off".
-# safe_links leaves out symlinks that lead out of the folder. A section [attributes.folders.NAME]
-# overrides these settings for one folder.
-)" + lines(config.all);
-  for (const auto& [name, options] : config.folders)
-    text += fmt::format("\n[attributes.folders.{}]\n{}", quoted(std::string_view(name)),
-                        lines(options));
-  return text;
-}
-
 std::string config_text(const Config& c) {
-  std::string history = history_text("history", c.history);
-  for (const auto& [name, policy] : c.folder_history)
-    history += history_text("history.folders." + quoted(std::string_view(name)), policy);
+  std::string folders;
+  for (const auto& [name, folder] : c.folders) folders += folder_text(name, folder);
   std::string advertise;
   for (const auto& a : c.advertise) advertise += (advertise.empty() ? "" : ", ") + quoted(a);
   std::string periods;
@@ -410,7 +411,7 @@ listen = {}
 # The addresses that other nodes should dial. Set them behind NAT or in a container.
 {}
 
-# The address for health checks, metrics, waits and files. Unless it is a loopback address, requests
+# The address for health checks, metrics and waits. Unless it is a loopback address, requests
 # other than /healthz and /readyz need "Authorization: Bearer TOKEN", from the file http-token.
 http = {}
 
@@ -420,17 +421,7 @@ log = {}
 # Whether to serve readers while cut off from the majority of three or more members.
 ready_without_majority = {}
 
-[folder]
-path = {}
-# group: a received file is visible at once, and is synced to disk together with others.
-# strict: each file is synced to disk before it becomes visible.
-durability = {}
-# send-receive, receive-only (local changes are not published), or send-only (remote changes are
-# not applied). `syncline folder list` shows what is held back.
-mode = {}
-
-{}
-{}[limits]
+[limits]
 # The time between full scans, which find changes that the system did not report.
 rescan_seconds = {}
 # If a scan misses more than this share of the files, the folder stops and nothing is deleted. With
@@ -448,13 +439,55 @@ schedule = [{}]
 agent = {}
 # A node that has lacked a change for so long leaves its visitors to the servers that keep up.
 seconds_behind = {}
-)",
-      quoted(c.name), quoted(c.listen), example, quoted(c.http),
-      quoted(kLevels[static_cast<std::size_t>(c.log)]), c.ready_without_majority,
-      quoted(c.folder.path), quoted(kDurabilities[static_cast<std::size_t>(c.folder.durability)]),
-      quoted(mode_name(c.folder.mode)), attributes_text(c.attributes), history, c.rescan_seconds,
-      c.mass_delete_percent, quoted(c.bandwidth.upload), periods, hook_text(c.hook),
-      quoted(c.balancer.agent), c.balancer.seconds_behind);
+{})",
+      quoted(c.name), quoted(c.listen), example, quoted(c.http), quoted_word(c.log, kLevels),
+      c.ready_without_majority, c.rescan_seconds, c.mass_delete_percent, quoted(c.bandwidth.upload),
+      periods, hook_text(c.hook), quoted(c.balancer.agent), c.balancer.seconds_behind, folders);
+}
+
+// Returns `text` without the three keys that with_folder() sets, and with `added` at the top of the
+// section.
+static std::string replace_folder_keys(std::string_view text, const toml::table& section,
+                                       const std::string& added) {
+  const auto is_replaced = [&](std::uint32_t line) {
+    return std::ranges::any_of(std::array{"path", "durability", "mode"}, [&](const char* key) {
+      const toml::node* value = section.get(key);
+      return value && line >= value->source().begin.line && line <= value->source().end.line;
+    });
+  };
+  std::string out;
+  for (std::uint32_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(text.size(), line.size() + 1));
+    if (!is_replaced(number)) out.append(line).append("\n");
+    if (number == section.source().begin.line) out += added;
+  }
+  return out;
+}
+
+Result<std::string> with_folder(std::string_view text, const std::string& file,
+                                const std::string& name, const FolderSettings& settings) {
+  auto expected = parse_config(text, file);
+  if (!expected) return tl::unexpected(expected.error());
+  FolderSettings& folder = expected->folders[name];
+  folder.path = settings.path, folder.durability = settings.durability, folder.mode = settings.mode;
+  std::string added = path_line(folder.path);
+  if (folder.durability != DurabilityMode::group)
+    added += "durability = " + quoted_word(folder.durability, kDurabilities) + "\n";
+  if (folder.mode != FolderMode::send_receive)
+    added += "mode = " + quoted_word(folder.mode, kModes) + "\n";
+  const toml::parse_result parsed = toml::parse(text);
+  const toml::table* section = parsed.table()["folders"][name].as_table();
+  std::string changed = section ? replace_folder_keys(text, *section, added)
+                                : fmt::format("{}\n{}{}", text, folder_heading(name), added);
+  // TOML has other ways to write a table. Editing lines could damage those.
+  if (const auto result = parse_config(changed, file); result && *result == *expected)
+    return changed;
+  return fail(
+      Error::Code::invalid,
+      fmt::format("{}: cannot set the path of {}; give each of at most {} folders a section "
+                  "[folders.NAME]",
+                  file, name, limits::folders));
 }
 
 }  // namespace syncline

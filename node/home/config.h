@@ -7,18 +7,12 @@
 #include <vector>
 
 #include "node/home/bandwidth.h"
-#include "node/replica/api/folder_mode.h"
-#include "node/replica/api/history_policy.h"
+#include "node/replica/api/folder_settings.h"
 #include "protocol/error.h"
-#include "storage/disk/disk_traits.h"
 
 namespace syncline {
 
 enum class LogLevel : std::uint8_t { debug, info, warning, error };
-
-// When a received file is synced to disk. `group` makes it visible at once and syncs many files
-// together. `strict` syncs each file before it becomes visible.
-enum class Durability : std::uint8_t { group, strict };
 
 // Settings for the health checks of load balancers.
 struct BalancerConfig {
@@ -37,28 +31,10 @@ struct HookConfig {
   bool operator==(const HookConfig&) const = default;
 };
 
-// [attributes], and the sections [attributes.folders.NAME] that override it.
-struct AttributesConfig {
-  AttributeOptions all;
-  std::map<std::string, AttributeOptions> folders;
-  AttributeOptions of(const std::string& folder) const {
-    return folders.contains(folder) ? folders.at(folder) : all;
-  }
-  bool operator==(const AttributesConfig&) const = default;
-};
-
-struct FolderConfig {
-  std::string path;  // absolute
-  Durability durability = Durability::group;
-  FolderMode mode = FolderMode::send_receive;
-  bool operator==(const FolderConfig&) const = default;
-};
-
 // Convert to and from the words of config.toml. An unknown word gives nullopt.
 std::string_view mode_name(FolderMode mode);
-std::string_view durability_name(Durability durability);
 std::optional<FolderMode> mode_named(std::string_view name);
-std::optional<Durability> durability_named(std::string_view name);
+std::optional<DurabilityMode> durability_named(std::string_view name);
 
 // The settings in HOME/config.toml. The node reads them once, when it starts.
 struct Config {
@@ -73,11 +49,8 @@ struct Config {
   bool ready_without_majority = false;     // serve readers while cut off from most members
   std::uint64_t rescan_seconds = 3600;     // between full scans; 10 s to 30 days
   std::uint64_t mass_delete_percent = 50;  // 1 to 100: ScanOptions::missing_percent
-  HistoryPolicy history;
-  std::map<std::string, HistoryPolicy> folder_history;  // by name; instead of `history`
   Bandwidth bandwidth;
-  FolderConfig folder;
-  AttributesConfig attributes;
+  std::map<std::string, FolderSettings> folders;  // by name
   BalancerConfig balancer;
   HookConfig hook;
   bool operator==(const Config&) const = default;
@@ -89,5 +62,11 @@ Result<Config> parse_config(std::string_view text, const std::string& file);
 
 // Returns the text of the file, with comments. Every string in `config` must be UTF-8.
 std::string config_text(const Config& config);
+
+// Returns `text` with the path, the mode and the durability of one folder changed. All other lines
+// stay as they are. Fails with Error::invalid if `text` is malformed, or if it has the folder in
+// another form than a section [folders.NAME].
+Result<std::string> with_folder(std::string_view text, const std::string& file,
+                                const std::string& name, const FolderSettings& settings);
 
 }  // namespace syncline

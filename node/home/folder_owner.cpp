@@ -56,7 +56,7 @@ void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
                         const FolderOwner& wanted) {
   std::error_code ignored;
   std::filesystem::remove(owner_file(home, folder), ignored);
-  const auto opened = open_file_system(folder.config.path);
+  const auto opened = open_file_system(folder.settings.path);
   if (!opened || wanted.user.empty() || !(*opened)->traits().modes) return;
   FileSystem& files = **opened;
   const std::uint32_t mode =
@@ -80,14 +80,14 @@ std::string folder_owner_warning(const std::string& home, const HomeFolder& fold
   std::getline(lines, wanted.user);
   std::getline(lines, wanted.group);
   lines >> std::oct >> wanted.mode;
-  const auto root = stat_root(folder.config.path);
+  const auto root = stat_root(folder.settings.path);
   if (!lines || !root || site_can_write(*root, wanted)) return "";
   const std::string owner = shell_word(wanted.user + ":" + wanted.group);
   const bool exists = user_id(wanted.user) && group_id(wanted.group);
   return fmt::format(
       "the site may not be able to write to {0}: on the other server it belongs to {1}{2}; run: "
       "chown -R {3} {0} && chmod {4:o} {0}",
-      shell_word(folder.config.path), owner, exists ? "" : ", unknown here",
+      shell_word(folder.settings.path), owner, exists ? "" : ", unknown here",
       exists ? owner : "USER:GROUP", wanted.mode);
 }
 

@@ -8,7 +8,7 @@
 
 namespace syncline {
 
-Result<FolderPreview> FolderPreview::open(const FolderConfig& folder) {
+Result<FolderPreview> FolderPreview::open(const FolderSettings& folder) {
   auto files = open_file_system(folder.path);
   if (!files) return tl::unexpected(files.error());
   FolderPreview preview;

@@ -16,7 +16,7 @@ namespace syncline {
 class FolderPreview {
  public:
   // Reads the directory's own ignore rules. Fails like open_file_system().
-  static Result<FolderPreview> open(const FolderConfig& folder);
+  static Result<FolderPreview> open(const FolderSettings& folder);
 
   // Walks on, and returns as many files and symlinks as fit one PreviewQuery. Blocks on the disk.
   // Fails if a directory cannot be read.

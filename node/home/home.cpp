@@ -11,7 +11,6 @@
 #include "node/home/home_folders.h"
 #include "node/link/datagram_address.h"
 #include "protocol/address.h"
-#include "protocol/content_hash.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 
@@ -102,10 +101,7 @@ Identity make_identity() {
 }
 
 ClusterSecrets make_cluster(const std::string& folder_name) {
-  return {random_id<ClusterId>(),
-          make_hash_key(random_id<Key32>()),
-          random_id<Key32>(),
-          {{1, folder_name}}};
+  return {random_id<ClusterId>(), random_id<Key32>(), random_id<Key32>(), {{1, folder_name}}};
 }
 
 std::string identity_text(const Identity& identity) {
@@ -181,7 +177,7 @@ Result<Home> load_home(const std::string& path) {
   if (std::ranges::none_of(*list, [&](const Member& m) { return m.node == keys->node; }))
     return bad_line(path + "/members", 1,
                     "does not list this node; the files of this home come from different nodes");
-  auto folders = load_folders(path, secrets->folders.front(), settings->folder);
+  auto folders = load_folders(path, secrets->folders.front(), *settings);
   if (!folders) return tl::unexpected(folders.error());
   home.folders = *std::move(folders);
   home.cluster = *std::move(secrets), home.identity = *std::move(keys);

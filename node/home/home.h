@@ -13,7 +13,7 @@
 // - cluster: the cluster's id, secrets and first folder. It is written last and completes the home.
 // - members: the verified members, so that a node that lost its index still knows its peers.
 // - invites: the outstanding tokens (invites.h).
-// - folders.json: added and paused folders (home_folders.h).
+// - folders.json: the folders that are paused or being removed (home_folders.h).
 // - http-token: the bearer token for HTTP.
 // - lock, control.sock and index/.
 namespace syncline {
@@ -37,9 +37,9 @@ ClusterSecrets make_cluster(const std::string& folder_name);
 
 // A folder that this node syncs.
 struct HomeFolder {
-  FolderId id = kFirstFolder;
+  FolderId id = 0;
   std::string name;
-  FolderConfig config{};
+  FolderSettings settings{};
   bool paused = false;
   bool removing = false;  // removed, but the index still has its disk state
   bool operator==(const HomeFolder&) const = default;

@@ -16,17 +16,8 @@ namespace {
 namespace fs = std::filesystem;
 using Json = nlohmann::json;
 
-std::string file_of(const std::string& home) { return home + "/folders.json"; }
-
-template <class T>
-std::optional<T> field(const Json& object, const char* name) {
-  const auto at = object.find(name);
-  if (at == object.end()) return std::nullopt;
-  if constexpr (std::same_as<T, bool>)
-    return at->is_boolean() ? std::optional(at->get<bool>()) : std::nullopt;
-  else
-    return at->is_string() ? std::optional(at->get<std::string>()) : std::nullopt;
-}
+std::string states_file(const std::string& home) { return home + "/folders.json"; }
+std::string config_file(const std::string& home) { return home + "/config.toml"; }
 
 // Leaves a missing path unchanged: its disk may not be mounted yet.
 std::string without_symlinks(fs::path path) {
@@ -34,32 +25,22 @@ std::string without_symlinks(fs::path path) {
   return real_path(path.string());
 }
 
-// Returns an error message, or "" on success.
-std::string take(const Json& object, std::vector<HomeFolder>& folders) {
-  if (!object.is_object()) return "must hold a list of objects";
-  const auto name = field<std::string>(object, "name");
-  if (!name || !valid_folder_name(*name)) return "a folder has no \"name\"";
-  const bool paused = field<bool>(object, "paused").value_or(false);
-  const auto known = std::ranges::find(folders, *name, &HomeFolder::name);
-  if (known == folders.begin()) return known->paused = paused, "";
-  if (known != folders.end() || folders.size() >= limits::folders)
-    return fmt::format("\"{}\" is listed twice, or there are too many folders", *name);
-  HomeFolder folder{.id = folder_id_of(*name), .name = *name, .paused = paused};
-  const auto path = field<std::string>(object, "path");
-  if (!path || !is_absolute_path(*path))
-    return fmt::format("\"path\" of \"{}\" must be an absolute path", *name);
-  const auto mode =
-      mode_named(field<std::string>(object, "mode").value_or(std::string(mode_name({}))));
-  const auto durability = durability_named(
-      field<std::string>(object, "durability").value_or(std::string(durability_name({}))));
-  if (!mode || !durability)
-    return fmt::format(
-        "\"mode\" or \"durability\" of \"{}\" is not valid; see config.toml for the choices",
-        *name);
-  folder.config = {without_symlinks(*path), *durability, *mode};
-  folder.removing = field<bool>(object, "removing").value_or(false);
-  folders.push_back(std::move(folder));
-  return "";
+// The file is {"paused": [NAME...], "removing": [NAME...]}.
+Status load_folder_states(const std::string& file, std::vector<HomeFolder>& folders) {
+  const auto text = read_private(file, limits::home_file_bytes);
+  if (!text && text.error().code == Error::Code::not_found) return {};
+  if (!text) return tl::unexpected(text.error());
+  Json states = Json::parse(*text, nullptr, false);
+  if (!states.is_object() || !states["paused"].is_array() || !states["removing"].is_array())
+    return fail(Error::Code::invalid, file + ": is damaged; remove it, and no folder is paused");
+  for (HomeFolder& folder : folders) {
+    const auto lists = [&](const Json& names) {
+      return std::find(names.begin(), names.end(), folder.name) != names.end();
+    };
+    folder.paused = lists(states["paused"]);
+    folder.removing = lists(states["removing"]);
+  }
+  return {};
 }
 
 bool is_inside(const fs::path& inner, const fs::path& outer) {
@@ -70,39 +51,46 @@ bool is_inside(const fs::path& inner, const fs::path& outer) {
 }  // namespace
 
 Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
-                                             const FolderConfig& settings) {
-  std::vector<HomeFolder> folders{{first.id, first.name, settings}};
-  folders.front().config.path = without_symlinks(settings.path);
-  const std::string file = file_of(home);
-  const auto text = read_private(file, limits::home_file_bytes);
-  if (!text && text.error().code == Error::Code::not_found) return folders;
-  if (!text) return tl::unexpected(text.error());
-  const Json list = Json::parse(*text, nullptr, false);
-  const auto bad = [&](const std::string& why) {
-    return fail(
-        Error::Code::invalid,
-        fmt::format("{}: {}; correct the file, or remove it and add the folders again", file, why));
-  };
-  if (!list.is_array()) return bad("is not a JSON list");
-  for (const Json& object : list) {
-    if (const std::string why = take(object, folders); !why.empty()) return bad(why);
+                                             const Config& config) {
+  std::vector<HomeFolder> folders;
+  for (auto [name, settings] : config.folders) {
+    if (settings.path.empty()) continue;
+    settings.path = without_symlinks(settings.path);
+    if (name == first.name)
+      folders.insert(folders.begin(), {first.id, name, settings});
+    else
+      folders.push_back({folder_id_of(name), name, settings});
   }
+  if (folders.empty() || folders.front().id != first.id)
+    return fail(Error::Code::invalid, fmt::format("{}:1: [folders.\"{}\"] with \"path\" is missing",
+                                                  config_file(home), first.name));
+  if (const Status loaded = load_folder_states(states_file(home), folders); !loaded)
+    return tl::unexpected(loaded.error());
   return folders;
 }
 
-Status save_folders(const std::string& home, const std::vector<HomeFolder>& folders) {
-  Json list = Json::array();
-  for (const HomeFolder& f : folders) {
-    Json object{{"name", f.name}, {"paused", f.paused}};
-    if (&f != &folders.front()) {
-      object["path"] = f.config.path, object["mode"] = mode_name(f.config.mode),
-      object["durability"] = durability_name(f.config.durability);
-      if (f.removing) object["removing"] = true;
-    }
-    list.push_back(std::move(object));
+Status save_folder_states(const std::string& home, const std::vector<HomeFolder>& folders) {
+  Json states{{"paused", Json::array()}, {"removing", Json::array()}};
+  for (const HomeFolder& folder : folders) {
+    if (folder.paused) states["paused"].push_back(folder.name);
+    if (folder.removing) states["removing"].push_back(folder.name);
   }
-  return write_private(file_of(home),
-                       list.dump(1, ' ', false, Json::error_handler_t::replace) + "\n");
+  return write_private(states_file(home), states.dump() + "\n");
+}
+
+Result<FolderSettings> read_folder_settings(const std::string& home, const std::string& name) {
+  const std::string file = config_file(home);
+  return read_private(file, limits::home_file_bytes)
+      .and_then([&](const Bytes& text) { return parse_config(text, file); })
+      .map([&](Config config) { return config.folders[name]; });
+}
+
+Status write_folder_settings(const std::string& home, const std::string& name,
+                             const FolderSettings& settings) {
+  const std::string file = config_file(home);
+  return read_private(file, limits::home_file_bytes)
+      .and_then([&](const Bytes& text) { return with_folder(text, file, name, settings); })
+      .and_then([&](const std::string& text) { return write_private(file, text); });
 }
 
 Result<std::string> usable_folder(const std::string& path, const std::string& home,
@@ -127,9 +115,9 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     return refuse(
         fmt::format("the home {} must not be inside it: its secrets would be synced", home));
   for (const HomeFolder& f : folders) {
-    if (is_inside(canonical, f.config.path) || is_inside(f.config.path, canonical))
+    if (is_inside(canonical, f.settings.path) || is_inside(f.settings.path, canonical))
       return refuse(fmt::format("it and \"{}\" ({}) must not be inside each other", f.name,
-                                printable(f.config.path)));
+                                printable(f.settings.path)));
   }
   for (fs::path above = canonical; above.has_relative_path();) {
     above = above.parent_path();

@@ -4,16 +4,23 @@
 
 #include "node/home/home.h"
 
-// HOME/folders.json stores the results of `syncline folder add`, `pause` and `remove`.
+// A node syncs the folders that have a path in config.toml. HOME/folders.json lists those that are
+// paused or being removed.
 namespace syncline {
 
-// Returns the node's folders, beginning with `first`. Resolves symlinks in the paths that exist.
-// Fails with Error::invalid, naming the file.
+// Returns the node's folders, beginning with `first`, which the cluster was founded with. Resolves
+// symlinks in the paths that exist. Fails with Error::invalid, naming the file.
 Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
-                                             const FolderConfig& settings);
+                                             const Config& config);
 
-// Replaces the file atomically.
-Status save_folders(const std::string& home, const std::vector<HomeFolder>& folders);
+// Replaces folders.json atomically.
+Status save_folder_states(const std::string& home, const std::vector<HomeFolder>& folders);
+
+// Returns what config.toml says about a folder now, or the defaults.
+Result<FolderSettings> read_folder_settings(const std::string& home, const std::string& name);
+// Changes a folder's path, mode and durability in config.toml, atomically. See with_folder().
+Status write_folder_settings(const std::string& home, const std::string& name,
+                             const FolderSettings& settings);
 
 // Returns the canonical form of the absolute `path`, if this node can sync it. It must be a
 // writable directory. It must not overlap the home, one of the given folders, or the folder of

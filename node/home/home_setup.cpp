@@ -89,24 +89,24 @@ Status HomeSetup::create_folder(const std::string& folder) {
 Status HomeSetup::check_folder(const std::string& folder) {
   const auto path = usable_folder(folder, home_, {});
   if (!path) return tl::unexpected(path.error());
-  config_.folder.path = *path;
+  folder_.path = *path;
   return check_writable_directory(*path);
 }
 
 // A marker means that the folder is in use, unless a killed set-up of this home left it behind.
 Status HomeSetup::check_marker() {
-  const std::string marker = marker_path(config_.folder.path);
+  const std::string marker = marker_path(folder_.path);
   std::error_code error;
   if (!fs::exists(fs::symlink_status(marker, error))) return {};
   const auto in_use = fail(
       Error::Code::refused,
       fmt::format("folder {} already belongs to a cluster; if its node is gone for good, remove {}",
-                  config_.folder.path, marker));
+                  folder_.path, marker));
   const auto text = read_private(home_ + kPending, limits::home_file_bytes);
   const auto pending =
       text ? parse_cluster(*text, home_ + kPending) : Result<ClusterSecrets>(in_use);
   if (!pending) return in_use;
-  auto files = open_file_system(config_.folder.path);
+  auto files = open_file_system(folder_.path);
   if (!files) return tl::unexpected(files.error());
   if (!Folder::remove_marker(**files, {pending->cluster, pending->folders.front().id}))
     return in_use;
@@ -114,15 +114,13 @@ Status HomeSetup::check_marker() {
 }
 
 Status HomeSetup::probe_disk() const {
-  const std::string& path = config_.folder.path;
+  const std::string& path = folder_.path;
   const Status usable = open_file_system(path).and_then([](const auto& fs) { return fs->probe(); });
   if (usable) return {};
   return fail(usable.error().code, fmt::format("folder {}: {}", path, usable.error().message));
 }
 
-std::string HomeSetup::folder_name() const {
-  return fs::path(config_.folder.path).filename().string();
-}
+std::string HomeSetup::folder_name() const { return fs::path(folder_.path).filename().string(); }
 
 Status HomeSetup::write(const std::string& name, const std::string& text) {
   const std::string path = home_ + name;
@@ -132,19 +130,20 @@ Status HomeSetup::write(const std::string& name, const std::string& text) {
 }
 
 Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
-  auto files = open_file_system(config_.folder.path);
+  auto files = open_file_system(folder_.path);
   if (!files) return tl::unexpected(files.error());
   if (const Status done =
           Folder::create_marker(**files, {cluster.cluster, cluster.folders.front().id});
       !done)
     return fail(done.error().code,
-                fmt::format("folder {}: {}", config_.folder.path, done.error().message));
+                fmt::format("folder {}: {}", folder_.path, done.error().message));
   marked_ = true;
   return {};
 }
 
 Status HomeSetup::finish(const Identity& identity, const ClusterSecrets& cluster,
                          const std::vector<Member>& members) {
+  config_.folders[cluster.folders.front().name] = folder_;
   Status done = write("/config.toml", config_text(config_));
   if (done) done = write("/identity", identity_text(identity));
   if (done) done = write("/members", members_text(members));
@@ -162,7 +161,7 @@ HomeSetup::~HomeSetup() {
   if (!lock_ && made_.empty() && written_.empty()) return;
   std::error_code ignored;
   if (marked_) {
-    if (const auto files = open_file_system(config_.folder.path)) {
+    if (const auto files = open_file_system(folder_.path)) {
       (*files)->remove_file(folder_names::kMarker);
       (*files)->remove_directory(kOwnDirectory);
     }

@@ -33,6 +33,7 @@ class HomeSetup {
 
   const std::string& home() const { return home_; }
   const Config& config() const { return config_; }
+  const FolderSettings& folder() const { return folder_; }
   std::string folder_name() const;  // the last component of the folder's path
 
   // Fails if finish() would refuse the folder's disk. Writes to the folder for a moment.
@@ -54,6 +55,7 @@ class HomeSetup {
 
   std::string home_;
   Config config_;
+  FolderSettings folder_;             // enters `config_` once the cluster has named it
   std::optional<HomeLock> lock_;      // engaged until moved from
   std::vector<std::string> made_;     // directories, outermost first
   std::vector<std::string> written_;  // files

@@ -148,7 +148,7 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
   if (!token) return tl::unexpected(token.error());
   const auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create);  // never finished
   if (!setup) return tl::unexpected(setup.error());
-  auto preview = FolderPreview::open(setup->config().folder);
+  auto preview = FolderPreview::open(setup->folder());
   if (!preview) return tl::unexpected(preview.error());
   while (!preview->done()) {
     const auto paths = preview->next_paths();

@@ -8,10 +8,10 @@ constexpr std::uint64_t kIdleTickMs = 1000;
 
 Replica::Dispatcher::Dispatcher(Index& index, ReplicaOptions options)
     : env(index, std::move(options)), ledger(env, index) {
-  index.begin_recovery(env.options.folders);
-  const auto& modes = env.options.modes;
-  for (const FolderId folder : env.options.folders)
-    add_folder(folder, modes.contains(folder) ? modes.at(folder) : FolderMode::send_receive);
+  std::vector<FolderId> ids;
+  for (const auto& folder : env.options.folders) ids.push_back(folder.first);
+  index.begin_recovery(ids);
+  for (const auto& [folder, settings] : env.options.folders) add_folder(folder, settings);
 }
 
 void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
@@ -83,7 +83,7 @@ void Replica::Dispatcher::dispatch(const Event& event) {
         for (auto& [id, each] : trees) {
           if (each.on(e)) return;
         }
-        orphaned_jobs_.erase(e.id);
+        abandoned_jobs_.erase(e.id);
       },
       [&](const Durable& e) {
         shared.durability.on_durable(e.batch);
@@ -206,8 +206,8 @@ std::uint64_t Replica::Dispatcher::next_tick_ms() const {
   return std::max(due, env.ticked_ms + 1);
 }
 
-void Replica::Dispatcher::add_folder(FolderId folder, FolderMode mode) {
-  trees.try_emplace(folder, env, ledger, gossip.peers, shared, folder, mode);
+void Replica::Dispatcher::add_folder(FolderId folder, const FolderSettings& settings) {
+  trees.try_emplace(folder, env, ledger, gossip.peers, shared, folder, settings);
   histories.add_folder(trees.at(folder));
   spread_clock_state();
   health.measure_soon();
@@ -215,7 +215,7 @@ void Replica::Dispatcher::add_folder(FolderId folder, FolderMode mode) {
 
 void Replica::Dispatcher::remove_folder(FolderId folder) {
   if (!trees.contains(folder)) return;
-  for (const JobId job : trees.at(folder).close()) orphaned_jobs_[job] = folder;
+  for (const JobId job : trees.at(folder).close()) abandoned_jobs_[job] = folder;
   histories.remove_folder(folder);
   trees.erase(folder);
   probes.check_all();
@@ -224,7 +224,8 @@ void Replica::Dispatcher::remove_folder(FolderId folder) {
 
 bool Replica::Dispatcher::is_busy(FolderId folder) const {
   if (trees.contains(folder)) return trees.at(folder).is_busy();
-  return std::ranges::any_of(orphaned_jobs_, [&](const auto& job) { return job.second == folder; });
+  return std::ranges::any_of(abandoned_jobs_,
+                             [&](const auto& job) { return job.second == folder; });
 }
 
 }  // namespace syncline

@@ -33,7 +33,7 @@ class Replica::Dispatcher {
   // See the methods of Replica with these names.
   void step(const Event& event, Now now, bool more);
   std::uint64_t next_tick_ms() const;
-  void add_folder(FolderId folder, FolderMode mode);
+  void add_folder(FolderId folder, const FolderSettings& settings);
   void remove_folder(FolderId folder);
   bool is_busy(FolderId folder) const;
 
@@ -53,7 +53,7 @@ class Replica::Dispatcher {
 
   bool started_ = false;
   FolderId first_for_credit_ = 0;
-  std::map<JobId, FolderId> orphaned_jobs_;  // still running in folders that were given up
+  std::map<JobId, FolderId> abandoned_jobs_;  // running in folders that were given up
 };
 
 }  // namespace syncline

@@ -35,8 +35,8 @@ bool Replica::is_full() const {
 bool Replica::is_ahead(Now now) const { return core_->gossip.sender.is_ahead(now.mono_ms); }
 std::uint64_t Replica::looks_as_of() const { return core_->env.look_stamp; }
 
-void Replica::add_folder(FolderId folder, FolderMode mode, Now now) {
-  at(now).add_folder(folder, mode);
+void Replica::add_folder(FolderId folder, const FolderSettings& settings, Now now) {
+  at(now).add_folder(folder, settings);
 }
 void Replica::remove_folder(FolderId folder, Now now) { at(now).remove_folder(folder); }
 bool Replica::is_busy(FolderId folder) const { return core_->is_busy(folder); }

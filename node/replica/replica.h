@@ -42,7 +42,7 @@ class Replica {
   bool is_look_stale(FolderId folder, const std::string& path, std::uint64_t as_of) const;
 
   // Begins to sync a folder. The index must have nothing of it on disk: see forget_disk().
-  void add_folder(FolderId folder, FolderMode mode, Now now);
+  void add_folder(FolderId folder, const FolderSettings& settings, Now now);
   // Stops syncing a folder. Its records stay, and are still passed on.
   void remove_folder(FolderId folder, Now now);
   // True while jobs may change the folder.

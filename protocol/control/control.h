@@ -278,8 +278,8 @@ struct FolderAddRequest {
   using Reply = FolderReply;
   std::string path;        // absolute
   std::string name;        // empty: the last part of `path`
-  std::string mode;        // as in config.toml; empty for send-receive
-  std::string durability;  // as in config.toml; empty for group
+  std::string mode;        // a word of config.toml; empty for that file's value
+  std::string durability;  // likewise
   bool operator==(const FolderAddRequest&) const = default;
 };
 // Tells what `add` would do. It is no flag of that request, because an older node would ignore one.

@@ -12,7 +12,7 @@ namespace syncline {
 enum class Owners : std::uint8_t { name, number, off };
 enum class Symlinks : std::uint8_t { all, safe, none };  // safe: only those that stay in the folder
 
-// A folder's settings on this node; [attributes] in config.toml.
+// Which attributes of a folder this node syncs. A part of its FolderSettings.
 struct AttributeOptions {
   Owners owners = Owners::name;
   bool acls = true, xattrs = true, holes = true;

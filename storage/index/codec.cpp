@@ -302,13 +302,11 @@ Bytes encode_counts(const IndexCounts& c) {
 std::optional<IndexCounts> decode_counts(BytesView value) {
   Reader r(value);
   IndexCounts c;
-  for (std::uint64_t* v : {&c.files, &c.bytes, &c.directories, &c.symlinks, &c.tombstones,
-                           &c.pending, &c.open_conflicts}) {
+  for (std::uint64_t* v :
+       {&c.files, &c.bytes, &c.directories, &c.symlinks, &c.tombstones, &c.pending,
+        &c.open_conflicts, &c.unapplied, &c.unpublished, &c.pending_bytes}) {
     *v = r.varint();
   }
-  if (r.left() > 0)
-    c.unapplied = r.varint(), c.unpublished = r.varint();  // schema 1 ends before them
-  if (r.left() > 0) c.pending_bytes = r.varint();
   return r.done() ? std::optional(c) : std::nullopt;
 }
 

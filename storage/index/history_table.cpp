@@ -38,8 +38,8 @@ HistoryTable::HistoryTable(Index& index, FolderId folder)
 
 std::optional<HistoryRow> HistoryTable::decode(BytesView value) const {
   Reader in(value);
-  HistoryRow row{read_past_version(in), in.varint(), true};
-  if (in.left() > 0) row.is_protected = in.u8() != 0, row.is_overruled = in.u8() != 0;
+  HistoryRow row{read_past_version(in), in.varint()};
+  row.is_protected = in.u8() != 0, row.is_overruled = in.u8() != 0;
   if (in.done()) return row;
   index_.view().damaged("a past version");
   return std::nullopt;

@@ -92,8 +92,7 @@ void shift(IndexCounts& c, const IndexCounts& minus, const IndexCounts& plus) {
   c.tombstones += plus.tombstones - minus.tombstones, c.pending += plus.pending - minus.pending;
   c.unapplied += plus.unapplied - minus.unapplied,
       c.unpublished += plus.unpublished - minus.unpublished;
-  c.pending_bytes += plus.pending_bytes;
-  c.pending_bytes -= std::min(c.pending_bytes, minus.pending_bytes);  // an older index lacks them
+  c.pending_bytes += plus.pending_bytes - minus.pending_bytes;
 }
 
 bool is_directory(const PathEntry& e) {
@@ -199,16 +198,16 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
     schema = r.u32();
     if (!r.done() || schema == 0)
       return fail(Error::Code::invalid, "the index names no schema version");
-    if (schema > schema_version) {
+    if (schema != schema_version) {
       return fail(Error::Code::unsupported,
-                  fmt::format("the index has schema {}, from a newer program; this one knows {}",
-                              schema, schema_version));
+                  fmt::format("the index has schema {}, from {} program; this one knows {}", schema,
+                              schema < schema_version ? "an older" : "a newer", schema_version));
     }
   } else if (!kv.range("", "", 1).empty()) {
     return fail(Error::Code::invalid, "the database is not a Syncline index");
   }
   index->impl_->load();
-  if (schema < schema_version) index->write_schema();  // each schema can be read as the next one
+  if (schema == 0) index->write_schema();
   if (kv.recovery().power_loss) index->put_meta(kPowerLossName, "1");
   index->impl_->after_power_loss = index->meta(kPowerLossName).has_value();
   // Commits one batch, so that no part becomes durable alone. Even an empty commit reports damage

@@ -87,7 +87,7 @@ class IndexListener {
 // `limit` items.
 class Index {
  public:
-  static constexpr std::uint32_t schema_version = 3;
+  static constexpr std::uint32_t schema_version = 4;
   // Fails with Error::invalid for a corrupt index, and with Error::unsupported for one of a newer
   // program. `kv` must outlive the Index.
   static Result<std::unique_ptr<Index>> open(Kv& kv);

@@ -7,6 +7,7 @@ import subprocess
 import e2e_case
 import needs
 from e2e_case import tree
+from watching import configure
 
 # A filter rule makes rsync compare system.* as well.
 COMPARE = ["rsync", "-aAXOnic", "--delete", "--exclude=/.syncline/",
@@ -66,10 +67,9 @@ class Attributes(e2e_case.ClusterTest):
     def spread(self, node, path):
         node.command("wait", path, "--nodes", "2")
 
-    def restart(self, node, settings="", prefix=()):
+    def restart(self, node, prefix=(), **settings):
         node.stop()
-        with open(node.home / "config.toml", "a") as config:
-            config.write(f'\n[attributes.folders."{node.folder.name}"]\n{settings}\n')
+        configure(node, **settings)
         with open(node.log, "ab") as log:
             command = [*prefix, self.farm.binaries / "syncline", "run", "--home", node.home]
             node.process = node.host.popen(command, stdout=log, stderr=log)
@@ -146,13 +146,13 @@ class Attributes(e2e_case.ClusterTest):
         self.wait_for(("bin", "mail", 0o640), lambda: rights(self.a.folder / "d/renamed"))
 
     def test_owners_travel_by_number_on_request(self):
-        self.restart(self.a, 'owners = "number"')
-        self.restart(self.b, 'owners = "number"', self.with_other_accounts())
+        self.restart(self.a, owners="number")
+        self.restart(self.b, self.with_other_accounts(), owners="number")
         shell("install -o daemon -g mail -m 640 /etc/passwd file", self.a.folder)
         self.wait_like(self.a.folder)
 
     def test_what_is_turned_off_is_neither_applied_nor_removed_elsewhere(self):
-        self.restart(self.b, 'owners = "off"\nacls = false\nxattrs = false\nholes = false')
+        self.restart(self.b, owners="off", acls=False, xattrs=False, holes=False)
         here, there = self.a.folder / "file", self.b.folder / "file"
         shell("truncate -s 1M file; chmod 600 file; chown bin: file; setfacl -m u:mail:rw file",
               self.a.folder)
@@ -188,7 +188,7 @@ class Attributes(e2e_case.ClusterTest):
             self.wait_like(self.a.folder)
 
     def test_safe_links(self):
-        self.restart(self.b, "safe_links = true")
+        self.restart(self.b, safe_links=True)
         shell("mkdir d; ln -s ../file d/inside; ln -s ../../etc d/outside", self.a.folder)
         shell("ln -s /etc/passwd local", self.b.folder)
         self.a.command("wait", "d/inside", "--strict")

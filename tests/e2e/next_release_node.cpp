@@ -27,7 +27,7 @@ class NextReleaseTransport final : public Transport {
     Message message = decode(syncline::join(parts)).value();
     auto* entries = std::get_if<Entries>(&message);
     if (entries && entries->actor == own_signer->actor())
-      next_release::add_fields(*entries, own_signer);
+      next_release::add_fields(*entries, *own_signer);
     real_->send(peer, Lane::control, next_release::new_message());
     return real_->send(peer, lane, next_release::encode_extended(std::move(message)));
   }

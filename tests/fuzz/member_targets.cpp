@@ -14,7 +14,8 @@ const HashKey& hash_key() {
   return key;
 }
 
-constexpr ActorId kSender{{9}};
+LogSigner sender_log(testing::ReplicaFarm::node(1), {{9, 9, 9, 9, 9}});
+const ActorId kSender = sender_log.actor();
 constexpr std::uint64_t kNowMs = 1'700'001'000'500;  // just after the start of a ReplicaFarm
 
 Record sample_record(Kind kind, const std::string& path, std::uint64_t seq) {
@@ -74,6 +75,17 @@ Seeds message_seeds() {
   return seeds;
 }
 
+// A hostile member signs whatever it writes. A fuzzer would not find the signatures.
+Bytes signed_by_sender(const Bytes& bytes) {
+  auto message = decode(bytes);
+  auto* entries = message ? std::get_if<Entries>(&*message) : nullptr;
+  if (!entries || entries->actor != kSender) return bytes;
+  for (Entries::Item& item : entries->items)
+    if (auto* record = std::get_if<Record>(&item.entry)) sender_log.sign(*record);
+  entries->head = sender_log.head_at(entries->upto);
+  return encode(*message);
+}
+
 // Sends messages to a real replica that has some files. It must survive them, and start again.
 bool run_replica(BytesView input) {
   testing::ReplicaFarm farm(2, true);
@@ -84,7 +96,7 @@ bool run_replica(BytesView input) {
   farm.observe(0, "d");
   farm.upload(0, "f", "old"), farm.upload(0, "d/f", "old");
   for (const Bytes& message : split_parts(input)) {
-    farm.feed(0, Received{farm.node(1), message});
+    farm.feed(0, Received{farm.node(1), signed_by_sender(message)});
     farm.advance(300);
   }
   farm.restart(0);

@@ -33,7 +33,9 @@ void Cluster::start(std::size_t n) {
   ReplicaOptions options;
   options.self = node_id(n);
   options.name = fmt::format("node{}", n);
-  options.actor = actor_id(n, m.starts++);
+  options.actor_secret = actor_secret(n, m.starts++);
+  options.actor = LogSigner(options.self, options.actor_secret).actor();
+  options.folders[kFirstFolder] = {.history = kNoHistory};
   options.actor_certificate = encode_actor(Actor{options.actor, options.self, {}});
   options.members = members_;
   options.random_seed = random_.next();

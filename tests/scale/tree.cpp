@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "protocol/content_hash.h"
+#include "protocol/log_head.h"
 #include "protocol/member.h"
 #include "storage/index/index.h"
 #include "tests/sim/random.h"
@@ -33,17 +34,22 @@ class Builder {
  public:
   Builder(std::size_t nodes, std::size_t starts) {
     for (std::size_t node = 0; node < nodes; ++node) {
-      for (std::size_t start = 0; start < starts; ++start) introduce(node, actor_id(node, start));
+      for (std::size_t start = 0; start < starts; ++start) introduce(node, start);
     }
   }
 
   void add(const std::string& path, const DiskState& state) {
-    ActorId actor = writers_[written_++ % writers_.size()].first;
+    ActorId actor = writers_[written_++ % writers_.size()].first.actor();
     put({.folder = kFirstFolder, .path = path, .content = state.content, .dot = {actor, 0}}, state);
   }
 
   std::shared_ptr<const Image> finish() {
-    for (const auto& [actor, seq] : writers_) index_->advance(actor, seq);
+    for (auto& [signer, seq] : writers_) {
+      index_->advance(signer.actor(), seq);
+      Writer head;  // as if the whole log had come from its writer
+      write(head, signer.head_at(seq)), head.varint(seq);
+      index_->put_meta(Bytes("head/").append(signer.actor().view()), head.data());
+    }
     index_->put_meta("been ready", "1");
     (void)index_->commit();
     auto image = std::make_shared<Image>();
@@ -58,8 +64,9 @@ class Builder {
     return image.empty() ? Bytes(1, '\0') : image.back().first + Bytes(1, '\0');
   }
 
-  void introduce(std::size_t node, const ActorId& actor) {
-    writers_.emplace_back(actor, 0);
+  void introduce(std::size_t node, std::size_t start) {
+    writers_.emplace_back(LogSigner(node_id(node), actor_secret(node, start)), 0);
+    const ActorId actor = writers_.back().first.actor();
     Record record{.folder = kClusterFolder, .path = actor_path(actor), .dot = {actor, 0}};
     record.content = {.kind = Kind::value, .target = encode_actor(Actor{actor, node_id(node), {}})};
     ++written_;
@@ -67,8 +74,10 @@ class Builder {
   }
 
   void put(Record record, const std::optional<DiskState>& state) {
-    record.dot.seq = ++writers_[(written_ - 1) % writers_.size()].second;
+    auto& [signer, seq] = writers_[(written_ - 1) % writers_.size()];
+    record.dot.seq = ++seq;
     record.hlc = Hlc::at_ms(kEpochMs - 86'400'000 + written_);
+    signer.sign(record);
     PathEntry entry{.live = record};
     if (state) entry.disk = OnDisk{*state, record.dot, {}, record.hlc};
     index_->put(record.folder, record.path, entry);
@@ -79,7 +88,7 @@ class Builder {
 
   std::unique_ptr<MemoryKv> kv_ = make_memory_kv();
   std::unique_ptr<Index> index_ = *Index::open(*kv_);
-  std::vector<std::pair<ActorId, std::uint64_t>> writers_;  // and what they have written
+  std::vector<std::pair<LogSigner, std::uint64_t>> writers_;  // and what they have written
   std::size_t written_ = 0;
 };
 
@@ -87,8 +96,8 @@ class Builder {
 
 NodeId node_id(std::size_t node) { return draw_id<NodeId>(Random(1, node)); }
 
-ActorId actor_id(std::size_t node, std::size_t start) {
-  return draw_id<ActorId>(Random(2 + node, start));
+Key32 actor_secret(std::size_t node, std::size_t start) {
+  return draw_id<Key32>(Random(2 + node, start));
 }
 
 std::string file_path(std::size_t number) {

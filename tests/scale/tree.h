@@ -13,8 +13,7 @@ inline constexpr std::uint64_t kFileBytes = 4096;
 inline constexpr std::size_t kFilesPerDirectory = 1000;
 
 NodeId node_id(std::size_t node);
-ActorId actor_id(std::size_t node,
-                 std::size_t start);  // `start` counts the node's starts from 0
+Key32 actor_secret(std::size_t node, std::size_t start);  // `start` counts from 0
 std::string file_path(std::size_t number);
 
 DiskState file_on_disk(const std::string& path, std::uint64_t version,

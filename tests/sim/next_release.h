@@ -17,7 +17,7 @@ inline Bytes fields_of(const Dot& dot) {
 }
 
 // Adds the new fields to every record, conflict and member, as their writer would have.
-inline void add_fields(Entries& entries, const std::optional<LogSigner>& writer) {
+inline void add_fields(Entries& entries, const LogSigner& writer) {
   for (Entries::Item& item : entries.items) {
     Record* record = std::get_if<Record>(&item.entry);
     const auto former = record ? last_directory(*record) : std::nullopt;
@@ -29,7 +29,7 @@ inline void add_fields(Entries& entries, const std::optional<LogSigner>& writer)
       member->extensions = fields_of(record->dot);
       record->content.target = encode_member(*member);
     }
-    if (writer) writer->sign(*record);
+    writer.sign(*record);
   }
 }
 

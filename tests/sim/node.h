@@ -216,6 +216,7 @@ class Node {
   void fall_asleep();
   std::set<std::string> untold(const Index& index);
   void forget_folder();
+  FolderSettings folder_settings() const;
   bool has_seen_all() const;
   struct Image {
     std::unique_ptr<MemoryFileSystem> disk;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "tests/sim/node.h"
+#include "tests/sim/siege.h"
 
 namespace syncline::sim {
 
@@ -9,6 +10,16 @@ namespace {
 constexpr std::uint64_t kBusyUs = 100'000;
 constexpr std::uint32_t kSite = 33;
 }  // namespace
+
+FolderSettings Node::folder_settings() const {
+  const Conditions& conditions = world_.conditions;
+  HistoryPolicy history = kNoHistory;
+  if (conditions.history != 0) history = {.days = 36'500};  // clocks jump by years
+  history.brake = static_cast<BrakeMode>(conditions.history * conditions.brake);
+  if (conditions.hostile != 0)
+    history.protect_after_seconds = kProtectAfterSeconds, history.brake_files = 5;
+  return {.mode = mode_, .history = history};
+}
 
 // Returns whether the index knows every entry on the disk, and every removal.
 bool Node::has_seen_all() const {
@@ -91,7 +102,7 @@ void Node::take_up() {
   given_up_ = false;
   world_.history.set_away(number_, false);
   process_->folder = std::move(*folder);
-  process_->replica->add_folder(1, mode_, now());
+  process_->replica->add_folder(1, folder_settings(), now());
   open_folder();
   feed_queued();
 }

@@ -52,25 +52,17 @@ void Node::start() {
   options.name = name_;
   Random actor(world_.schedule.seed,
                1'000'000 + number_ * 1000 + (planted(Fault::counter_restored) ? 0 : processes_));
-  for (auto& byte : options.actor.bytes) byte = static_cast<std::uint8_t>(actor.next());
-  std::optional<LogSigner> signer;
-  if (world_.conditions.signed_logs != 0) {
-    std::ranges::copy(options.actor.bytes, options.actor_secret.emplace().bytes.begin());
-    options.actor = signer.emplace(options.self, *options.actor_secret).actor();
-  }
-  if (runs_next_release()) world_.next_release_actors[options.actor] = signer;
+  for (auto& byte : std::span(options.actor_secret.bytes).first(ActorId::size))
+    byte = static_cast<std::uint8_t>(actor.next());
+  const LogSigner signer(options.self, options.actor_secret);
+  options.actor = signer.actor();
+  if (runs_next_release()) world_.next_release_actors.insert_or_assign(options.actor, signer);
   own_actors_.insert(options.actor);
   if (is_windows()) world_.windows_actors.insert(options.actor);
   options.actor_certificate = encode_actor({options.actor, options.self, {}});
   options.random_seed = actor.next();
   options.whole_from_paths = 1;
-  if (world_.conditions.history != 0) options.history = {.days = 36'500};  // clocks jump by years
-  options.history.brake =
-      static_cast<BrakeMode>(world_.conditions.history * world_.conditions.brake);
-  if (world_.conditions.hostile != 0)
-    options.history.protect_after_seconds = kProtectAfterSeconds, options.history.brake_files = 5;
-  options.modes[1] = mode_;
-  if (given_up_) options.folders.clear();
+  if (!given_up_) options.folders[1] = folder_settings();
   if (world_.conditions.one_near != 0) options.gossip = {.all_up_to = 0, .factor = limits::members};
   p->replica = std::make_unique<Replica>(*p->index, options);
   process_ = std::move(p);

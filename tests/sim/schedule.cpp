@@ -135,7 +135,6 @@ static Schedule make_schedule(std::uint64_t seed, std::size_t nodes_min, std::si
   out.nodes = random.between(nodes_min, nodes_max);
   out.conditions = make_conditions(random);
   out.conditions.one_near = Random(seed, 3).below(2);
-  out.conditions.signed_logs = Random(seed, 40).chance(750);
   out.conditions.next_release = Random(seed, 41).chance(250) ? Random(seed, 42).between(1, 127) : 0;
   Maker maker{random, out, random.chance(800), random.chance(600), random.chance(500)};
   const std::uint64_t steps = random.between(5, steps_max);

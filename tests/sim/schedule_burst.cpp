@@ -30,7 +30,7 @@ Schedule make_burst_schedule(std::uint64_t seed) {
   out.nodes = 2 + seed % 6;
   Random random(seed, 60);
   Conditions& conditions = out.conditions;
-  conditions.faultless = conditions.signed_logs = 1;
+  conditions.faultless = 1;
   conditions.lane_bytes_max = 20 << 20;  // as in the daemon
   if (random.chance(400)) conditions.latency_us_min = 20'000, conditions.latency_us_max = 50'000;
   if (random.chance(400)) conditions.rate_bytes_ms = 10'000;

@@ -149,7 +149,6 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "no_leases") return &w.no_leases;
   if (name == "no_exchange") return &w.no_exchange;
   if (name == "late_nodes") return &w.late_nodes;
-  if (name == "signed_logs") return &w.signed_logs;
   if (name == "next_release") return &w.next_release;
   if (name == "one_near") return &w.one_near;
   if (name == "faultless") return &w.faultless;
@@ -227,10 +226,10 @@ std::string to_text(const Schedule& schedule) {
   for (const char* name :
        {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max",   "job_us_max",
         "watch_us_max",   "skew_ms_max",    "drift_ppm_max", "ambush_per_mille", "sync_ms",
-        "no_leases",      "no_exchange",    "late_nodes",    "signed_logs",      "next_release",
-        "one_near",       "faultless",      "owners",        "windows",          "receive_only",
-        "send_only",      "modes_end",      "history",       "rewinds",          "hostile",
-        "disk_bytes",     "brake"}) {
+        "no_leases",      "no_exchange",    "late_nodes",    "next_release",     "one_near",
+        "faultless",      "owners",         "windows",       "receive_only",     "send_only",
+        "modes_end",      "history",        "rewinds",       "hostile",          "disk_bytes",
+        "brake"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

@@ -101,7 +101,7 @@ struct World {
   History history;
   Stats stats;
   std::vector<Violation> violations;
-  std::map<ActorId, std::optional<LogSigner>> next_release_actors;
+  std::map<ActorId, LogSigner> next_release_actors;
   std::vector<ReplacedFile> replaced;
   std::uint64_t latest_wall_ms = 0;  // that any replica has read
   std::set<ActorId> windows_actors;

@@ -4,8 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "node/replica/api/folder_mode.h"
-#include "node/replica/api/history_policy.h"
+#include "node/replica/api/folder_settings.h"
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
 
@@ -29,18 +28,14 @@ struct ReplicaOptions {
   std::string name;
   ActorId actor;            // fresh at each start, so that no dot is used twice
   Bytes actor_certificate;  // stored at "actors/<hex>" before the actor's first version
-  // The secret of the LogSigner whose id is `actor`. Without it the actor's log is unsigned.
-  std::optional<Key32> actor_secret{};
+  Key32 actor_secret{};     // of the LogSigner whose id is `actor`
   // Actor certificates must be signed for this cluster. Unset where node ids are no public keys.
   std::optional<ClusterId> cluster{};
-  std::vector<FolderId> folders{kFirstFolder};
-  std::map<FolderId, FolderMode> modes{};  // default: FolderMode::send_receive
-  std::vector<NodeId> members{};           // known before their records arrive
-  std::uint64_t random_seed = 0;           // for jitter and the choice among peers
+  std::map<FolderId, FolderSettings> folders{};
+  std::vector<NodeId> members{};  // known before their records arrive
+  std::uint64_t random_seed = 0;  // for jitter and the choice among peers
   ReadyLimits limits{};
   GossipLimits gossip{};
-  HistoryPolicy history = kNoHistory;
-  std::map<FolderId, HistoryPolicy> folder_history{};  // default: `history`
   std::size_t whole_from_paths = 128;  // a renamed directory with this many paths moves as a whole
 };
 

@@ -210,8 +210,7 @@ void Applier::apply(Task& task) {
 }
 
 bool Applier::needs_sync(const Task& task, const PathEntry& entry) const {
-  if (disk_kind(entry) == Kind::directory &&
-      same_but_for_mtime(entry.disk->state.content, task.target.content))
+  if (disk_kind(entry) == Kind::directory && entry.disk->state.content == task.target.content)
     return false;
   // A receive-only folder cannot publish a torn file and let it lose. So its new paths wait, too.
   if (is_on_disk(entry) || !task.moved_from.empty() || folder_.policy.receive_only()) return true;

@@ -6,14 +6,8 @@
 
 namespace syncline::core {
 
-static HistoryPolicy history_policy_of(const FolderScope& folder) {
-  const ReplicaOptions& options = folder.env.options;
-  const auto special = options.folder_history.find(folder.id);
-  return special != options.folder_history.end() ? special->second : options.history;
-}
-
 HistoryStore::HistoryStore(FolderScope& folder, const Tasks& tasks, const Fetcher& fetcher)
-    : policy(history_policy_of(folder)),
+    : policy(folder.settings.history),
       table(folder.ledger.history_table(folder.id)),
       ages(folder, policy.protect_after_seconds * 1000),
       room(folder.env, policy),

@@ -11,18 +11,20 @@ namespace syncline::core {
 // What the parts of one Tree share: the ledger narrowed to the folder, and the folder's status.
 class FolderScope {
  public:
-  FolderScope(Env& environment, Ledger& all, FolderId folder, FolderMode mode)
+  FolderScope(Env& environment, Ledger& all, FolderId folder, const FolderSettings& folder_settings)
       : id(folder),
+        settings(folder_settings),
         env(environment),
         index(env.index),
         ledger(all),
-        policy(all.add_policy(folder, mode)),
+        policy(all.add_policy(folder, settings.mode)),
         problems(env, folder),
         jobs(env, folder) {}
   FolderScope(const FolderScope&) = delete;
   ~FolderScope() { ledger.remove_policy(id); }
 
   const FolderId id;
+  const FolderSettings settings;
   Env& env;
   const Index& index;
   Ledger& ledger;

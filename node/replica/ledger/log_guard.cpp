@@ -16,9 +16,11 @@ constexpr std::uint64_t kConfirmRetryMs = 10'000;
 }  // namespace
 
 LogGuard::LogGuard(Index& index, const ReplicaOptions& options)
-    : index_(index), self_(options.self), own_actor_(options.actor), cluster_(options.cluster) {
-  if (options.actor_secret) signer_.emplace(self_, *options.actor_secret);
-  assert(!signer_ || signer_->actor() == own_actor_);
+    : index_(index),
+      self_(options.self),
+      cluster_(options.cluster),
+      signer_(self_, options.actor_secret) {
+  assert(options.actor == own_actor_);
   for (const auto& entry : index.vector().entries()) logs_.try_emplace(entry.actor);
   for (const auto& [name, value] : index.metas(kLogHeadPrefix)) {
     Reader key(BytesView(name).substr(kLogHeadPrefix.size())), r(value);
@@ -29,7 +31,7 @@ LogGuard::LogGuard(Index& index, const ReplicaOptions& options)
 }
 
 void LogGuard::wrote(std::uint64_t seq) {
-  if (signer_) save(own_actor_, logs_[own_actor_] = {signer_->head_at(seq), seq});
+  save(own_actor_, logs_[own_actor_] = {signer_.head_at(seq), seq});
 }
 
 std::optional<LogHead> LogGuard::head(const ActorId& actor) const {
@@ -45,7 +47,7 @@ bool LogGuard::is_authentic(const Record& record) const {
 Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
   if (entries.upto == entries.after) return 0;  // claims nothing
   const auto known = head(entries.actor);
-  const bool needs_proof = signs_its_log(entries.actor) && (!known || known->seq < entries.upto);
+  const bool needs_proof = !known || known->seq < entries.upto;
   if (needs_proof && (!entries.head || entries.head->seq < entries.upto ||
                       !verify(*entries.head, entries.actor, known ? &*known : nullptr)))
     return fail(Error::Code::refused, "changes that their writer has not signed");
@@ -88,14 +90,13 @@ bool LogGuard::is_allowed(const Entries::Item& item) const {
   const auto certificate = decode_actor(record->content.target);
   if (!certificate || certificate->actor != writer || record->path != actor_path(writer))
     return false;
-  const auto proof = head(writer);
-  return (!proof || proof->node == certificate->node) &&
+  return logs_.at(writer).head.node == certificate->node &&
          (!cluster_ || verify(*certificate, *cluster_));
 }
 
 bool LogGuard::continues_first_hand(const NodeId& sender, const Entries& entries) const {
   const Log& log = logs_.at(entries.actor);
-  return log.head.seq > 0 && log.head.node == sender && entries.after <= log.first_hand &&
+  return log.head.node == sender && entries.after <= log.first_hand &&
          entries.upto > log.first_hand;
 }
 

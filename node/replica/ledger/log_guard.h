@@ -34,9 +34,7 @@ class LogGuard {
   // Notes that this node's actor has written entry `seq`. Call it before the index commits.
   void wrote(std::uint64_t seq);
   // Signs 1 to kRecordsPerSignature finished records of this node's actor.
-  void sign(std::span<Record* const> records) const {
-    if (signer_) signer_->sign(records);
-  }
+  void sign(std::span<Record* const> records) const { signer_.sign(records); }
   // True if the record's actor has written it. For records that did not come in their own log, such
   // as the loser of a conflict. Remembers its recent verdicts.
   bool is_authentic(const Record& record) const;
@@ -78,9 +76,9 @@ class LogGuard {
 
   Index& index_;
   NodeId self_;
-  ActorId own_actor_;
   std::optional<ClusterId> cluster_;
-  std::optional<LogSigner> signer_;
+  LogSigner signer_;
+  ActorId own_actor_ = signer_.actor();
   std::map<ActorId, Log> logs_;  // of every known actor
   std::map<NodeId, Unconfirmed> unconfirmed_;
   std::map<NodeId, std::size_t> reserve_used_;  // new actors taken beyond limits::actors

@@ -11,9 +11,7 @@ constexpr const char *kApplyPrefix = "apply/", *kRenamePrefix = "rename/";
 constexpr unsigned kApplySlots = 2 * Budget::kMaxTasks;  // for this run and the one before
 
 IntentLog::IntentLog(Env& env) : env_(env) {
-  const auto is_ours = [&](FolderId folder) {
-    return std::ranges::count(env.options.folders, folder) > 0;
-  };
+  const auto is_ours = [&](FolderId folder) { return env.options.folders.contains(folder); };
   const auto applies = load(kApplyPrefix);
   for (unsigned slot = 0; slot < kApplySlots; ++slot) {
     if (!applies.contains(slot)) free_apply_slots_.push_back(slot);

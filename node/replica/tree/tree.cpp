@@ -6,8 +6,8 @@
 namespace syncline::core {
 
 Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, FolderId id,
-           FolderMode mode)
-    : folder_(env, ledger, id, mode),
+           const FolderSettings& settings)
+    : folder_(env, ledger, id, settings),
       transfers_(folder_, shared.budget),
       contents_(folder_, peers, shared.wants, shared.deltas, tasks_),
       observer_(folder_, tasks_, peers, shared.deltas, shared.intents),

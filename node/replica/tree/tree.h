@@ -21,7 +21,7 @@ struct TreeResources {
 class Tree {
  public:
   Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, FolderId id,
-       FolderMode mode);
+       const FolderSettings& settings);
   // Call before the folder is given up. Returns the jobs that are still running.
   std::vector<JobId> close();
 

@@ -53,6 +53,24 @@ Schedule edit_on_windows(std::uint64_t) {
       .value();
 }
 
+// A node soon requests again what it has not got first-hand, and that fills a skipped gap. Its
+// claims are checked at each start. So it restarts often, while pushes overtake the answers to its
+// requests.
+Schedule restarts_during_uploads(std::uint64_t seed) {
+  std::string text = "seed " + std::to_string(seed) +
+                     "\nnodes 2\nset latency_us_min 50000\nset latency_us_max 100000\n";
+  Random random(seed);
+  bool is_up = true;
+  for (int ms = 2'000; ms < 12'000; ms += 100) {
+    const std::string at = std::to_string(ms);
+    text += at + " n0 write f" + at + " 10\n";
+    if (is_up && !random.chance(200)) continue;
+    text += at + (is_up ? " n1 crash 0\n" : " n1 start\n");
+    is_up = !is_up;
+  }
+  return parse_schedule(text).value();
+}
+
 // Requests each upload at once, on nodes with slow disks and rare syncs.
 Schedule with_requests(std::uint64_t seed) {
   Schedule out = make_fair(make_requests_schedule(seed));
@@ -194,7 +212,7 @@ constexpr Planted kPlanted[] = {
     {"closing_forgotten", Fault::closing_forgotten, "a chmod closes", 1, chmod_during_an_edit},
     {"dot_used_again", Fault::dot_used_again, "no dot used twice", 10},
     {"counter_restored", Fault::counter_restored, "no dot used twice", 100, rare},
-    {"gap_skipped", Fault::gap_skipped, "vector truthfulness", 100},
+    {"gap_skipped", Fault::gap_skipped, "vector truthfulness", 10, restarts_during_uploads},
     {"vector_before_records", Fault::vector_before_records, "vector truthfulness", 100, power_cuts},
     {"tombstone_dropped", Fault::tombstone_dropped, "no resurrection", 1000},
     {"retry_forgotten", Fault::retry_forgotten, "liveness", 100},

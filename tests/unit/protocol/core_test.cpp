@@ -111,8 +111,8 @@ TEST(Codec, HostileLengthsAreMalformedNotAllocated) {
   EXPECT_FALSE(r.ok());
 }
 
-TEST(ContentHash, ANewClusterUsesBlake3) {
-  const HashKey key(make_hash_key({}));
+TEST(ContentHash, IsKeyedBlake3) {
+  const HashKey key(Key32::from(Bytes(26, '\0') + "BLAKE3"));
   const Bytes content(100'000, 'x');
   EXPECT_EQ(to_hex(key.hash(content)),
             "411f2e5b918a800a0d06abe5079523fc");  // by b3sum --keyed -l 16

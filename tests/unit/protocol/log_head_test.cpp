@@ -27,7 +27,6 @@ TEST(RecordSignature, HoldsForEachRecordOfABatchAndForNoOther) {
 
 TEST(LogHead, ProvesItsOwnPositionAndNoLaterOne) {
   LogSigner signer({{1}}, {{2}});
-  ASSERT_TRUE(signs_its_log(signer.actor()));
   LogHead before = signer.head_at(1);
   for (const std::uint64_t seq : {2u, 9u, 255u, 256u, 257u, 100'000u}) {
     const LogHead head = signer.head_at(seq);

@@ -103,9 +103,8 @@ TEST(ClusterFolder, survives_the_wire_and_nothing_else_does) {
   const Bytes good = encode_folder(media);
   ASSERT_TRUE(decode_folder(good));
   EXPECT_EQ(*decode_folder(good), media);
-  const std::size_t without_owner = good.find("media") + 5;  // the form in older indexes
   for (std::size_t size = 0; size < good.size(); ++size)
-    EXPECT_EQ(decode_folder(good.substr(0, size)).has_value(), size == without_owner) << size;
+    EXPECT_FALSE(decode_folder(good.substr(0, size))) << size;
   EXPECT_FALSE(decode_folder(good + '\0'));
   EXPECT_FALSE(decode_folder(encode_folder({media.id, "other"}))) << "an id that is not its name's";
   EXPECT_FALSE(decode_folder(encode_folder({folder_id_of("a/b"), "a/b"})));

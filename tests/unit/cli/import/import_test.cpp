@@ -194,9 +194,9 @@ TEST(Import, options_about_attributes_become_settings_of_their_folder) {
   for (const ImportAnswer& a : result.answers) EXPECT_EQ(a.verdict, Verdict::taken) << a.option;
   const auto config = parse_config(import_config(result), "f");
   ASSERT_TRUE(config) << config.error().message;
-  EXPECT_EQ(config->attributes.of("up"),
+  EXPECT_EQ(config->folders.at("up").attributes,
             (AttributeOptions{.owners = Owners::number, .xattrs = false, .safe_links = true}));
-  EXPECT_EQ(config->attributes.of("two"), AttributeOptions{.owners = Owners::off});
+  EXPECT_EQ(config->folders.at("two").attributes, AttributeOptions{.owners = Owners::off});
   EXPECT_EQ(parse_config(config_text(*config), "f").value(), *config);
   EXPECT_THAT(import_config(client("rsync --max-delete=50 /a/ h::m")),
               HasSubstr("brake = \"hold\"\nbrake_files = 50\n"));
@@ -244,7 +244,7 @@ TEST(Import, modules_become_folders_and_the_configuration_is_one_that_the_node_r
               ElementsAre("198.51.100.7", "*.example.org", "2001:db8::/32"));
   const auto config = parse_config(import_config(result), "config.toml");
   ASSERT_TRUE(config) << config.error().message;
-  EXPECT_EQ(config->folder.path, "/srv/up loads");
+  EXPECT_EQ(config->folders.at("up loads").path, "/srv/up loads");
   EXPECT_EQ(config->listen, "192.0.2.7:7440");
   EXPECT_THAT(
       import_commands(result),

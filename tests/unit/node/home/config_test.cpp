@@ -9,7 +9,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-constexpr const char* kLeast = "name = \"web1\"\n[folder]\npath = \"/srv/uploads\"\n";
+constexpr const char* kLeast = "name = \"web1\"\n[folders.up]\npath = \"/srv/uploads\"\n";
 
 Result<Config> parse(const std::string& text) { return parse_config(text, "home/config.toml"); }
 
@@ -17,19 +17,32 @@ TEST(Config, what_is_not_there_has_its_default) {
   const auto c = parse(kLeast);
   ASSERT_TRUE(c) << c.error().message;
   Config expected;
-  expected.name = "web1", expected.folder.path = "/srv/uploads";
+  expected.name = "web1", expected.folders["up"].path = "/srv/uploads";
   EXPECT_EQ(*c, expected);
   EXPECT_EQ(c->listen, "[::]:7440");
   EXPECT_EQ(c->http, "127.0.0.1:7441");
 }
 
-TEST(Config, a_folders_history_begins_as_the_common_one) {
-  const auto c = parse(
-      kLeast + std::string("[history.folders.media]\ndays = 1\n[history]\nmax_versions = 9\n"));
+TEST(Config, each_folder_has_its_own_settings) {
+  const auto c = parse(kLeast + std::string("days = 3\n[folders.media]\nbrake = \"hold\"\n"));
   ASSERT_TRUE(c) << c.error().message;
-  EXPECT_EQ(c->folder_history.at("media"), (HistoryPolicy{.days = 1, .max_versions = 9}));
-  EXPECT_EQ(parse(config_text(*c)).value(), *c);
-  EXPECT_FALSE(parse(kLeast + std::string("[history.folders.media]\nday = 1\n")));
+  EXPECT_EQ(c->folders.at("up").history, HistoryPolicy{.days = 3});
+  EXPECT_EQ(c->folders.at("media"), FolderSettings{.history = {.brake = BrakeMode::hold}});
+}
+
+TEST(Config, adding_and_removing_a_folder_keeps_all_other_lines) {
+  const auto edit = [](const std::string& text, const char* name, const FolderSettings& settings) {
+    return with_folder(text, "config.toml", name, settings).value_or("refused");
+  };
+  const std::string least = kLeast;
+  EXPECT_EQ(edit(least + "# last", "a.b", {"/m"}),
+            least + "# last\n[folders.\"a.b\"]\npath = \"/m\"\n");
+  const std::string head = least + "[folders.m] # mine\n", rest = "days = 1\n[limits]\n# end\n";
+  const std::string added = edit(head + rest, "m", {.path = "/m", .mode = FolderMode::send_only});
+  EXPECT_EQ(added, head + "path = \"/m\"\nmode = \"send-only\"\n" + rest);
+  EXPECT_EQ(edit(added, "m", {}), head + rest);
+  EXPECT_EQ(edit(least + "broken", "m", {"/m"}), "refused");
+  EXPECT_EQ(edit(least + "[folders]\nm = {path = \"/m\", days = 1}\n", "m", {}), "refused");
 }
 
 TEST(Config, what_is_written_is_read_back) {
@@ -37,7 +50,12 @@ TEST(Config, what_is_written_is_read_back) {
   c.name = "web-1.example_x", c.listen = "[::]:9000", c.http = "127.0.0.1:0",
   c.advertise = {"192.0.2.7:9000", "[2001:db8::7]:1"};
   c.log = LogLevel::debug, c.ready_without_majority = true, c.rescan_seconds = 10;
-  c.folder = {"/srv/a \"b\" \\ c\t#d/\xc3\xa9", Durability::strict, FolderMode::receive_only};
+  c.folders["a \"b\""] = {"/srv/a \"b\" \\ c\t#d/\xc3\xa9",
+                          DurabilityMode::strict,
+                          FolderMode::receive_only,
+                          {Owners::number, false, true, false, true},
+                          {1, 2, 3, 4, 5, BrakeMode::hold, 6, 7}};
+  c.folders["later"] = {};
   c.bandwidth = {"20 MiB/s", {"08:00-18:00 5 MiB/s", "22:00-06:00 unlimited"}};
   c.balancer = {"0.0.0.0:7442", 86400};
   const auto back = parse(config_text(c));
@@ -55,14 +73,15 @@ struct BadLine {
 
 TEST(Config, every_error_names_its_file_and_line) {
   const BadLine table[] = {
-      {"name = \"web1\"\nlsiten = \"a:1\"\n[folder]\npath=\"/x\"\n",
+      {"name = \"web1\"\nlsiten = \"a:1\"\n[folders.up]\npath=\"/x\"\n",
        "home/config.toml:2: ", "unknown key \"lsiten\""},
-      {"name = \"web1\"\n\n[folder]\npath=\"/x\"\npaths=\"/y\"\n",
-       "home/config.toml:5: ", "unknown key \"folder.paths\""},
-      {"name = \"web1\"\n[folder]\npath=\"/x\"\n[limits]\nspeed=1\n",
+      {"name = \"web1\"\n\n[folders.up]\npath=\"/x\"\npaths=\"/y\"\n",
+       "home/config.toml:5: ", "unknown key \"folders.up.paths\""},
+      {"name = \"web1\"\n[folders.up]\npath=\"/x\"\n[limits]\nspeed=1\n",
        "home/config.toml:5: ", "unknown key \"limits.speed\""},
       {"name = \"web1\"\n[folders]\npath=\"/x\"\n",
-       "home/config.toml:2: ", "unknown key \"folders\""},
+       "home/config.toml:2: ", "\"path\" must be a section"},
+      {"name = \"web1\"\n[folders.\"a/b\"]\n", "home/config.toml:2: ", "a folder's name"},
       {"name = \"web1\"\nlisten = \"a:0\"\n", "home/config.toml:2: ", "must not be 0"},
       {"name = \"web1\"\nlisten = \"a\"\n", "home/config.toml:2: ", "the port is missing"},
       {"name = \"web1\"\nhttp = 7441\n", "home/config.toml:2: ", "must be a string"},
@@ -76,13 +95,13 @@ TEST(Config, every_error_names_its_file_and_line) {
       {"name = \"a\"\nadvertise = \"a:1\"\n", "home/config.toml:2: ", "must be a list"},
       {"name = \"a\"\nadvertise = [\"0.0.0.0:1\"]\n", "home/config.toml:2: ", "others can reach"},
       {"name = \"a\"\nready_without_majority = 1\n", "home/config.toml:2: ", "true or false"},
-      {"name = \"a\"\nfolder = \"/x\"\n", "home/config.toml:2: ", "must be a section, [folder]"},
-      {"name = \"a\"\n[folder]\npath = \"x\"\n", "home/config.toml:3: ", "absolute path"},
-      {"name = \"a\"\n[folder]\npath = \"/x\"\ndurability = \"much\"\n",
+      {"name = \"a\"\nfolders = \"/x\"\n", "home/config.toml:2: ", "sections, [folders.NAME]"},
+      {"name = \"a\"\n[folders.up]\npath = \"x\"\n", "home/config.toml:3: ", "absolute path"},
+      {"name = \"a\"\n[folders.up]\npath = \"/x\"\ndurability = \"much\"\n",
        "home/config.toml:4: ", "\"group\", \"strict\""},
-      {"name = \"a\"\n[folder]\npath = \"/x\"\n[limits]\nrescan_seconds = 9\n",
+      {"name = \"a\"\n[folders.up]\npath = \"/x\"\n[limits]\nrescan_seconds = 9\n",
        "home/config.toml:5: ", "10"},
-      {"name = \"a\"\n[folder]\npath = \"/x\"\nmode = \"mute\"\n",
+      {"name = \"a\"\n[folders.up]\npath = \"/x\"\nmode = \"mute\"\n",
        "home/config.toml:4: ", "\"send-receive\", \"receive-only\", \"send-only\""},
       {"name = \"a\"\n[limits]\nupload = \"5\"\n", "home/config.toml:3: ", "like \"20 MiB/s\""},
       {"name = \"a\"\n[limits]\nschedule = [\"8-18 5 MiB/s\"]\n",
@@ -90,8 +109,7 @@ TEST(Config, every_error_names_its_file_and_line) {
       {"name = \"a\"\nname = \"b\"\n", "home/config.toml:2: ", ""},
       {"name = \"a\n", "home/config.toml:1: ", ""},
       {"name = \"a\"\n[folder\n", "home/config.toml:2: ", ""},
-      {"[folder]\npath = \"/x\"\n", "home/config.toml:1: ", "\"name\" is missing"},
-      {"name = \"a\"\n", "home/config.toml:1: ", "[folder]"},
+      {"[folders.up]\npath = \"/x\"\n", "home/config.toml:1: ", "\"name\" is missing"},
   };
   for (const BadLine& bad : table) {
     const auto c = parse(bad.text);

@@ -74,7 +74,7 @@ TEST_F(HomeTest, init_makes_a_private_home_that_loads) {
   const auto made = init_home(options());
   ASSERT_TRUE(made) << made.error().message;
   EXPECT_EQ(made->config.name, "web1");
-  EXPECT_EQ(made->config.folder.path, (root_ / "uploads").string());
+  EXPECT_EQ(made->config.folders.at("uploads").path, (root_ / "uploads").string());
   EXPECT_EQ(made->cluster.folders, (std::vector<JoinFolder>{{1, "uploads"}}));
   ASSERT_EQ(made->members.size(), 1u);
   EXPECT_EQ(made->members[0].node, made->identity.node);
@@ -157,15 +157,15 @@ TEST_F(HomeTest, a_path_in_the_configuration_may_lead_over_symlinks) {
   fs::create_directory_symlink(root_ / "uploads", root_ / "link");
   Config config = made->config;
   for (const char* path : {"link", "link/", "uploads/"}) {
-    config.folder.path = (root_ / path).string();
+    config.folders["uploads"].path = (root_ / path).string();
     put(home("config.toml"), config_text(config));
     const auto home_now = load_home(home());
     ASSERT_TRUE(home_now) << home_now.error().message;
-    EXPECT_EQ(home_now->folders[0].config.path, (root_ / "uploads").string()) << path;
+    EXPECT_EQ(home_now->folders[0].settings.path, (root_ / "uploads").string()) << path;
   }
-  config.folder.path = (root_ / "not/mounted/").string();
+  config.folders["uploads"].path = (root_ / "not/mounted/").string();
   put(home("config.toml"), config_text(config));
-  EXPECT_EQ(load_home(home())->folders[0].config.path, (root_ / "not/mounted").string());
+  EXPECT_EQ(load_home(home())->folders[0].settings.path, (root_ / "not/mounted").string());
 }
 
 TEST_F(HomeTest, a_folder_that_cannot_be_written_is_refused) {
@@ -219,6 +219,7 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   broken("cluster", cluster + "folder 1 again\n", "is not understood");
   broken("cluster", cluster + "folder 2 a/b\n", "is not understood");
   broken("config.toml", config + "\n[extra]\n", "unknown key");
+  broken("config.toml", "name = \"a\"\n[folders.other]\npath = \"/x\"\n", "\"path\" is missing");
   broken("members", "member 00\n", ":1: malformed member");
   broken("members", "", "come from different nodes");
   broken("members", std::string(limits::members_file_bytes + 1, '#'), "longer than");
@@ -235,23 +236,23 @@ TEST_F(HomeTest, folders_are_kept_and_a_damaged_list_is_named) {
   auto home_now = load_home(home());
   ASSERT_TRUE(home_now);
   ASSERT_EQ(home_now->folders.size(), 1u);
-  EXPECT_EQ(home_now->folders[0].config, home_now->config.folder);
+  EXPECT_EQ(home_now->folders[0].settings, home_now->config.folders.at("uploads"));
   auto folders = home_now->folders;
   folders[0].paused = true;
   folders.push_back({folder_id_of("media"),
                      "media",
-                     {(root_ / "m").string(), Durability::strict, FolderMode::send_only},
+                     {(root_ / "m").string(), DurabilityMode::strict, FolderMode::send_only},
                      false,
                      true});
-  ASSERT_TRUE(save_folders(home(), folders));
+  ASSERT_TRUE(write_folder_settings(home(), "media", folders[1].settings));
+  ASSERT_TRUE(save_folder_states(home(), folders));
   EXPECT_EQ(mode(home("folders.json")), 0600u);
   home_now = load_home(home());
   ASSERT_TRUE(home_now);
   EXPECT_EQ(home_now->folders, folders);
-  for (const char* text : {"", "{}", "[1]", "[{}]", R"([{"name":"a/b"}])", R"([{"name":"media"}])",
-                           R"([{"name":"media","path":"relative"}])",
-                           R"([{"name":"media","path":"/m","mode":"sideways"}])",
-                           R"([{"name":"media","path":"/m"},{"name":"media","path":"/n"}])"}) {
+  ASSERT_TRUE(write_folder_settings(home(), "media", {}));
+  EXPECT_EQ(load_home(home())->folders.size(), 1u);
+  for (const char* text : {"", "{}", "[1]", R"({"paused":"media","removing":[]})"}) {
     put(home("folders.json"), text);
     const auto bad = load_home(home());
     ASSERT_FALSE(bad) << text;

@@ -168,9 +168,7 @@ TEST_F(WrongClockTest, ARecordFromTheFutureIsRefusedFromASoundPeer) {
   Record record = *farm_.machines[1].index->get(1, "first")->live;
   record.path = "x";
   record.hlc = Hlc::at_ms(farm_.now().wall_ms + kFarMs);
-  const std::uint64_t after = record.dot.seq++;
-  farm_.feed(0, Received{Farm::node(1),
-                         encode(Entries{record.dot.actor, after, after + 1, {{record, {}}}, {}})});
+  farm_.feed(0, Received{Farm::node(1), encode(Farm::log_of(1, {record}))});
   EXPECT_FALSE(farm_.machines[0].index->get(1, "x"));
   EXPECT_FALSE(farm_.machines[0].replica->problems().empty());
 }

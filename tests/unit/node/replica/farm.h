@@ -1,6 +1,7 @@
 #pragma once
 #include <gtest/gtest.h>
 
+#include <cstring>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -76,6 +77,17 @@ class ReplicaFarm {
     for (std::size_t i = 0; i < machines.size(); ++i)
       if (i != n) out.push_back(node(i));
     return out;
+  }
+  // Returns the whole log of an actor of node `n` that no replica runs. Gives the records its dots.
+  static Entries log_of(std::size_t n, std::vector<Record> records, std::uint8_t actor = 1) {
+    LogSigner signer(node(n), Key32::from(Bytes(Key32::size, static_cast<char>(actor))));
+    Entries entries{signer.actor(), 0, 0, {}, {}, signer.head_at(records.size())};
+    for (Record& record : records) {
+      record.dot = {entries.actor, ++entries.upto};
+      signer.sign(record);
+      entries.items.push_back({std::move(record), std::nullopt});
+    }
+    return entries;
   }
   Now now() const { return {now_ms, epoch_ms + now_ms}; }
 
@@ -204,27 +216,31 @@ class ReplicaFarm {
   std::vector<Machine> machines;
   std::deque<Packet> packets;
   std::function<bool(const Packet&)> held;
-  bool signed_logs = false;            // for replicas that start from now on
-  HistoryPolicy history = kNoHistory;  // likewise
+  HistoryPolicy history = kNoHistory;  // for replicas that start from now on
   std::size_t lookups = 0;             // sent so far
   std::uint64_t now_ms = 1'000'000, epoch_ms = 1'700'000'000'000;
 
  private:
+  // Returns a secret whose actor's id begins with `rank`. So the actor that starts later wins a
+  // tie.
+  static Key32 secret_of(std::size_t n, std::uint8_t rank) {
+    static std::map<std::pair<std::size_t, std::uint8_t>, Key32> found;
+    Key32& secret = found[{n, rank}];
+    for (std::uint32_t attempt = 0; LogSigner(node(n), secret).actor().bytes[0] != rank; ++attempt)
+      std::memcpy(secret.bytes.data(), &attempt, sizeof attempt);
+    return secret;
+  }
+
   void make_replica(std::size_t n) {
     ReplicaOptions options;
     options.self = node(n);
     options.name = "n" + std::to_string(n);
-    options.actor.bytes.fill(static_cast<std::uint8_t>(++actors_));
-    if (signed_logs) {
-      options.actor_secret = Key32{{actors_}};
-      options.actor = LogSigner(options.self, *options.actor_secret).actor();
-    }
+    options.actor_secret = secret_of(n, ++actors_);
+    options.actor = LogSigner(options.self, options.actor_secret).actor();
     options.whole_from_paths = 1;
-    options.history = history;
     options.actor_certificate = encode_actor(Actor{options.actor, options.self, {}});
     if (members_) options.members = all_but(machines.size());
-    if (modes_.contains(n)) options.modes[1] = modes_.at(n);
-    if (without_.contains(n)) options.folders.clear();
+    if (!without_.contains(n)) options.folders[1] = {.mode = modes_[n], .history = history};
     machines[n].replica = std::make_unique<Replica>(*machines[n].index, options);
   }
 

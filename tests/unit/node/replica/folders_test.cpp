@@ -29,19 +29,18 @@ class FoldersTest : public ::testing::Test {
 
 TEST_F(FoldersTest, ABusyFolderLeavesCreditToTheOthers) {
   Farm farm(2);
-  farm.machines[1].replica->add_folder(2, FolderMode::send_receive, farm.now());
+  farm.machines[1].replica->add_folder(2, {.history = kNoHistory}, farm.now());
   begin(farm);
   farm.feed(1, ScanFinished{2});
   farm.link_all();
   constexpr std::uint64_t kFiles = 1000;  // the last one is in folder 2
-  Entries entries{ActorId::from(Bytes(ActorId::size, 'a')), 0, kFiles, {}, {}};
+  std::vector<Record> records;
   for (std::uint64_t seq = 1; seq <= kFiles; ++seq) {
-    Record record{
-        .folder = seq < kFiles ? 1u : 2u, .path = std::to_string(seq), .dot = {entries.actor, seq}};
+    Record record{.folder = seq < kFiles ? 1u : 2u, .path = std::to_string(seq)};
     record.content = {.kind = Kind::file, .hash = HashKey(Key32{}).hash(record.path), .size = 1};
-    entries.items.push_back({record, std::nullopt});
+    records.push_back(record);
   }
-  farm.feed(1, Received{Farm::node(0), encode(entries)});
+  farm.feed(1, Received{Farm::node(0), encode(Farm::log_of(0, records))});
   for (std::uint64_t id : {1u, 2u}) farm.feed(1, Received{Farm::node(0), encode(Unavailable{id})});
   EXPECT_TRUE(std::ranges::any_of(farm.packets, [](const Farm::Packet& p) {
     return p.is<Want>() && std::get<Want>(*decode(p.message)).items.back().folder == 2;
@@ -144,7 +143,7 @@ TEST_F(FoldersTest, WhatGoesFromARemovedFolderIsNoDeletion) {
   EXPECT_EQ(farm.shown(1, "new"), "(nothing)");
   EXPECT_EQ(farm.shown(1, "deleted"), "deleted");
 
-  farm.machines[1].replica->add_folder(1, FolderMode::send_receive, farm.now());
+  farm.machines[1].replica->add_folder(1, {.history = kNoHistory}, farm.now());
   for (const char* path : {"stays", "deleted"}) farm.observe(1, path);
   EXPECT_EQ(farm.shown(1, "goes"), "(nothing)") << "not before the scan is over";
   farm.feed(1, ScanFinished{1});

@@ -93,7 +93,7 @@ TEST_F(HistoryTest, APurgeReachesAMemberThatWasAwayAndMakesNoFileLookNew) {
 }
 
 TEST_F(HistoryTest, AForgedPastVersionIsNotListed) {
-  farm.signed_logs = true, start();
+  start();
   write("p", 'a'), write("p", 'b');
   HistoryTable table(*farm.machines[1].index, 1);
   HistoryRow forged = table.list("p", false, "", 1).at(0);
@@ -240,7 +240,7 @@ TEST_F(HistoryTest, ARewindGoesOnAfterARestartAndSparesLaterWrites) {
 }
 
 TEST_F(HistoryTest, ARewindKeepsPaceWithTheSlowestMember) {
-  farm.signed_logs = true, start();
+  start();
   const HistoryView& view = start_large_rewind();
   farm.held = [](const auto& packet) { return packet.template is<Probe>(); };
   pass(10), pass(10);

@@ -110,24 +110,18 @@ TEST_F(IgnoreTest, what_is_ignored_from_now_on_stays_everywhere) {
   }
 }
 
-// Members of an older version sync what nodes have left behind further down in a folder.
+// A hostile member may send what nodes have left behind further down in a folder.
 TEST_F(IgnoreTest, what_is_a_nodes_own_further_down_is_taken_from_nobody) {
   make(farm_, 0, "d");
   farm_.run();
   for (const std::size_t n : {0u, 1u}) rule(farm_, n, "");
   const std::string path = "d/.syncline/folder";
-  const ActorId actor{{9}};
   Record theirs = *farm_.machines[1].index->get(1, "d")->live;
-  theirs.path = path, theirs.dot = {actor, 1}, theirs.hlc = theirs.hlc.next();
+  theirs.path = path, theirs.hlc = theirs.hlc.next();
   theirs.content.kind = Kind::file, theirs.content.size = 6, theirs.content.hash = {{7}};
-  for (const std::size_t n : {0u, 1u})
-    farm_.feed(
-        n, Received{Farm::node(2),
-                    encode(Entries{actor,
-                                   0,
-                                   1,
-                                   {{theirs, Entries::Attachment{Encoding::raw, Bytes("marker")}}},
-                                   {}})});
+  Entries entries = Farm::log_of(2, {theirs});
+  entries.items[0].attachment = Entries::Attachment{Encoding::raw, Bytes("marker")};
+  for (const std::size_t n : {0u, 1u}) farm_.feed(n, Received{Farm::node(2), encode(entries)});
   for (int i = 0; i < 5; ++i) farm_.advance(1000);
   EXPECT_EQ(farm_.shown(1, path), "(nothing)");
   EXPECT_EQ(pending(farm_, 1), 0u);

@@ -15,8 +15,7 @@ constexpr std::size_t kWriter = 0, kVictim = 1, kAttacker = 2;
 class HostileMember : public ::testing::Test {
  protected:
   HostileMember() {
-    farm_.signed_logs = true;
-    for (std::size_t n = 0; n < 3; ++n) farm_.restart(n), farm_.feed(n, ScanFinished{1});
+    for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
     farm_.link_all();
     // The attacker overhears the writer. Its own replica answers no requests.
     farm_.held = [this](const Farm::Packet& p) {
@@ -39,17 +38,18 @@ class HostileMember : public ::testing::Test {
   }
   // Returns the first entry of an actor of the attacker's own making.
   Entries value(const std::string& path, const Content& content) {
-    ++made_up_.bytes[0];
-    const Record record{.path = path,
-                        .content = content,
-                        .dot = {made_up_, 1},
-                        .hlc = Hlc::at_ms(farm_.now().wall_ms + 1000)};
-    return {made_up_, 0, 1, {{record, std::nullopt}}, {}};
+    const Hlc hlc = Hlc::at_ms(farm_.now().wall_ms + 1000);
+    return Farm::log_of(kAttacker, {{.path = path, .content = content, .hlc = hlc}}, ++made_up_);
+  }
+  static ReplicaOptions guard_options() {
+    ReplicaOptions options;
+    options.actor = LogSigner(options.self, options.actor_secret).actor();
+    return options;
   }
 
   Farm farm_{3, true};
   Entries pushed_;
-  ActorId made_up_;
+  std::uint8_t made_up_ = 0;
 };
 
 TEST_F(HostileMember, CannotClaimWhatAnotherWillWrite) {
@@ -117,6 +117,13 @@ TEST_F(HostileMember, CannotPlantAnUnsignedRecordOfItsOwn) {
   EXPECT_FALSE(index().get(1, "unsigned"));
 }
 
+TEST_F(HostileMember, CannotBeginALogWithoutAHead) {
+  Entries entries = value("any", {.kind = Kind::value});
+  entries.head.reset();
+  attack(encode(entries));
+  EXPECT_EQ(index().vector().get(entries.actor), 0u);
+}
+
 TEST_F(HostileMember, CannotInventALoserUnderTheNameOfAnother) {
   Record loser = std::get<Record>(pushed_.items.back().entry);
   EXPECT_EQ(victim().writer_of(loser), Farm::node(kWriter));
@@ -152,16 +159,19 @@ TEST_F(HostileMember, CannotReplaceTheCertificateOfAnother) {
 }
 
 TEST_F(HostileMember, ACertificateNeedsTheSignatureOfItsNode) {
-  ReplicaOptions options;
+  ReplicaOptions options = guard_options();
   options.cluster = ClusterId{};
   LogGuard guard(index(), options);
   const Identity named = make_identity(), attacker = make_identity();
   const auto kept = [&](const Identity& signer) {
-    Entries entries = value("", {.kind = Kind::value});
-    Actor certificate{entries.actor, named.node, {}};
+    LogSigner actor(named.node, {{++made_up_}});
+    Actor certificate{actor.actor(), named.node, {}};
     sign(certificate, *options.cluster, signer.signing);
-    Record& record = std::get<Record>(entries.items[0].entry);
-    record.path = actor_path(entries.actor), record.content.target = encode_actor(certificate);
+    Record record{.path = actor_path(actor.actor()),
+                  .content = {.kind = Kind::value, .target = encode_actor(certificate)},
+                  .dot = {actor.actor(), 1}};
+    actor.sign(record);
+    Entries entries{actor.actor(), 0, 1, {{record, {}}}, {}, actor.head_at(1)};
     return guard.check(attacker.node, entries) && !entries.items.empty();
   };
   EXPECT_TRUE(kept(named));
@@ -178,14 +188,19 @@ TEST_F(HostileMember, CannotUndoAnEviction) {
 }
 
 TEST_F(HostileMember, AFloodOfActorsLeavesRoomForHonestOnes) {
-  LogGuard guard(index(), {});
+  constexpr std::size_t kRoom = 10;
+  for (std::size_t i = 0; index().vector().entries().size() < limits::actors - kRoom; ++i) {
+    ActorId earlier;
+    std::memcpy(earlier.bytes.data(), &i, sizeof i);
+    index().advance(earlier, 1);
+  }
+  LogGuard guard(index(), guard_options());
   std::size_t taken = 0;
-  for (std::size_t i = 0; i < limits::vector_entries; ++i) {
-    Entries entries{{}, 0, 1, {}, {}};
-    std::memcpy(entries.actor.bytes.data(), &i, sizeof i);
+  for (std::uint8_t i = 1; i < 200; ++i) {
+    Entries entries = Farm::log_of(kAttacker, {{.path = "any"}}, i);
     taken += guard.check(Farm::node(kAttacker), entries).has_value();
   }
-  EXPECT_LE(taken, limits::actors);
+  EXPECT_EQ(taken, kRoom + limits::reserved_actors_per_peer);
   LogSigner restarted(Farm::node(kWriter), {});
   Entries entries{restarted.actor(), 0, 1, {}, {}, restarted.head_at(1)};
   EXPECT_TRUE(guard.check(Farm::node(kWriter), entries));
@@ -205,7 +220,7 @@ TEST_F(OtherRelease, LinksOnlyWithACommonVersion) {
     return victim().peers().back().linked;
   };
   EXPECT_TRUE(links(kProtocolVersion, kProtocolVersion + 1));
-  EXPECT_FALSE(links(1, 1));
+  EXPECT_FALSE(links(kOldestProtocolVersion - 1, kOldestProtocolVersion - 1));
   EXPECT_FALSE(links(kProtocolVersion + 1, kProtocolVersion + 2));
   pass_seconds(20);
   ASSERT_EQ(victim().problems().size(), 1u);

@@ -98,9 +98,8 @@ TEST_F(Tombstones, OneThatIsLeftStillBeatsAnOldCopyEverywhere) {
   pass_days(1);
   ASSERT_EQ(tombstones(0), 0u);
   ASSERT_EQ(tombstones(2), 2u);
-  copy.dot = {ActorId{{99}}, 1};
   copy.content = {.kind = Kind::symlink, .target = "old"};
-  farm_.feed(0, Received{farm_.node(1), encode(Entries{copy.dot.actor, 0, 1, {{copy, {}}}, {}})});
+  farm_.feed(0, Received{farm_.node(1), encode(farm_.log_of(1, {copy}))});
   pass_seconds(30);
   expect_deleted_everywhere();
 }
@@ -122,8 +121,7 @@ TEST_F(SendOnlyTombstones, RepeatingOneDeletesNothingHere) {
   Record copy = *farm_.machines[0].index->get(1, "own")->live;
   disk(0).app_remove("own"), farm_.observe(0, "own");
   pass_seconds(2), pass_days(31);
-  copy.dot = {ActorId{{99}}, 1};
-  farm_.feed(2, Received{farm_.node(1), encode(Entries{copy.dot.actor, 0, 1, {{copy, {}}}, {}})});
+  farm_.feed(2, Received{farm_.node(1), encode(farm_.log_of(1, {copy}))});
   pass_seconds(30);
   EXPECT_EQ(farm_.shown(2, "own"), "own");
   EXPECT_FALSE(disk(0).app_stat("own"));

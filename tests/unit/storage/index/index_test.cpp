@@ -158,42 +158,30 @@ TEST(Index, ARecoveryKeepsTheVectorThatSurvivedUntilItEnds) {
   EXPECT_EQ(index->recovery(2).value().get(actor), 3u);
 }
 
-TEST(Index, ForeignDatabasesAreInvalidAndNewerOnesUnsupported) {
+TEST(Index, ForeignDatabasesAreInvalidAndOtherSchemasUnsupported) {
   auto foreign = make_memory_kv();
   ASSERT_TRUE(foreign->apply({{"someone", "else"}}));
   EXPECT_EQ(Index::open(*foreign).error().code, Error::Code::invalid);
-  auto newer = make_memory_kv();
-  must_open(*newer);
-  ASSERT_TRUE(newer->apply({{name_key(Table::schema, ""), Bytes("\x04\0\0\0", 4)}}));
-  const auto opened = Index::open(*newer);
-  ASSERT_FALSE(opened);
-  EXPECT_EQ(opened.error().code, Error::Code::unsupported);
-  EXPECT_NE(opened.error().message.find("schema 4"), std::string::npos);
+  for (const auto& [schema, from] : {std::pair{Index::schema_version - 1, "an older"},
+                                     std::pair{Index::schema_version + 1, "a newer"}}) {
+    auto other = make_memory_kv();
+    must_open(*other);
+    Writer w;
+    w.u32(schema);
+    ASSERT_TRUE(other->apply({{name_key(Table::schema, ""), w.take()}}));
+    const auto opened = Index::open(*other);
+    ASSERT_FALSE(opened);
+    EXPECT_EQ(opened.error().code, Error::Code::unsupported);
+    EXPECT_TRUE(opened.error().message.starts_with(
+        "the index has schema " + std::to_string(schema) + ", from " + from + " program"));
+  }
 }
 
-TEST(Index, OneOfSchema1IsReadAndBecomesThisOne) {
+TEST(Index, AnEntryTakesNewFields) {
   auto kv = make_memory_kv();
-  must_open(*kv);
-  const Bytes counts("\x05\x64\x01\x00\x02\x03\x01", 7);
-  ASSERT_TRUE(kv->apply({{name_key(Table::schema, ""), Bytes("\x01\0\0\0", 4)},
-                         {folder_key(Table::counts, 1), counts}}));
-  const auto index = must_open(*kv);
-  EXPECT_EQ(index->counts(1).files, 5u);
-  EXPECT_EQ(index->counts(1).open_conflicts, 1u);
-  EXPECT_EQ(index->counts(1).unpublished, 0u);
-  EXPECT_EQ(kv->get(name_key(Table::schema, "")), Bytes("\x03\0\0\0", 4));
-}
-
-TEST(Index, AnEntryOfSchema2IsReadAndTakesNewFields) {
-  auto kv = make_memory_kv();
-  must_open(*kv);
-  // Flags, a symlink to "x" with mtime 1, its dot, no context, its HLC.
-  const Bytes stored = "\1\3\1x\2" + Bytes(16, 'a') + Bytes("\7\0", 2) + Bytes(8, '\1');
-  ASSERT_TRUE(kv->apply({{name_key(Table::schema, ""), Bytes("\x02\0\0\0", 4)},
-                         {entry_key(Table::live, 1, "p"), stored}}));
   auto index = must_open(*kv);
-  PathEntry entry = index->get(1, "p").value();
-  EXPECT_EQ(entry.live->content.target, "x");
+  PathEntry entry{.live = Record{.folder = 1, .path = "p", .dot = {ActorId{{1}}, 7}}};
+  entry.live->content = {.kind = Kind::symlink, .target = "x"};
   entry.live->extensions = "\1\3new";
   index->put(1, "p", entry);
   ASSERT_TRUE(index->commit());
