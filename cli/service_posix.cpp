@@ -58,7 +58,10 @@ Status write_drop_in(const std::string& home, std::string_view name, const std::
   std::error_code ignored;
   if (!is_service_home(home) || !std::filesystem::exists("/etc/systemd/system", ignored)) return {};
   const std::string path = fmt::format("{}{}", kDropIns, name), fresh = path + ".new";
-  if (settings.empty()) return std::filesystem::remove(path, ignored), Status();
+  if (settings.empty()) {
+    std::filesystem::remove(path, ignored);
+    return {};
+  }
   std::filesystem::create_directory(kDropIns, ignored);
   std::ofstream file(fresh);
   file << "# Syncline rewrites this file. For your own settings: systemctl edit synclined\n";

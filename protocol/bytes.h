@@ -25,7 +25,10 @@ class SharedBytes {
   }
   SharedBytes(const SharedBytes&) = default;
   SharedBytes(SharedBytes&& other) noexcept { swap(other); }
-  SharedBytes& operator=(SharedBytes other) noexcept { return swap(other), *this; }
+  SharedBytes& operator=(SharedBytes other) noexcept {
+    swap(other);
+    return *this;
+  }
   SharedBytes part(std::size_t from, std::size_t size) const {
     SharedBytes out = *this;
     out.view_ = view_.substr(from, size);

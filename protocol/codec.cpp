@@ -33,14 +33,20 @@ SharedParts Writer::parts() {
 }
 
 std::uint8_t Reader::u8() {
-  if (in_.empty()) return fail(), std::uint8_t{0};
+  if (in_.empty()) {
+    fail();
+    return 0;
+  }
   const auto v = static_cast<std::uint8_t>(in_.front());
   in_.remove_prefix(1);
   return v;
 }
 
 std::uint64_t Reader::fixed(std::size_t size) {
-  if (in_.size() < size) return fail(), 0;
+  if (in_.size() < size) {
+    fail();
+    return 0;
+  }
   std::uint64_t v = 0;
   for (std::size_t i = 0; i < size; ++i)
     v |= std::uint64_t{static_cast<std::uint8_t>(in_[i])} << (8 * i);
@@ -60,17 +66,24 @@ std::uint64_t Reader::varint() {
       return v;
     }
   }
-  return fail(), 0;
+  fail();
+  return 0;
 }
 
 std::size_t Reader::count(std::size_t limit) {
   const std::uint64_t v = varint();
-  if (v > limit) return fail(), 0;
+  if (v > limit) {
+    fail();
+    return 0;
+  }
   return static_cast<std::size_t>(v);
 }
 
 BytesView Reader::raw(std::size_t size) {
-  if (in_.size() < size) return fail(), BytesView{};
+  if (in_.size() < size) {
+    fail();
+    return {};
+  }
   const BytesView v = in_.substr(0, size);
   in_.remove_prefix(size);
   return v;
@@ -103,7 +116,10 @@ VersionVector read_vector(Reader& r, std::size_t limit) {
   ActorId last;
   for (std::size_t n = r.count(limit), i = 0; i < n && r.ok(); ++i) {
     const Dot d = read_dot(r);
-    if (d.seq == 0 || (i > 0 && !(last < d.actor))) return r.fail(), VersionVector{};
+    if (d.seq == 0 || (i > 0 && !(last < d.actor))) {
+      r.fail();
+      return {};
+    }
     last = d.actor;
     v.raise(d);
   }
@@ -133,7 +149,10 @@ static std::uint32_t read_mode(Reader& r) { return static_cast<std::uint32_t>(r.
 
 static Content read_fields_of_kind(Reader& r, unsigned kind) {
   Content v;
-  if (kind > static_cast<std::uint8_t>(Kind::value)) return r.fail(), v;
+  if (kind > static_cast<std::uint8_t>(Kind::value)) {
+    r.fail();
+    return v;
+  }
   v.kind = static_cast<Kind>(kind);
   switch (v.kind) {
     case Kind::deleted:

@@ -64,7 +64,11 @@ IgnoreRules IgnoreRules::without(std::span<const std::string> paths) const {
 // Returns false if there is no room for further rules.
 bool IgnoreRules::take_line(std::size_t number, std::string_view line) {
   // Only a lone "!" clears the rules. "- !" names a file, as in rsync 3.5.
-  if (line == "!") return patterns_ = {}, includes_.clear(), true;
+  if (line == "!") {
+    patterns_ = {};
+    includes_.clear();
+    return true;
+  }
   const bool include = line.starts_with("+ ");
   if (include || line.starts_with("- ")) line.remove_prefix(2);
   const auto wrong = [&](std::string_view why) {
@@ -75,7 +79,10 @@ bool IgnoreRules::take_line(std::size_t number, std::string_view line) {
     return wrong(fmt::format("is longer than {} bytes", limits::ignore_pattern_bytes));
   const auto pattern = IgnorePattern::parse(line);
   if (!pattern) return wrong(pattern.error().message);
-  if (patterns_.add(*pattern)) return includes_.push_back(include), true;
+  if (patterns_.add(*pattern)) {
+    includes_.push_back(include);
+    return true;
+  }
   problems_.push_back({number, fmt::format("line {} and all below are left out: the rules with "
                                            "wildcards have more than {} characters",
                                            number, limits::ignore_states)});

@@ -139,7 +139,10 @@ Result<IgnorePattern> IgnorePattern::parse(std::string_view text) {
     out.start = Start::before_root;
   }
   const bool wild = text.find_first_of("*?[") != text.npos;
-  if (!wild && (out.start == Start::root || slashes == 0)) return out.literal = text, out;
+  if (!wild && (out.start == Start::root || slashes == 0)) {
+    out.literal = text;
+    return out;
+  }
   auto states = compile_states(text, wild);
   if (!states) return tl::unexpected(states.error());
   out.states = *std::move(states);

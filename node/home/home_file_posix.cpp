@@ -80,11 +80,15 @@ Status write_private(const std::string& path, BytesView content) {
     if (fd.get() < 0) return failed(path, "cannot be written", errno);
     int error = write_all(fd.get(), content);
     if (error == 0 && ::fsync(fd.get()) != 0) error = errno;
-    if (error != 0) return ::unlink(fresh.c_str()), failed(path, "cannot be written", error);
+    if (error != 0) {
+      ::unlink(fresh.c_str());
+      return failed(path, "cannot be written", error);
+    }
   }
   if (::rename(fresh.c_str(), path.c_str()) != 0) {
     const int error = errno;
-    return ::unlink(fresh.c_str()), failed(path, "cannot be written", error);
+    ::unlink(fresh.c_str());
+    return failed(path, "cannot be written", error);
   }
   if (const int error = sync_directory(fs::path(path).parent_path()); error != 0)
     return failed(path, "cannot be synced to disk", error);
@@ -121,7 +125,10 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
     if (const Status done = make_private_directory(above, made); !done) return done;
     ::chmod(above.c_str(), 0755);
   }
-  if (::mkdir(path.c_str(), 0700) == 0) return made.push_back(path), Status{};
+  if (::mkdir(path.c_str(), 0700) == 0) {
+    made.push_back(path);
+    return {};
+  }
   if (errno != EEXIST) return failed(path, "cannot be created", errno);
 
   struct stat info {};

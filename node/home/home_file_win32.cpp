@@ -96,8 +96,10 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
   // An empty directory is made anew: others may hold handles that no new ACL would take away.
   if (!check_private_directory(path) && !is_link(open_unfollowed(directory)))
     ::RemoveDirectoryW(directory.c_str());
-  if (::CreateDirectoryW(directory.c_str(), win32::private_security()))
-    return made.push_back(path), Status{};
+  if (::CreateDirectoryW(directory.c_str(), win32::private_security())) {
+    made.push_back(path);
+    return {};
+  }
   if (::GetLastError() != ERROR_ALREADY_EXISTS)
     return win32::os_error(::GetLastError(), "create", path);
   return check_private_directory(path);

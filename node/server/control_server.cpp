@@ -24,7 +24,10 @@ class Client : public std::enable_shared_from_this<Client> {
     uv_pipe_init(loop, &pipe_, 0);
     pipe_.data = this;
     alive_ = shared_from_this();
-    if (uv_accept(server, stream()) != 0) return close(), false;
+    if (uv_accept(server, stream()) != 0) {
+      close();
+      return false;
+    }
     return true;
   }
 

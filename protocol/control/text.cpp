@@ -20,7 +20,10 @@ std::size_t sequence(std::string_view text, std::uint32_t& point) {
   const auto at = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
   if (text.empty()) return 0;
   const std::uint32_t head = at(0);
-  if (head < 0x80) return point = head, 1;
+  if (head < 0x80) {
+    point = head;
+    return 1;
+  }
   const std::size_t size = head >= 0xf0 ? 4 : head >= 0xe0 ? 3 : 2;
   if (head < 0xc2 || head > 0xf4 || text.size() < size) return 0;
   point = head & (0xffu >> (size + 1));

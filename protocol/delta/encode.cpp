@@ -48,8 +48,10 @@ struct DeltaEncoder::Lane {
       piece.packs = piece.op.kind == DeltaOp::Kind::literal && compress && pays(piece.op);
       if (piece.packs) last = &piece;
     }
-    if (last != nullptr && !goes_on && !begin_frame(small, literal_bytes))
-      return status = fail(Error::Code::full, "no memory to compress"), void();
+    if (last != nullptr && !goes_on && !begin_frame(small, literal_bytes)) {
+      status = fail(Error::Code::full, "no memory to compress");
+      return;
+    }
     goes_on = small && (goes_on || last != nullptr);
     if (small) last = nullptr;  // a later batch may continue the frame
     for (Piece& piece : pieces) {
@@ -104,8 +106,10 @@ struct DeltaEncoder::Lane {
     ZSTD_outBuffer out{packed.data(), packed.size(), 0};
     const std::size_t left =
         ZSTD_compressStream2(zstd.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_flush);
-    if (left != 0 || out.pos > bytes + kPackedExcess)
-      return status = fail(Error::Code::invalid, "zstd exceeded its output bound"), void();
+    if (left != 0 || out.pos > bytes + kPackedExcess) {
+      status = fail(Error::Code::invalid, "zstd exceeded its output bound");
+      return;
+    }
     head.varint(op_code(DeltaCode::literal_zstd, bytes)), head.varint(out.pos);
     piece.encoded.assign(head.data()).append(packed.data(), out.pos);
   }

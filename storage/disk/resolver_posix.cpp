@@ -112,7 +112,10 @@ int Resolver::open_outside_store(std::string_view path, int flags) {
                          is_last ? flags : O_PATH | O_DIRECTORY));
     struct stat raw;
     if (!next.valid() || ::fstat(next.get(), &raw) != 0) return -1;
-    if (S_ISDIR(raw.st_mode) && is_inner_store(raw.st_ino)) return errno = ENOENT, -1;
+    if (S_ISDIR(raw.st_mode) && is_inner_store(raw.st_ino)) {
+      errno = ENOENT;
+      return -1;
+    }
     if (is_last) return next.release();
     at = std::move(next);
     path.remove_prefix(slash + 1);
@@ -164,7 +167,10 @@ int Resolver::open_step_by_step(int base, std::string_view path, int flags) cons
     if (slash == std::string_view::npos) return ::openat(base, name.c_str(), flags);
     Fd next(::openat(base, name.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!next.valid()) return -1;
-    if (device_of(next.get()) != device_) return errno = EXDEV, -1;
+    if (device_of(next.get()) != device_) {
+      errno = EXDEV;
+      return -1;
+    }
     at = std::move(next);
     base = at.get();
     path.remove_prefix(slash + 1);

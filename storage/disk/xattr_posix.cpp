@@ -20,11 +20,15 @@ template <class Call>
 int read_sized(Bytes& out, Call call) {
   char small[256];
   ssize_t size = call(small, sizeof small);
-  if (size >= 0) return out.assign(small, static_cast<std::size_t>(size)), 0;
+  if (size >= 0) {
+    out.assign(small, static_cast<std::size_t>(size));
+    return 0;
+  }
   if (errno != ERANGE) return errno;
   out.resize(XATTR_SIZE_MAX);
   if ((size = call(out.data(), out.size())) < 0) return errno;
-  return out.resize(static_cast<std::size_t>(size)), 0;
+  out.resize(static_cast<std::size_t>(size));
+  return 0;
 }
 
 }  // namespace

@@ -98,7 +98,10 @@ std::optional<PathEntry> IndexView::entry(FolderId folder, std::string_view path
   }
   if (!value) return std::nullopt;
   auto named = decode_entry(folder, BytesView(key).substr(path_at), *value);
-  if (!named || named->path != path) return damaged("an entry of a path"), std::nullopt;
+  if (!named || named->path != path) {
+    damaged("an entry of a path");
+    return std::nullopt;
+  }
   return std::move(named->entry);
 }
 
@@ -128,7 +131,10 @@ std::vector<std::pair<std::string, PathEntry>> IndexView::below(FolderId folder,
     if (items.size() > chunk) items.resize(chunk);
     for (const auto& item : items) {
       auto named = decode_entry(folder, tail(item), item.second);
-      if (!named) return damaged("an entry of a path"), out;
+      if (!named) {
+        damaged("an entry of a path");
+        return out;
+      }
       // A path appears in both tables if it was recreated between the two reads.
       const bool twice = !out.empty() && out.back().first == named->path;
       if (!twice && is_below(named->path, directory))
@@ -147,7 +153,10 @@ bool IndexView::has_live_child(FolderId folder, std::string_view directory) cons
     const KvItems items = range(first, last, chunk);
     for (const auto& [key, value] : items) {
       const auto named = decode_entry(folder, BytesView(key).substr(table.size()), value);
-      if (!named) return damaged("an entry of a path"), false;
+      if (!named) {
+        damaged("an entry of a path");
+        return false;
+      }
       if (is_below(named->path, directory) && !is_own_path(named->path)) return true;
     }
     if (items.size() < chunk) return false;
@@ -170,7 +179,10 @@ std::vector<std::string> IndexView::paths(Table table, FolderId folder, std::str
   std::vector<std::string> out;
   for (const auto& [key, value] : range(first, prefix_end(prefix), limit)) {
     auto path = path_of(BytesView(key).substr(prefix.size()), value);
-    if (!path) return damaged("a list of paths"), out;
+    if (!path) {
+      damaged("a list of paths");
+      return out;
+    }
     out.push_back(*std::move(path));
   }
   return out;
@@ -182,7 +194,10 @@ std::vector<std::string> IndexView::paths_with(FolderId folder, const Hash128& c
   std::vector<std::string> out;
   for (const auto& [key, value] : range(prefix, prefix_end(prefix), limit)) {
     auto path = path_of(BytesView(key).substr(prefix.size()), value);
-    if (!path) return damaged("a list of contents"), out;
+    if (!path) {
+      damaged("a list of contents");
+      return out;
+    }
     out.push_back(*std::move(path));
   }
   return out;
@@ -203,7 +218,11 @@ std::vector<Conflict> IndexView::conflicts(Bytes prefix, std::size_t limit) cons
   for (const auto& [key, value] : range(prefix, last, limit)) {
     Reader r(value);
     out.push_back(read_conflict(r));
-    if (!r.done()) return damaged("a conflict"), out.pop_back(), out;
+    if (!r.done()) {
+      damaged("a conflict");
+      out.pop_back();
+      return out;
+    }
   }
   return out;
 }
@@ -237,7 +256,10 @@ std::vector<LogEntry> IndexView::log(const ActorId& actor, std::uint64_t after,
       const Dot dot{actor, seq_of(key)};
       const auto target = decode_target(value);
       auto found = target ? item(*target, dot, bytes) : std::nullopt;
-      if (!found) return damaged("an entry of the log"), out;
+      if (!found) {
+        damaged("an entry of the log");
+        return out;
+      }
       if (!out.empty() && bytes > max_bytes) return out;
       out.push_back({dot.seq, *std::move(found)});
     }

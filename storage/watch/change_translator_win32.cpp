@@ -93,7 +93,10 @@ void ChangeTranslator::await_close(const std::string& path, bool written) {
 // Any other error than a writer is left for the look to report.
 bool ChangeTranslator::report_if_closed(std::string path, Unclosed& state) {
   const auto stat = paths_.find(path, kExcludeWriters).and_then(&NtFile::stat);
-  if (!stat && stat.error().code == Error::Code::busy) return state.written = true, false;
+  if (!stat && stat.error().code == Error::Code::busy) {
+    state.written = true;
+    return false;
+  }
   if (is_own_path(path)) return true;
   if (state.added) emit(EventKind::created, path, false);
   if (stat && stat->type == FileType::directory)

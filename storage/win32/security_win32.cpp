@@ -122,8 +122,10 @@ bool Security::lets_all_read() const {
 }
 
 bool Security::apply_below(const Security& directory, HANDLE object, bool is_directory) const {
-  if (bytes_.empty() || directory.bytes_.empty())
-    return ::SetLastError(ERROR_INVALID_SECURITY_DESCR), false;
+  if (bytes_.empty() || directory.bytes_.empty()) {
+    ::SetLastError(ERROR_INVALID_SECURITY_DESCR);
+    return false;
+  }
   GENERIC_MAPPING mapping{FILE_GENERIC_READ, FILE_GENERIC_WRITE, FILE_GENERIC_EXECUTE,
                           FILE_ALL_ACCESS};
   constexpr ULONG flags = SEF_DACL_AUTO_INHERIT | SEF_AVOID_OWNER_CHECK | SEF_AVOID_PRIVILEGE_CHECK;

@@ -23,7 +23,8 @@ bool HistoryStore::claim(const OnDisk& disk, const Record& successor) {
   const auto claim_for = [&](HistoryRow row) {
     if (!same_bytes(row.record.content, content)) return false;
     row.is_protected |= !ages.is_young(content.hash);
-    return renew(row), true;
+    renew(row);
+    return true;
   };
   const auto shown = table.get(history_position(successor.path, disk.hlc, disk.dot));
   // A mere touch may have ended the version on disk. Whoever came later has destroyed the bytes.

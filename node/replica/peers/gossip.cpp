@@ -51,7 +51,10 @@ std::optional<Message> Gossip::decode(Peer& peer, const SharedBytes& bytes) {
 
 bool Gossip::on(Peer& peer, const Hello& hello) {
   ledger_.horizon.raise(hello.horizon);
-  if (peer.greeted) return clock.on_hello(peer, hello, false), false;
+  if (peer.greeted) {
+    clock.on_hello(peer, hello, false);
+    return false;
+  }
   if (valid_node_name(hello.name)) peer.name = hello.name;  // the name goes into log lines
   const auto version = negotiate_version(hello.oldest_version, hello.version);
   if (!version) {
