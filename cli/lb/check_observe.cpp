@@ -74,9 +74,9 @@ httplib::Client client_of(const Site& site) {
   return client;
 }
 
-class Observer {
+class SiteProber {
  public:
-  Observer(const LbCheckOptions& options, Site balancer, std::vector<Site> servers)
+  SiteProber(const LbCheckOptions& options, Site balancer, std::vector<Site> servers)
       : o_(options),
         balancer_(std::move(balancer)),
         servers_(std::move(servers)),
@@ -269,7 +269,7 @@ Result<LbObservation> observe(const LbCheckOptions& options) {
     if (!server) return tl::unexpected(server.error());
     servers.push_back(*std::move(server));
   }
-  return Observer(options, *std::move(balancer), std::move(servers)).run();
+  return SiteProber(options, *std::move(balancer), std::move(servers)).run();
 }
 
 }  // namespace syncline

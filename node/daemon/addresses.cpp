@@ -10,7 +10,7 @@ namespace syncline {
 // must be shorter than the 4 s after which they give up a link.
 constexpr std::chrono::seconds kAddressCheck{2};
 
-Addresses::Addresses(const Home& home, Scheduler& scheduler, Members& members, Links& links)
+Addresses::Addresses(const Home& home, WorkScheduler& scheduler, Members& members, Links& links)
     : home_(home),
       scheduler_(scheduler),
       members_(members),
@@ -43,7 +43,7 @@ void Addresses::check() {
   const auto list = [config = config_, peers = peer_addresses()] {
     return own_addresses(config, peers);
   };
-  scheduler_.run("", Scheduler::Queue::normal, list, [this](std::vector<std::string> present) {
+  scheduler_.run("", WorkScheduler::Queue::normal, list, [this](std::vector<std::string> present) {
     scheduler_.set_timer(timer_, scheduler_.now() + kAddressCheck);
     const Member* self = members_.find(home_.identity.node);
     if (!self || members_.is_gone() || self->addresses == present) return;

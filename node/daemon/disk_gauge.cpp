@@ -26,11 +26,11 @@ static DiskRoom least_room(const FolderSlots& slots, const std::vector<FolderId>
 
 DiskRoom DiskGauge::read() {
   if (Clock::now() < due_) return latest_;
-  due_ = Scheduler::kNever;
+  due_ = WorkScheduler::kNever;
   std::vector<FolderId> ids;
   for (const auto& folder : folders_.all()) ids.push_back(folder->id());
   scheduler_.run(
-      "", Scheduler::Queue::bulk,
+      "", WorkScheduler::Queue::bulk,
       [slots = folders_.slots(), ids] { return least_room(*slots, ids); },
       [this](DiskRoom room) { latest_ = room, due_ = Clock::now() + kDiskGaugeInterval; });
   return latest_;

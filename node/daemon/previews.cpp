@@ -19,9 +19,9 @@ PreviewAnswer preview_versions(const Index& index, FolderId folder,
 }
 
 static void preview_batch(std::shared_ptr<FolderPreview> preview, FolderId folder,
-                          const Index& index, Scheduler& scheduler, ControlAnswer answer) {
+                          const Index& index, WorkScheduler& scheduler, ControlAnswer answer) {
   scheduler.run(
-      "", Scheduler::Queue::bulk, [preview] { return preview->next_paths(); },
+      "", WorkScheduler::Queue::bulk, [preview] { return preview->next_paths(); },
       [=, &index, &scheduler](const Result<std::vector<std::string>>& paths) {
         if (!paths) return answer(tl::unexpected(paths.error()));
         preview->compare(preview_versions(index, folder, *paths));
@@ -30,7 +30,7 @@ static void preview_batch(std::shared_ptr<FolderPreview> preview, FolderId folde
       });
 }
 
-void preview_folder(const HomeFolder& folder, const Index& index, Scheduler& scheduler,
+void preview_folder(const HomeFolder& folder, const Index& index, WorkScheduler& scheduler,
                     ControlAnswer answer) {
   auto preview = FolderPreview::open(folder.settings);
   if (!preview) return answer(tl::unexpected(preview.error()));

@@ -14,7 +14,7 @@ PreviewAnswer preview_versions(const Index& index, FolderId folder,
 
 // Walks `folder` on a worker, and answers with a PreviewReply or an error. `index` must outlive
 // `scheduler`.
-void preview_folder(const HomeFolder& folder, const Index& index, Scheduler& scheduler,
+void preview_folder(const HomeFolder& folder, const Index& index, WorkScheduler& scheduler,
                     ControlAnswer answer);
 
 }  // namespace syncline

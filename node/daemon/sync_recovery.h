@@ -8,7 +8,7 @@ namespace syncline {
 // files therefore do not count as durable until they have been read back from the disk.
 class SyncRecovery {
  public:
-  SyncRecovery(Scheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
+  SyncRecovery(WorkScheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
       : scheduler_(scheduler), driver_(driver), folders_(folders) {}
 
   void sync_failed(const Error& error, const std::vector<Bytes>& keys);  // keys of the index
@@ -16,7 +16,7 @@ class SyncRecovery {
   const std::string& problem() const { return problem_; }  // empty if there is none
 
  private:
-  Scheduler& scheduler_;
+  WorkScheduler& scheduler_;
   ReplicaDriver& driver_;
   const Folders& folders_;
   std::set<PathKey> unsynced_;

@@ -20,7 +20,7 @@ static std::pair<std::string, Bytes> stored_form(FolderId folder, const Ownershi
   return {fmt::format("{}{}/{}/{}", kUnsetPrefix, folder, ownership.uid, ownership.user), w.take()};
 }
 
-UnsetOwners::UnsetOwners(Scheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
+UnsetOwners::UnsetOwners(WorkScheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
     : scheduler_(scheduler),
       driver_(driver),
       folders_(folders),
@@ -65,7 +65,7 @@ void UnsetOwners::on_entry(FolderId folder, std::string_view, const PathEntry& w
 // A fresh pair is judged at once. Pairs that stay unset are judged again after a pause.
 void UnsetOwners::schedule() {
   if (running_ > 0) return;
-  auto due = Scheduler::kNever;
+  auto due = WorkScheduler::kNever;
   for (const auto& [id, state] : states_) {
     if (!state.fresh.empty() && folders_.slots()->get(id))
       due = scheduler_.now();
@@ -119,7 +119,7 @@ void UnsetOwners::check(FolderId folder, State& state, const DiskTraits& traits)
     take(folder, std::move(outcome));
     schedule();
   };
-  scheduler_.run("", Scheduler::Queue::bulk, work, done);
+  scheduler_.run("", WorkScheduler::Queue::bulk, work, done);
 }
 
 void UnsetOwners::take(FolderId folder, Outcome outcome) {

@@ -14,7 +14,7 @@ namespace syncline {
 // search the index.
 class UnsetOwners final : private IndexListener {
  public:
-  UnsetOwners(Scheduler& scheduler, ReplicaDriver& driver, const Folders& folders);
+  UnsetOwners(WorkScheduler& scheduler, ReplicaDriver& driver, const Folders& folders);
   void open();  // call after ReplicaDriver::open()
 
   struct Problem {
@@ -44,10 +44,10 @@ class UnsetOwners final : private IndexListener {
   void take(FolderId folder, Outcome outcome);
   void store(FolderId folder, Remedies unset);
 
-  Scheduler& scheduler_;
+  WorkScheduler& scheduler_;
   ReplicaDriver& driver_;
   const Folders& folders_;
-  const Scheduler::Timer timer_;
+  const WorkScheduler::Timer timer_;
   std::map<FolderId, State> states_;
   std::size_t running_ = 0;       // tasks on workers
   Clock::time_point earliest_{};  // for the next check

@@ -10,7 +10,7 @@ namespace syncline {
 // Carries out `syncline verify`: rereads every file at low priority and compares it with the index.
 class Verifier {
  public:
-  Verifier(const Home& home, Loop& loop, Scheduler& scheduler, ReplicaDriver& driver,
+  Verifier(const Home& home, Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
            const Members& members, const Folders& folders)
       : hash_key_(home.cluster.hash_key),
         scheduler_(scheduler),
@@ -46,7 +46,7 @@ class Verifier {
   void compare_with_peers(VerifyReply& reply) const;
 
   const HashKey hash_key_;
-  Scheduler& scheduler_;
+  WorkScheduler& scheduler_;
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;

@@ -91,7 +91,7 @@ void ApplyGroups::begin(const std::shared_ptr<Waiting>& waiting) {
         in.watch_ahead ? Folder::BeforeShowing(watch) : nullptr);
   };
   scheduler_.run(new_directories_.strand_of(waiting->group.directory).value_or(""),
-                 Scheduler::Queue::normal, apply,
+                 WorkScheduler::Queue::normal, apply,
                  [this, waiting](std::vector<ApplyResult> results) {
                    waiting->group.results = std::move(results);
                    ended(*waiting);

@@ -26,7 +26,7 @@ class ApplyGroups {
   };
   using Done = std::function<void(Group&)>;
   // `done` is called on the loop's thread.
-  ApplyGroups(Scheduler& scheduler, std::shared_ptr<JobWorker> worker, Done done)
+  ApplyGroups(WorkScheduler& scheduler, std::shared_ptr<JobWorker> worker, Done done)
       : scheduler_(scheduler),
         worker_(std::move(worker)),
         done_(std::move(done)),
@@ -64,10 +64,10 @@ class ApplyGroups {
   void begin(const std::shared_ptr<Waiting>& waiting);
   void ended(Waiting& waiting);
 
-  Scheduler& scheduler_;
+  WorkScheduler& scheduler_;
   const std::shared_ptr<JobWorker> worker_;
   const Done done_;
-  const Scheduler::Timer due_;
+  const WorkScheduler::Timer due_;
   NewDirectories new_directories_;
   std::map<PathKey, std::shared_ptr<Waiting>> latest_;  // by directory
   std::vector<std::shared_ptr<Waiting>> gathering_;     // may include groups that have started

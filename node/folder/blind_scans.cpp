@@ -10,7 +10,7 @@ constexpr int kBlindPauseFactor = 4;
 constexpr std::chrono::seconds kRoundStaysFresh{2};  // long enough for a drain to end
 }  // namespace
 
-BlindScans::BlindScans(Scheduler& scheduler, std::function<bool()> scan)
+BlindScans::BlindScans(WorkScheduler& scheduler, std::function<bool()> scan)
     : scheduler_(scheduler), scan_(std::move(scan)), timer_(scheduler.add_timer([this] {
         if (state_ == State::planned) begin(State::running);
       })) {}

@@ -8,7 +8,7 @@ namespace syncline {
 class BlindScans {
  public:
   // `scan` starts a round, and returns false if everything is watched or the folder has stopped.
-  BlindScans(Scheduler& scheduler, std::function<bool()> scan);
+  BlindScans(WorkScheduler& scheduler, std::function<bool()> scan);
 
   // Plans the next round, unless one is planned or running.
   void plan();
@@ -21,9 +21,9 @@ class BlindScans {
   enum class State : std::uint8_t { idle, planned, running, hurried };
   bool begin(State state);
 
-  Scheduler& scheduler_;
+  WorkScheduler& scheduler_;
   const std::function<bool()> scan_;
-  const Scheduler::Timer timer_;
+  const WorkScheduler::Timer timer_;
   State state_ = State::idle;
   Clock::time_point began_{}, fresh_until_{};
   Clock::duration took_{};

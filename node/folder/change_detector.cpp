@@ -67,7 +67,7 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
   if (options().paused) condition_.pause = Pause::paused;
 }
 
-void ChangeDetector::set_timer(Scheduler::Timer timer, Clock::duration delay) {
+void ChangeDetector::set_timer(WorkScheduler::Timer timer, Clock::duration delay) {
   context_.scheduler.set_timer(timer, context_.scheduler.now() + delay);
 }
 
@@ -155,11 +155,12 @@ void ChangeDetector::probe_disk(std::shared_ptr<FileSystem> disk) {
   const auto write_and_sync = [disk, identity = options().identity] {
     return date_marker(*disk, identity, disk->now_ns()).and_then([&] { return disk->sync_all(); });
   };
-  context_.scheduler.run("", Scheduler::Queue::bulk, write_and_sync, [this](const Status& synced) {
-    forget_cursor_.reset();
-    if (!synced) return stop(synced.error().message);
-    if (!is_paused()) forget_tree("not synced");
-  });
+  context_.scheduler.run("", WorkScheduler::Queue::bulk, write_and_sync,
+                         [this](const Status& synced) {
+                           forget_cursor_.reset();
+                           if (!synced) return stop(synced.error().message);
+                           if (!is_paused()) forget_tree("not synced");
+                         });
 }
 
 // Makes the index forget what was on disk. The tree then counts as a new member's.
@@ -213,13 +214,13 @@ void ChangeDetector::back_in_service() {
 
 // The index's next sync vouches for what jobs have written. So they end and are synced first.
 void ChangeDetector::close() {
-  context_.scheduler.set_timer(period_timer_, Scheduler::kNever);
+  context_.scheduler.set_timer(period_timer_, WorkScheduler::kNever);
   const auto folder = options().slot->get();
   if (!folder) return;
   const bool held_by_tasks = folder.use_count() > 2;  // besides the slot and this function
   if (held_by_tasks) return set_timer(period_timer_, kCloseRetry);
   context_.scheduler.run(
-      "", Scheduler::Queue::bulk, [folder] { return folder->folder->sync(); },
+      "", WorkScheduler::Queue::bulk, [folder] { return folder->folder->sync(); },
       [this, folder](const Status& synced) {
         if (!is_paused() || options().slot->get() != folder) return;
         synced ? options().slot->put(nullptr) : cannot_sync(synced.error().message);
@@ -269,7 +270,7 @@ void ChangeDetector::check_up() {
   set_timer(check_timer_, checks_soon_ ? kCheckSoon : kCheckIdle);
   if (!folder || std::exchange(checking_, true)) return;
   context_.scheduler.run(
-      "", Scheduler::Queue::bulk,
+      "", WorkScheduler::Queue::bulk,
       [folder, identity = options().identity, mounts = exclusions_.mounts()] {
         return check_folder(*folder, identity, mounts);
       },

@@ -26,7 +26,7 @@ class FolderPlatform {
 //
 // A deterministic state machine without threads or a clock. Its input is the calls below, watcher
 // events, timers and the results of tasks. Its output is events for the replica, and tasks and
-// timers for the Scheduler. Loop thread. Destroy its scheduler and platform right after it.
+// timers for the WorkScheduler. Loop thread. Destroy its scheduler and platform right after it.
 class ChangeDetector {
  public:
   using Options = FolderOptions;
@@ -88,7 +88,7 @@ class ChangeDetector {
  private:
   using Pause = FolderCondition::Pause;
   bool is_paused() const { return condition_.pause == Pause::paused; }
-  void set_timer(Scheduler::Timer timer, Clock::duration delay);
+  void set_timer(WorkScheduler::Timer timer, Clock::duration delay);
 
   void try_open();
   void serve(std::shared_ptr<FileSystem> disk);
@@ -131,7 +131,7 @@ class ChangeDetector {
   std::string watch_error_;        // why there is no watcher
   bool watcher_starting_ = false;  // a full scan waits until all directories are watched
 
-  const Scheduler::Timer period_timer_, check_timer_, forget_timer_;
+  const WorkScheduler::Timer period_timer_, check_timer_, forget_timer_;
   std::chrono::seconds reopen_delay_;
   bool checking_ = false, checks_soon_ = false;
   // Set while the index forgets a replaced tree: the last path that is done.

@@ -38,7 +38,7 @@ struct FolderOptions {
 // What all parts of a ChangeDetector work with. It holds no state of theirs.
 struct FolderContext {
   FolderOptions options;
-  Scheduler& scheduler;
+  WorkScheduler& scheduler;
   Index& index;
   Kv& kv;                           // below `index`; scans read it on their own thread
   std::function<void(Event)> tell;  // queues an event for the replica

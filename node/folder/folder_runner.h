@@ -10,7 +10,7 @@ class SystemPlatform : public FolderPlatform {
   SystemPlatform(std::string path, Loop& loop, Executor& executor);
   ~SystemPlatform() override { stop_watching(); }
 
-  Scheduler& scheduler() { return scheduler_; }
+  WorkScheduler& scheduler() { return scheduler_; }
   Result<std::shared_ptr<FileSystem>> open_disk() final;
   Result<Watcher*> start_watching(std::function<std::size_t()> drain) final;
   void stop_watching() final;
@@ -21,7 +21,7 @@ class SystemPlatform : public FolderPlatform {
   const std::string path_;
   Loop& loop_;
   LoopScheduler scheduler_;
-  const Scheduler::Timer poll_timer_;
+  const WorkScheduler::Timer poll_timer_;
   std::unique_ptr<Watcher> watcher_;
   std::function<std::size_t()> drain_;
   std::size_t recent_events_ = 0;  // a leaky bucket

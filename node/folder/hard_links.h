@@ -20,7 +20,7 @@ class HardLinks {
 
   const FolderContext& context_;
   const Recheck recheck_;
-  const Scheduler::Timer timer_;
+  const WorkScheduler::Timer timer_;
   std::set<std::uint64_t> searched_, waiting_;  // the inodes of this pass, and of the next
   std::string cursor_;
   Clock::time_point next_pass_{};

@@ -35,7 +35,7 @@ class IgnoreFollower {
   const FolderContext& context_;
   Exclusions& exclusions_;
   const std::function<void()> changed_;
-  const Scheduler::Timer timer_;
+  const WorkScheduler::Timer timer_;
   std::optional<std::string> shortened_;  // the text that the timer waits on
   std::string problem_;
 };

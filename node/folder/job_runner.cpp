@@ -40,7 +40,7 @@ struct ClosedFolder {
 
 }  // namespace
 
-JobRunner::JobRunner(Scheduler& scheduler, FindFolder find, std::function<void(Event)> tell,
+JobRunner::JobRunner(WorkScheduler& scheduler, FindFolder find, std::function<void(Event)> tell,
                      std::shared_ptr<JobWorker> worker)
     : scheduler_(scheduler),
       find_(std::move(find)),
@@ -69,7 +69,7 @@ void JobRunner::start(FileJob job) {
   const auto shared = std::make_shared<const FileJob>(std::move(job));
   scheduler_.run(
       directory_strand.value_or(shared->strand),
-      shared->bulk ? Scheduler::Queue::bulk : Scheduler::Queue::normal,
+      shared->bulk ? WorkScheduler::Queue::bulk : WorkScheduler::Queue::normal,
       [worker = worker_, folder, shared] { return worker->run(*folder->folder, *shared); },
       [this, shared, unordered = directory_strand.has_value()](FileOutcome outcome) {
         if (auto* result = std::get_if<ApplyResult>(&outcome)) result->unordered = unordered;

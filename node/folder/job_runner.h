@@ -12,7 +12,7 @@ class JobRunner {
  public:
   using FindFolder = std::function<ChangeDetector*(FolderId)>;  // null: this node has none such
   // `tell` queues an event for the replica. Destroy `scheduler` right after the runner.
-  JobRunner(Scheduler& scheduler, FindFolder find, std::function<void(Event)> tell,
+  JobRunner(WorkScheduler& scheduler, FindFolder find, std::function<void(Event)> tell,
             std::shared_ptr<JobWorker> worker = std::make_shared<JobWorker>());
 
   // Every job leads to one FileDone. A job for a folder that is not open fails.
@@ -25,7 +25,7 @@ class JobRunner {
  private:
   void finish(const FileJob& job, FileOutcome outcome);
 
-  Scheduler& scheduler_;
+  WorkScheduler& scheduler_;
   const FindFolder find_;
   const std::function<void(Event)> tell_;
   const std::shared_ptr<JobWorker> worker_;

@@ -126,15 +126,15 @@ void LookQueue::pump() {
   // Waits until many looks can start together, so that workers are not woken for each.
   if (running_.size() > kLooksRunningMax / 2) return listener_.progressed();
   context_.scheduler.batch([this] {
-    Scheduler& scheduler = context_.scheduler;
+    WorkScheduler& scheduler = context_.scheduler;
     const auto now = scheduler.now();
     if (context_.options.is_held_up() || (!condition_.scan_awaited && context_.options.is_ahead()))
       return scheduler.set_timer(timer_, now + kBackPressureRetry);
     start_due(now);
     start_slow();
     const auto next =
-        start_scan_looks() ? now : intake_.next_deadline().value_or(Scheduler::kNever);
-    scheduler.set_timer(timer_, running_.size() < kLooksRunningMax ? next : Scheduler::kNever);
+        start_scan_looks() ? now : intake_.next_deadline().value_or(WorkScheduler::kNever);
+    scheduler.set_timer(timer_, running_.size() < kLooksRunningMax ? next : WorkScheduler::kNever);
   });
   listener_.progressed();
 }
@@ -222,7 +222,8 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->look = std::move(look);
   scan_looks_running_ += cause == Cause::scan;
   // After `chmod -R` thousands of jobs wait, and a peer gives its question only two seconds.
-  const auto queue = cause == Cause::question ? Scheduler::Queue::first : Scheduler::Queue::normal;
+  const auto queue =
+      cause == Cause::question ? WorkScheduler::Queue::first : WorkScheduler::Queue::normal;
   context_.scheduler.run(
       order->look.path, queue, [open, order] { return observe(*open, *order); },
       [this, order, done = std::move(done)](Finding finding) {
@@ -379,18 +380,19 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
     }
     return all;
   };
-  context_.scheduler.run("", Scheduler::Queue::normal, read, [this, batch, first, as_of](auto all) {
-    for (std::size_t i = 0; i < all.size(); ++i) {
-      if (!running_.end(first + i)) continue;
-      if (all[i]) {
-        owed_.on_look(first + i, {}, *all[i]);
-        report((*batch)[i], Cause::change, *std::move(all[i]), as_of);
-      } else {
-        intake_.put_back_as_slow((*batch)[i], context_.scheduler.now());
-      }
-    }
-    pump();
-  });
+  context_.scheduler.run("", WorkScheduler::Queue::normal, read,
+                         [this, batch, first, as_of](auto all) {
+                           for (std::size_t i = 0; i < all.size(); ++i) {
+                             if (!running_.end(first + i)) continue;
+                             if (all[i]) {
+                               owed_.on_look(first + i, {}, *all[i]);
+                               report((*batch)[i], Cause::change, *std::move(all[i]), as_of);
+                             } else {
+                               intake_.put_back_as_slow((*batch)[i], context_.scheduler.now());
+                             }
+                           }
+                           pump();
+                         });
 }
 
 void LookQueue::applying(const std::string& path) {
@@ -425,7 +427,8 @@ void LookQueue::look_at_own_changes(std::vector<Look> looks) {
       if (!unchanged[i] && !own_changes_.puts_off(looks[i])) start(looks[i], Cause::change);
   };
   if (few) return follow_up(compare());
-  context_.scheduler.run("", Scheduler::Queue::normal, std::move(compare), std::move(follow_up));
+  context_.scheduler.run("", WorkScheduler::Queue::normal, std::move(compare),
+                         std::move(follow_up));
 }
 
 }  // namespace syncline

@@ -94,7 +94,7 @@ class LookQueue {
   const FolderContext& context_;
   const FolderCondition& condition_;
   const Listener listener_;
-  const Scheduler::Timer timer_;
+  const WorkScheduler::Timer timer_;
   HardLinks hard_links_;
   Intake intake_;
   OwedWrites owed_;

@@ -38,7 +38,7 @@ class MarkerKeeper {
   const FolderContext& context_;
   FolderCondition& condition_;
   const std::function<void()> scan_;
-  const Scheduler::Timer timer_;
+  const WorkScheduler::Timer timer_;
   State state_ = State::intact;
   Clock::time_point lost_at_{};
   bool needs_second_scan_ = false;  // a deletion was held back during the first

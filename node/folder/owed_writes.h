@@ -35,7 +35,7 @@ class OwedWrites {
   void sweep();
 
   const FolderContext& context_;
-  const Scheduler::Timer sweep_timer_;
+  const WorkScheduler::Timer sweep_timer_;
   bool sweep_planned_ = false;
   std::map<std::string, Write> writes_;  // at most limits::intake_paths
 };

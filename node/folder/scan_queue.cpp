@@ -78,7 +78,8 @@ void ScanQueue::await_index() {
 void ScanQueue::run_slice() {
   current_->scheduled = true;
   context_.scheduler.run(
-      "", Scheduler::Queue::scan, [scan = current_] { return scan->scanner->step(kSliceEntries); },
+      "", WorkScheduler::Queue::scan,
+      [scan = current_] { return scan->scanner->step(kSliceEntries); },
       [this, scan = current_](ScanSlice slice) {
         if (scan != current_) return;
         scan->scheduled = false;

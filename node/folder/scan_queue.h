@@ -48,7 +48,7 @@ class ScanQueue {
   const LookQueue& looks_;
   const Exclusions& exclusions_;
   const SliceDone slice_done_;
-  const Scheduler::Timer retry_timer_ = context_.scheduler.add_timer([this] { advance(); });
+  const WorkScheduler::Timer retry_timer_ = context_.scheduler.add_timer([this] { advance(); });
   std::deque<Request> waiting_;
   std::shared_ptr<Scan> current_;
 };

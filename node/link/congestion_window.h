@@ -16,7 +16,7 @@ class CongestionWindow {
   // because small messages queue behind bulk data.
   std::size_t bulk_bytes(Clock::time_point now) const;
   void count_small(Clock::time_point now);
-  // Dial before sending. `limited` means that more data waits than the window allows.
+  // Call before sending. `limited` means that more data waits than the window allows.
   void update(const EnetLink::Path& path, bool limited, Clock::time_point now);
 
   // Returns when bulk data may be sent again. Long paths are paced, because a whole window in one

@@ -21,7 +21,7 @@ class FailureDetector {
   void report_port_closed();
   // Starts, continues or stops counting silence. After report_port_closed() it always counts.
   void expect_answer(bool expected, Clock::time_point now);
-  // Dial after reading every waiting datagram. Returns `timed_out` only if `urgent`.
+  // Call after reading every waiting datagram. Returns `timed_out` only if `urgent`.
   Verdict check(Clock::time_point now, Clock::duration round_trip, bool urgent);
   // Returns when check() is next due, or time_point::max().
   Clock::time_point due() const { return due_; }

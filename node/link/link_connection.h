@@ -118,9 +118,9 @@ class LinkConnection final : private EnetWire {
   // Failure detection. `urgent`: see Transport::set_urgent().
   // Takes the report as a hint if it quotes a datagram of this link.
   void bounced(const DatagramSocket::Bounce& bounce);
-  // Starts or stops counting the peer's silence. Dial after pump().
+  // Starts or stops counting the peer's silence. Call after pump().
   void watch_peer(bool urgent, Clock::time_point now);
-  // Pings a silent peer, or ends the link. Dial at peer_check_due(), after reading the socket.
+  // Pings a silent peer, or ends the link. Call at peer_check_due(), after reading the socket.
   void check_peer(bool urgent, Clock::time_point now);
   Clock::time_point peer_check_due() const { return detector_.due(); }
 

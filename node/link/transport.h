@@ -121,7 +121,7 @@ class Transport {
   virtual int fd() const = 0;  // call service() when it is readable
   // Receives, retransmits, dials, sends and calls the handler. Returns the time of its next timer.
   virtual Clock::time_point service(Clock::time_point now) = 0;
-  // Sends queued messages, and arms fd() for the next timer. Dial after a burst of send().
+  // Sends queued messages, and arms fd() for the next timer. Call after a burst of send().
   virtual void flush() = 0;
 };
 

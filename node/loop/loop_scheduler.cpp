@@ -7,7 +7,7 @@ LoopScheduler::~LoopScheduler() {
   for (Loop::Alarm* alarm : alarms_) alarm->set(kNever);
 }
 
-Scheduler::Timer LoopScheduler::add_timer(std::function<void()> expired) {
+WorkScheduler::Timer LoopScheduler::add_timer(std::function<void()> expired) {
   alarms_.push_back(&loop_.alarm(std::move(expired)));
   return alarms_.size() - 1;
 }

@@ -7,9 +7,9 @@
 
 namespace syncline {
 
-// The daemon's Scheduler: the steady clock, libuv's timers and real threads.
+// The daemon's WorkScheduler: the steady clock, libuv's timers and real threads.
 // `loop` and `executor` must outlive it, and `loop` must outlive the executor's tasks.
-class LoopScheduler final : public Scheduler {
+class LoopScheduler final : public WorkScheduler {
  public:
   LoopScheduler(Loop& loop, Executor& executor) : loop_(loop), executor_(executor) {}
   // Waits for the task of Queue::scan that is running.

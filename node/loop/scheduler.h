@@ -13,7 +13,7 @@ namespace syncline {
 // Time, timers and worker threads, for code that the simulator runs as well as the daemon.
 // Every method is called on the loop's thread, and so is every callback except a task's work.
 // No callback starts on the loop's thread after the scheduler was destroyed.
-class Scheduler {
+class WorkScheduler {
  public:
   using Timer = std::size_t;
   static constexpr Clock::time_point kNever = Clock::time_point::max();
@@ -30,7 +30,7 @@ class Scheduler {
     virtual void done() = 0;
   };
 
-  virtual ~Scheduler() = default;
+  virtual ~WorkScheduler() = default;
   virtual Clock::time_point now() const = 0;
   // Returns a timer that is not set. It lives as long as the scheduler.
   virtual Timer add_timer(std::function<void()> expired) = 0;

@@ -117,7 +117,7 @@ class Node::Worker final : public JobWorker {
 
 void Node::start_workers() {
   Process& p = *process_;
-  p.scheduler.emplace(world_, random_, [this](Scheduler::Task& task) {
+  p.scheduler.emplace(world_, random_, [this](WorkScheduler::Task& task) {
     in_call_ = true;
     task.work();
     in_call_ = false;

@@ -17,7 +17,7 @@ Clock::time_point SimScheduler::now() const {
   return Clock::time_point(microseconds(world_.queue.now_us()));
 }
 
-Scheduler::Timer SimScheduler::add_timer(std::function<void()> expired) {
+WorkScheduler::Timer SimScheduler::add_timer(std::function<void()> expired) {
   alarms_.push_back({std::move(expired)});
   return alarms_.size() - 1;
 }
@@ -62,7 +62,7 @@ bool SimScheduler::is_busy(const std::string& strand) const {
   return found != strands_.end() && found->second.done_us >= world_.queue.now_us();
 }
 
-SimPlatform::SimPlatform(FileSystem& disk, Scheduler& scheduler)
+SimPlatform::SimPlatform(FileSystem& disk, WorkScheduler& scheduler)
     : disk_(disk), scheduler_(scheduler), read_timer_(scheduler.add_timer([this] {
         if (drain_) drain_();
       })) {}

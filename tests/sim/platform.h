@@ -10,7 +10,7 @@
 namespace syncline::sim {
 
 // Timers and workers in simulated time. A task waits a random time before and after its work.
-class SimScheduler final : public Scheduler {
+class SimScheduler final : public WorkScheduler {
  public:
   // Calls the task's work(). The process may die in it, which destroys the scheduler.
   using RunWork = std::function<void(Task& task)>;
@@ -54,7 +54,7 @@ class SimScheduler final : public Scheduler {
 // The disk in memory, and in inotify's place a queue of events that is read after a random delay.
 class SimPlatform final : public FolderPlatform, private Watcher {
  public:
-  SimPlatform(FileSystem& disk, Scheduler& scheduler);
+  SimPlatform(FileSystem& disk, WorkScheduler& scheduler);
   // Queues an event, if the folder is watched. The queue is read `delay_us` after its first event.
   void report(WatchEvent event, std::uint64_t delay_us);
 
@@ -71,8 +71,8 @@ class SimPlatform final : public FolderPlatform, private Watcher {
   std::shared_ptr<WatchAhead> ahead() const override { return nullptr; }
 
   FileSystem& disk_;
-  Scheduler& scheduler_;
-  const Scheduler::Timer read_timer_;
+  WorkScheduler& scheduler_;
+  const WorkScheduler::Timer read_timer_;
   std::function<std::size_t()> drain_;  // null while the folder is not watched
   std::deque<WatchEvent> events_;
 };

@@ -14,7 +14,7 @@ namespace {
 using EventKind = WatchEvent::Kind;
 
 // Does a task's work at once, and leaves it to the test when the task ends.
-struct ManualScheduler final : Scheduler {
+struct ManualScheduler final : WorkScheduler {
   Clock::time_point now() const override { return time; }
   Timer add_timer(std::function<void()>) override { return 0; }
   void set_timer(Timer, Clock::time_point) override {}
