@@ -34,3 +34,21 @@ build() {
   cmake --preset "$preset" >&2 || die "cmake --preset $preset failed"
   cmake --build --preset "$preset" -j"$(nproc)" "${targets[@]}" "${quiet[@]}" >&2 || die "the build of preset $preset failed"
 }
+
+# Prints the comment at the top of the running script, and ends it.
+usage() {
+  sed -n '2,/^source/s/^# \?//p' "$0"
+  exit 0
+}
+
+# run_python FILE [ARGUMENT...]: becomes the Python program FILE, named from the project's root.
+run_python() {
+  exec "$(find_python)" -B "$root/$1" "${@:2}"
+}
+
+# asks_for_help [ARGUMENT...]
+asks_for_help() {
+  local word
+  for word in "$@"; do [[ $word == -h || $word == --help ]] && return 0; done
+  return 1
+}

@@ -70,7 +70,7 @@ class Demo:
 
     def start_app(self, node):
         self.apps[node.name] = subprocess.Popen(
-            [sys.executable, "-B", HERE.parent / "demo_app.py", "--name", node.name, "--folder", node.folder,
+            [sys.executable, "-B", HERE / "demo_app.py", "--name", node.name, "--folder", node.folder,
              "--port", str(self.app_ports[node.name])], start_new_session=True, preexec_fn=die_with_parent)
 
     def start(self):

@@ -1,5 +1,5 @@
-"""Runs of the real binaries for the black-box tests and scripts/blackbox: operations drawn from a
-seed, played, judged.
+"""Runs of the real binaries for the black-box tests and scripts/soak blackbox: operations drawn
+from a seed, played, judged.
 
 The seed decides what is done and in which order, not how fast: a run that failed may need several
 tries to fail again.

@@ -1,5 +1,5 @@
-"""scripts/blackbox: fresh clusters and fresh seeds until the time is over; what failed is played
-again with fewer operations.
+"""scripts/soak blackbox: fresh clusters and fresh seeds until the time is over; what failed is
+played again with fewer operations.
 """
 import argparse
 import os
@@ -81,7 +81,7 @@ def _deadline(seconds):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="scripts/blackbox")
+    parser = argparse.ArgumentParser(prog="scripts/soak blackbox")
     parser.add_argument("--binaries", required=True, type=pathlib.Path)
     parser.add_argument("--minutes", type=float, default=10)
     parser.add_argument("--seed", type=int)

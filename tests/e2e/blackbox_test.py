@@ -1,5 +1,5 @@
 """The real binaries against a model, against rsync, and against kill -9 after a durable `wait`. For
-longer: scripts/blackbox.
+longer: scripts/soak blackbox.
 """
 import e2e_case
 from blackbox_durable import durable

@@ -61,13 +61,13 @@ class SlowNode(http.server.ThreadingHTTPServer):
 
 
 class Application:
-    """scripts/demo_app.py of one server."""
+    """scripts/lib/demo_app.py of one server."""
 
     def __init__(self, node, waits=False):
         self.node, self.port = node, free_port()
         waiting = ["--wait-at", f"http://127.0.0.1:{node.http_port}"] if waits else []
         self.process = subprocess.Popen(
-            [sys.executable, "-B", e2e_case.ROOT / "scripts" / "demo_app.py", "--name", node.name, "--folder", node.folder,
+            [sys.executable, "-B", e2e_case.ROOT / "scripts/lib/demo_app.py", "--name", node.name, "--folder", node.folder,
              "--port", str(self.port), *waiting], start_new_session=True, preexec_fn=die_with_parent)
 
     def stop(self):

@@ -1,5 +1,5 @@
-"""scripts/load in short: no reader meets a missing upload, and one that joins gets no reader before
-it has everything.
+"""scripts/bench load in short: no reader meets a missing upload, and one that joins gets no reader
+before it has everything.
 """
 import json
 import subprocess

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Applications must find a synced folder exactly as they would find an ordinary one.
 
-Short by default. scripts/oracle sets SYNCLINE_ORACLE_BURSTS, _ROUNDS and _MINUTES for a soak.
+Short by default. `scripts/soak oracle` sets SYNCLINE_ORACLE_BURSTS, _ROUNDS and _MINUTES.
 """
 import concurrent.futures
 import os

@@ -1,4 +1,4 @@
-# The fuzz targets. Every build replays their seeds; scripts/fuzz also builds them with libFuzzer.
+# The fuzz targets. Every build replays their seeds; `scripts/test fuzz` adds libFuzzer.
 add_library(fuzz_targets STATIC link_targets.cpp member_targets.cpp parser_targets.cpp targets.cpp)
 syncline_unity(fuzz_targets)
 target_link_libraries(fuzz_targets PUBLIC syncline_node memory_disk GTest::gtest)

@@ -147,7 +147,7 @@ def table(results):
 
 
 def parse():
-    parser = argparse.ArgumentParser(prog="scripts/load", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(prog="scripts/bench load", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binaries", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--balancer", choices=(*BALANCERS, "all"), default="all")
     parser.add_argument("--mode", choices=(*MODES, "all"), default="all")

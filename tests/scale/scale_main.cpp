@@ -1,4 +1,4 @@
-// Clusters of 3 to 300 nodes and trees of up to a million records, simulated (scripts/sim-scale):
+// Clusters of 3 to 300 nodes and trees of up to a million records, simulated (scripts/sim scale):
 // one JSON object a line and a point.
 #include <fmt/format.h>
 

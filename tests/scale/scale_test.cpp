@@ -1,4 +1,4 @@
-// What scripts/sim-scale shows, in small and with bounds: none of these figures may grow with the
+// What scripts/sim scale shows, in small and with bounds: none of these figures may grow with the
 // size of the tree, and none with the square of the number of nodes.
 #include <gtest/gtest.h>
 

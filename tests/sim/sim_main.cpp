@@ -1,4 +1,4 @@
-// The simulator's command line (scripts/sim, scripts/sim-soak).
+// The simulator's command line (scripts/sim, scripts/sim soak).
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>

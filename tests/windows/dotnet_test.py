@@ -1,4 +1,4 @@
-"""The examples for Windows farms, on .NET, Mono and PowerShell for Linux: scripts/test-dotnet."""
+"""The examples for Windows farms, on .NET, Mono and PowerShell for Linux: scripts/test dotnet."""
 import os
 import pathlib
 import re
