@@ -299,7 +299,7 @@ void ChangeDetector::look(const std::string& path, bool subtree) {
     condition_.scan_awaited |= path.empty();
     return request_scan(path);
   }
-  if (!looks_.is_deferred(path)) look_now(path, nullptr);
+  if (!looks_.is_deferred(path)) looks_.add_ordered(path);
 }
 
 void ChangeDetector::look_asked(const std::string& path) {

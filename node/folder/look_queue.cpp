@@ -15,6 +15,10 @@ constexpr std::size_t kDueLooksAtOnce = 128, kScanLooksAtOnce = 256;
 constexpr std::size_t kOwnLooksInline = 8;  // from this number on a worker does the stats
 constexpr std::size_t kNewFilesPerTask = 16;
 constexpr std::size_t kSlowLooksRunningMax = 8;  // a fresh upload waits for these
+// After `chown -R` on all servers, thousands of applies fail, and each orders a look. Without this
+// bound their reads kept a visitor's photo waiting for over 8 s.
+constexpr std::size_t kOrderedLooksRunningMax = 8;
+constexpr std::size_t kOrderedLooksWaitingMax = 65'536;  // more start at once
 constexpr std::size_t kRecheckedPathsMax = 512;  // a scan takes care of more
 constexpr std::size_t kJustFoundMax = 1024;      // more than one turn of the loop reports
 constexpr std::size_t kProblemPathsMax = 1000;   // as many as the replica keeps
@@ -111,6 +115,25 @@ void LookQueue::add_scan_looks(std::vector<Look> looks) {
   for (Look& look : looks) scan_looks_.push_back(std::move(look));
 }
 
+void LookQueue::add_ordered(const std::string& path) {
+  if (ordered_paths_.insert(path).second) ordered_.push_back(path);
+  start_ordered();
+}
+
+void LookQueue::start_ordered() {
+  while (!ordered_.empty() && (ordered_looks_running_ < kOrderedLooksRunningMax ||
+                               ordered_.size() > kOrderedLooksWaitingMax)) {
+    Look look;
+    look.path = std::move(ordered_.front());
+    look.force = true;
+    ordered_.pop_front();
+    ordered_paths_.erase(look.path);
+    if (awaits_running_look(look)) continue;
+    ++ordered_looks_running_;
+    start(std::move(look), Cause::change, [this](bool) { --ordered_looks_running_; });
+  }
+}
+
 bool LookQueue::overdue() {
   const auto now = context_.scheduler.now();
   if (intake_.hurry(now)) {
@@ -123,6 +146,7 @@ bool LookQueue::overdue() {
 }
 
 void LookQueue::pump() {
+  start_ordered();
   // Waits until many looks can start together, so that workers are not woken for each.
   if (running_.size() > kLooksRunningMax / 2) return listener_.progressed();
   context_.scheduler.batch([this] {
@@ -191,6 +215,14 @@ bool LookQueue::start_scan_looks() {
   return true;
 }
 
+// On a busy host looks at a large file would queue up, each to read all of it. The intake merges
+// them. Returns true if it has taken this one.
+bool LookQueue::awaits_running_look(const Look& look) {
+  if (!intake_.is_large(look.path) || !running_.contains(look.path)) return false;
+  intake_.again(look, context_.scheduler.now());
+  return true;
+}
+
 void LookQueue::start(Look look, Cause cause, Done done) {
   const auto open = folder();
   if (!open || (!condition_.stopped.empty() && cause != Cause::scan)) {
@@ -200,10 +232,7 @@ void LookQueue::start(Look look, Cause cause, Done done) {
     return;
   }
   if (look.path.empty()) look.path = kRootPath;
-  // On a busy host looks would queue up, each to read the whole file. The intake merges them.
-  if (cause == Cause::change && !done && intake_.is_large(look.path) &&
-      running_.contains(look.path))
-    return intake_.again(look, context_.scheduler.now());
+  if (cause == Cause::change && !done && awaits_running_look(look)) return;
   // This look may change the index. Until then, a stat that agrees with the index proves nothing.
   (void)own_changes_.take_recent(look.path);
   const auto order = std::make_shared<Order>();

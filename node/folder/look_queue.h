@@ -39,6 +39,8 @@ class LookQueue {
   // Both only queue looks: call pump() afterwards.
   void add_event(const WatchEvent& event);
   void add_scan_looks(std::vector<Look> looks);
+  // Has the path read for the replica, at once unless many such looks are running.
+  void add_ordered(const std::string& path);
   void clear_events() { intake_.clear(); }
   void clear_scan_looks() { scan_looks_.clear(); }
   // Starts the looks that are due, as far as there is room: the watcher's first, then the scans'.
@@ -80,7 +82,9 @@ class LookQueue {
   void recheck_below(const std::string& directory);
   void start_due(Clock::time_point now);
   void start_slow();
+  void start_ordered();
   bool start_scan_looks();
+  bool awaits_running_look(const Look& look);
   bool is_new(const Look& look) const;
   bool may_be_own(const Look& look) { return own_changes_.take_recent(look.path) && !look.force; }
   bool look_at_new_directory(const Look& look);
@@ -103,7 +107,10 @@ class LookQueue {
   std::deque<std::string> just_found_;  // reported as present, and perhaps not in the index yet
   std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
-  std::size_t scan_looks_running_ = 0, slow_looks_running_ = 0;
+  // The replica's looks that wait, oldest first, and their paths.
+  std::deque<std::string> ordered_;
+  std::set<std::string> ordered_paths_;
+  std::size_t scan_looks_running_ = 0, slow_looks_running_ = 0, ordered_looks_running_ = 0;
   bool leader_running_ = false;  // a new or renamed directory is reported before its entries
   bool missed_ = false;
   bool has_leases_ = true;  // until a look finds otherwise

@@ -284,7 +284,10 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
   task.applying = true;
   if (request.bytes && !request.bytes->empty())
     task.writing_bytes.set(kApplyOverheadBytes + request.bytes->size());
-  folder_.jobs.start<ApplyResult>(target.path, false,
+  // `chmod -R` and `rm -r` make thousands of jobs that no visitor waits for.
+  const bool can_wait = old.kind == Kind::file &&
+                        (target.content.kind == Kind::deleted || same_bytes(old, target.content));
+  folder_.jobs.start<ApplyResult>(target.path, can_wait,
                                   ApplyJob{std::move(request), retries.contains(target.path)},
                                   [this, &task](const auto& result) { on_job_done(task, result); });
 }

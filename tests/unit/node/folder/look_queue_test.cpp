@@ -80,6 +80,23 @@ TEST_F(LookQueueTest, AScanReportsANewDirectoryBeforeItsFiles) {
   EXPECT_EQ(finish("d/f").state, Observation::State::present);
 }
 
+TEST_F(LookQueueTest, ThousandsOfTheReplicasLooksDoNotFillTheWorkersQueue) {
+  constexpr std::size_t kFiles = 2000;
+  for (std::size_t i = 0; i < 2 * kFiles; ++i) {
+    const std::string path = "d/" + std::to_string(i % kFiles);
+    if (i < kFiles) disk_->app_write(path, "bytes");
+    looks_.add_ordered(path);
+  }
+  std::size_t looks = 0;
+  for (; !scheduler_.tasks.empty(); ++looks) {
+    ASSERT_LE(looks_.running().size(), 32U);
+    const auto strand = scheduler_.tasks.extract(scheduler_.tasks.begin());
+    for (const auto& task : strand.mapped()) task->done();
+  }
+  EXPECT_EQ(told_.size(), kFiles);
+  EXPECT_LE(looks, kFiles + 32) << "orders for a path that waits are merged";
+}
+
 TEST_F(LookQueueTest, ARenamedFileIsReportedWithItsOldPath) {
   disk_->app_rename("d/f", "d/f.1");
   look("d/f.1", "d/f");
