@@ -12,11 +12,6 @@ target_link_libraries(syncline_node PUBLIC syncline_storage syncline_llhttp PkgC
                       PRIVATE PkgConfig::ENET spdlog::spdlog nlohmann_json::nlohmann_json Threads::Threads
                               PkgConfig::PROMETHEUS)
 
-if(TARGET PkgConfig::TCMALLOC)
-  target_link_libraries(syncline_node PRIVATE PkgConfig::TCMALLOC)
-  target_compile_definitions(syncline_node PRIVATE SYNCLINE_TCMALLOC)
-endif()
-
 target_compile_definitions(syncline_node PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
 
 set(scripts base.js overview.js diff.js conflicts.js history.js recovery.js main.js)

@@ -209,7 +209,6 @@ bool Daemon::commit() {
   }
   const Executor::Batch batch(executor_);
   for (Effect& effect : *effects) execute(effect);
-  jobs_.begin_due();
   return true;
 }
 

@@ -142,7 +142,6 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   clean_store(context_, *opened->folder);
   stop_watching();
   start_watching(*opened);
-  if (watcher_) opened->watch_ahead = watcher_->ahead();
   options().slot->put(opened);
   request_scan("");
   drain_watcher();

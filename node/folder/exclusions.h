@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "node/folder/folder_context.h"
+#include "storage/watch/watcher.h"
 #include "protocol/ignore.h"
 
 namespace syncline {

@@ -21,11 +21,6 @@ class JobWorker {
  public:
   virtual ~JobWorker() = default;
   virtual FileOutcome run(Folder& folder, const FileJob& job) { return run_job(folder, job); }
-  // See Folder::apply_new().
-  virtual std::vector<ApplyResult> run_group(Folder& folder, const Folder::NextRequests& next,
-                                             const Folder::BeforeShowing& before_showing) {
-    return folder.apply_new(next, before_showing);
-  }
 };
 
 }  // namespace syncline

@@ -7,7 +7,6 @@
 
 #include "storage/disk/file_system.h"
 #include "storage/folder/folder.h"
-#include "storage/watch/watcher.h"
 
 namespace syncline {
 
@@ -15,7 +14,6 @@ namespace syncline {
 struct OpenFolder {
   std::shared_ptr<FileSystem> fs;
   std::unique_ptr<Folder> folder;
-  std::shared_ptr<WatchAhead> watch_ahead{};  // null if the folder is not watched
 };
 
 // Holds a folder while it is open, else null. It may outlive the ChangeDetector. Thread-safe.

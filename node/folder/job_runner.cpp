@@ -45,11 +45,7 @@ JobRunner::JobRunner(WorkScheduler& scheduler, FindFolder find, std::function<vo
     : scheduler_(scheduler),
       find_(std::move(find)),
       tell_(std::move(tell)),
-      worker_(std::move(worker)),
-      groups_(scheduler, worker_, [this](ApplyGroups::Group& group) {
-        for (std::size_t i = 0; i < group.jobs.size(); ++i)
-          finish(group.jobs[i], std::move(group.results[i]));
-      }) {}
+      worker_(std::move(worker)) {}
 
 void JobRunner::start(FileJob job) {
   ChangeDetector* const detector = find_(job.folder);
@@ -61,10 +57,9 @@ void JobRunner::start(FileJob job) {
     detector->applying(request.path);
     if (!request.from.empty()) detector->applying(request.from);
     if (request.inside) detector->renaming(request.from, request.path);
-    // Where each file is synced, several workers are faster than one group.
-    if (auto directory = folder->folder->syncs_before_showing() ? std::nullopt : new_in(job))
-      return groups_.add(folder, *std::move(directory), std::move(job));
-    directory_strand = groups_.strand_for({job.folder, request.path});
+    directory_strand = new_directories_.strand_above({job.folder, request.path});
+    if (!request.expect.present() && request.content.kind == Kind::directory)
+      new_directories_.begin({job.folder, request.path});
   }
   const auto shared = std::make_shared<const FileJob>(std::move(job));
   scheduler_.run(
@@ -83,6 +78,7 @@ void JobRunner::finish(const FileJob& job, FileOutcome outcome) {
     const bool done = std::get<ApplyResult>(outcome).outcome == ApplyResult::Outcome::applied;
     if (ChangeDetector* detector = request.inside ? find_(job.folder) : nullptr)
       detector->renamed(request.from, request.path, done);
+    new_directories_.end({job.folder, request.path});
     applied_[job.folder].push_back(request.path);
     if (!request.from.empty()) applied_[job.folder].push_back(request.from);
   }

@@ -1,8 +1,9 @@
 #pragma once
 #include <map>
 
-#include "node/folder/apply_groups.h"
 #include "node/folder/change_detector.h"
+#include "node/folder/file_jobs.h"
+#include "node/folder/new_directories.h"
 
 namespace syncline {
 
@@ -17,8 +18,6 @@ class JobRunner {
 
   // Every job leads to one FileDone. A job for a folder that is not open fails.
   void start(FileJob job);
-  // See ApplyGroups.
-  void begin_due() { groups_.begin_due(); }
   // To be called when the replica has taken all queued events.
   void outcomes_taken();
 
@@ -29,7 +28,7 @@ class JobRunner {
   const FindFolder find_;
   const std::function<void(Event)> tell_;
   const std::shared_ptr<JobWorker> worker_;
-  ApplyGroups groups_;
+  NewDirectories new_directories_;
   std::map<FolderId, std::vector<std::string>> applied_;  // their FileDone is still queued
 };
 

@@ -3,7 +3,7 @@
 namespace syncline {
 
 // Makes malloc keep up to about 64 MiB of freed buffers, which saves page faults during transfers.
-// tcmalloc does this by itself. Call once, before starting threads.
+// Call once, before starting threads.
 void tune_allocator();
 
 // Gives new threads stacks of 8 MiB, whatever `ulimit -s` says. The HTTP library matches headers by

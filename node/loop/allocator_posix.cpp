@@ -4,9 +4,7 @@
 
 #include <cstdlib>  // says whether this is glibc
 
-#ifdef SYNCLINE_TCMALLOC
-#include <gperftools/malloc_extension_c.h>
-#elif defined(__GLIBC__)
+#ifdef __GLIBC__
 #include <malloc.h>
 #endif
 
@@ -18,7 +16,7 @@ constexpr int kKeptBytes = 32 << 20;
 // mallopt(3). Both thresholds grow by themselves, too, but only once a mapped block is freed, and
 // then up to twice its size only.
 void tune_allocator() {
-#if defined(__GLIBC__) && !defined(SYNCLINE_TCMALLOC)
+#ifdef __GLIBC__
   constexpr int piece_bytes = 4 << 20;
   ::mallopt(M_MMAP_THRESHOLD, piece_bytes);
   ::mallopt(M_TRIM_THRESHOLD, 2 * kKeptBytes);
@@ -35,11 +33,7 @@ void set_thread_stack_size() {
 }
 
 void release_memory() {
-#ifdef SYNCLINE_TCMALLOC
-  std::size_t free_bytes = 0;
-  MallocExtension_GetNumericProperty("tcmalloc.pageheap_free_bytes", &free_bytes);
-  if (free_bytes > kKeptBytes) MallocExtension_ReleaseToSystem(free_bytes - kKeptBytes);
-#elif defined(__GLIBC__)
+#ifdef __GLIBC__
   ::malloc_trim(kKeptBytes);
 #endif
 }

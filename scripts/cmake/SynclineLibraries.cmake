@@ -21,10 +21,6 @@ check_cxx_symbol_exists(XXH3_128bits_withSecret_dispatch xxh_x86dispatch.h SYNCL
 unset(CMAKE_REQUIRED_LIBRARIES)
 # Vectorized AES-GCM for x86-64. The fallback is libsodium.
 find_library(SYNCLINE_IPSEC_MB IPSec_MB)
-# An allocator for threads that free what others have made. Sanitizers bring their own.
-if(NOT SYNCLINE_SANITIZE)
-  pkg_check_modules(TCMALLOC IMPORTED_TARGET libtcmalloc_minimal)
-endif()
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)

@@ -62,8 +62,6 @@ ApplyResult Applier::run() {
   } else if (r_.content.hash == f_.marker_hash) {
     // It might belong to the node's user here. An application could then pass it off as a backup's.
     set(Outcome::unsupported, "it is a copy of the folder's marker: remove it");
-  } else if (within_) {
-    build_in_place();
   } else if (r_.expect.present()) {
     apply_present();
   } else {

@@ -25,22 +25,10 @@ Hash128 hash_for_name(const Content& content, const HashKey& key);
 // for the path's apply, so only applications can find the path empty in between.
 class Applier {
  public:
-  // A new directory that is still in staging. Its entries are built in place.
-  struct Within {
-    std::string at;
-    std::optional<Folder::Impl::Owner> owner;
-    bool spoiled = false;  // holds an unfinished entry, so it must not become visible
-  };
   // All arguments must outlive the Applier.
-  Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold,
-          Within* within = nullptr)
-      : f_(folder), r_(made_safe(request)), hold_(hold), within_(within) {}
+  Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold)
+      : f_(folder), r_(made_safe(request)), hold_(hold) {}
   ApplyResult run();
-  using Requests = std::vector<const ApplyRequest*>;
-  // Creates a directory together with its entries: the rest of `requests`, and what `next` adds to
-  // them. Returns false if nothing became visible; then only results[0].made_parents is valid.
-  bool run_with(Requests& requests, const Folder::NextRequests& next,
-                const Folder::BeforeShowing& before_showing, std::vector<ApplyResult>& results);
 
  private:
   using Outcome = ApplyResult::Outcome;
@@ -65,7 +53,6 @@ class Applier {
 
   void apply_present();
   void apply_absent();
-  void build_in_place();
   void remove_directory();
   void change_attributes();
   Result<LocalAttributes> change_directory_metadata(const FileStat& stat);
@@ -80,7 +67,6 @@ class Applier {
   bool look(Current& current);
   bool guard(Current& current);
   bool build(Built& built, const std::optional<Folder::Impl::Owner>& owner);
-  std::string next_place() const;
   bool build_file(Built& built);
   bool copy_visible_file(Built& built);
   bool take_file(Built& built);
@@ -134,7 +120,6 @@ class Applier {
   const ApplyRequest& r_;
   ApplyResult out_;
   FileSystem::Hold& hold_;
-  Within* const within_;
 };
 
 // Returns whether `stat` matches the index. With `moved`, ignores ctime, which a rename changes.

@@ -30,11 +30,6 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
   return owner_;
 }
 
-std::string Applier::next_place() const {
-  return within_ ? within_->at + r_.path.substr(parent_path(r_.path).size())
-                 : names::building(f_.staging.next_number());
-}
-
 bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
   const auto plan = f_.attributes.plan(r_.content, owner);
   if (!plan) return give_up(plan.error());
@@ -42,7 +37,7 @@ bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owne
   if (r_.content.kind == Kind::file) {
     done = build_file(built) && finish_file(built, *plan);
   } else {
-    built.at = next_place();
+    built.at = names::building(f_.staging.next_number());
     const auto made = r_.content.kind == Kind::directory
                           ? f_.fs.make_directory(built.at, r_.content.mode | 0700)
                           : f_.fs.make_symlink(built.at, r_.content.target);
@@ -58,14 +53,9 @@ bool Applier::build_file(Built& built) {
   if (r_.bytes) {
     if (r_.bytes->size() != r_.content.size || f_.key.hash(*r_.bytes) != r_.content.hash)
       return give_up(Outcome::no_content);
-    built.at = next_place();
+    built.at = names::building(f_.staging.next_number());
     // The node's user must be able to write the file. The final mode comes after the owner.
     auto file = f_.fs.open_new(built.at, (r_.content.mode & 0777) | 0600);
-    // The file system may treat two names as one, such as Readme and README.
-    if (!file && file.error().code == Error::Code::exists) {
-      built.at.clear();
-      return give_up(Outcome::changed);
-    }
     if (!file) return give_up(file.error());
     built.file = *std::move(file);
     auto written = r_.bytes->empty()
@@ -94,7 +84,7 @@ bool Applier::build_file(Built& built) {
 }
 
 bool Applier::copy_visible_file(Built& built) {
-  built.at = next_place();
+  built.at = names::building(f_.staging.next_number());
   auto file = f_.fs.clone(r_.path, built.at).and_then([&] { return f_.fs.open(built.at); });
   if (!file && file.error().code == Error::Code::not_found) return give_up(Outcome::changed);
   if (!file) return give_up(file.error());
@@ -118,8 +108,7 @@ Result<FileStat> Applier::set_metadata(Built& built, const AttributePlan& plan) 
   const bool is_set = now->mode == built.local->mode;
   if (Status set = is_set ? Status{} : file.set_attributes(built.local->mode, std::nullopt); !set)
     return tl::unexpected(set.error());
-  const bool is_final = is_set && !written->changed;
-  return within_ && !is_final ? file.stat() : now;  // elsewhere record_applied() looks again
+  return now;  // record_applied() looks again
 }
 
 // Sets all but mode and mtime of a directory or symlink in staging. The result lacks the owner.
@@ -181,11 +170,10 @@ void Applier::discard(Built& built) {
   if (built.was_staged) {
     const std::string staged = names::staged(r_.content.hash);
     if (built.at != staged) f_.fs.replace(built.at, staged);
+  } else if (r_.content.kind == Kind::directory) {
+    f_.fs.remove_directory(built.at);
   } else {
-    const Status removed = r_.content.kind == Kind::directory ? f_.fs.remove_directory(built.at)
-                                                              : f_.fs.remove_file(built.at);
-    if (within_ && !removed && removed.error().code != Error::Code::not_found)
-      within_->spoiled = true;
+    f_.fs.remove_file(built.at);
   }
   built.at.clear();
 }

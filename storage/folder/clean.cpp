@@ -84,8 +84,7 @@ void Cleaner::clean_one(const Entry& entry) {
 void Cleaner::clean_new(const Entry& entry) {
   const Hash128& hash = entry.found.swap.new_hash;
   if (entry.stat.type == FileType::directory) {
-    entry.found.what == What::building ? f_.remove_new(entry.at)
-                                       : void(f_.fs.remove_directory(entry.at));
+    f_.fs.remove_directory(entry.at);
   } else if (is_new(entry) && entry.stat.type == FileType::file && keep_(hash)) {
     f_.fs.replace(entry.at, names::part(hash));
   } else {

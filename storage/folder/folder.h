@@ -172,15 +172,6 @@ class Folder {
   // Makes a version visible. Readers see the old version or the new one, never a part. A file that
   // replaces another is synced first; for a staged file the caller must have done that.
   ApplyResult apply(const ApplyRequest& request);
-  // Returns the next batch of requests, or none at the end. The first batch must not be empty.
-  using NextRequests = std::function<std::vector<const ApplyRequest*>()>;
-  // Called when a new directory is complete at `directory` in staging, before it moves to `path`.
-  using BeforeShowing = std::function<void(const std::string& directory, const std::string& path)>;
-  // Creates new entries of one directory. If the first request is the directory itself, it appears
-  // with all its entries at once. Returns one result per request, in order. The requests must live
-  // until then.
-  std::vector<ApplyResult> apply_new(const NextRequests& next,
-                                     const BeforeShowing& before_showing = {});
   // Checks the retired files that are due, or all of them with `at_once` (retired_files.h). Returns
   // the writes found in them. Call it every second while retired_count() > 0, but not during
   // clean_staging().

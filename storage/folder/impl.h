@@ -37,8 +37,6 @@ struct Folder::Impl {
   // Returns the owner to give new entries of `directory`; nullopt unless we run as root. The answer
   // is cached for a second.
   std::optional<Owner> owner_in(std::string_view directory);
-  // Removes a directory that we built in staging, with its entries.
-  void remove_new(const std::string& made);
 
  private:
   std::mutex mutex_;

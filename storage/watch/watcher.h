@@ -44,16 +44,6 @@ struct WatchHealth {
   std::string problem;            // Why some changes cause no events; empty if all do.
 };
 
-// Watches a directory that the node has built in staging, before it is renamed into the folder. Its
-// entries then need no looks. Thread-safe; may outlive the watcher.
-class WatchAhead {
- public:
-  virtual ~WatchAhead() = default;
-  // Announces that `directory`, in the store, is complete and will move to `path`. It is absolute
-  // or relative to the root. Does nothing if it cannot be watched.
-  virtual void watch(const std::string& directory, const std::string& path) = 0;
-};
-
 // Watches a folder recursively, except for `.syncline`. Follows no symlink. A new directory is
 // watched first and listed afterwards, so no change falls in between. Missed events (queue
 // overflow, limits) always become a rescan event. The first rescan event for the root means that
@@ -80,7 +70,6 @@ class Watcher {
   // Returns the directories at and below which changes cause no events. Returns none if they are
   // unknown, or more than `most`.
   virtual std::vector<std::string> unwatched(std::size_t /*most*/) const { return {}; }
-  virtual std::shared_ptr<WatchAhead> ahead() const = 0;
   // For FileSystem::track_writes(). Empty where other machines may write without events.
   virtual std::weak_ptr<WriteTracker> write_tracker() const { return {}; }
 };

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "storage/disk/file_posix.h"
-#include "storage/watch/watcher_ahead.h"
+#include "storage/watch/watcher.h"
 #include "storage/watch/watcher_inotify.h"
 #include "storage/watch/watcher_tree.h"
 
@@ -28,7 +28,7 @@ class DirectoryWatches {
   using Id = WatchTree::Id;
   using Sink = Watcher::Sink;
 
-  DirectoryWatches(posix::Fd root, InotifyCalls& calls, AheadWatches& ahead);
+  DirectoryWatches(posix::Fd root, InotifyCalls& calls);
   ~DirectoryWatches();
   // Watches the root and asks for all below it to be watched.
   Status start();
@@ -80,7 +80,6 @@ class DirectoryWatches {
 
   posix::Fd root_;
   InotifyCalls& calls_;
-  AheadWatches& ahead_;
   const dev_t device_;
   // The device, if the link count of a directory on it reveals the number of subdirectories.
   const std::optional<dev_t> counted_;

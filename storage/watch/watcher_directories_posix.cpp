@@ -114,10 +114,9 @@ struct DirectoryWatches::Listing {
   ~Listing() { closedir(dir); }
 };
 
-DirectoryWatches::DirectoryWatches(Fd root, InotifyCalls& calls, AheadWatches& ahead)
+DirectoryWatches::DirectoryWatches(Fd root, InotifyCalls& calls)
     : root_(std::move(root)),
       calls_(calls),
-      ahead_(ahead),
       device_(posix::device_of(root_.get())),
       counted_(device_that_counts(root_.get())) {}
 DirectoryWatches::~DirectoryWatches() = default;
@@ -207,7 +206,6 @@ void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, co
   if (watch < 0) return cannot_watch(at, -watch, walk, sink);
   const Id added = tree_.add(at.parent, at.name);
   tree_.set_watch(added, watch);
-  if (ahead_.take(watch, path)) return;
   if (walk != Walk::initial || !has_no_directory(directory))
     queue_walk(added, walk == Walk::again ? Walk::fresh : walk);
 }

@@ -82,8 +82,7 @@ class InotifyWatcher final : public Watcher {
   InotifyWatcher(Fd root, std::shared_ptr<TrackingInotify> calls)
       : foreign_(foreign_writers(root.get())),
         calls_(std::move(calls)),
-        ahead_(std::make_shared<AheadWatches>(Fd(::fcntl(root.get(), F_DUPFD_CLOEXEC, 0)), calls_)),
-        directories_(std::move(root), *calls_, *ahead_) {}
+        directories_(std::move(root), *calls_) {}
   Status start() { return directories_.start(); }
 
   int fd() const override { return calls_->fd(); }
@@ -97,7 +96,6 @@ class InotifyWatcher final : public Watcher {
   std::vector<std::string> unwatched(std::size_t most) const override {
     return directories_.unwatched_paths(most);
   }
-  std::shared_ptr<WatchAhead> ahead() const override { return ahead_; }
   std::weak_ptr<WriteTracker> write_tracker() const override {
     return foreign_ == nullptr ? calls_ : nullptr;
   }
@@ -133,7 +131,6 @@ class InotifyWatcher final : public Watcher {
 
   const char* foreign_;
   const std::shared_ptr<TrackingInotify> calls_;
-  const std::shared_ptr<AheadWatches> ahead_;
   DirectoryWatches directories_;
   alignas(inotify_event) std::array<char, limits::watch_read_bytes> buffer_;
   std::size_t at_ = 0, end_ = 0;
@@ -187,7 +184,6 @@ bool InotifyWatcher::drain(const Sink& sink, std::size_t budget) {
 
 void InotifyWatcher::handle(const Raw& raw, const Sink& sink) {
   if (raw.mask & IN_Q_OVERFLOW) {
-    ahead_->events_lost();
     sink({EventKind::rescan,
           "",
           {},
@@ -198,7 +194,7 @@ void InotifyWatcher::handle(const Raw& raw, const Sink& sink) {
   }
   const WatchTree& tree = directories_.tree();
   const Id id = tree.find_watch(raw.watch);
-  if (id == WatchTree::none) return void(ahead_->take(raw.watch));
+  if (id == WatchTree::none) return;
   if (raw.mask & IN_UNMOUNT) {
     const std::string path = tree.path(id);
     sink({EventKind::root_lost,

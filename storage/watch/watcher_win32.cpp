@@ -42,7 +42,6 @@ class WindowsWatcher final : public Watcher {
   bool settled() const override { return true; }
   WatchHealth health() const override { return {1, 0, ""}; }
   void refresh() override {}
-  std::shared_ptr<WatchAhead> ahead() const override { return nullptr; }
 
  private:
   void run();

@@ -94,7 +94,9 @@ void a_tree(Machine& m) {
 }
 
 void a_new_directory(Machine& m) {
-  m.apply_new("d", a_directory(), {{"p", bytes_of('p')}, {"q", bytes_of('q')}});
+  m.apply("d", a_directory());
+  m.apply_file("d/p", bytes_of('p'));
+  m.apply_file("d/q", bytes_of('q'));
   m.group();
   m.apply_file("d/p", bytes_of('n'));
 }

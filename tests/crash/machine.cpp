@@ -157,25 +157,6 @@ void Machine::applied(const ApplyRequest& request, const ApplyResult& result) {
   put(path, entry);
 }
 
-void Machine::apply_new(const std::string& directory, const Content& content,
-                        const std::map<std::string, std::string>& files) {
-  shows(directory, std::nullopt);
-  std::vector<ApplyRequest> requests(1);
-  requests[0].path = directory, requests[0].content = content;
-  for (const auto& [name, bytes] : files) {
-    ApplyRequest& r = requests.emplace_back();
-    r.path = directory + '/' + name, r.content = file(bytes), r.bytes = SharedBytes(bytes);
-    shows(r.path, bytes);
-  }
-  intend(requests);
-  std::vector<const ApplyRequest*> together;
-  for (const ApplyRequest& r : requests) together.push_back(&r);
-  const auto results = folder_->apply_new([&] { return std::exchange(together, {}); });
-  for (std::size_t i = 0; i < requests.size(); ++i) applied(requests[i], results[i]);
-  forget_intents(requests.size());
-  commit("has applied " + directory);
-}
-
 void Machine::conflict_over(const std::string& path, const std::string& loser) {
   Conflict conflict;
   conflict.loser = record(path, file(loser));

@@ -43,8 +43,6 @@ class Machine {
     apply_file(path, bytes, How{});
   }
   void apply(const std::string& path, const Content& content);  // a directory, a link, or nothing
-  void apply_new(const std::string& directory, const Content& content,
-                 const std::map<std::string, std::string>& files);  // in one go
   void conflict_over(const std::string& path,
                      const std::string& loser);  // its bytes are claimed to be in versions/
   void group();

@@ -152,8 +152,6 @@ void Node::carry_out(std::vector<Effect> effects) {
     } else if (std::holds_alternative<WaitOver>(effect) || std::holds_alternative<FindOver>(effect))
       later(0, [this, effect] { answered(effect); });
   }
-  if (process_.get() != p) return;
-  process_->jobs->begin_due();
 }
 
 // Only its writer adds the new field to an entry. Every other node must have stored it.

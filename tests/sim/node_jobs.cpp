@@ -97,20 +97,6 @@ class Node::Worker final : public JobWorker {
     return outcome;
   }
 
-  std::vector<ApplyResult> run_group(Folder& folder, const Folder::NextRequests& next,
-                                     const Folder::BeforeShowing& before_showing) override {
-    std::vector<const ApplyRequest*> all;
-    const auto begin_next = [&] {
-      auto requests = next();
-      for (const ApplyRequest* request : requests) node_.begin_apply(*all.emplace_back(request));
-      return requests;
-    };
-    auto results = JobWorker::run_group(folder, begin_next, before_showing);
-    for (std::size_t i = 0; i < all.size(); ++i) node_.end_apply(*all[i], results[i]);
-    node_.end_applies();
-    return results;
-  }
-
  private:
   Node& node_;
 };

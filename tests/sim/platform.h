@@ -68,7 +68,6 @@ class SimPlatform final : public FolderPlatform, private Watcher {
   bool settled() const override { return true; }
   WatchHealth health() const override { return {}; }
   void refresh() override {}
-  std::shared_ptr<WatchAhead> ahead() const override { return nullptr; }
 
   FileSystem& disk_;
   WorkScheduler& scheduler_;

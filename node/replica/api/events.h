@@ -26,7 +26,6 @@ struct Now {
 // Makes a version visible. ApplyResult.
 struct ApplyJob {
   ApplyRequest request;
-  bool waits = false;  // a retry: runs alone, after the looks at its path
 };
 // Reads from `path`; without a path, from the kept content `version`. Result<SharedBytes>.
 struct ReadJob {
@@ -121,8 +120,8 @@ using JobId = std::uint64_t;
 struct FileJob {
   JobId id = 0;
   FolderId folder = 0;
-  // Jobs of one strand run in order, others in parallel. The exception: new files of one directory
-  // are created in batches, which may cross a look at one of them.
+  // Jobs of one strand run in order, others in parallel. The exception: an apply below a directory
+  // that is being created takes the directory's strand, and may cross a look at its own path.
   std::string strand;
   bool bulk = false;  // may have to wait for jobs that are not bulk
   std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob,

@@ -56,8 +56,7 @@ void Applier::check_name(Task& task) {
     }
     end(task);
   };
-  folder_.jobs.start<ApplyResult>(task.target.path, false, ApplyJob{std::move(request), true},
-                                  done);
+  folder_.jobs.start<ApplyResult>(task.target.path, false, ApplyJob{std::move(request)}, done);
 }
 
 // Tries the next source, the cheapest first: the message, a file on this disk, a delta, a peer.
@@ -287,8 +286,7 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
   // `chmod -R` and `rm -r` make thousands of jobs that no visitor waits for.
   const bool can_wait = old.kind == Kind::file &&
                         (target.content.kind == Kind::deleted || same_bytes(old, target.content));
-  folder_.jobs.start<ApplyResult>(target.path, can_wait,
-                                  ApplyJob{std::move(request), retries.contains(target.path)},
+  folder_.jobs.start<ApplyResult>(target.path, can_wait, ApplyJob{std::move(request)},
                                   [this, &task](const auto& result) { on_job_done(task, result); });
 }
 
@@ -340,8 +338,7 @@ static void record_vacated(FolderScope& folder, Contents& contents, const Task& 
 
 void Applier::finish(Task& task, const ApplyResult& result) {
   const std::string& path = task.target.path;
-  observer_.races.note_change(
-      path, result.outcome == Outcome::applied && (result.unordered || !task.expected.present()));
+  observer_.races.note_change(path, result.outcome == Outcome::applied && result.unordered);
   record_parents(task, result);
   switch (result.outcome) {
     case Outcome::applied:

@@ -126,29 +126,6 @@ TEST(Watcher, ADirectoryMovedOutIsNotWatchedAnyMore) {
   EXPECT_TRUE(folder.events.empty());
 }
 
-TEST(Watcher, ADirectoryThatWasWatchedBeforeIsNotListed) {
-  WatchedFolder folder;
-  folder.open();
-  const auto ahead = folder.watcher->ahead();
-  for (const char* name : {"here", "elsewhere", "touched"}) {
-    const std::string made = std::string(".syncline/") + name;
-    folder.make(made);
-    folder.write(made + "/file");
-    ahead->watch(made, name);
-  }
-  folder.write(".syncline/touched/file");  // by whoever has found it there
-  folder.pump();
-  folder.rename(".syncline/here", "here");
-  folder.rename(".syncline/elsewhere", "another");
-  folder.rename(".syncline/touched", "touched");
-  folder.pump();
-  EXPECT_TRUE(folder.has(EventKind::created, "here"));
-  EXPECT_FALSE(folder.has(EventKind::arrived, "here/file"));
-  EXPECT_TRUE(folder.has(EventKind::arrived, "another/file"));
-  EXPECT_TRUE(folder.has(EventKind::arrived, "touched/file"));
-  folder.expect_all_watched();
-}
-
 TEST(Watcher, WhatNodesKeepForThemselvesIsNotWatchedAnywhere) {
   WatchedFolder folder;
   folder.make("before/.syncline/staging");
