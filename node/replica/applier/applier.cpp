@@ -168,7 +168,7 @@ bool Applier::is_move_source(const std::string& path, const Content& content) {
   const PathEntry entry = folder_.get(path);
   return entry.pending() && !exists(entry) && entry.disk->state.content == content &&
          !observer_.is_busy(path) && !renames.covers(path) &&
-         !folder_.index.conflict_needs(content.hash) && !folder_.hold_back(path, entry);
+         !folder_.index.conflict_needs(content.hash) && !folder_.paths.update_hold(path);
 }
 
 // Follows another node's rename of a file by one job for both paths. The source gets a task that
@@ -201,7 +201,7 @@ bool Applier::try_move(Task& task) {
 void Applier::apply(Task& task) {
   const Record& target = task.target;
   const PathEntry entry = folder_.get(target.path);
-  if (folder_.hold_back(target.path, entry) ||
+  if (folder_.paths.update_hold(target.path) ||
       folder_.policy.ignores(target.path, target.content.kind))
     return end(task);
   const bool has_waited = task.intent.has_value();
@@ -311,11 +311,9 @@ void Applier::on_job_done(Task& task, const ApplyResult& result) {
 // The source of a failed move becomes an ordinary deletion.
 void Applier::on_not_moved(const std::string& source,
                            const std::optional<Fingerprint>& given_back) {
-  PathEntry entry = folder_.get(source);
-  if (given_back && entry.disk && entry.disk->state.print.inode == given_back->inode) {
-    entry.disk->state.print = *given_back;
-    folder_.amend(source, entry);
-  }
+  const DiskState known = disk_state(folder_.peek(source));
+  if (given_back && known.present() && known.print.inode == given_back->inode)
+    folder_.paths.refresh(source, {known.content, *given_back, known.local});
   observer_.races.note_change(source, true);
   retry(tasks_.at(source));
 }
@@ -326,9 +324,8 @@ static void record_vacated(FolderScope& folder, Contents& contents, const Task& 
                            const ApplyResult& result) {
   const std::string& path = task.target.path;
   const Content& old = task.expected.content;
-  PathEntry entry = folder.get(path);
-  const PathEntry before{.disk = std::exchange(entry.disk, std::nullopt)};
-  folder.amend(path, entry);
+  const PathEntry before{.disk = folder.peek(path).disk};
+  folder.paths.vacate(path);
   folder.ledger.replace_signature(folder.id, path, old, {}, nullptr);
   if (task.keep_displaced) contents.kept.drop_later(old.hash);
   if (task.to_history) contents.history.drop_if_unclaimed(old.hash);
@@ -397,7 +394,7 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
       other->second.recreated = true;
     else if (shows_version(entry) && is_leaf_on_disk(entry))
       observer_.publisher.remove(parent, entry, !folder_.scanned);  // no look can see that now
-    record_implicit_directory(folder_, parent);
+    folder_.paths.record_implicit_directory(parent);
   }
 }
 
@@ -405,15 +402,12 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   const Record& target = task.target;
   const std::string& path = target.path;
   const bool deleted = target.content.kind == Kind::deleted;
-  PathEntry entry = folder_.get(path);
-  const PathEntry before{.disk = entry.disk};
-  if (entry.live && entry.live->dot.seq == 0) entry.live.reset();  // see Holds::revert()
+  const PathEntry before{.disk = folder_.peek(path).disk};
   if (deleted && task.recreated) {
-    folder_.amend(path, entry);
+    folder_.paths.record_recreated(path);
     retries.add(path);  // nobody knows which job came last
   } else {
-    entry.disk = deleted ? std::nullopt : std::optional(as_version(result.disk, target));
-    folder_.set(path, entry);
+    folder_.paths.record_applied(target, result.disk);
     retries.erase(path);
   }
   folder_.ledger.replace_signature(folder_.id, path, task.expected.content, target.content.hash,
@@ -445,9 +439,7 @@ void Applier::on_not_empty(const std::string& path) {
   if (failures >= kFailuresUntilScan) folder_.look_below(path);
   if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path))
     return on_obstacle(path, "deleted elsewhere, but it has entries here that are not synced");
-  PathEntry entry = folder_.get(path);
-  entry.held = Held::kept;  // as rsync keeps a directory with excluded files
-  folder_.set(path, entry);
+  folder_.paths.hold(path, Held::kept);  // as rsync keeps a directory with excluded files
   folder_.problems.clear(path);
   folder_.env.info(path + ": deleted elsewhere, but kept here: it has entries that are not synced");
 }

@@ -11,7 +11,7 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
   if (content.kind == Kind::deleted || content.kind == Kind::directory ||
       room.take_above_floor(need))
     return true;
-  PathEntry entry = folder_.get(path);
+  const PathEntry entry = folder_.get(path);
   const auto is_leaving = [&](const std::string& source) {
     return folder_.peek(source).pending() && !exists(folder_.peek(source)) &&
            !tasks_.contains(source);
@@ -22,8 +22,8 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
     return true;
   if (folder_.policy.may_wait_for_room(entry)) {
     room.hold(need);
-    entry.held = Held::unapplied;
-    return folder_.set(path, entry), false;
+    folder_.paths.hold(path, Held::unapplied);
+    return false;
   }
   // A disk that is full already is probed, and says so.
   if (room.take_below_floor(need, history_.table.totals().kept) || shortage_) return true;

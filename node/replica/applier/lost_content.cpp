@@ -58,7 +58,7 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
   if (waits && !decides_for(folder, entry.live->dot)) {
     // A receive-only folder with rules of its own may want a file that all others ignore by now.
     if (folder.peek(kIgnoreFile).held == Held::unpublished)
-      folder.set(path, {entry.live, entry.disk, Held::unapplied});
+      folder.paths.hold(path, Held::unapplied);
     return;
   }
   contents.fetcher.forget_denials(content);

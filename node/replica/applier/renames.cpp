@@ -156,12 +156,7 @@ void Renames::on_moved(Rename& rename, const ApplyResult& result) {
 }
 
 void Renames::record(const Rename& rename, const std::string& path, OnDisk result) {
-  const std::string new_path = rename.new_name(path);
-  PathEntry source = folder_.get(path), target = folder_.get(new_path);
-  source.disk.reset();
-  target.disk = std::move(result);
-  folder_.set(path, source);
-  folder_.set(new_path, target);
+  folder_.paths.record_moved(path, rename.new_name(path), std::move(result));
   folder_.problems.clear(path);
 }
 

@@ -55,7 +55,7 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     applier_.cancel_fetch(path, live.content);
     return true;
   }
-  if (observer_.is_publishing(path) || folder_.hold_back(path, entry)) return false;
+  if (observer_.is_publishing(path) || folder_.paths.update_hold(path)) return false;
   if (auto why = folder_.policy.traits.refusal(path, live.content);
       !why.empty() && !same_data(disk_state(entry).content, live.content)) {
     folder_.problems.report_unholdable(live, std::move(why));

@@ -33,6 +33,20 @@ inline OnDisk as_version_if_equal(const DiskState& state, const Record& version)
   return state.content == version.content ? as_version(state, version) : placeholder(state);
 }
 
+// Where a path stands between its live version and the disk.
+enum class PathState : std::uint8_t {
+  vacant,   // no version lives, and nothing waits to be removed
+  current,  // the disk shows the live version
+  pending,  // an apply is due
+  held,     // left alone; PathEntry::held says why
+};
+
+inline PathState state_of(const PathEntry& entry) {
+  if (entry.held != Held::no) return PathState::held;
+  if (entry.behind()) return PathState::pending;
+  return shows_version(entry) ? PathState::current : PathState::vacant;
+}
+
 // Both return Kind::deleted where there is nothing.
 inline Kind disk_kind(const PathEntry& e) {
   return e.disk ? e.disk->state.content.kind : Kind::deleted;

@@ -8,6 +8,15 @@
 
 namespace syncline::core {
 
+// Where the bytes of a path's live version are, as far as the index knows.
+enum class Location : std::uint8_t {
+  here,
+  coming,     // an apply will bring them
+  elsewhere,  // this disk cannot hold the path
+  withheld,   // this node neither publishes nor replaces what is at the path
+  nowhere,    // no version lives
+};
+
 // What the parts of one Tree share: the ledger narrowed to the folder, and the folder's status.
 class FolderScope {
  public:
@@ -18,6 +27,7 @@ class FolderScope {
         index(env.index),
         ledger(all),
         policy(all.add_policy(folder, settings.mode)),
+        paths(all.transitions(folder)),
         problems(env, folder),
         jobs(env, folder) {}
   FolderScope(const FolderScope&) = delete;
@@ -29,6 +39,7 @@ class FolderScope {
   const Index& index;
   Ledger& ledger;
   Policy& policy;
+  Transitions paths;
   Problems problems;
   Jobs jobs;
 
@@ -48,8 +59,6 @@ class FolderScope {
 
   // See Ledger and Index.
   PathEntry get(std::string_view path) const { return ledger.get(id, path); }
-  void set(const std::string& path, const PathEntry& entry) { ledger.set(id, path, entry); }
-  void amend(const std::string& path, const PathEntry& entry) { ledger.amend(id, path, entry); }
   IndexCounts counts() const { return index.counts(id); }
   bool has_live_child(const std::string& path) const { return index.has_live_child(id, path); }
   std::vector<Conflict> conflicts_of(const std::string& path) const {
@@ -78,20 +87,12 @@ class FolderScope {
   void look_at(const std::string& path) { env.emit(LookAt{id, path}); }
   void look_below(const std::string& path) { env.emit(LookAt{id, path, true}); }
 
-  // Brings the entry's hold up to date. Returns true if the path must be left alone.
-  bool hold_back(const std::string& path, const PathEntry& entry) {
-    const Held held = policy.hold_for(path, entry);
-    if (held != entry.held && (entry.live || entry.disk))
-      amend(path, {entry.live, entry.disk, held});
-    if (held != Held::no) post(path, PathChanged{});
-    return held != Held::no;
-  }
-  // Ends the path's hold if it is `held`.
-  void release(const std::string& path, Held held) {
-    if (peek(path).held != held) return;
-    PathEntry entry = get(path);
-    entry.held = Held::no;
-    set(path, entry);
+  Location locate(const std::string& path) const {
+    if (peek(path).held != Held::no || policy.ignores(path, Kind::file)) return Location::withheld;
+    if (problems.is_unholdable(path)) return Location::elsewhere;
+    const PathEntry& entry = peek(path);
+    if (!exists(entry)) return Location::nowhere;
+    return entry.pending() ? Location::coming : Location::here;
   }
 };
 

@@ -1,6 +1,7 @@
 #include "node/replica/ledger/ledger.h"
 
 #include <algorithm>
+#include <cassert>
 
 #include "protocol/arrival.h"
 #include "protocol/former_directory.h"
@@ -29,9 +30,8 @@ Policy Ledger::policy_of(FolderId folder) const {
                                : Policy(index_, members, folder, FolderMode::send_receive);
 }
 
-void Ledger::set(FolderId folder, const std::string& path, const PathEntry& entry) {
-  index_.put(folder, path, entry);
-  env_.post(folder, path, PathChanged{});
+void Ledger::forget_disk(FolderId folder, const std::string& path) {
+  index_.put(folder, path, {.live = get(folder, path).live});
 }
 
 Hlc Ledger::time_of(const Draft& draft) {
@@ -174,6 +174,7 @@ bool Ledger::merge_into(PathEntry& entry, const Record& record) {
 }
 
 void Ledger::store(const Record& record, const PathEntry& entry) {
+  assert(entry.live && !newer(record, *entry.live) && is_consistent(entry));
   index_.put(record.folder, record.path, entry);
   if (record.folder != kClusterFolder) return;
   if (record.path.starts_with("members/") || record.path.starts_with("gone/")) members.invalidate();

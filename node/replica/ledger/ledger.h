@@ -4,7 +4,7 @@
 #include "node/replica/ledger/conflicts.h"
 #include "node/replica/ledger/draft.h"
 #include "node/replica/ledger/horizon.h"
-#include "node/replica/ledger/policy.h"
+#include "node/replica/ledger/transitions.h"
 #include "storage/index/history_table.h"
 
 namespace syncline::core {
@@ -33,12 +33,10 @@ class Ledger {
   PathEntry get(FolderId folder, std::string_view path) const {
     return index_.get(folder, path).value_or(PathEntry{});
   }
-  // Stores the entry and posts PathChanged.
-  void set(FolderId folder, const std::string& path, const PathEntry& entry);
-  // Stores the entry without a note: for changes that give nobody anything to do.
-  void amend(FolderId folder, const std::string& path, const PathEntry& entry) {
-    index_.put(folder, path, entry);
-  }
+  // The folder must have a policy.
+  Transitions transitions(FolderId folder) { return {env_, index_, folder, policies_.at(folder)}; }
+  // Forgets what the disk has shown at a path of a folder that this node has given up.
+  void forget_disk(FolderId folder, const std::string& path);
 
   // Makes a version, merges it into `entry`, and queues it for the peers.
   void write(Draft draft, PathEntry entry);

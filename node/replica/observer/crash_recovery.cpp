@@ -2,16 +2,6 @@
 
 namespace syncline::core {
 
-void record_implicit_directory(FolderScope& folder, const std::string& path) {
-  PathEntry entry = folder.get(path);
-  if (entry.held == Held::unpublished && !is_on_disk(entry)) entry.held = Held::no;
-  entry.disk = placeholder({implicit_directory(), {}});
-  release_if_equal(entry);
-  if (entry.held == Held::no) entry.held = folder.policy.hold_for(path, entry);
-  folder.amend(path, entry);
-  if (live_kind(entry) == Kind::directory) folder.post(path, PathChanged{});
-}
-
 bool CrashRecovery::has_intent_below(const std::string& directory) const {
   const auto next = open_.applies.lower_bound(directory + '/');
   return next != open_.applies.end() && is_within(next->first, directory);
@@ -47,8 +37,7 @@ bool CrashRecovery::explain(Finding& finding) {
     if (!same_data(target.content, finding.content()) ||
         same_data(disk_state(finding.entry).content, finding.content()))
       continue;
-    finding.entry.disk = as_version({target.content, finding.seen.disk.print}, target);
-    folder_.amend(finding.path(), finding.entry);
+    finding.entry = folder_.paths.show_version(finding.path(), {target.content, finding.seen.disk.print}, target);
     return false;
   }
   for (const Record& target : targets)
@@ -58,26 +47,27 @@ bool CrashRecovery::explain(Finding& finding) {
 
 // The disk shows `target`, perhaps with another mtime. Returns false if an application has set it.
 bool CrashRecovery::adopt(Finding& finding, const Record& target) {
-  std::optional<OnDisk>& disk = finding.entry.disk;
+  const std::string& path = finding.path();
+  PathEntry& entry = finding.entry;
   const DiskState& found = finding.seen.disk;
-  bool explained = true;
+  Transitions& paths = folder_.paths;
   if (finding.is_absent()) {
-    disk.reset();
-  } else if (found.content == target.content) {
-    disk = as_version(found, target);
-  } else if (finding.is_directory() ||
-             (disk && disk->state.content.mtime_ns == found.content.mtime_ns)) {
-    if (!disk) disk.emplace();
-    disk->state = found;  // still pending: the mode or the time is yet to be set
-  } else {
-    disk = as_version({target.content, found.print}, target);
-    explained = false;
+    entry = paths.vacate(path);
+    return true;
   }
-  folder_.amend(finding.path(), finding.entry);
-  if (!explained || finding.is_absent()) return explained;
+  if (found.content == target.content) {
+    entry = paths.show_version(path, found, target);
+  } else if (finding.is_directory() ||
+             (entry.disk && entry.disk->state.content.mtime_ns == found.content.mtime_ns)) {
+    // Still pending: the mode or the time is yet to be set.
+    entry = entry.disk ? paths.refresh(path, found) : paths.show_placeholder(path, found);
+  } else {
+    entry = paths.show_version(path, {target.content, found.print}, target);
+    return false;
+  }
   for (auto above = parent_of(finding.path()); !above.empty() && !folder_.peek(above).disk;
        above = parent_of(above))
-    record_implicit_directory(folder_, above);
+    folder_.paths.record_implicit_directory(above);
   return true;
 }
 
@@ -89,12 +79,10 @@ bool CrashRecovery::follow_rename(Finding& finding) {
       return finding.is_absent() && entry.pending() && !exists(entry);
     if (!is_within(path, rename.to) || !finding.is_present() || entry.disk || !entry.live) continue;
     const std::string old_path = rename.from + path.substr(rename.to.size());
-    PathEntry old = folder_.get(old_path);
+    const PathEntry old = folder_.get(old_path);
     if (!is_on_disk(old) || old.disk->state.print.inode != finding.seen.disk.print.inode) continue;
-    entry.disk = as_version_if_equal(old.disk->state, *entry.live);
-    folder_.amend(path, entry);
-    old.disk.reset();
-    folder_.amend(old_path, old);
+    entry = folder_.paths.show_version(path, old.disk->state, *entry.live);
+    folder_.paths.vacate(old_path);
   }
   return false;
 }

@@ -5,9 +5,6 @@
 
 namespace syncline::core {
 
-// Notes that an apply has made the directory `path` to hold something below it.
-void record_implicit_directory(FolderScope& folder, const std::string& path);
-
 // Recognises what an earlier run was doing in this folder when it was killed. See IntentLog.
 class CrashRecovery {
  public:

@@ -34,9 +34,9 @@ void Holds::on_scan_finished() {
   if (std::exchange(folder_.policy.awaits_scan, false)) sweep_ = Sweep{{}, true};
   // The mode may have changed since the last run.
   for_each_held_below("", [&](const std::string& path, const PathEntry& entry) {
-    if (entry.held == Held::unapplied) folder_.hold_back(path, entry);
+    if (entry.held == Held::unapplied) folder_.paths.update_hold(path);
     if (entry.held != Held::unpublished || folder_.policy.receive_only()) return;
-    if (!entry.disk) return folder_.release(path, Held::unpublished);
+    if (!entry.disk) return folder_.paths.release(path, Held::unpublished);
     if (!is_on_disk(entry)) return publisher_.remove(path, entry, true);
     publisher_.publish({observation_of(path, entry.disk->state), entry, true});
   });
@@ -53,9 +53,9 @@ bool Holds::tick() {
   for (const auto& [path, entry] : page) {
     if (entry.held == Held::ignored ? releases
                                     : folder_.policy.hold_for(path, entry) == Held::ignored)
-      folder_.hold_back(path, entry);
+      folder_.paths.update_hold(path);
     if (!releases) continue;
-    folder_.release(path, Held::kept);
+    folder_.paths.release(path, Held::kept);
     folder_.ledger.revive_directories(folder_.id, path);  // ignored paths kept no directory alive
   }
   if (!page.empty()) return sweep_->cursor = page.back().first, false;
@@ -68,19 +68,15 @@ void Holds::release_below(const std::string& path) {
   const Policy& policy = folder_.policy;
   if ((!policy.receive_only() && !policy.send_only()) || folder_.counts().unapplied == 0) return;
   for_each_held_below(path, [&](const std::string& below, const PathEntry& entry) {
-    if (policy.hold_for(below, entry) == Held::no) folder_.release(below, Held::unapplied);
+    if (policy.hold_for(below, entry) == Held::no) folder_.paths.release(below, Held::unapplied);
   });
 }
 
 Result<std::size_t> Holds::revert(const std::string& path) {
   std::size_t count = 0;
-  for_each_held_below("", [&](const std::string& held, PathEntry entry) {
+  for_each_held_below("", [&](const std::string& held, const PathEntry& entry) {
     if (entry.held != Held::unpublished || (!path.empty() && !is_within(held, path))) return;
-    entry.held = Held::no;
-    // A tombstone without a dot removes what only this node has. The Applier drops it afterwards.
-    if (!entry.live) entry.live = Record{.folder = folder_.id, .path = held};
-    if (!exists(entry) && !is_on_disk(entry)) entry.disk.reset();
-    folder_.set(held, entry);
+    folder_.paths.revert(held);
     ++count;
   });
   if (count == 0)

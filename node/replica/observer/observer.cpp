@@ -36,10 +36,8 @@ bool Observer::judge(const Observation& seen, std::uint64_t as_of, bool renaming
   // A path that vanished while it was ignored was not deleted. Note that even if this look is
   // dropped below: the next look may come after the scan's end has released the path.
   if (finding.is_absent() && entry.held == Held::ignored && entry.disk &&
-      !folder_.policy.ignores(path, entry)) {
-    entry.disk.reset();
-    folder_.amend(path, entry);
-  }
+      !folder_.policy.ignores(path, entry))
+    entry = folder_.paths.vacate(path);
   if (may_be_side_effect(finding) &&
       (renaming_below || any_task_below(tasks_, path, std::mem_fn(&Task::applying)))) {
     races.look_after_change_below(path);
@@ -89,19 +87,17 @@ void Observer::on_ignored(Finding& finding) {
     entry = folder_.get(path);
   }
   crash.forget(path);
-  const std::optional<OnDisk> before = entry.disk;
   if (finding.is_present() && exists(entry) && !policy.ignores(path, live_kind(entry))) {
-    entry.disk = placeholder(finding.seen.disk);  // keeps the live version out
+    entry = folder_.paths.show_placeholder(path, finding.seen.disk);  // keeps the live version out
   } else if (finding.is_present() && is_on_disk(entry) && entry.held != Held::unpublished) {
     // A changed file is no version any more. If it is ever synced again, it is a new file.
-    if (before->state.content.hash != finding.content().hash ||
+    if (entry.disk->state.content.hash != finding.content().hash ||
         disk_kind(entry) != finding.content().kind)
-      entry.disk.reset();
+      entry = folder_.paths.vacate(path);
   } else if (finding.is_absent() && entry.held == Held::ignored) {
-    entry.disk.reset();
+    entry = folder_.paths.vacate(path);
   }
-  if (entry.disk != before) folder_.amend(path, entry);
-  folder_.hold_back(path, entry);
+  folder_.paths.update_hold(path);
   folder_.post(path, PathInspected{.ignored = true});
   folder_.problems.clear(path);
 }
@@ -109,8 +105,7 @@ void Observer::on_ignored(Finding& finding) {
 void Observer::release_hold(Finding& finding) {
   PathEntry& entry = finding.entry;
   if (entry.held != Held::kept && !(entry.held == Held::ignored && finding.is_conclusive())) return;
-  entry.held = Held::no;
-  folder_.amend(finding.path(), entry);
+  entry = folder_.paths.clear_hold(finding.path());
 }
 
 void Observer::update_problem(const Finding& finding) {
@@ -123,8 +118,7 @@ void Observer::update_problem(const Finding& finding) {
 void Observer::await_live_metadata(Finding& finding) {
   crash.forget(finding.path());
   publisher.keep_signature(finding);
-  finding.entry.disk = placeholder(finding.seen.disk);
-  folder_.amend(finding.path(), finding.entry);
+  finding.entry = folder_.paths.show_placeholder(finding.path(), finding.seen.disk);
 }
 
 bool Observer::is_left_by_crash(Finding& finding) {
@@ -133,8 +127,7 @@ bool Observer::is_left_by_crash(Finding& finding) {
   if (finding.entry.disk) return false;
   if (had_intent && finding.is_absent()) publisher.discard_if_unused(parent_of(finding.path()));
   if (!finding.is_directory() || !crash.has_intent_below(finding.path())) return false;
-  finding.entry.disk = placeholder(finding.seen.disk);
-  folder_.amend(finding.path(), finding.entry);
+  finding.entry = folder_.paths.show_placeholder(finding.path(), finding.seen.disk);
   return true;
 }
 
@@ -223,7 +216,7 @@ void Observer::on_present(Finding& finding) {
 bool Observer::is_no_news(Finding& finding) {
   const Observation& seen = finding.seen;
   PathEntry& entry = finding.entry;
-  DiskState& known = entry.disk->state;
+  const DiskState& known = entry.disk->state;
   const bool untouched = !seen.written && known.content.kind == Kind::file &&
                          known.print.is_exact() && known.print == seen.disk.print;
   if (untouched && known.content.hash != finding.content().hash) {
@@ -235,8 +228,8 @@ bool Observer::is_no_news(Finding& finding) {
   // An equal copy in the path's place is a write: a deletion elsewhere has not seen it.
   const bool replaced = !finding.offline && known.print.is_known() && finding.has_other_inode();
   if (replaced || known.content != finding.content()) return false;
-  if (std::exchange(known, seen.disk) != seen.disk) {
-    folder_.amend(seen.path, entry);
+  if (known != seen.disk) {
+    entry = folder_.paths.refresh(seen.path, seen.disk);
     publisher.keep_signature(finding);
   }
   if (finding.is_directory()) publisher.discard_if_unused(seen.path);
@@ -244,17 +237,14 @@ bool Observer::is_no_news(Finding& finding) {
 }
 
 // The live version's bytes are here already: the folder is a copy, or the index was lost.
-void Observer::adopt_live(Finding& finding) {
-  PathEntry& entry = finding.entry;
+void Observer::adopt_live(const Finding& finding) {
+  const PathEntry& entry = finding.entry;
   // Whoever put them here has seen what was here before.
   if (shows_version(entry) && entry.disk->state.content.hash != finding.content().hash &&
       !finding.interrupted)
     folder_.ledger.conflicts.resolve(folder_.id, finding.path(), entry.disk->dot);
   publisher.keep_signature(finding);
-  if (!entry.disk || entry.live->content == finding.content())
-    entry.disk = as_version_if_equal(finding.seen.disk, *entry.live);
-  entry.disk->state = finding.seen.disk;
-  folder_.set(finding.path(), entry);
+  folder_.paths.adopt_live(finding.path(), finding.seen.disk);
 }
 
 // Returns true if the finding will be published once its delta is made.

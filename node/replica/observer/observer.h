@@ -48,7 +48,7 @@ class Observer {
   bool remove_files_above(const Finding& finding);
   void on_present(Finding& finding);
   bool is_no_news(Finding& finding);
-  void adopt_live(Finding& finding);
+  void adopt_live(const Finding& finding);
   bool start_delta(const Finding& finding);
   void on_delta(const Observation& seen, bool offline, const Hash128& base,
                 const Result<SharedBytes>& delta);

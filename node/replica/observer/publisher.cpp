@@ -119,7 +119,7 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, bool off
   Finding finding{.seen = absence, .entry = entry, .interrupted = interrupted};
   if (crash_.explain(finding)) return folder_.post(path, PathChanged{});
   if (folder_.policy.receive_only()) return hold_unpublished(finding);
-  if (shown(entry) == Shown::placeholder) return folder_.set(path, {.live = entry.live});
+  if (shown(entry) == Shown::placeholder) return folder_.paths.drop_placeholder(path);
   Draft draft(folder_.id, path);
   finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
   draft.date_after(finding.interrupted.value_or(Hlc{}));
@@ -174,19 +174,11 @@ void Publisher::discard_if_unused(const std::string& directory) {
 }
 
 void Publisher::hold_unpublished(const Finding& finding) {
-  PathEntry entry = finding.entry;
-  const OnDisk before = entry.disk.value_or(OnDisk{});
-  entry.disk = placeholder(finding.seen.disk);
   if (finding.path() == kRootPath)
-    return folder_.amend(finding.path(), entry);  // follows the peers
-  entry.disk->context = before.context;
-  entry.disk->context.raise(before.dot);
-  entry.disk->hlc = std::max(before.hlc, finding.interrupted.value_or(Hlc{}));
-  entry.held = Held::unpublished;
-  if (!release_if_equal(entry) && finding.entry.held != Held::unpublished &&
-      release_if_outdated(entry, before.state.content))
-    entry.held = folder_.policy.hold_for(finding.path(), entry);
-  folder_.set(finding.path(), entry);
+    folder_.paths.show_placeholder(finding.path(), finding.seen.disk);  // follows the peers
+  else
+    folder_.paths.hold_unpublished(finding.path(), finding.seen.disk,
+                                   finding.interrupted.value_or(Hlc{}));
 }
 
 void Publisher::keep_signature(const Finding& finding) {

@@ -39,17 +39,23 @@ void Finds::advance(Find& find, bool index_is_current) {
     find.silent.insert(env_.options.self);
     return finish(find, State::unavailable);
   }
-  if (is_withheld(tree->folder(), path)) return finish(find, State::nowhere);
-  if (tree->folder().problems.is_unholdable(path)) return finish(find, State::unavailable);
-  const PathEntry entry = tree->folder().get(path);
-  if (exists(entry) && entry.pending()) {
-    if (!tree->has_task(path)) tree->expedite(path, !std::exchange(find.expedited, true));
-    return;
+  const Location location = tree->folder().locate(path);
+  switch (location) {
+    case Location::withheld:
+      return finish(find, State::nowhere);
+    case Location::elsewhere:
+      return finish(find, State::unavailable);
+    case Location::coming:
+      if (!tree->has_task(path)) tree->expedite(path, !std::exchange(find.expedited, true));
+      return;
+    case Location::here:
+      if (index_is_current || !find.waiting.contains(env_.options.self))
+        return finish(find, State::here);
+      [[fallthrough]];
+    case Location::nowhere:
+      if (!std::exchange(find.asked_disk, true)) lookups_.ask_disk(find.key, find.id);
   }
-  if (exists(entry) && (index_is_current || !find.waiting.contains(env_.options.self)))
-    return finish(find, State::here);
-  if (!std::exchange(find.asked_disk, true)) lookups_.ask_disk(find.key, find.id);
-  if (exists(entry)) return;
+  if (location == Location::here) return;
   if (!std::exchange(find.asked_members, true)) {
     find.answers_deadline_ms = env_.now.mono_ms + limits::lookup_timeout_ms;
     for (const NodeId& member : find.members) ask(find, member);

@@ -14,7 +14,7 @@ void Lookups::on_lookup(const NodeId& peer, const Lookup& lookup) {
   const Tree* tree = find_tree(trees_, lookup.folder);
   if (exists(entry))
     unsent_.push_back({peer, {lookup.id, What::live, entry.live->dot}});
-  else if (!tree || is_withheld(tree->folder(), lookup.path))
+  else if (!tree || tree->folder().locate(lookup.path) == Location::withheld)
     unsent_.push_back({peer, {lookup.id, What::none}});
   else if (questions_ >= kMaxQuestions)
     unsent_.push_back({peer, {lookup.id, What::unsure}});

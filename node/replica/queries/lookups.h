@@ -7,11 +7,6 @@
 
 namespace syncline::core {
 
-// True if the file at the path is neither published nor replaced by this node.
-inline bool is_withheld(const FolderScope& folder, const std::string& path) {
-  return folder.peek(path).held != Held::no || folder.policy.ignores(path, Kind::file);
-}
-
 // The answering side of fetch on miss: says whether this node has a path. A "no" needs a look at
 // the disk that began after the question, because the watcher may not have reported the file yet.
 class Lookups {

@@ -40,7 +40,7 @@ void Tree::deliver(Note& note) {
       [&](ChildRemoved&) {
         applier_.retries.expedite(path);
         observer_.publisher.discard_if_unused(path);
-        folder_.release(path, Held::kept);
+        folder_.paths.release(path, Held::kept);
       },
       [&](PathInspected& body) { scheduler_.on(path, body); },
       [&](TaskEnded& body) { scheduler_.on(path, body); },
@@ -141,30 +141,19 @@ std::uint64_t Tree::next_tick_ms() const {
                    applier_.renames.next_tick_ms()});
 }
 
-// The damaged file becomes a placeholder. An edit of it before the repair causes a conflict.
 Status Tree::repair(const std::string& path, const DiskState& known, const Hash128& found) {
-  PathEntry entry = folder_.get(path);
-  if (!exists(entry) || entry.behind() || entry.disk->state != known || entry.held != Held::no ||
-      is_changing(path))
+  const PathEntry entry = folder_.get(path);
+  if (state_of(entry) != PathState::current || entry.disk->state != known || is_changing(path))
     return fail(Error::Code::refused, path + " has changed meanwhile");
-  entry.disk->state.content.hash = found;
-  entry.disk->context.raise(std::exchange(entry.disk->dot, {}));
-  folder_.set(path, entry);
+  folder_.paths.mark_damaged(path, found);
   return {};
 }
 
-// Records the entry as a placeholder without an owner. Its apply changes only the attributes.
+// The apply that follows changes only the attributes.
 bool Tree::reapply_owner(const std::string& path) {
-  PathEntry entry = folder_.get(path);
-  if (!exists(entry) || entry.behind() || entry.held != Held::no || is_changing(path) ||
-      folder_.stopped())
+  if (state_of(folder_.peek(path)) != PathState::current || is_changing(path) || folder_.stopped())
     return false;
-  Content& shown = entry.disk->state.content;
-  Metadata metadata = metadata_of(shown);
-  metadata.user.clear(), metadata.group.clear();
-  set_metadata(shown, std::move(metadata));
-  entry.disk->context.raise(std::exchange(entry.disk->dot, {}));
-  folder_.set(path, entry);
+  folder_.paths.mark_ownerless(path);
   return true;
 }
 

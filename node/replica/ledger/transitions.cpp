@@ -1,0 +1,189 @@
+#include "node/replica/ledger/transitions.h"
+
+#include <cassert>
+
+#include "protocol/metadata.h"
+
+namespace syncline::core {
+
+bool is_consistent(const PathEntry& entry) {
+  if (!shows_version(entry)) return true;
+  return is_on_disk(entry) && entry.live && entry.held != Held::unpublished;
+}
+
+PathEntry Transitions::get(const std::string& path) const {
+  return index_.get(folder_, path).value_or(PathEntry{});
+}
+
+PathEntry Transitions::store(const std::string& path, PathEntry entry) {
+  assert(is_consistent(entry));
+  index_.put(folder_, path, entry);
+  return entry;
+}
+
+void Transitions::store_and_post(const std::string& path, PathEntry entry) {
+  store(path, std::move(entry));
+  env_.post(folder_, path, PathChanged{});
+}
+
+PathEntry Transitions::vacate(const std::string& path) {
+  PathEntry entry = get(path);
+  if (!entry.disk) return entry;
+  entry.disk.reset();
+  return store(path, std::move(entry));
+}
+
+PathEntry Transitions::show_placeholder(const std::string& path, const DiskState& found) {
+  assert(found.present());
+  PathEntry entry = get(path);
+  if (entry.disk == placeholder(found)) return entry;
+  entry.disk = placeholder(found);
+  return store(path, std::move(entry));
+}
+
+PathEntry Transitions::show_version(const std::string& path, const DiskState& found,
+                                    const Record& version) {
+  assert(found.present());
+  PathEntry entry = get(path);
+  entry.disk = as_version_if_equal(found, version);
+  return store(path, std::move(entry));
+}
+
+PathEntry Transitions::refresh(const std::string& path, const DiskState& found) {
+  PathEntry entry = get(path);
+  assert(entry.disk && found.present());
+  entry.disk->state = found;
+  return store(path, std::move(entry));
+}
+
+PathEntry Transitions::clear_hold(const std::string& path) {
+  PathEntry entry = get(path);
+  assert(state_of(entry) == PathState::held);
+  entry.held = Held::no;
+  return store(path, std::move(entry));
+}
+
+// The tombstone of revert() has done its work after one apply.
+static void drop_local_tombstone(PathEntry& entry) {
+  if (entry.live && entry.live->dot == Dot{}) entry.live.reset();
+}
+
+void Transitions::record_applied(const Record& version, const DiskState& result) {
+  PathEntry entry = get(version.path);
+  drop_local_tombstone(entry);
+  entry.disk.reset();
+  if (version.content.kind != Kind::deleted) entry.disk = as_version(result, version);
+  store_and_post(version.path, std::move(entry));
+}
+
+void Transitions::record_recreated(const std::string& path) {
+  PathEntry entry = get(path);
+  drop_local_tombstone(entry);
+  store(path, std::move(entry));
+}
+
+void Transitions::record_moved(const std::string& from, const std::string& to, OnDisk shown) {
+  PathEntry source = get(from), target = get(to);
+  assert(target.live);
+  source.disk.reset();
+  target.disk = std::move(shown);
+  store_and_post(from, std::move(source));
+  store_and_post(to, std::move(target));
+}
+
+void Transitions::record_implicit_directory(const std::string& path) {
+  PathEntry entry = get(path);
+  if (entry.held == Held::unpublished && !is_on_disk(entry)) entry.held = Held::no;
+  entry.disk = placeholder({implicit_directory(), {}});
+  release_if_equal(entry);
+  if (entry.held == Held::no) entry.held = policy_.hold_for(path, entry);
+  if (live_kind(entry) == Kind::directory) return store_and_post(path, std::move(entry));
+  store(path, std::move(entry));
+}
+
+void Transitions::adopt_live(const std::string& path, const DiskState& found) {
+  PathEntry entry = get(path);
+  assert(state_of(entry) == PathState::pending && same_data(entry.live->content, found.content));
+  if (!entry.disk || entry.live->content == found.content)
+    entry.disk = as_version_if_equal(found, *entry.live);
+  entry.disk->state = found;
+  store_and_post(path, std::move(entry));
+}
+
+void Transitions::drop_placeholder(const std::string& path) {
+  const PathEntry entry = get(path);
+  assert(shown(entry) == Shown::placeholder);
+  store_and_post(path, {.live = entry.live});
+}
+
+// The context keeps the version, so an edit before the next apply is listed as a conflict.
+void Transitions::take_for_placeholder(const std::string& path, PathEntry entry) {
+  assert(state_of(entry) == PathState::current);
+  entry.disk->context.raise(std::exchange(entry.disk->dot, {}));
+  assert(state_of(entry) == PathState::pending);
+  store_and_post(path, std::move(entry));
+}
+
+void Transitions::mark_damaged(const std::string& path, const Hash128& found) {
+  PathEntry entry = get(path);
+  entry.disk.value().state.content.hash = found;
+  take_for_placeholder(path, std::move(entry));
+}
+
+void Transitions::mark_ownerless(const std::string& path) {
+  PathEntry entry = get(path);
+  Content& content = entry.disk.value().state.content;
+  Metadata metadata = metadata_of(content);
+  metadata.user.clear(), metadata.group.clear();
+  set_metadata(content, std::move(metadata));
+  take_for_placeholder(path, std::move(entry));
+}
+
+void Transitions::hold(const std::string& path, Held why) {
+  assert(why == Held::unapplied || why == Held::kept);
+  PathEntry entry = get(path);
+  entry.held = why;
+  store_and_post(path, std::move(entry));
+}
+
+bool Transitions::update_hold(const std::string& path) {
+  PathEntry entry = get(path);
+  const Held held = policy_.hold_for(path, entry);
+  if (std::exchange(entry.held, held) != held && (entry.live || entry.disk))
+    store(path, std::move(entry));
+  if (held != Held::no) env_.post(folder_, path, PathChanged{});
+  return held != Held::no;
+}
+
+void Transitions::release(const std::string& path, Held held) {
+  const PathEntry* entry = index_.peek(folder_, path);
+  if (!entry || entry->held != held) return;
+  clear_hold(path);
+  env_.post(folder_, path, PathChanged{});
+}
+
+void Transitions::hold_unpublished(const std::string& path, const DiskState& found, Hlc seen) {
+  assert(policy_.receive_only() && path != kRootPath);
+  PathEntry entry = get(path);
+  const OnDisk before = entry.disk.value_or(OnDisk{});
+  entry.disk = placeholder(found);
+  entry.disk->context = before.context;
+  entry.disk->context.raise(before.dot);
+  entry.disk->hlc = std::max(before.hlc, seen);
+  const bool was_held = std::exchange(entry.held, Held::unpublished) == Held::unpublished;
+  if (!release_if_equal(entry) && !was_held && release_if_outdated(entry, before.state.content))
+    entry.held = policy_.hold_for(path, entry);
+  store_and_post(path, std::move(entry));
+}
+
+void Transitions::revert(const std::string& path) {
+  PathEntry entry = get(path);
+  assert(entry.held == Held::unpublished);
+  entry.held = Held::no;
+  // A tombstone without a dot removes what only this node has. It never leaves this node.
+  if (!entry.live) entry.live = Record{.folder = folder_, .path = path};
+  if (!exists(entry) && !is_on_disk(entry)) entry.disk.reset();
+  store_and_post(path, std::move(entry));
+}
+
+}  // namespace syncline::core
