@@ -2,6 +2,7 @@
 
 #include "node/server/file_open.h"
 #include "protocol/limits.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 
@@ -131,7 +132,7 @@ Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& 
   Bytes bytes;
   for (std::size_t at = 0; at < size; at += limits::range_bytes) {
     const auto piece =
-        folder->folder->read_version(hash, at, std::min(size - at, limits::range_bytes));
+        folder->folder->versions().read(hash, at, std::min(size - at, limits::range_bytes));
     if (!piece) return tl::unexpected(piece.error());
     bytes += BytesView(*piece);
   }

@@ -2,6 +2,7 @@
 
 #include "protocol/limits.h"
 #include "storage/folder/names.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 
@@ -69,7 +70,8 @@ Result<ControlReply> ConflictCommands::show(const ConflictShowRequest& request) 
   if (entry && entry->disk && entry->disk->state.present())
     reply.winner_file = root + "/" + conflict->loser.path;
   const Hash128& hash = conflict->loser.content.hash;
-  if (folder && conflict->loser.content.kind == Kind::file && folder->folder->has_version(hash)) {
+  if (folder && conflict->loser.content.kind == Kind::file &&
+      folder->folder->versions().has(hash)) {
     const std::string store = folder->fs->store_path();
     reply.loser_file = folder_names::located(store.empty() ? root + "/.syncline" : store,
                                              folder_names::version(hash));
@@ -90,7 +92,7 @@ Result<ControlReply> ConflictCommands::restore(const ConflictRestoreRequest& req
   const auto folder = folders_.slots()->get(id);
   const Content& content = conflict->loser.content;
   if (content.kind == Kind::file && content.size > 0 &&
-      !(folder && folder->folder->has_version(content.hash))) {
+      !(folder && folder->folder->versions().has(content.hash))) {
     return fail(Error::Code::busy,
                 "this version has not arrived yet; try again, or use the node that wrote it");
   }

@@ -8,6 +8,7 @@
 #include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "storage/folder/marker.h"
 
 namespace syncline {
 
@@ -196,8 +197,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request) {
     return tl::unexpected(good.error());
   auto files = open_file_system(add->settings.path);
   if (!files) return tl::unexpected(files.error());
-  if (const Status marked = Folder::create_marker(**files, {home_.cluster.cluster, add->id});
-      !marked)
+  if (const Status marked = create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
     return fail(marked.error().code,
                 fmt::format("folder {}: {}", add->settings.path, marked.error().message));
   // After a power loss the index may still hold entries from before an earlier removal.
@@ -291,7 +291,7 @@ void Folders::continue_removal() {
     f.runner.reset();
     slots_->erase(f.id());
     if (const auto files = open_file_system(f.path()))
-      Folder::remove_marker(**files, {home_.cluster.cluster, f.id()});
+      remove_marker(**files, {home_.cluster.cluster, f.id()});
   }
   f.removal_cursor = driver_.replica().forget_disk(f.id(), f.removal_cursor);
   driver_.post(Tick{});  // commits

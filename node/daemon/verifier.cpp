@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "protocol/limits.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 
@@ -59,7 +60,7 @@ void Verifier::read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder
       const std::string path = run_.cursor = name;
       if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;
       const DiskState known = entry.disk->state;
-      const auto read = [=] { return folder->folder->observe(path, known, true); };
+      const auto read = [=] { return folder->folder->observe(path, known, Reading::always); };
       on_worker(path, read, [=, this](const auto& seen) { take_file({id, path}, known, seen); });
     }
     if (!entries.empty()) return;
@@ -71,7 +72,8 @@ void Verifier::read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder
     if (loser.content.kind != Kind::file || loser.content.size == 0) continue;
     const auto read = [this, folder, content = loser.content, repair = run_.reply.repair] {
       const bool intact = is_kept_whole(*folder->folder, hash_key_, content.hash, content.size);
-      if (!intact && repair) folder->folder->has_version(content.hash, true);  // removes the copy
+      if (!intact && repair)
+        folder->folder->versions().has(content.hash, true);  // removes the copy
       return intact;
     };
     on_worker("#" + to_hex(loser.content.hash), read, [=, this](bool ok) { take_kept(loser, ok); });
@@ -130,7 +132,7 @@ void Verifier::poll() {
     });
     r.repaired += std::erase_if(run_.repairing_kept, [this](const auto& kept) {
       const auto folder = folders_.slots()->get(kept.first);
-      return folder && folder->folder->has_version(kept.second);
+      return folder && folder->folder->versions().has(kept.second);
     });
     const bool repaired = run_.repairing.empty() && run_.repairing_kept.empty();
     r.done = repaired || Clock::now() >= *run_.repair_deadline || !run_.error.empty();

@@ -133,8 +133,7 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
       [&] { return Folder::open(*disk, *options().key, options().identity); });
   if (!folder) return stop(folder.error().message);
   const auto opened = std::make_shared<OpenFolder>(OpenFolder{std::move(disk), *std::move(folder)});
-  opened->folder->sync_before_showing(options().strict);
-  opened->folder->sync_attributes(options().attributes);
+  opened->folder->configure(options().attributes, options().strict);
   context_.tell(DiskOpened{options().id, opened->folder->traits()});
   if (const Status rules = ignore_file_.open(*opened->fs); !rules)
     return stop(rules.error().message);

@@ -2,8 +2,8 @@
 #include <vector>
 
 #include "node/folder/folder_context.h"
-#include "storage/watch/watcher.h"
 #include "protocol/ignore.h"
+#include "storage/watch/watcher.h"
 
 namespace syncline {
 

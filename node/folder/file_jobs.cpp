@@ -1,15 +1,17 @@
 #include "node/folder/file_jobs.h"
 
 #include "storage/folder/history_files.h"
+#include "storage/folder/staging.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 namespace {
 
 // Returns the signature of a staged file. Kept versions need no signature.
 Result<Staged> staged(Folder& folder, const Hash128& hash, bool to_version) {
-  auto signature = folder.take_staged_signature(hash);
+  auto signature = folder.staging().take_signature(hash);
   if (!to_version) return Staged{std::move(signature)};
-  return folder.stage_to_version(hash).map([] { return Staged{}; });
+  return folder.versions().take_staged(hash).map([] { return Staged{}; });
 }
 
 struct Runner {
@@ -17,8 +19,12 @@ struct Runner {
 
   FileOutcome operator()(const ApplyJob& job) { return folder.apply(job.request); }
 
+  FileOutcome operator()(const CheckNameJob& job) {
+    return folder.check_name(job.path).map([] { return Staged{}; });
+  }
+
   FileOutcome operator()(const ReadJob& job) {
-    if (job.path.empty()) return folder.read_version(job.version, job.offset, job.size);
+    if (job.path.empty()) return folder.versions().read(job.version, job.offset, job.size);
     return folder.read(job.path, job.expect, job.offset, job.size);
   }
 
@@ -27,61 +33,65 @@ struct Runner {
                              job.hash, job.max_bytes);
   }
 
-  FileOutcome operator()(const StageProgressJob& job) { return folder.stage_progress(job.hash); }
+  FileOutcome operator()(const StageProgressJob& job) {
+    return folder.staging().progress(job.hash);
+  }
 
   FileOutcome operator()(const StageWriteJob& job) {
     for (const auto& [offset, piece] : job.pieces) {
-      if (const Status written = folder.stage_write(job.hash, offset, piece, job.size); !written)
+      if (const Status written = folder.staging().write(job.hash, offset, piece, job.size);
+          !written)
         return Result<Staged>(tl::unexpected(written.error()));
     }
     return Result<Staged>();
   }
 
   FileOutcome operator()(const StageFinishJob& job) {
-    return folder.stage_finish(job.hash, job.size).and_then([&] {
+    return folder.staging().finish(job.hash, job.size).and_then([&] {
       return staged(folder, job.hash, job.to_version);
     });
   }
 
   FileOutcome operator()(const StageCopyJob& job) {
-    const Status copied = job.from.empty() ? folder.stage_copy_version(job.hash)
-                                           : folder.stage_copy(job.hash, job.size, job.from);
+    const Status copied = job.from.empty() ? folder.versions().stage(job.hash)
+                                           : folder.staging().copy(job.hash, job.size, job.from);
     return copied.and_then([&] { return staged(folder, job.hash, job.to_version); });
   }
 
   FileOutcome operator()(const StageDeltaJob& job) {
-    return folder.stage_delta(job.hash, job.size, job.base_path, job.delta).and_then([&] {
+    return folder.staging().patch(job.hash, job.size, job.base_path, job.delta).and_then([&] {
       return staged(folder, job.hash, false);
     });
   }
 
   FileOutcome operator()(const StageBytesJob& job) {
-    return folder.stage_write(job.hash, 0, job.bytes, job.size)
-        .and_then([&] { return folder.stage_finish(job.hash, job.size); })
+    return folder.staging()
+        .write(job.hash, 0, job.bytes, job.size)
+        .and_then([&] { return folder.staging().finish(job.hash, job.size); })
         .and_then([&] { return staged(folder, job.hash, job.to_version); });
   }
 
   FileOutcome operator()(const StageDropJob& job) {
-    folder.stage_drop(job.hash);
+    folder.staging().drop(job.hash);
     return Result<Staged>(Staged{});
   }
 
   // Tries a write: free space does not reveal a quota, a lack of inodes or a read-only disk.
   FileOutcome operator()(const SpaceProbeJob& job) {
     const Hash128 nobodys{};
-    const Status written = folder.stage_write(nobodys, 0, Bytes(job.bytes, 'x'));  // not a hole
-    folder.stage_drop(nobodys);
+    const Status written = folder.staging().write(nobodys, 0, Bytes(job.bytes, 'x'));  // not a hole
+    folder.staging().drop(nobodys);
     return written.and_then([&] { return folder.file_system().free_bytes(); });
   }
 
   FileOutcome operator()(const HasVersionJob& job) {
-    return folder.has_version(job.hash, job.verify) ||
+    return folder.versions().has(job.hash, job.verify) ||
            (job.from_history && folder.history().give_to_versions(job.hash));
   }
 
   FileOutcome operator()(const DropVersionJob& job) {
     const Status gone = job.to_history ? folder.history().take_from_versions(job.hash)
-                                       : folder.drop_version(job.hash);
+                                       : folder.versions().drop(job.hash);
     return gone.map([] { return Staged{}; });
   }
 

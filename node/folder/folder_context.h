@@ -19,7 +19,7 @@ struct FolderOptions {
   std::string store_in_home;  // see FileSystem::open_store(); "" keeps the store in the folder
   Folder::Identity identity;
   const HashKey* key = nullptr;  // must outlive the folder's tasks
-  bool strict = false;           // Folder::sync_before_showing()
+  bool strict = false;           // see Folder::configure()
   bool paused = false;           // starts paused
   AttributeOptions attributes = kOnlyModesAndTimes;
   std::uint32_t missing_percent = 50;  // ScanOptions::missing_percent

@@ -55,8 +55,8 @@ void JobRunner::start(FileJob job) {
   if (const auto* apply = std::get_if<ApplyJob>(&job.work)) {
     const ApplyRequest& request = apply->request;
     detector->applying(request.path);
-    if (!request.from.empty()) detector->applying(request.from);
-    if (request.inside) detector->renaming(request.from, request.path);
+    if (request.moved()) detector->applying(request.moved()->path);
+    if (request.moves_directory()) detector->renaming(request.moved()->path, request.path);
     directory_strand = new_directories_.strand_above({job.folder, request.path});
     if (!request.expect.present() && request.content.kind == Kind::directory)
       new_directories_.begin({job.folder, request.path});
@@ -76,11 +76,11 @@ void JobRunner::finish(const FileJob& job, FileOutcome outcome) {
   if (const auto* apply = std::get_if<ApplyJob>(&job.work)) {
     const ApplyRequest& request = apply->request;
     const bool done = std::get<ApplyResult>(outcome).outcome == ApplyResult::Outcome::applied;
-    if (ChangeDetector* detector = request.inside ? find_(job.folder) : nullptr)
-      detector->renamed(request.from, request.path, done);
+    if (ChangeDetector* detector = request.moves_directory() ? find_(job.folder) : nullptr)
+      detector->renamed(request.moved()->path, request.path, done);
     new_directories_.end({job.folder, request.path});
     applied_[job.folder].push_back(request.path);
-    if (!request.from.empty()) applied_[job.folder].push_back(request.from);
+    if (request.moved()) applied_[job.folder].push_back(request.moved()->path);
   }
   tell_(FileDone{job.id, std::move(outcome)});
 }

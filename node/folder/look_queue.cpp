@@ -19,9 +19,9 @@ constexpr std::size_t kSlowLooksRunningMax = 8;  // a fresh upload waits for the
 // bound their reads kept a visitor's photo waiting for over 8 s.
 constexpr std::size_t kOrderedLooksRunningMax = 8;
 constexpr std::size_t kOrderedLooksWaitingMax = 65'536;  // more start at once
-constexpr std::size_t kRecheckedPathsMax = 512;  // a scan takes care of more
-constexpr std::size_t kJustFoundMax = 1024;      // more than one turn of the loop reports
-constexpr std::size_t kProblemPathsMax = 1000;   // as many as the replica keeps
+constexpr std::size_t kRecheckedPathsMax = 512;          // a scan takes care of more
+constexpr std::size_t kJustFoundMax = 1024;              // more than one turn of the loop reports
+constexpr std::size_t kProblemPathsMax = 1000;           // as many as the replica keeps
 constexpr std::chrono::milliseconds kBackPressureRetry{100};
 constexpr std::chrono::seconds kOverdue{1};
 constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
@@ -269,12 +269,12 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
   const Look& look = order.look;
   Folder& folder = *open.folder;
   Finding out;
-  if (order.moved)
-    out.seen = folder.observe_moved(look.path, look.moved_from, order.known);
-  else if (look.only_attributes)
-    out.seen = folder.observe_attributes(look.path, order.known);
-  else
-    out.seen = folder.observe(look.path, order.known, look.force || order.owed, look.file);
+  const Reading reading = look.only_attributes                  ? Reading::attributes
+                          : look.file && !order.known.present() ? Reading::new_file
+                          : look.force || order.owed            ? Reading::always
+                                                                : Reading::if_changed;
+  out.seen = order.moved ? folder.observe_moved(look.path, look.moved_from, order.known)
+                         : folder.observe(look.path, order.known, reading);
   out.half_written = may_be_half_written(*open.fs, look, order.known, out.seen);
   if (out.half_written) out.seen.state = Observation::State::busy;
   if (out.seen.state != Observation::State::absent) return out;
@@ -383,11 +383,11 @@ bool LookQueue::is_new(const Look& look) const {
 bool LookQueue::look_at_new_directory(const Look& look) {
   const auto open = folder();
   if (!open || running_.contains_above(look.path)) return false;
-  auto seen = open->folder->observe_directory(look.path);
-  if (!seen) return false;
-  seen->unordered = true;
-  owed_.on_look(running_.last_number() + 1, {}, *seen);
-  report(look, Cause::change, *std::move(seen), context_.options.looks_as_of());
+  Observation seen = open->folder->observe(look.path, {}, Reading::directory);
+  if (seen.state != Observation::State::present) return false;
+  seen.unordered = true;
+  owed_.on_look(running_.last_number() + 1, {}, seen);
+  report(look, Cause::change, std::move(seen), context_.options.looks_as_of());
   return true;
 }
 
@@ -403,9 +403,11 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
     std::vector<std::optional<Observation>> all;
     all.reserve(batch->size());
     for (const Look& look : *batch) {
-      auto& seen = all.emplace_back(open->folder->observe_new(look.path));
-      if (seen && may_be_half_written(*open->fs, look, {}, *seen)) seen.reset();
-      if (seen) seen->unordered = true;
+      Observation seen = open->folder->observe(look.path, {}, Reading::small_file);
+      seen.unordered = true;
+      const bool is_whole = seen.state == Observation::State::present &&
+                            !may_be_half_written(*open->fs, look, {}, seen);
+      all.push_back(is_whole ? std::optional(std::move(seen)) : std::nullopt);
     }
     return all;
   };

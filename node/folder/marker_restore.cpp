@@ -34,8 +34,8 @@ Result<bool> restore_marker_in(FileSystem& fs, const FolderOptions& options, con
                 "system; or, if this is a new disk or a backup, add --refill");
   // A new marker may get the inode of the lost one. An older marker than the index knows means a
   // backup.
-  if (marker) (void)Folder::remove_marker(fs, identity);
-  return Folder::create_marker(fs, identity)
+  if (marker) (void)remove_marker(fs, identity);
+  return create_marker(fs, identity)
       .and_then([&] { return date_marker(fs, identity, oldest_marker_ns(index, options.id)); })
       .map([] { return true; });
 }

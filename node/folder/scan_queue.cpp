@@ -67,7 +67,7 @@ void ScanQueue::await_index() {
       return needs_marker ? folder.check_marker() : folder.file_system().check_root();
     };
     options.hash_of = [&folder](const std::string& path) {
-      const Content content = folder.observe(path, {}, true).disk.content;
+      const Content content = folder.observe(path, {}, Reading::always).disk.content;
       return content.kind == Kind::file ? std::optional(content.hash) : std::nullopt;
     };
     scan->scanner.emplace(*request.folder->fs, scan->index, std::move(options));

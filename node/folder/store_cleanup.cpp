@@ -6,6 +6,7 @@
 
 #include "protocol/limits.h"
 #include "storage/folder/history_files.h"
+#include "storage/folder/version_files.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {
@@ -15,7 +16,8 @@ static bool is_in_tree(const Index& index, FolderId id, Folder& folder, const Ha
   constexpr std::size_t paths_tried = 4;
   for (const std::string& path : index.paths_with(id, hash, paths_tried)) {
     const auto entry = index.get(id, path);
-    if (entry && entry->disk && folder.is_unchanged(path, entry->disk->state)) return true;
+    if (entry && entry->disk && folder.are_unchanged({{path, entry->disk->state}}).front())
+      return true;
   }
   return false;
 }
@@ -38,11 +40,12 @@ void clean_store(const FolderContext& context, Folder& folder) {
   }
   const HistoryTable history(context.index, id);
   KeptFound orphaned{id, {}};
-  for (const Hash128& hash : folder.versions().value_or(std::vector<Hash128>{})) {
+  for (const Hash128& hash : folder.versions().list().value_or(std::vector<Hash128>{})) {
     if (index.conflict_needs(hash)) continue;
     if (!recovering && is_in_tree(index, id, folder, hash)) {
-      history.keeps(hash) ? folder.history().take_from_versions(hash) : folder.drop_version(hash);
-    } else if (folder.has_version(hash, recovering)) {
+      history.keeps(hash) ? folder.history().take_from_versions(hash)
+                          : folder.versions().drop(hash);
+    } else if (folder.versions().has(hash, recovering)) {
       orphaned.contents.push_back(hash);
     }
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "protocol/limits.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 
@@ -21,7 +22,7 @@ bool is_kept_whole(Folder& folder, const HashKey& key, const Hash128& hash, std:
   ContentHasher hasher(key);
   for (std::uint64_t at = 0; at < size;) {
     const auto piece =
-        folder.read_version(hash, at, std::min<std::uint64_t>(size - at, limits::range_bytes));
+        folder.versions().read(hash, at, std::min<std::uint64_t>(size - at, limits::range_bytes));
     if (!piece || piece->empty()) return false;
     hasher.update(*piece);
     at += piece->size();

@@ -9,6 +9,7 @@
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "storage/folder/folder.h"
+#include "storage/folder/marker.h"
 #include "storage/folder/names.h"
 
 namespace syncline {
@@ -108,8 +109,7 @@ Status HomeSetup::check_marker() {
   if (!pending) return in_use;
   auto files = open_file_system(folder_.path);
   if (!files) return tl::unexpected(files.error());
-  if (!Folder::remove_marker(**files, {pending->cluster, pending->folders.front().id}))
-    return in_use;
+  if (!remove_marker(**files, {pending->cluster, pending->folders.front().id})) return in_use;
   return {};
 }
 
@@ -132,8 +132,7 @@ Status HomeSetup::write(const std::string& name, const std::string& text) {
 Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
   auto files = open_file_system(folder_.path);
   if (!files) return tl::unexpected(files.error());
-  if (const Status done =
-          Folder::create_marker(**files, {cluster.cluster, cluster.folders.front().id});
+  if (const Status done = create_marker(**files, {cluster.cluster, cluster.folders.front().id});
       !done)
     return fail(done.error().code,
                 fmt::format("folder {}: {}", folder_.path, done.error().message));

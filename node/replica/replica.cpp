@@ -46,8 +46,7 @@ std::string Replica::forget_disk(FolderId folder, const std::string& after) {
   core_->env.save(core::FolderScope::scanned_key(folder), "");
   const auto page = index.below(folder, "", after, core::kPageEntries);
   for (const auto& [path, entry] : page) {
-    if (entry.disk || entry.held != Held::no)
-      core_->ledger.forget_disk(folder, path);
+    if (entry.disk || entry.held != Held::no) core_->ledger.forget_disk(folder, path);
   }
   return page.empty() ? std::string() : page.back().first;
 }

@@ -12,7 +12,7 @@ namespace syncline {
 namespace names = folder_names;
 
 // Only a hostile or outdated member sends unsafe attributes, so the request is rarely copied.
-const ApplyRequest& Applier::made_safe(const ApplyRequest& request) {
+const ApplyRequest& PathWriter::made_safe(const ApplyRequest& request) {
   Content safe = with_safe_attributes(request.content);
   if (safe == request.content) return request;
   safe_request_ = request;
@@ -28,12 +28,12 @@ bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved) {
   return moved ? expect.print.same_but_for_ctime(stat.print) : expect.print.fits(stat.print);
 }
 
-void Applier::set(Outcome outcome, std::string problem) {
+void PathWriter::set(Outcome outcome, std::string problem) {
   out_.outcome = outcome;
   out_.problem = std::move(problem);
 }
 
-void Applier::fail_with(const Error& error) {
+void PathWriter::fail_with(const Error& error) {
   Outcome outcome = Outcome::failed;
   if (error.code == Error::Code::full) outcome = Outcome::full;
   if (error.code == Error::Code::unsupported) outcome = Outcome::unsupported;
@@ -41,24 +41,21 @@ void Applier::fail_with(const Error& error) {
   set(outcome, error.message);
 }
 
-bool Applier::give_up(Outcome outcome, std::string problem) {
+bool PathWriter::give_up(Outcome outcome, std::string problem) {
   set(outcome, std::move(problem));
   return false;
 }
 
-bool Applier::give_up(const Error& error) {
+bool PathWriter::give_up(const Error& error) {
   fail_with(error);
   return false;
 }
 
-ApplyResult Applier::run() {
+ApplyResult PathWriter::run() {
   if (!Folder::Impl::is_tree_path(r_.path) || r_.content.kind == Kind::value) {
     set(Outcome::unsupported,
         fmt::format("the path is longer than {} bytes, or a name in it longer than {}: shorten it",
                     limits::path_bytes, limits::name_bytes));
-  } else if (r_.only_check) {
-    const Status free = f_.fs.check_spelling(r_.path);
-    free ? set(Outcome::no_content) : fail_with(free.error());
   } else if (r_.content.hash == f_.marker_hash) {
     // It might belong to the node's user here. An application could then pass it off as a backup's.
     set(Outcome::unsupported, "it is a copy of the folder's marker: remove it");
@@ -68,12 +65,12 @@ ApplyResult Applier::run() {
     apply_absent();
   }
   if (out_.outcome == Outcome::unsupported && Folder::Impl::is_tree_path(r_.path))
-    out_.name_taken = r_.only_check || !f_.fs.check_spelling(r_.path);
+    out_.name_taken = !f_.fs.check_spelling(r_.path);
   return std::move(out_);
 }
 
-void Applier::apply_absent() {
-  if (r_.inside) return move_directory();
+void PathWriter::apply_absent() {
+  if (r_.moves_directory()) return move_directory();
   if (r_.content.kind == Kind::deleted) {
     const auto stat = f_.fs.stat(r_.path);
     if (stat) return set(Outcome::changed);
@@ -86,19 +83,19 @@ void Applier::apply_absent() {
   if (build(built, f_.owner_in(parent_path(r_.path)))) create(built);
 }
 
-void Applier::create(Built& built) {
+void PathWriter::create(Built& built) {
   occupy([&] { return f_.fs.rename_new(built.at, r_.path); }) ? record_applied(built)
                                                               : discard(built);
 }
 
-void Applier::create_directory_in_tree() {
+void PathWriter::create_directory_in_tree() {
   const std::uint32_t mode = default_mode(Kind::directory);
   if (!occupy([&] { return f_.fs.make_directory(r_.path, mode); })) return;
   out_.disk = {r_.content, {}, LocalAttributes{mode}};  // the next look takes the fingerprint
   set(Outcome::applied);
 }
 
-bool Applier::occupy(const std::function<Status()>& make) {
+bool PathWriter::occupy(const std::function<Status()>& make) {
   Status made = make();
   if (!made && made.error().code == Error::Code::not_found) {
     if (!make_parents()) return false;
@@ -116,7 +113,7 @@ bool Applier::occupy(const std::function<Status()>& make) {
 }
 
 // Creates the missing parents of the path. Sets the outcome and returns false if that fails.
-bool Applier::make_parents() {
+bool PathWriter::make_parents() {
   hold_.renew();  // a cached directory may have been removed
   for (std::size_t slash = r_.path.find('/'); slash != std::string::npos;
        slash = r_.path.find('/', slash + 1)) {
@@ -137,7 +134,7 @@ bool Applier::make_parents() {
 
 // The directory gets its owner in staging. In the tree, the application could swap in a directory
 // of root's and would be given that one.
-Status Applier::make_parent(const std::string& directory) {
+Status PathWriter::make_parent(const std::string& directory) {
   const Content content = implicit_directory();
   if (!f_.attributes.traits.stages_directories)
     return f_.fs.make_directory(directory, content.mode);
@@ -155,7 +152,7 @@ Status Applier::make_parent(const std::string& directory) {
 
 bool hides_a_write(const Fingerprint& print) { return print.mtime_ns == print.ctime_ns; }
 
-void Applier::record_applied(Built& built) {
+void PathWriter::record_applied(Built& built) {
   out_.outcome = Outcome::applied;
   out_.problem.clear();
   out_.disk.content = r_.content;
@@ -175,7 +172,7 @@ void Applier::record_applied(Built& built) {
   if (touched || (!is_directory && hides_a_write(stat->print))) out_.disk.print.make_racy();
 }
 
-void Applier::apply_present() {
+void PathWriter::apply_present() {
   // A symlink gets its owner in staging, where nobody can swap it.
   const bool chowns_link = r_.content.kind == Kind::symlink &&
                            f_.attributes.traits.owners != Owners::off &&
@@ -198,7 +195,7 @@ void Applier::apply_present() {
 
 // An entry keeps its owner unless the version names one. A new link never does: see
 // inherit_attributes().
-std::optional<FileOwner> Applier::fallback_owner(const FileStat& current) {
+std::optional<FileOwner> PathWriter::fallback_owner(const FileStat& current) {
   if (!f_.fs.can_set_owner()) return std::nullopt;
   const bool gets_owner =
       f_.attributes.traits.owners != Owners::off && r_.path != kRootPath &&
@@ -206,12 +203,12 @@ std::optional<FileOwner> Applier::fallback_owner(const FileStat& current) {
   return gets_owner ? f_.owner_in(parent_path(r_.path)) : FileOwner{current.uid, current.gid};
 }
 
-void Applier::replace(Current& current) {
+void PathWriter::replace(Current& current) {
   Built built;
   if (build(built, fallback_owner(current.stat))) swap_in(built, current);
 }
 
-bool Applier::look(Current& current) {
+bool PathWriter::look(Current& current) {
   Result<FileStat> stat;
   if (r_.expect.content.kind == Kind::file) {
     // Without read permission there is no lease to be had, but the path can still be replaced.
@@ -226,7 +223,7 @@ bool Applier::look(Current& current) {
 }
 
 // Refuses a file that is being written, and watches for writers from here on.
-bool Applier::guard(Current& current) {
+bool PathWriter::guard(Current& current) {
   if (!current.file) return true;
   const auto writer = current.file->guard(File::Purpose::change);
   if (writer == true) return give_up(Outcome::busy, "open for writing");
@@ -237,11 +234,11 @@ bool Applier::guard(Current& current) {
   // The mtime was in the future and is the current tick now. A write would not change it, so wait.
   const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->print.mtime_ns;
   if (mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick)
-    return set(Outcome::busy, "its modification time is the current time; trying again"), false;
+    return give_up(Outcome::busy, "its modification time is the current time; trying again");
   return true;
 }
 
-void Applier::remove_directory() {
+void PathWriter::remove_directory() {
   const auto stat = f_.fs.stat(r_.path);
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
   if (!stat || !is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed);
@@ -260,7 +257,7 @@ static bool is_as_set(const FileStat& after, const DiskState& set) {
   return less_ns >= 0 && less_ns < coarse_ns && has_attributes(after, set);
 }
 
-Result<AttributePlan> Applier::plan_in_place(const FileStat& current) {
+Result<AttributePlan> PathWriter::plan_in_place(const FileStat& current) {
   auto plan = f_.attributes.plan(r_.content, fallback_owner(current), r_.path == kRootPath);
   if (!plan) return plan;
   const Metadata before = metadata_of(r_.expect.content), after = metadata_of(r_.content);
@@ -271,7 +268,7 @@ Result<AttributePlan> Applier::plan_in_place(const FileStat& current) {
 }
 
 // The next two functions change all but mode and mtime of the visible entry.
-Result<LocalAttributes> Applier::change_metadata(File& file, FileStat stat) {
+Result<LocalAttributes> PathWriter::change_metadata(File& file, FileStat stat) {
   if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
   const auto plan = plan_in_place(stat);
   auto written = plan ? f_.attributes.write(file, stat, *plan, true) : tl::unexpected(plan.error());
@@ -282,7 +279,7 @@ Result<LocalAttributes> Applier::change_metadata(File& file, FileStat stat) {
   return written->local;
 }
 
-Result<LocalAttributes> Applier::change_directory_metadata(const FileStat& stat) {
+Result<LocalAttributes> PathWriter::change_directory_metadata(const FileStat& stat) {
   if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
   if (!f_.attributes.traits.has_metadata())
     return plan_in_place(stat).map([&](const AttributePlan& plan) {
@@ -296,7 +293,7 @@ Result<LocalAttributes> Applier::change_directory_metadata(const FileStat& stat)
   return change_metadata(**directory, *opened);
 }
 
-void Applier::change_attributes() {
+void PathWriter::change_attributes() {
   if (r_.content.kind == Kind::file) return change_file_attributes();
   const auto stat = f_.fs.stat(r_.path);
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
@@ -328,14 +325,14 @@ void Applier::change_attributes() {
 // A hard link may lead out of the folder, to /etc/passwd for example. Where anybody can link any
 // file, the link count proves nothing: the application can remove its link once we have opened the
 // file.
-bool Applier::may_have_other_names(const FileStat& stat) const {
+bool PathWriter::may_have_other_names(const FileStat& stat) const {
   if (stat.links > 1) return true;
   if (f_.fs.restricts_hard_links()) return false;
   const auto owner = f_.owner_in(parent_path(r_.path));
   return owner && (stat.uid == 0 || stat.uid != owner->uid);
 }
 
-void Applier::change_file_attributes() {
+void PathWriter::change_file_attributes() {
   Current current;
   if (!look(current)) return;
   if (r_.content == r_.expect.content) {
@@ -367,7 +364,7 @@ void Applier::change_file_attributes() {
 
 ApplyResult Folder::apply(const ApplyRequest& request) {
   const auto hold = impl_->fs.hold_directories();
-  return Applier(*impl_, request, *hold).run();
+  return PathWriter(*impl_, request, *hold).run();
 }
 
 }  // namespace syncline

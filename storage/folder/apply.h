@@ -23,10 +23,10 @@ Hash128 hash_for_name(const Content& content, const HashKey& key);
 //
 // A file system without exchange takes two renames, neither of which replaces anything. Looks wait
 // for the path's apply, so only applications can find the path empty in between.
-class Applier {
+class PathWriter {
  public:
-  // All arguments must outlive the Applier.
-  Applier(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold)
+  // All arguments must outlive the PathWriter.
+  PathWriter(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold)
       : f_(folder), r_(made_safe(request)), hold_(hold) {}
   ApplyResult run();
 
@@ -48,7 +48,7 @@ class Applier {
     Fingerprint print;
     std::optional<LocalAttributes> local;
     bool was_staged = false;  // if unused, returns to its staged name
-    bool was_taken = false;   // if unused, returns to ApplyRequest::from
+    bool was_taken = false;   // if unused, returns to its old path
   };
 
   void apply_present();

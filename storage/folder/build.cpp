@@ -30,7 +30,7 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
   return owner_;
 }
 
-bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
+bool PathWriter::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
   const auto plan = f_.attributes.plan(r_.content, owner);
   if (!plan) return give_up(plan.error());
   bool done = false;
@@ -48,19 +48,19 @@ bool Applier::build(Built& built, const std::optional<Folder::Impl::Owner>& owne
   return done;
 }
 
-bool Applier::build_file(Built& built) {
-  if (!r_.from.empty()) return take_file(built);
-  if (r_.bytes) {
-    if (r_.bytes->size() != r_.content.size || f_.key.hash(*r_.bytes) != r_.content.hash)
+bool PathWriter::build_file(Built& built) {
+  if (r_.moved()) return take_file(built);
+  if (const auto* bytes = std::get_if<SharedBytes>(&r_.source)) {
+    if (bytes->size() != r_.content.size || f_.key.hash(*bytes) != r_.content.hash)
       return give_up(Outcome::no_content);
     built.at = names::building(f_.staging.next_number());
     // The node's user must be able to write the file. The final mode comes after the owner.
     auto file = f_.fs.open_new(built.at, (r_.content.mode & 0777) | 0600);
     if (!file) return give_up(file.error());
     built.file = *std::move(file);
-    auto written = r_.bytes->empty()
+    auto written = bytes->empty()
                        ? Status{}
-                       : write_sparsely(*built.file, 0, *r_.bytes, f_.attributes.traits.holes);
+                       : write_sparsely(*built.file, 0, *bytes, f_.attributes.traits.holes);
     if (!written) return give_up(written.error());
     return true;
   }
@@ -83,7 +83,7 @@ bool Applier::build_file(Built& built) {
   return true;
 }
 
-bool Applier::copy_visible_file(Built& built) {
+bool PathWriter::copy_visible_file(Built& built) {
   built.at = names::building(f_.staging.next_number());
   auto file = f_.fs.clone(r_.path, built.at).and_then([&] { return f_.fs.open(built.at); });
   if (!file && file.error().code == Error::Code::not_found) return give_up(Outcome::changed);
@@ -96,7 +96,7 @@ bool Applier::copy_visible_file(Built& built) {
 }
 
 // Sets all attributes of a file, and skips those that are right already.
-Result<FileStat> Applier::set_metadata(Built& built, const AttributePlan& plan) {
+Result<FileStat> PathWriter::set_metadata(Built& built, const AttributePlan& plan) {
   File& file = *built.file;
   if (Status timed = file.set_attributes(std::nullopt, r_.content.mtime_ns); !timed)
     return tl::unexpected(timed.error());
@@ -112,8 +112,8 @@ Result<FileStat> Applier::set_metadata(Built& built, const AttributePlan& plan) 
 }
 
 // Sets all but mode and mtime of a directory or symlink in staging. The result lacks the owner.
-Result<LocalAttributes> Applier::set_metadata(const std::string& at, Kind kind,
-                                              const AttributePlan& plan) {
+Result<LocalAttributes> PathWriter::set_metadata(const std::string& at, Kind kind,
+                                                 const AttributePlan& plan) {
   if (kind == Kind::symlink || !f_.attributes.traits.has_extended()) {
     const Status owned =
         plan.owner ? f_.fs.set_owner(at, plan.owner->uid, plan.owner->gid) : Status{};
@@ -127,7 +127,7 @@ Result<LocalAttributes> Applier::set_metadata(const std::string& at, Kind kind,
   });
 }
 
-bool Applier::finish_file(Built& built, const AttributePlan& plan) {
+bool PathWriter::finish_file(Built& built, const AttributePlan& plan) {
   // A file that moves has its attributes already.
   Result<FileStat> stat = built.was_taken ? FileStat{} : set_metadata(built, plan);
   const bool may_tear = r_.expect.present() && r_.content.size > 0 && !built.was_staged;
@@ -146,7 +146,7 @@ bool Applier::finish_file(Built& built, const AttributePlan& plan) {
   return true;
 }
 
-bool Applier::finish_other(Built& built, const AttributePlan& plan) {
+bool PathWriter::finish_other(Built& built, const AttributePlan& plan) {
   const auto local = set_metadata(built.at, r_.content.kind, plan);
   if (!local) return give_up(local.error());
   const bool is_directory = r_.content.kind == Kind::directory;
@@ -163,7 +163,7 @@ bool Applier::finish_other(Built& built, const AttributePlan& plan) {
 }
 
 // Undoes build() for an entry that did not become visible.
-void Applier::discard(Built& built) {
+void PathWriter::discard(Built& built) {
   if (built.was_taken) give_back(built);
   built.file.reset();
   if (built.at.empty()) return;

@@ -8,17 +8,17 @@ namespace syncline {
 
 namespace names = folder_names;
 
-void Applier::retire(std::string at, const Hash128& known, const Fingerprint& print, bool unguarded,
-                     bool keep) {
+void PathWriter::retire(std::string at, const Hash128& known, const Fingerprint& print,
+                        bool unguarded, bool keep) {
   // Either version may be the visible one.
   const Hash128& by = known == r_.content.hash ? r_.expect.content.hash : r_.content.hash;
-  const bool to_history =
-      r_.to_history && known == r_.expect.content.hash && at.starts_with(names::kStaging);
+  const bool to_history = r_.keep == Keep::in_history && known == r_.expect.content.hash &&
+                          at.starts_with(names::kStaging);
   f_.retired.add({std::move(at), r_.path, known, by, print, keep, 0, unguarded, to_history});
 }
 
-void Applier::dispose(const std::string& at, const FileStat& came, bool expected,
-                      const Current& current, Built* built) {
+void PathWriter::dispose(const std::string& at, const FileStat& came, bool expected,
+                         const Current& current, Built* built) {
   const bool was_directory = r_.expect.content.kind == Kind::directory;
   if (!expected && r_.yields && came.type != FileType::directory && put_back(at, built)) {
     out_.disk = {};
@@ -41,8 +41,8 @@ void Applier::dispose(const std::string& at, const FileStat& came, bool expected
           r_.path, at));
 }
 
-void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bool expected,
-                                 Built* built) {
+void PathWriter::dispose_of_symlink(const std::string& at, const FileStat& came, bool expected,
+                                    Built* built) {
   if (!expected) {
     auto target = f_.fs.read_link(at);
     if (!target) {  // a disk error; the next look reads the link again
@@ -60,7 +60,8 @@ void Applier::dispose_of_symlink(const std::string& at, const FileStat& came, bo
   f_.fs.remove_file(at);
 }
 
-void Applier::dispose_of_file(const std::string& at, const FileStat& came, const Current& current) {
+void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
+                                 const Current& current) {
   const Hash128& hash = r_.expect.content.hash;
   const bool unguarded = !current.guarded;
   const std::string version = names::version(hash);
@@ -70,26 +71,26 @@ void Applier::dispose_of_file(const std::string& at, const FileStat& came, const
     const auto file = f_.fs.open(at);
     return file && (*file)->open_for_writing() == false;
   };
-  if (r_.keep_displaced && came.links == 1 && !unguarded && !current.file->guard_broken() &&
-      has_no_writer()) {
+  if (r_.keep == Keep::for_conflict && came.links == 1 && !unguarded &&
+      !current.file->guard_broken() && has_no_writer()) {
     if (move_to_versions(f_.fs, at, hash))
       return retire(version, hash, print_after_move(version, came), false);
     unfiled = true;
-  } else if (r_.keep_displaced && !f_.fs.stat(version)) {
+  } else if (r_.keep == Keep::for_conflict && !f_.fs.stat(version)) {
     // An application may still write to this inode, so versions/ gets a copy.
     if (auto kept = f_.retired.copy_version(at, hash); !kept)
       out_.problem = kept.error().message, unfiled = true;
   }
   // A late write survives under the file's other name.
-  if (came.links > 1 && (!r_.to_history || f_.history.copy_in(hash, at))) {
+  if (came.links > 1 && (r_.keep != Keep::in_history || f_.history.copy_in(hash, at))) {
     f_.fs.remove_file(at);
   } else {
     retire(at, hash, came.print, unguarded, unfiled);
   }
 }
 
-Content Applier::displaced_content(const FileStat& stat, File* file, const Hash128& hash,
-                                   std::string target) {
+Content PathWriter::displaced_content(const FileStat& stat, File* file, const Hash128& hash,
+                                      std::string target) {
   std::string problem;  // the next look reports it
   DiskState found =
       f_.attributes.read(stat, file, problem).value_or(DiskState{content_of(stat), {}});
@@ -99,19 +100,19 @@ Content Applier::displaced_content(const FileStat& stat, File* file, const Hash1
 }
 
 // Renaming changes ctime. Any other change since it came out makes the fingerprint worthless.
-Fingerprint Applier::print_after_move(const std::string& at, const FileStat& came) {
+Fingerprint PathWriter::print_after_move(const std::string& at, const FileStat& came) {
   const auto stat = f_.fs.stat(at);
   if (!stat) return {};
   return came.print.same_but_for_ctime(stat->print) ? stat->print : Fingerprint{};
 }
 
 // An application wrote, or renamed a file over, between the last look and the exchange.
-void Applier::dispose_of_displaced_file(const std::string& at, const Current& current) {
+void PathWriter::dispose_of_displaced_file(const std::string& at, const Current& current) {
   auto file = f_.fs.open(at);
   const bool writer = file && (*file)->open_for_writing().value_or(false);
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
   if (!stat || writer)
-    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
+    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep == Keep::for_conflict);
   const auto hashed = hash_untrusted(f_.fs, **file, stat->print.size, f_.key);
   const auto after = (*file)->stat();
   const bool stable = hashed && after && after->print == stat->print;
@@ -123,7 +124,7 @@ void Applier::dispose_of_displaced_file(const std::string& at, const Current& cu
   if (!stable ||
       !f_.retired.keep_orphan(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}},
                               stat->links)) {
-    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep_displaced);
+    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep == Keep::for_conflict);
   }
   const std::string version = names::version(hash);
   const Fingerprint print = print_after_move(version, *stat);

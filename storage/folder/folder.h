@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "protocol/content_hash.h"
@@ -13,6 +14,8 @@
 namespace syncline {
 
 class HistoryFiles;
+class Staging;
+class VersionFiles;
 
 // The result of looking at one path.
 struct Observation {
@@ -50,27 +53,48 @@ struct KnownFile {
   DiskState disk;
 };
 
+// How Folder::observe() looks. Sizes and stamps are compared with what the caller knows.
+enum class Reading : std::uint8_t {
+  if_changed,  // hashes a file if it differs
+  always,      // hashes a file in any case
+  new_file,    // like `always`, and saves a stat if a regular file is there
+  // Nobody has written to the file. Keeps the known hash if inode, size and mtime are the same.
+  attributes,
+  // These two are quick, and report State::busy for anything but what they name.
+  small_file,  // at most limits::inline_content_bytes
+  directory,
+};
+
+// Where an apply takes its entry from. A staged file is used up. All but files need no source.
+struct FromStaging {};
+// The two renames need a vacant target. If the source differs from what is known of it, or is in
+// use, it stays and the outcome is no_content.
+struct MovedFile : KnownFile {};
+struct MovedDirectory : KnownFile {
+  std::shared_ptr<const std::vector<KnownFile>> inside;  // everything below it, by old path
+};
+using ApplySource = std::variant<FromStaging, SharedBytes, MovedFile, MovedDirectory>;
+
+// What becomes of the file that an apply replaces or removes.
+enum class Keep : std::uint8_t { nothing, for_conflict, in_history };
+
 // Asks for one version to be made visible at a path.
 struct ApplyRequest {
   std::string path;
   Content content;   // Kind::deleted removes the path
   DiskState expect;  // what the index records; anything else gives Outcome::changed
-  // The bytes of a file. Without them, the staged file for content.hash is used up.
-  std::optional<SharedBytes> bytes;
-  // Keeps the old file under versions/, because it has lost a conflict.
-  bool keep_displaced = false;
-  bool to_history = false;  // keeps the old file under history/; not with `keep_displaced`
+  ApplySource source{};
+  Keep keep = Keep::nothing;
   // If an application's write races with the apply, restores that write and returns
   // Outcome::changed. For receive-only folders, which cannot publish a displaced version.
   bool yields = false;
-  // For a rename: the old path, which is moved to the vacant `path`. If it differs from
-  // `from_known` or is in use, it stays and the outcome is no_content.
-  std::string from{};
-  DiskState from_known{};
-  // For the rename of a directory: everything below it, by old path. The disk must match exactly.
-  std::shared_ptr<const std::vector<KnownFile>> inside{};
-  // Only asks whether the disk can hold the path. The outcome is `unsupported` or `no_content`.
-  bool only_check = false;
+
+  bool moves_directory() const { return std::holds_alternative<MovedDirectory>(source); }
+  // Returns the old path of a rename and its state; null for any other request.
+  const KnownFile* moved() const {
+    if (const auto* file = std::get_if<MovedFile>(&source)) return file;
+    return std::get_if<MovedDirectory>(&source);
+  }
 };
 
 struct ApplyResult {
@@ -91,7 +115,7 @@ struct ApplyResult {
   // An unpublished version that an application wrote between our check and our exchange. A file's
   // bytes are kept under versions/.
   std::optional<DiskState> displaced;
-  // The new fingerprint of `from`, if a rename was begun and undone.
+  // The new fingerprint of the source, if a rename was begun and undone.
   std::optional<Fingerprint> given_back;
   std::vector<std::string> made_parents;  // missing directories that were made, outermost first
   bool name_taken = false;                // Outcome::unsupported is due to another spelling
@@ -126,52 +150,33 @@ class Folder {
     bool operator==(const Identity&) const = default;
   };
 
-  // Creates the marker unless it exists. Fails with Error::exists if it names another identity.
-  static Status create_marker(FileSystem& fs, const Identity& identity);
-  // Removes the marker if it names `identity`.
-  static Status remove_marker(FileSystem& fs, const Identity& identity);
   // Fails with Error::refused if the marker is missing or names another identity. `fs` must outlive
   // the Folder.
   static Result<std::unique_ptr<Folder>> open(FileSystem& fs, const HashKey& key,
                                               const Identity& identity);
 
-  // With `strict`, syncs each file before it becomes visible. Call before the first apply.
-  void sync_before_showing(bool strict);
-  bool syncs_before_showing() const;
-  // Says what to sync besides modes and times; at first nothing. Call before the first look.
-  void sync_attributes(const AttributeOptions& options);
+  // Says what to sync besides modes and times; at first nothing. With `strict`, syncs each file
+  // before it becomes visible. Call before the first look or apply.
+  void configure(const AttributeOptions& attributes, bool strict = false);
   const DiskTraits& traits() const;
 
   // Checks that root and marker are in place. Call it before taking a missing file for deleted.
   Status check_marker();
 
-  // Returns whether the path is still as `known`. Costs one stat.
-  bool is_unchanged(std::string_view path, const DiskState& known);
-  // Returns is_unchanged() for each path, in order. Opens each directory once.
-  std::vector<bool> are_unchanged(std::span<const KnownFile> known);
+  // Returns for each path whether it is still as known. Costs one stat each.
+  std::vector<bool> are_unchanged(const std::vector<KnownFile>& known);
   // Hashes the file, bypassing the page cache. Fails with Error::busy if it differs from `known`.
   Result<Hash128> hash_on_disk(std::string_view path, const DiskState& known);
-  // Looks at `path`. Hashes a file if it differs from `known`, or with `force`. `is_file` hints
-  // that a regular file is there, which saves a stat.
-  Observation observe(std::string_view path, const DiskState& known, bool force = false,
-                      bool is_file = false);
-
-  // Reads a new file of at most limits::inline_content_bytes that nobody is writing. Returns
-  // nullopt for anything else: then call observe().
-  std::optional<Observation> observe_new(std::string_view path);
-  // Returns nullopt unless `path` is a directory. Costs one stat.
-  std::optional<Observation> observe_directory(std::string_view path);
-
-  // Like observe(), for a caller who knows that nobody wrote to the file since `known`. Keeps the
-  // known hash, without reading, if inode, size and mtime are the same.
-  Observation observe_attributes(std::string_view path, const DiskState& known);
-
+  Observation observe(std::string_view path, const DiskState& known,
+                      Reading reading = Reading::if_changed);
   // Looks at `path` after a rename from `from`. Does not read a file that is still as `known`.
   Observation observe_moved(std::string_view path, const std::string& from, const DiskState& known);
 
   // Makes a version visible. Readers see the old version or the new one, never a part. A file that
   // replaces another is synced first; for a staged file the caller must have done that.
   ApplyResult apply(const ApplyRequest& request);
+  // Fails with Error::unsupported if another spelling of the path is in its place.
+  Status check_name(std::string_view path);
   // Checks the retired files that are due, or all of them with `at_once` (retired_files.h). Returns
   // the writes found in them. Call it every second while retired_count() > 0, but not during
   // clean_staging().
@@ -182,36 +187,10 @@ class Folder {
   // from `expect`.
   Result<SharedBytes> read(std::string_view path, const Fingerprint& expect, std::uint64_t offset,
                            std::size_t size);
-  // Reads from a file in versions/ or history/.
-  Result<SharedBytes> read_version(const Hash128& hash, std::uint64_t offset, std::size_t size);
-  // Returns whether versions/ has this content. With `verify`, hashes it and removes a corrupt
-  // file.
-  bool has_version(const Hash128& hash, bool verify = false);
-  Status drop_version(const Hash128& hash);
-  // Lists versions/. After a crash it may hold files that no conflict refers to.
-  Result<std::vector<Hash128>> versions();
+  // The three parts of the store. They live as long as the Folder.
+  Staging& staging();
+  VersionFiles& versions();
   HistoryFiles& history();
-
-  // Returns how much of a content has arrived. A restart rounds it down to limits::range_bytes.
-  StageProgress stage_progress(const Hash128& hash);
-  // Stores a piece; pieces may come in any order. `size` is that of the whole file, or 0 if
-  // unknown. Fails with Error::full beyond limits::staged_parts or limits::staged_gaps.
-  Status stage_write(const Hash128& hash, std::uint64_t offset, BytesView piece,
-                     std::uint64_t size = 0);
-  // Verifies size and hash. On a mismatch, removes the staging file and fails with Error::invalid.
-  Status stage_finish(const Hash128& hash, std::uint64_t size);
-  // Stages a verified copy of the visible file `from`.
-  Status stage_copy(const Hash128& hash, std::uint64_t size, std::string_view from);
-  // Stages a verified copy of a file in versions/ or history/.
-  Status stage_copy_version(const Hash128& hash);
-  // Stages the verified result of applying `delta` to the visible file `base_path`.
-  Status stage_delta(const Hash128& hash, std::uint64_t size, std::string_view base_path,
-                     BytesView delta);
-  // Moves a finished staging file to versions/.
-  Status stage_to_version(const Hash128& hash);
-  void stage_drop(const Hash128& hash);
-  // Hands over the signature that the last stage_*() of the content has computed, or null.
-  std::shared_ptr<const Signature> take_staged_signature(const Hash128& hash);
 
   // Encodes the file as a delta against the signature `base`. `own` is the file's own signature, or
   // null. Fails with Error::full above `max_bytes`, and with Error::busy if the file has changed.

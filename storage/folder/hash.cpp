@@ -89,7 +89,10 @@ Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
   if (out.content) {
     builder.update(*out.content);
   } else {
-    PiecePipeline hashing(size, [&](BytesView piece) { return builder.update(piece), Status{}; });
+    PiecePipeline hashing(size, [&](BytesView piece) {
+      builder.update(piece);
+      return Status{};
+    });
     const auto read =
         read_large(file, size, hashing, between).and_then([&] { return hashing.end(); });
     if (!read) return tl::unexpected(read.error());

@@ -15,7 +15,9 @@ void HistoryFiles::expect(const Hash128& hash, const std::string& at) {
 bool HistoryFiles::forget(const Hash128& hash, const std::string& at) {
   const std::lock_guard lock(mutex_);
   for (auto [it, end] = expected_.equal_range(hash); it != end; ++it) {
-    if (it->second == at) return expected_.erase(it), true;
+    if (it->second != at) continue;
+    expected_.erase(it);
+    return true;
   }
   return false;
 }

@@ -6,6 +6,7 @@
 #include "storage/folder/folder.h"
 #include "storage/folder/retired_files.h"
 #include "storage/folder/staging.h"
+#include "storage/folder/version_files.h"
 
 namespace syncline {
 
@@ -27,11 +28,12 @@ struct Folder::Impl {
   const HashKey key;
   const Identity identity;
   Hash128 marker_hash;  // of the marker's text
-  bool strict = false;  // see sync_before_showing()
+  bool strict = false;  // see configure()
   HistoryFiles history{fs, key};
   AttributeMapper attributes;
   RetiredFiles retired;
   Staging staging;
+  VersionFiles versions{*this};
 
   using Owner = FileOwner;
   // Returns the owner to give new entries of `directory`; nullopt unless we run as root. The answer

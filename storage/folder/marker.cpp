@@ -118,7 +118,7 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   const auto opened = open_marker(fs, identity);
   const auto file = opened.and_then(&File::stat);
   if (!file) return tl::unexpected(file.error());
-  // No other server can have sent this file: see Applier::run().
+  // No other server can have sent this file: see PathWriter::run().
   const bool is_closed = !fs.traits().modes || (file->mode & 022) == 0;
   Marker marker{file->print, fs.is_own(*file) && is_closed};
   // The seal counts whoever owns the file. Otherwise `chown -R root` would pass for a restore.
@@ -164,7 +164,7 @@ Status date_marker(FileSystem& fs, const Folder::Identity& identity, std::int64_
   return (*file)->set_attributes(std::nullopt, mtime_ns);
 }
 
-Status Folder::remove_marker(FileSystem& fs, const Identity& identity) {
+Status remove_marker(FileSystem& fs, const Folder::Identity& identity) {
   if (const Status ours = check_identity(fs, identity); !ours) return ours;
   const Status removed = fs.remove_file(names::kMarker);
   (void)fs.remove_file(names::kSeal);
@@ -172,7 +172,7 @@ Status Folder::remove_marker(FileSystem& fs, const Identity& identity) {
   return removed;
 }
 
-Status Folder::create_marker(FileSystem& fs, const Identity& identity) {
+Status create_marker(FileSystem& fs, const Folder::Identity& identity) {
   const auto found = open_marker(fs, identity);
   if (found) return {};
   if (found.error().code == Error::Code::refused)

@@ -17,6 +17,10 @@ struct Marker {
   bool fits = false;     // it is ours, and has the owner and modes that write_marker() gives it
 };
 
+// Creates the marker unless it exists. Fails with Error::exists if it names another identity.
+Status create_marker(FileSystem& fs, const Folder::Identity& identity);
+// Removes the marker if it names `identity`.
+Status remove_marker(FileSystem& fs, const Folder::Identity& identity);
 // Fails with Error::not_found if the marker is missing or damaged, and with Error::refused if it
 // names another identity.
 Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity);

@@ -9,57 +9,58 @@ namespace syncline {
 
 // Moves the file into staging, under a name that the cleanup after a crash understands. If a writer
 // turns up before the file is visible again, the file returns to its old path.
-bool Applier::take_file(Built& built) {
+bool PathWriter::take_file(Built& built) {
   if (f_.fs.stat(r_.path)) return give_up(Outcome::changed);  // avoids moving it there and back
   set(Outcome::no_content);
-  auto opened = f_.fs.open(r_.from);
+  auto opened = f_.fs.open(r_.moved()->path);
   if (!opened || (*opened)->guard(File::Purpose::change) != false) return false;
   const auto stat = (*opened)->stat();
   const bool known =
-      stat && r_.from_known.print.is_exact() && is_as_expected(*stat, r_.from_known, false);
-  if (!known || stat->links != 1 || r_.from_known.content != r_.content) return false;
+      stat && r_.moved()->disk.print.is_exact() && is_as_expected(*stat, r_.moved()->disk, false);
+  if (!known || stat->links != 1 || r_.moved()->disk.content != r_.content) return false;
   const std::string at = swap_name(stat->print.inode);
-  if (!f_.fs.rename_new(r_.from, at)) return false;
+  if (!f_.fs.rename_new(r_.moved()->path, at)) return false;
   built.at = at;
   built.file = *std::move(opened);
   built.was_taken = true;
-  built.local = r_.from_known.local;
+  built.local = r_.moved()->disk.local;
   const auto came = f_.fs.stat(at);
   return came && came->print.inode == stat->print.inode;  // false if it was replaced meanwhile
 }
 
 // Returns the file to its old path, or retires it if that path is taken by now.
-void Applier::give_back(Built& built) {
+void PathWriter::give_back(Built& built) {
   const std::string at = std::exchange(built.at, {});
-  if (f_.fs.rename_new(at, r_.from)) return note_given_back(built);
+  if (f_.fs.rename_new(at, r_.moved()->path)) return note_given_back(built);
   // Another entry has taken the old path.
-  f_.retired.add({at, r_.from, r_.from_known.content.hash, {}, {}, false, 0, false});
+  f_.retired.add({at, r_.moved()->path, r_.moved()->disk.content.hash, {}, {}, false, 0, false});
 }
 
 // The two renames have changed ctime. Reporting the new fingerprint saves reading the file again.
-void Applier::note_given_back(const Built& built) {
+void PathWriter::note_given_back(const Built& built) {
   if (built.file) return;  // an application may have written to it
-  const auto now = f_.fs.stat(r_.from);
+  const auto now = f_.fs.stat(r_.moved()->path);
   if (!now || now->print.ctime_ns == now->print.mtime_ns) return;
   if (built.print.same_but_for_ctime(now->print)) out_.given_back = now->print;
 }
 
 // A change between our check and the rename moves along, as with an application's own rename.
-void Applier::move_directory() {
+void PathWriter::move_directory() {
   if (f_.fs.stat(r_.path)) return set(Outcome::changed);
-  if (!is_all_known() || !f_.fs.rename_new(r_.from, r_.path)) return set(Outcome::no_content);
+  if (!is_all_known() || !f_.fs.rename_new(r_.moved()->path, r_.path))
+    return set(Outcome::no_content);
   hold_.renew();  // the directory may be cached under its old name
   set(Outcome::applied);
   out_.disk.content = r_.content;
   const auto stat = f_.fs.stat(r_.path);
   if (!stat || stat->type != FileType::directory) return;
-  out_.disk = {r_.from_known.content, stat->print, r_.from_known.local};
+  out_.disk = {r_.moved()->disk.content, stat->print, r_.moved()->disk.local};
 }
 
 constexpr std::uint64_t kHashedMax = 1 << 30;  // bytes of racy files hashed per directory rename
 
 // A racy fingerprint cannot show a second write, so the content is compared.
-bool Applier::has_hash(const KnownFile& known) {
+bool PathWriter::has_hash(const KnownFile& known) {
   const auto file = f_.fs.open(known.path);
   const auto hashed = file ? hash_file(**file, known.disk.content.size, f_.key)
                            : Result<HashedFile>(tl::unexpected(file.error()));
@@ -67,11 +68,11 @@ bool Applier::has_hash(const KnownFile& known) {
 }
 
 // Returns whether the directory holds exactly the entries of the request, all unchanged.
-bool Applier::is_all_known() {
-  const auto stat = f_.fs.stat(r_.from);
-  if (!stat || !is_as_expected(*stat, r_.from_known, false)) return false;
-  std::map<std::string_view, std::vector<const KnownFile*>> directories{{r_.from, {}}};
-  for (const KnownFile& known : *r_.inside) {
+bool PathWriter::is_all_known() {
+  const auto stat = f_.fs.stat(r_.moved()->path);
+  if (!stat || !is_as_expected(*stat, r_.moved()->disk, false)) return false;
+  std::map<std::string_view, std::vector<const KnownFile*>> directories{{r_.moved()->path, {}}};
+  for (const KnownFile& known : *std::get<MovedDirectory>(r_.source).inside) {
     directories[parent_path(known.path)].push_back(&known);
     if (known.disk.content.kind == Kind::directory) directories.try_emplace(known.path);
   }

@@ -17,16 +17,16 @@ namespace {
 
 using State = Observation::State;
 
-class Observer {
+class PathReader {
  public:
-  Observer(Folder::Impl& folder, std::string_view path)
+  PathReader(Folder::Impl& folder, std::string_view path)
       : fs_(folder.fs), key_(folder.key), attributes_(folder.attributes) {
     out_.path = path;
   }
 
-  Observation look(const DiskState& known, bool force, bool is_file);
-  std::optional<Observation> look_at_new();
-  std::optional<Observation> look_at_directory();
+  Observation look(const DiskState& known, Reading reading);
+  Observation look_at_small_file();
+  Observation look_at_directory();
   Observation look_at_attributes(const DiskState& known);
 
  private:
@@ -49,7 +49,7 @@ class Observer {
   Observation out_;
 };
 
-Observation& Observer::refuse(const Error& error) {
+Observation& PathReader::refuse(const Error& error) {
   out_.state = State::failed;
   if (error.code == Error::Code::not_found) out_.state = State::absent;
   if (error.code == Error::Code::busy) out_.state = State::busy;
@@ -58,7 +58,7 @@ Observation& Observer::refuse(const Error& error) {
   return out_;
 }
 
-Observation& Observer::busy(std::string why) {
+Observation& PathReader::busy(std::string why) {
   out_.state = State::busy;
   out_.problem = std::move(why);
   return out_;
@@ -66,7 +66,7 @@ Observation& Observer::busy(std::string why) {
 
 // A second write in the same tick of the kernel's clock leaves the same timestamps. Only the ctime
 // counts, because applications can set the mtime.
-bool Observer::is_racy(const FileStat& stat, std::int64_t now_ns) const {
+bool PathReader::is_racy(const FileStat& stat, std::int64_t now_ns) const {
   return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns();
 }
 
@@ -76,9 +76,12 @@ bool has_same_bytes(const FileStat& stat, const DiskState& known) {
 }
 
 // Returns false if the attributes of `file` cannot be read.
-bool Observer::take(const FileStat& stat, File* file) {
+bool PathReader::take(const FileStat& stat, File* file) {
   auto state = attributes_.read(stat, file, out_.problem);
-  if (!state) return refuse(state.error()), false;
+  if (!state) {
+    refuse(state.error());
+    return false;
+  }
   out_.state = State::present;
   out_.disk = *std::move(state);
   print_ = stat.print;
@@ -89,14 +92,19 @@ bool Observer::take(const FileStat& stat, File* file) {
 
 // In the next two functions all attributes come from one descriptor. Otherwise an application that
 // swaps names could have its own ACL published for root's file.
-bool Observer::take_directory(const FileStat& stat, const DiskState& known) {
+bool PathReader::take_directory(const FileStat& stat, const DiskState& known) {
   if (!fs_.traits().has_extended()) return take(stat);
   const auto directory = fs_.open_directory(out_.path);
   const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
   if (opened && opened->print.inode == stat.print.inode) return take(*opened, directory->get());
-  if (opened || opened.error().code == Error::Code::not_found)
-    return busy("changed while it was looked at"), false;
-  if (fs_.can_set_owner()) return refuse(opened.error()), false;
+  if (opened || opened.error().code == Error::Code::not_found) {
+    busy("changed while it was looked at");
+    return false;
+  }
+  if (fs_.can_set_owner()) {
+    refuse(opened.error());
+    return false;
+  }
   // Its mode may lock out a node that is not root. That removes no ACL.
   if (!take(stat)) return false;
   if (known.local)
@@ -105,7 +113,7 @@ bool Observer::take_directory(const FileStat& stat, const DiskState& known) {
 }
 
 // For a file that has the bytes of `known`. Returns false if it has to be read after all.
-bool Observer::take_attributes(const FileStat& stat, const DiskState& known) {
+bool PathReader::take_attributes(const FileStat& stat, const DiskState& known) {
   const auto file = fs_.traits().has_extended() ? fs_.open(out_.path) : std::unique_ptr<File>();
   if (!file) return false;
   const auto opened = *file ? (*file)->stat() : stat;
@@ -125,15 +133,18 @@ bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
 
 // The fingerprint of our own apply is young, but not racy. If a look made it racy, bit rot would
 // pass for an edit (tests/regress/rot_read_right_after_a_chmod.txt).
-void Observer::keep_trust(const DiskState& known) {
+void PathReader::keep_trust(const DiskState& known) {
   if (out_.state == State::present && print_ == known.print) out_.disk.print = print_;
 }
 
-Observation Observer::look(const DiskState& known, bool force, bool is_file) {
+Observation PathReader::look(const DiskState& known, Reading reading) {
   now_ns_ = fs_.now_ns();
-  if (is_file && !known.present()) {  // to be read in any case
-    if (const auto file = fs_.open(out_.path)) return look_at_file(**file), out_;
+  if (const auto file =
+          reading == Reading::new_file ? fs_.open(out_.path).value_or(nullptr) : nullptr) {
+    look_at_file(*file);
+    return out_;
   }
+  const bool force = reading == Reading::always || reading == Reading::new_file;
   const auto stat = fs_.stat(out_.path);
   if (!stat) return refuse(stat.error());
   // A directory's fingerprint is never racy, so it can miss a new ACL in the same clock tick.
@@ -169,31 +180,30 @@ Observation Observer::look(const DiskState& known, bool force, bool is_file) {
   return out_;
 }
 
-std::optional<Observation> Observer::look_at_new() {
+Observation PathReader::look_at_small_file() {
   now_ns_ = fs_.now_ns();
   size_max_ = limits::inline_content_bytes;
-  const auto file = fs_.open(out_.path);
-  if (file) look_at_file(**file);
-  return file && out_.state == State::present ? std::optional(std::move(out_)) : std::nullopt;
+  if (const auto file = fs_.open(out_.path)) look_at_file(**file);
+  return std::move(out_.state == State::present ? out_ : busy("not a small file at rest"));
 }
 
-std::optional<Observation> Observer::look_at_directory() {
+Observation PathReader::look_at_directory() {
   const auto stat = fs_.stat(out_.path);
-  if (!stat || stat->type != FileType::directory || !take_directory(*stat, {})) return std::nullopt;
-  return std::move(out_);
+  const bool found = stat && stat->type == FileType::directory && take_directory(*stat, {});
+  return std::move(found ? out_ : busy("not a directory at rest"));
 }
 
-Observation Observer::look_at_attributes(const DiskState& known) {
+Observation PathReader::look_at_attributes(const DiskState& known) {
   now_ns_ = fs_.now_ns();
   const auto stat = fs_.stat(out_.path);
   // A write through a hard link is reported under that other name.
   if (!stat || stat->links > 1 || !has_same_bytes(*stat, known) || shows(*stat, known) ||
       !take_attributes(*stat, known))
-    return look(known, false, false);
+    return look(known, Reading::if_changed);
   return std::move(out_);
 }
 
-void Observer::look_at_symlink(const FileStat& stat) {
+void PathReader::look_at_symlink(const FileStat& stat) {
   auto target = fs_.read_link(out_.path);
   const auto after = fs_.stat(out_.path);
   if (!target) {
@@ -213,7 +223,7 @@ void Observer::look_at_symlink(const FileStat& stat) {
 }
 
 // Writers are not held back, so what was read counts only if no write came in the meantime.
-void Observer::look_at_file(File& file) {
+void PathReader::look_at_file(File& file) {
   const std::optional<bool> writer = file.guard(File::Purpose::read);
   if (writer == true) return void(busy("open for writing"));
   const auto stat = file.stat();
@@ -248,12 +258,7 @@ void Observer::look_at_file(File& file) {
 
 }  // namespace
 
-bool Folder::is_unchanged(std::string_view path, const DiskState& known) {
-  const auto stat = impl_->fs.stat(path);
-  return is_as_known(stat, known);
-}
-
-std::vector<bool> Folder::are_unchanged(std::span<const KnownFile> known) {
+std::vector<bool> Folder::are_unchanged(const std::vector<KnownFile>& known) {
   std::map<std::string_view, std::vector<std::size_t>> directories;
   for (std::size_t i = 0; i < known.size(); ++i)
     directories[parent_path(known[i].path)].push_back(i);
@@ -270,16 +275,7 @@ std::vector<bool> Folder::are_unchanged(std::span<const KnownFile> known) {
   return out;
 }
 
-std::optional<Observation> Folder::observe_new(std::string_view path) {
-  return Impl::is_tree_path(path) ? Observer(*impl_, path).look_at_new() : std::nullopt;
-}
-
-std::optional<Observation> Folder::observe_directory(std::string_view path) {
-  return Impl::is_tree_path(path) ? Observer(*impl_, path).look_at_directory() : std::nullopt;
-}
-
-Observation Folder::observe(std::string_view path, const DiskState& known, bool force,
-                            bool is_file) {
+Observation Folder::observe(std::string_view path, const DiskState& known, Reading reading) {
   if (!Impl::is_tree_path(path)) {
     Observation out;
     out.path = path;
@@ -289,12 +285,12 @@ Observation Folder::observe(std::string_view path, const DiskState& known, bool 
                     limits::path_bytes, limits::name_bytes);
     return out;
   }
-  return Observer(*impl_, path).look(known, force, is_file);
-}
-
-Observation Folder::observe_attributes(std::string_view path, const DiskState& known) {
-  if (known.content.kind != Kind::file || !Impl::is_tree_path(path)) return observe(path, known);
-  return Observer(*impl_, path).look_at_attributes(known);
+  PathReader reader(*impl_, path);
+  if (reading == Reading::small_file) return reader.look_at_small_file();
+  if (reading == Reading::directory) return reader.look_at_directory();
+  if (reading == Reading::attributes && known.content.kind == Kind::file)
+    return reader.look_at_attributes(known);
+  return reader.look(known, reading);
 }
 
 Observation Folder::observe_moved(std::string_view path, const std::string& from,

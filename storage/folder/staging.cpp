@@ -7,6 +7,7 @@
 #include "protocol/delta/patch.h"
 #include "protocol/limits.h"
 #include "storage/folder/holes.h"
+#include "storage/folder/impl.h"
 #include "storage/folder/names.h"
 #include "storage/folder/piece_pipeline.h"
 
@@ -262,8 +263,14 @@ Status Staging::accept(const std::string& at, const Hash128& hash,
   return {};
 }
 
-Status Staging::copy(const Hash128& hash, std::optional<std::uint64_t> size,
-                     std::string_view from) {
+Status Staging::copy(const Hash128& hash, std::uint64_t size, std::string_view from) {
+  if (!Folder::Impl::is_tree_path(from))
+    return fail(Error::Code::unsupported, "not a path of the folder");
+  return copy_from(hash, size, from);
+}
+
+Status Staging::copy_from(const Hash128& hash, std::optional<std::uint64_t> size,
+                          std::string_view from) {
   if (const auto whole = fs_.stat(names::staged(hash));
       whole && (!size || whole->print.size == *size))
     return {};
@@ -283,6 +290,8 @@ Status Staging::copy(const Hash128& hash, std::optional<std::uint64_t> size,
 
 Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view base_path,
                       BytesView delta) {
+  if (!Folder::Impl::is_tree_path(base_path))
+    return fail(Error::Code::unsupported, "not a path of the folder");
   const auto header = peek_delta_header(delta.substr(0, kDeltaHeaderBytesMax));
   if (!header) return tl::unexpected(header.error());
   if (header->target_hash != hash || header->target_bytes != size) {

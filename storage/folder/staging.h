@@ -11,8 +11,8 @@
 
 namespace syncline {
 
-// Collects and verifies incoming contents. Implements the stage_ functions, which folder.h
-// describes. Thread-safe for different hashes. `fs` and `key` must outlive it.
+// Collects and verifies incoming contents. Offsets and sizes are in bytes, and calls block on the
+// disk. Thread-safe for different hashes. `fs` and `key` must outlive it.
 class Staging {
  public:
   Staging(FileSystem& fs, const HashKey& key) : fs_(fs), key_(key) {}
@@ -27,17 +27,27 @@ class Staging {
   // True if an earlier process chose this number.
   bool is_from_earlier_run(std::uint64_t number) const { return number < first_; }
 
+  // Returns how much of a content has arrived. A restart rounds it down to limits::range_bytes.
   StageProgress progress(const Hash128& hash);
-  Status write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size);
+  // Stores a piece; pieces may come in any order. `size` is that of the whole file, or 0 if
+  // unknown. Fails with Error::full beyond limits::staged_parts or limits::staged_gaps.
+  Status write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size = 0);
+  // Verifies size and hash. On a mismatch, removes the staging file and fails with Error::invalid.
   Status finish(const Hash128& hash, std::uint64_t size);
-  Status copy(const Hash128& hash, std::optional<std::uint64_t> size, std::string_view from);
+  // Stages a verified copy of the visible file `from`.
+  Status copy(const Hash128& hash, std::uint64_t size, std::string_view from);
+  // Stages the verified result of applying `delta` to the visible file `base_path`.
   Status patch(const Hash128& hash, std::uint64_t size, std::string_view base_path,
                BytesView delta);
-  Status to_version(const Hash128& hash);
   void drop(const Hash128& hash);
+  // Hands over the signature that was computed when the content was staged, or null.
   std::shared_ptr<const Signature> take_signature(const Hash128& hash);
 
  private:
+  friend class VersionFiles;
+  Status copy_from(const Hash128& hash, std::optional<std::uint64_t> size, std::string_view from);
+  Status to_version(const Hash128& hash);
+
   struct Part {
     std::uint64_t have = 0;                        // contiguous bytes from the start
     std::map<std::uint64_t, std::uint64_t> later;  // begin -> end of out-of-order pieces

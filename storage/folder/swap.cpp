@@ -13,15 +13,15 @@ Hash128 hash_for_name(const Content& content, const HashKey& key) {
   return content.kind == Kind::symlink ? key.hash(content.target) : content.hash;
 }
 
-std::string Applier::swap_name(std::uint64_t new_inode) {
-  return names::swap({f_.staging.next_number(), r_.keep_displaced, new_inode,
+std::string PathWriter::swap_name(std::uint64_t new_inode) {
+  return names::swap({f_.staging.next_number(), r_.keep == Keep::for_conflict, new_inode,
                       hash_for_name(r_.content, f_.key), hash_for_name(r_.expect.content, f_.key),
-                      r_.path, r_.to_history});
+                      r_.path, r_.keep == Keep::in_history});
 }
 
 // Returns whether the entry that left the tree is the expected old version. Sets `came` to its
 // stat, with FileType::other if it cannot be read.
-bool Applier::came_as_expected(const std::string& at, FileStat& came) {
+bool PathWriter::came_as_expected(const std::string& at, FileStat& came) {
   const auto stat = f_.fs.stat(at);
   came = stat ? *stat : FileStat{};
   if (!stat || !is_as_expected(came, r_.expect, true)) return false;
@@ -41,12 +41,12 @@ bool Applier::came_as_expected(const std::string& at, FileStat& came) {
 }
 
 // Returns whether an application has opened the old version for writing since guard().
-bool Applier::has_writer(const Current& current, const FileStat& came) {
+bool PathWriter::has_writer(const Current& current, const FileStat& came) {
   return current.guarded && current.file->guard_broken() &&
          came.print.inode == current.stat.print.inode;
 }
 
-void Applier::swap_in(Built& built, Current& current) {
+void PathWriter::swap_in(Built& built, Current& current) {
   if (!guard(current)) return discard(built);
   const std::string at = swap_name(built.print.inode);
   if (auto named = f_.fs.replace(built.at, at); !named) {
@@ -75,7 +75,7 @@ void Applier::swap_in(Built& built, Current& current) {
 
 // For file systems without exchange. For a moment there is nothing at the path. One rename over the
 // path would avoid that, but it would destroy a file that an application has just put there.
-void Applier::swap_by_steps(Built& built, Current& current) {
+void PathWriter::swap_by_steps(Built& built, Current& current) {
   const std::string aside = swap_name(built.print.inode);
   if (auto moved = f_.fs.rename_new(r_.path, aside); !moved) {
     if (moved.error().code == Error::Code::not_found) {
@@ -113,7 +113,7 @@ void Applier::swap_by_steps(Built& built, Current& current) {
   if (!placed) discard(built);
 }
 
-void Applier::remove_visible(Current& current) {
+void PathWriter::remove_visible(Current& current) {
   if (!guard(current)) return;
   const std::string at = swap_name(0);
   if (auto moved = f_.fs.rename_new(r_.path, at); !moved) {
@@ -129,7 +129,7 @@ void Applier::remove_visible(Current& current) {
 }
 
 // Undoes the exchange. An application may have changed our new entry while it was visible.
-bool Applier::exchange_back(const std::string& at, Built& built) {
+bool PathWriter::exchange_back(const std::string& at, Built& built) {
   if (!f_.fs.exchange(at, r_.path)) return false;
   const auto stat = f_.fs.stat(at);
   if (!stat) return true;
@@ -162,7 +162,7 @@ bool Applier::exchange_back(const std::string& at, Built& built) {
   return true;
 }
 
-bool Applier::put_back(const std::string& at, Built* built) {
+bool PathWriter::put_back(const std::string& at, Built* built) {
   if (built != nullptr) return exchange_back(at, *built);
   return f_.fs.rename_new(at, r_.path).has_value();
 }

@@ -1,5 +1,8 @@
 #include "storage/folder/version_files.h"
 
+#include "protocol/limits.h"
+#include "storage/folder/hash.h"
+#include "storage/folder/impl.h"
 #include "storage/folder/names.h"
 
 namespace syncline {
@@ -11,6 +14,73 @@ Status move_to_versions(FileSystem& fs, std::string_view from, const Hash128& ha
   Status synced = fs.open(from).and_then([](const auto& file) { return file->sync(); });
   if (!synced) synced = fs.sync_all();  // Windows cannot flush a read-only file by itself
   return synced ? fs.replace(from, to) : synced;
+}
+
+static Result<SharedBytes> read_own(FileSystem& fs, const std::string& name, std::uint64_t offset,
+                                    std::size_t size) {
+  if (size > limits::message_bytes)
+    return fail(Error::Code::invalid, "the requested range is larger than a message");
+  auto file = fs.open(name);
+  if (!file) return tl::unexpected(file.error());
+  return read_part(**file, offset, size);
+}
+
+Result<SharedBytes> VersionFiles::read(const Hash128& hash, std::uint64_t offset,
+                                       std::size_t size) {
+  Result<SharedBytes> bytes;
+  for (const std::string& place : f_.history.places(hash)) {
+    bytes = read_own(f_.fs, place, offset, size);
+    if (bytes || bytes.error().code != Error::Code::not_found) return bytes;
+  }
+  const std::string unfiled = f_.retired.unfiled(hash);
+  return unfiled.empty() ? bytes : read_own(f_.fs, unfiled, offset, size);
+}
+
+bool VersionFiles::has(const Hash128& hash, bool verify) {
+  const std::string name = folder_names::version(hash);
+  const auto stat = f_.fs.stat(name);
+  if (!stat || !verify) return stat.has_value();
+  const auto file = f_.fs.open(name);
+  const auto hashed = file ? hash_file(**file, stat->print.size, f_.key)
+                           : Result<HashedFile>(tl::unexpected(file.error()));
+  if (hashed && hashed->hash == hash) return true;
+  if (hashed) f_.fs.remove_file(name);
+  return false;
+}
+
+Status VersionFiles::drop(const Hash128& hash) {
+  auto removed = f_.fs.remove_file(folder_names::version(hash));
+  if (!removed && removed.error().code == Error::Code::not_found) return {};
+  return removed;
+}
+
+Result<std::vector<Hash128>> VersionFiles::list() {
+  const auto items = f_.fs.list(folder_names::kVersions);
+  if (!items) return tl::unexpected(items.error());
+  std::vector<Hash128> found;
+  for (const DirectoryItem& item : *items) {
+    if (const auto hash = folder_names::parse_hash(item.name)) found.push_back(*hash);
+  }
+  return found;
+}
+
+Status VersionFiles::stage(const Hash128& hash) {
+  Status copied;
+  for (const std::string& place : f_.history.places(hash)) {
+    copied = f_.staging.copy_from(hash, std::nullopt, place);
+    if (copied || copied.error().code != Error::Code::not_found) break;
+  }
+  if (!copied && copied.error().code == Error::Code::invalid) {
+    (void)has(hash, true);  // removes a corrupt copy, which would block a good one
+    (void)f_.history.verify(hash);
+  }
+  return copied;
+}
+
+// Prefers the file that is kept already: the staged one has not been synced yet.
+Status VersionFiles::take_staged(const Hash128& hash) {
+  return has(hash, true) ? f_.fs.remove_file(folder_names::staged(hash))
+                         : f_.staging.to_version(hash);
 }
 
 }  // namespace syncline

@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "storage/folder/marker.h"
+#include "storage/folder/staging.h"
 #include "tests/crash/machine.h"
 
 namespace syncline::crash::folder_crash_cases {
@@ -26,10 +28,10 @@ void old_file(Machine& m, const std::string& path = "p") {
 
 void stage(Machine& m, const std::string& bytes) {
   const std::size_t half = bytes.size() / 2;
-  EXPECT_TRUE(m.folder().stage_write(m.hash(bytes), half,
-                                     BytesView(bytes).substr(half)));  // out of its turn
-  EXPECT_TRUE(m.folder().stage_write(m.hash(bytes), 0, BytesView(bytes).substr(0, half)));
-  EXPECT_TRUE(m.folder().stage_finish(m.hash(bytes), bytes.size()));
+  EXPECT_TRUE(m.folder().staging().write(m.hash(bytes), half,
+                                         BytesView(bytes).substr(half)));  // out of its turn
+  EXPECT_TRUE(m.folder().staging().write(m.hash(bytes), 0, BytesView(bytes).substr(0, half)));
+  EXPECT_TRUE(m.folder().staging().finish(m.hash(bytes), bytes.size()));
 }
 
 const Machine::How kStaged{.inline_bytes = false};
@@ -103,9 +105,9 @@ void a_new_directory(Machine& m) {
 
 void copies(Machine& m) {
   old_file(m);
-  EXPECT_TRUE(m.folder().stage_copy(m.hash(bytes_of('o')), 1700, "p"));
+  EXPECT_TRUE(m.folder().staging().copy(m.hash(bytes_of('o')), 1700, "p"));
   m.apply_file("copy", bytes_of('o'), kStaged);
-  EXPECT_TRUE(m.folder().stage_copy(m.hash(bytes_of('o')), 1700, "copy"));
+  EXPECT_TRUE(m.folder().staging().copy(m.hash(bytes_of('o')), 1700, "copy"));
   m.apply_file("copy2", bytes_of('o'), kStaged);
   m.group();
 }
@@ -224,7 +226,7 @@ TEST(FolderCrash, TheMarkerIsWholeOrNotThere) {
   const Folder::Identity identity{{}, 1};
   MemoryFileSystem disk([&] { return now; });
   DiskRecorder recorder(disk);
-  ASSERT_TRUE(Folder::create_marker(recorder, identity));
+  ASSERT_TRUE(create_marker(recorder, identity));
   const std::size_t done = recorder.note("done");
   states = for_each_crash(recorder.operations(), {}, [&](const CrashState& state) {
     const auto after = disk.copy();
@@ -232,7 +234,7 @@ TEST(FolderCrash, TheMarkerIsWholeOrNotThere) {
     HashKey key{Key32{}};
     const auto opened = Folder::open(*after, key, identity);
     EXPECT_TRUE(opened || state.instant <= done) << state.describe(recorder.operations());
-    EXPECT_TRUE(Folder::create_marker(*after, identity)) << state.describe(recorder.operations());
+    EXPECT_TRUE(create_marker(*after, identity)) << state.describe(recorder.operations());
     EXPECT_TRUE(Folder::open(*after, key, identity)) << state.describe(recorder.operations());
   });
   EXPECT_GT(states, 15u);

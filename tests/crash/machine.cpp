@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "protocol/codec.h"
+#include "storage/folder/marker.h"
 
 namespace syncline::crash {
 namespace {
@@ -21,7 +22,7 @@ HashKey test_key() {
 
 Machine::Machine() : key_(test_key()), disk_([this] { return now_ns_; }), kv_(make_memory_kv()) {
   identity_.cluster.bytes.fill(3);
-  EXPECT_TRUE(Folder::create_marker(disk_, identity_));
+  EXPECT_TRUE(create_marker(disk_, identity_));
   EXPECT_TRUE(Folder::open(disk_, key_, identity_));  // makes its directories
   EXPECT_TRUE(disk_.sync_all());
   recorder_ = std::make_unique<DiskRecorder>(disk_);
@@ -99,8 +100,8 @@ void Machine::apply_file(const std::string& path, const std::string& bytes, How 
   ApplyRequest request;
   request.path = path;
   request.content = file(bytes);
-  if (how.inline_bytes) request.bytes = SharedBytes(bytes);
-  request.keep_displaced = how.keep_displaced;
+  if (how.inline_bytes) request.source = SharedBytes(bytes);
+  if (how.keep_displaced) request.keep = Keep::for_conflict;
   run(std::move(request), bytes);
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "storage/folder/names.h"
+#include "storage/folder/version_files.h"
 #include "storage/watch/scanner.h"
 #include "tests/crash/machine.h"
 
@@ -159,8 +160,8 @@ class Recovery {
   void judge_versions() {
     for (const Conflict& conflict : index_->conflicts(kFolder, false, SIZE_MAX)) {
       const Hash128& hash = conflict.loser.content.hash;
-      if (folder_->has_version(hash, index_->after_power_loss())) {
-        const auto bytes = folder_->read_version(hash, 0, 1 << 20);
+      if (folder_->versions().has(hash, index_->after_power_loss())) {
+        const auto bytes = folder_->versions().read(hash, 0, 1 << 20);
         if (!bytes || m_.key_.hash(*bytes) != hash)
           fault("a kept version is torn and passes for whole");
         continue;
@@ -214,7 +215,7 @@ class Recovery {
     ApplyRequest request;
     request.path = path;
     request.content = m_.file(*newest.bytes);
-    request.bytes = SharedBytes(*newest.bytes);
+    request.source = SharedBytes(*newest.bytes);
     if (seen.state == Observation::State::present) request.expect = seen.disk;
     const ApplyResult result = folder_->apply(request);
     if (result.outcome == ApplyResult::Outcome::blocked)

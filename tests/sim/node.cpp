@@ -7,6 +7,8 @@
 
 #include "node/folder/file_jobs.h"
 #include "storage/disk/attributes.h"
+#include "storage/folder/marker.h"
+#include "storage/folder/version_files.h"
 #include "tests/sim/next_release.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/windows_checkers.h"
@@ -52,7 +54,7 @@ Node::Node(World& world, std::size_t number, Network& network)
     disk_->as_windows();
   else if (world.conditions.windows != 0)
     disk_->with_fine_stamps();
-  const Status marked = Folder::create_marker(*disk_, folder_identity());
+  const Status marked = create_marker(*disk_, folder_identity());
   if (!marked) world.violation("setup", marked.error().message);
   (void)disk_->sync_all();
 }
@@ -288,7 +290,7 @@ void Node::resolve(const std::string& path, bool restore) {
   for (const Conflict& c : process_->index->conflicts_of(1, path)) {
     if (c.resolved || c.loser.content.kind != Kind::file) continue;
     const auto bytes =
-        process_->folder->read_version(c.loser.content.hash, 0, c.loser.content.size);
+        process_->folder->versions().read(c.loser.content.hash, 0, c.loser.content.size);
     if (c.loser.content.size > 0 &&
         (!bytes || world_.rotten.contains(world_.hash_key.hash(*bytes))))
       return;

@@ -7,6 +7,7 @@
 #include "node/folder/verify_file.h"
 #include "node/replica/replica.h"
 #include "protocol/member.h"
+#include "storage/folder/version_files.h"
 #include "storage/index/index.h"
 #include "storage/kv/kv.h"
 #include "tests/sim/application.h"
@@ -96,7 +97,7 @@ class Node {
   // Returns whether the node knows a version of `path`, other than a first one that is pending.
   bool has_heard_of(const std::string& path) const;
   // Returns whether the node keeps these bytes for a conflict.
-  bool keeps(const Hash128& content) const { return process_->folder->has_version(content); }
+  bool keeps(const Hash128& content) const { return process_->folder->versions().has(content); }
   // Returns "" if the history has the file, or a power loss or an old image excuses it.
   std::string why_not_kept(const ReplacedFile& file);
   // Returns whether the tree, the history or a conflict has these bytes.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "node/folder/verify_file.h"
+#include "storage/folder/version_files.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {
@@ -94,7 +95,7 @@ void Node::verify() {
       continue;  // the others have no such file any more
     on_strand(path, [this, path = path, known = entry.disk->state] {
       const bool rotten = is_rotten(path);
-      const Observation seen = process_->folder->observe(path, known, true);
+      const Observation seen = process_->folder->observe(path, known, Reading::always);
       return [this, path, known, rotten, verdict = verdict_of(known, seen),
               found = seen.disk.content.hash] { verified(path, known, rotten, verdict, found); };
     });
@@ -104,7 +105,7 @@ void Node::verify() {
     if (loser.kind != Kind::file || loser.size == 0) continue;
     on_strand("#" + to_hex(loser.hash), [this, hash = loser.hash, size = loser.size] {
       const bool whole = is_kept_whole(*process_->folder, world_.hash_key, hash, size);
-      if (!whole) process_->folder->has_version(hash, true);  // removes the damaged copy
+      if (!whole) process_->folder->versions().has(hash, true);  // removes the damaged copy
       return [this, hash, whole] {
         if (whole) return;
         ++world_.stats.damaged;

@@ -14,6 +14,10 @@ static bool has_met_path(const ApplyResult& result) {
          result.outcome == ApplyResult::Outcome::vacated;
 }
 
+static std::string old_path(const ApplyRequest& request) {
+  return request.moved() ? request.moved()->path : "";
+}
+
 void Node::begin_apply(const ApplyRequest& request) {
   // An apply that was ordered earlier still follows the old ignore rules.
   if (process_->apply_ordered_us.at(request.path) < rules_since_us_)
@@ -26,12 +30,13 @@ void Node::begin_apply(const ApplyRequest& request) {
   if (here.chance(armed ? 1000 : world_.conditions.ambush_per_mille)) {
     ambush_in_ = 1 + here.below(12);
     ambushed_ = applying_;
-    if (request.inside && !request.inside->empty() && here.chance(700))
-      ambushed_ = (*request.inside)[here.below(request.inside->size())].path;
+    const auto* directory = std::get_if<MovedDirectory>(&request.source);
+    if (directory && !directory->inside->empty() && here.chance(700))
+      ambushed_ = (*directory->inside)[here.below(directory->inside->size())].path;
     if (is_windows() && here.chance(400)) ambush_in_ += 6;  // reaches the second rename of a swap
   }
   if (armed) ambush_until_us_ = 0;
-  follow_rot(request.from, applying_);
+  follow_rot(old_path(request), applying_);
 }
 
 // Returns what the watcher reports of an apply.
@@ -43,8 +48,8 @@ static std::vector<WatchEvent> events_of(const ApplyRequest& request, const Appl
   if (result.outcome != ApplyResult::Outcome::applied) return events;
   const bool directory = request.content.kind == Kind::directory;
   const bool was_directory = request.expect.content.kind == Kind::directory;
-  if (!request.from.empty())
-    events.push_back(watch_event(Change::moved, request.path, directory, request.from));
+  if (request.moved())
+    events.push_back(watch_event(Change::moved, request.path, directory, old_path(request)));
   else if (request.content.kind == Kind::deleted)
     events.push_back(watch_event(Change::vanished, request.path, was_directory));
   else if (directory && was_directory)
@@ -81,15 +86,15 @@ class Node::Worker final : public JobWorker {
 
   FileOutcome run(Folder& folder, const FileJob& job) override {
     const auto* apply = std::get_if<ApplyJob>(&job.work);
-    if (!apply || apply->request.only_check) return JobWorker::run(folder, job);
+    if (!apply) return JobWorker::run(folder, job);
     const ApplyRequest& request = apply->request;
     node_.begin_apply(request);
     const std::size_t written = node_.world_.history.writes().size();
     FileOutcome outcome = JobWorker::run(folder, job);
     const auto& result = std::get<ApplyResult>(outcome);
-    node_.follow_rot(request.from, request.path);
-    if (request.inside && result.outcome == ApplyResult::Outcome::applied) {
-      node_.application_->carried(request.from, request.path, written, node_.writes_before_);
+    node_.follow_rot(old_path(request), request.path);
+    if (request.moves_directory() && result.outcome == ApplyResult::Outcome::applied) {
+      node_.application_->carried(old_path(request), request.path, written, node_.writes_before_);
       ++node_.world_.stats.renames;
     }
     node_.end_apply(request, result);

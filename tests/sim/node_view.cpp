@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "storage/folder/version_files.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {
@@ -15,8 +16,8 @@ std::optional<State> loser_state(const Content& content, Folder& folder, History
   if (content.size == 0) return State{FileType::file, history.content(""), mode, {}};
   Bytes bytes;
   while (bytes.size() < content.size) {
-    const auto piece = folder.read_version(content.hash, bytes.size(),
-                                           static_cast<std::size_t>(content.size - bytes.size()));
+    const auto piece = folder.versions().read(
+        content.hash, bytes.size(), static_cast<std::size_t>(content.size - bytes.size()));
     if (!piece || piece->empty()) return std::nullopt;
     bytes += *piece;
   }
@@ -62,7 +63,7 @@ Tree Node::tree() { return read_tree(*disk_, world_.history); }
 bool Node::has_bytes(const Conflict& conflict) const {
   const Content& content = conflict.loser.content;
   return content.kind != Kind::file || content.size == 0 ||
-         process_->folder->has_version(content.hash) || may_be_gone(conflict);
+         process_->folder->versions().has(content.hash) || may_be_gone(conflict);
 }
 
 // The loser's bytes may be missing only if no member has them, however slow the links are.
@@ -81,7 +82,7 @@ bool Node::has_conflict_bytes() const {
 bool Node::seeks_lost_bytes() const {
   const auto open = process_->index->conflicts(1, false, SIZE_MAX);
   return std::any_of(open.begin(), open.end(), [this](const Conflict& c) {
-    return c.loser.content.size > 0 && !process_->folder->has_version(c.loser.content.hash) &&
+    return c.loser.content.size > 0 && !process_->folder->versions().has(c.loser.content.hash) &&
            may_be_gone(c);
   });
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "storage/folder/version_files.h"
 #include "storage/index/history_table.h"
 #include "tests/sim/schedule_parts.h"
 
@@ -48,7 +49,7 @@ std::string Node::why_not_kept(const ReplacedFile& file) {
     return "is not listed";
   Bytes bytes;
   while (bytes.size() < file.content.size) {
-    const auto piece = process_->folder->read_version(
+    const auto piece = process_->folder->versions().read(
         file.content.hash, bytes.size(), std::min<std::size_t>(file.content.size, 1 << 20));
     if (!piece || piece->empty()) return "has lost its bytes";
     bytes += *piece;

@@ -1,5 +1,7 @@
 #include "tests/sim/siege.h"
 
+#include "storage/folder/version_files.h"
+
 #include <fmt/format.h>
 
 namespace syncline::sim {
@@ -8,7 +10,7 @@ constexpr const char* kRule = "protected content is kept";
 constexpr const char* kWayBack = "the way back is exact";
 
 bool Node::has_content(const Hash128& content, std::uint64_t size) {
-  const auto kept = process_->folder->read_version(content, 0, size);
+  const auto kept = process_->folder->versions().read(content, 0, size);
   if (kept && world_.hash_key.hash(*kept) == content) return true;
   return std::ranges::any_of(process_->index->paths_with(1, content, SIZE_MAX), [&](auto& path) {
     const auto bytes = disk_->app_bytes(path);

@@ -78,9 +78,10 @@ struct MessageText {
 struct JobText {
   std::string operator()(const ApplyJob& j) const {
     return fmt::format("apply {} {}{} expecting {}", j.request.path, to_text(j.request.content),
-                       j.request.from.empty() ? "" : " moved from " + j.request.from,
+                       j.request.moved() ? " moved from " + j.request.moved()->path : "",
                        to_text(j.request.expect.content));
   }
+  std::string operator()(const CheckNameJob& j) const { return "check the name " + j.path; }
   std::string operator()(const ReadJob& j) const {
     return fmt::format("read {} {}+{}", j.path, j.offset, j.size);
   }

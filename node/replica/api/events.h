@@ -27,6 +27,10 @@ struct Now {
 struct ApplyJob {
   ApplyRequest request;
 };
+// Asks whether the disk can hold the path. Result<Staged>; see Folder::check_name().
+struct CheckNameJob {
+  std::string path;
+};
 // Reads from `path`; without a path, from the kept content `version`. Result<SharedBytes>.
 struct ReadJob {
   std::string path{};
@@ -124,9 +128,10 @@ struct FileJob {
   // that is being created takes the directory's strand, and may cross a look at its own path.
   std::string strand;
   bool bulk = false;  // may have to wait for jobs that are not bulk
-  std::variant<ApplyJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob, StageCopyJob,
-               StageDeltaJob, StageBytesJob, StageDropJob, SpaceProbeJob, HasVersionJob,
-               DropVersionJob, MakeDeltaJob, TrimHistoryJob, FindKeptJob, ListHistoryJob>
+  std::variant<ApplyJob, CheckNameJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob,
+               StageCopyJob, StageDeltaJob, StageBytesJob, StageDropJob, SpaceProbeJob,
+               HasVersionJob, DropVersionJob, MakeDeltaJob, TrimHistoryJob, FindKeptJob,
+               ListHistoryJob>
       work;
 };
 

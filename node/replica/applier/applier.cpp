@@ -44,19 +44,17 @@ void Applier::begin(const Record& version, Payload payload, TransferGrant grant,
 // A name may be taken for years. Its retries must not fetch the content.
 // Once the name is free, the path is scheduled like any other.
 void Applier::check_name(Task& task) {
-  ApplyRequest request;
-  request.path = task.target.path;
-  request.only_check = true;
-  const auto done = [this, &task](const ApplyResult& result) {
-    if (result.outcome == Outcome::no_content) {
-      folder_.problems.clear_stuck(task.target.path);
-      folder_.post(task.target.path, PathChanged{});
-    } else if (result.name_taken) {
-      on_unsupported(task.target, result);
+  const std::string& path = task.target.path;
+  const auto done = [this, &task, &path](const Result<Staged>& free) {
+    if (free) {
+      folder_.problems.clear_stuck(path);
+      folder_.post(path, PathChanged{});
+    } else if (free.error().code == Error::Code::unsupported) {
+      on_unsupported(task.target, free.error().message, true);
     }
     end(task);
   };
-  folder_.jobs.start<ApplyResult>(task.target.path, false, ApplyJob{std::move(request)}, done);
+  folder_.jobs.start<Result<Staged>>(path, false, CheckNameJob{path}, done);
 }
 
 // Tries the next source, the cheapest first: the message, a file on this disk, a delta, a peer.
@@ -274,15 +272,17 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
   ApplyRequest request{.path = target.path,
                        .content = target.content,
                        .expect = task.expected,
-                       .bytes = task.payload.bytes,
-                       .keep_displaced = task.keep_displaced,
-                       .to_history = task.to_history && !task.keep_displaced,
-                       .yields = folder_.policy.receive_only(),
-                       .from = task.moved_from};
-  if (!request.from.empty()) request.from_known = tasks_.at(request.from).expected;
+                       .keep = task.keep_displaced ? Keep::for_conflict
+                               : task.to_history   ? Keep::in_history
+                                                   : Keep::nothing,
+                       .yields = folder_.policy.receive_only()};
+  if (!task.moved_from.empty()) {
+    request.source = MovedFile{{task.moved_from, tasks_.at(task.moved_from).expected}};
+  } else if (const auto& bytes = task.payload.bytes) {
+    request.source = *bytes;
+    if (!bytes->empty()) task.writing_bytes.set(kApplyOverheadBytes + bytes->size());
+  }
   task.applying = true;
-  if (request.bytes && !request.bytes->empty())
-    task.writing_bytes.set(kApplyOverheadBytes + request.bytes->size());
   // `chmod -R` and `rm -r` make thousands of jobs that no visitor waits for.
   const bool can_wait = old.kind == Kind::file &&
                         (target.content.kind == Kind::deleted || same_bytes(old, target.content));
@@ -370,7 +370,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
                                       ? 0
                                       : task.target.content.size);
     case Outcome::unsupported:
-      on_unsupported(task.target, result);
+      on_unsupported(task.target, result.problem, result.name_taken);
       break;
     case Outcome::failed:
       on_disk_error(path, result.problem);
@@ -425,11 +425,11 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
     publish_displaced(folder_, contents_.kept, path, result.displaced->content, before);
 }
 
-void Applier::on_unsupported(const Record& version, const ApplyResult& result) {
+void Applier::on_unsupported(const Record& version, const std::string& why, bool name_taken) {
   const std::string& path = version.path;
   if (retries.failures(path) < kFailuresUntilUnholdable && !folder_.problems.is_stuck(path))
     return retries.add(path);
-  folder_.problems.report_unholdable(version, result.problem, result.name_taken);
+  folder_.problems.report_unholdable(version, why, name_taken);
   retries.erase(path);  // see Scheduler::on_changed()
 }
 

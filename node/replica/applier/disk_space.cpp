@@ -27,7 +27,8 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
   }
   // A disk that is full already is probed, and says so.
   if (room.take_below_floor(need, history_.table.totals().kept) || shortage_) return true;
-  return backlog_.defer(), false;
+  backlog_.defer();
+  return false;
 }
 
 bool DiskSpace::reserve(const std::string& path, const Content& content) {

@@ -136,10 +136,7 @@ bool Renames::start_job(Rename& rename) {
   ApplyJob job{{.path = rename.to,
                 .content = target.live->content,
                 .expect = {},
-                .bytes = {},
-                .from = rename.from,
-                .from_known = source.disk->state,
-                .inside = rename.inside}};
+                .source = MovedDirectory{{rename.from, source.disk->state}, rename.inside}}};
   folder_.jobs.start<ApplyResult>(
       rename.to, false, std::move(job),
       [this, &rename](const auto& result) { on_moved(rename, result); });

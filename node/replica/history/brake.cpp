@@ -119,7 +119,8 @@ void Brake::release_page() {
       const Footprint need = Footprint::of_file(entry.live->content.size);
       store_.room.fits_above_floor(need) ? void(entry.held = Held::no) : store_.room.hold(need);
     }
-    if (folder_.policy.hold_for(path, entry) == Held::no) folder_.paths.release(path, Held::unapplied);
+    if (folder_.policy.hold_for(path, entry) == Held::no)
+      folder_.paths.release(path, Held::unapplied);
   }
   release_after_ = page.empty() ? std::nullopt : std::optional(page.back());
 }

@@ -78,7 +78,10 @@ bool Purges::erase_page(Purge purge) {
     contents_.history.erase(row);
     contents_.kept.unpin(row.record.content.hash);
   }
-  if (rows.size() == kPageEntries) return cursor_ = history_position(rows.back().record), true;
+  if (rows.size() == kPageEntries) {
+    cursor_ = history_position(rows.back().record);
+    return true;
+  }
   drop_losers([&](const PastVersion& loser) { return purge.covers(loser); });
   return false;
 }

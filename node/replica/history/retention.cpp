@@ -126,9 +126,9 @@ bool Retention::shrink() {
   const auto too_many = [&] { return has_too_many(); };
   auto cursor = cursors_.begin();
   const auto pass = [&](const auto& is_needed, const auto& visit) {
-    return ++cursor, is_needed() && walk(*cursor, [&](HistoryRow& row) {
-                       return is_needed() && (visit(row), true);
-                     });
+    ++cursor;
+    return is_needed() &&
+           walk(*cursor, [&](HistoryRow& row) { return is_needed() && (visit(row), true); });
   };
   // The row stays, so that a rewind can say what it cannot restore.
   const auto bytes_of = [&](Rank rank) {

@@ -50,7 +50,8 @@ class Transitions {
   bool update_hold(const std::string& path);
   // Ends the path's hold if it is `held`.
   void release(const std::string& path, Held held);
-  // Records a local change in a receive-only folder. The writer may have seen versions up to `seen`.
+  // Records a local change in a receive-only folder. The writer may have seen versions up to
+  // `seen`.
   void hold_unpublished(const std::string& path, const DiskState& found, Hlc seen);
   // Gives such a change up: the live version is applied over it.
   void revert(const std::string& path);

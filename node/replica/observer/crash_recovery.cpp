@@ -37,7 +37,8 @@ bool CrashRecovery::explain(Finding& finding) {
     if (!same_data(target.content, finding.content()) ||
         same_data(disk_state(finding.entry).content, finding.content()))
       continue;
-    finding.entry = folder_.paths.show_version(finding.path(), {target.content, finding.seen.disk.print}, target);
+    finding.entry = folder_.paths.show_version(finding.path(),
+                                               {target.content, finding.seen.disk.print}, target);
     return false;
   }
   for (const Record& target : targets)

@@ -58,7 +58,10 @@ bool Holds::tick() {
     folder_.paths.release(path, Held::kept);
     folder_.ledger.revive_directories(folder_.id, path);  // ignored paths kept no directory alive
   }
-  if (!page.empty()) return sweep_->cursor = page.back().first, false;
+  if (!page.empty()) {
+    sweep_->cursor = page.back().first;
+    return false;
+  }
   if (releases) folder_.env.save(rules_key(), folder_.policy.rules->text());
   sweep_.reset();
   return releases;

@@ -14,6 +14,9 @@
 #include <thread>
 
 #include "protocol/content_hash.h"
+#include "storage/folder/marker.h"
+#include "storage/folder/staging.h"
+#include "storage/folder/version_files.h"
 #include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::folder_runner_cases {
@@ -27,7 +30,7 @@ class FolderRunnerTest : public ::testing::Test {
     path_ = path;
     const auto fs = open_file_system(path_);
     ASSERT_TRUE(fs);
-    ASSERT_TRUE(Folder::create_marker(**fs, {}));
+    ASSERT_TRUE(create_marker(**fs, {}));
     prepare(**fs);
     std::memset(place_, 0, sizeof place_);
     FolderRunner::Options options;
@@ -434,7 +437,7 @@ TEST(FolderRunner, a_file_that_nobody_has_closed_may_be_half_written_where_no_le
   std::int64_t now_ns = 1'700'000'000'000'000'000;
   MemoryFileSystem fs([&] { return now_ns; });
   fs.app_write("file", "half");
-  ASSERT_TRUE(Folder::create_marker(fs, {}));
+  ASSERT_TRUE(create_marker(fs, {}));
   const HashKey key{Key32{}};
   const auto folder = *Folder::open(fs, key, {});
   EXPECT_FALSE(may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "a lease tells";
@@ -463,8 +466,9 @@ class KeptBytesTest : public FolderRunnerTest {
   void prepare(FileSystem& fs) override {
     const auto folder = *Folder::open(fs, key_, {});
     hash_ = key_.hash(bytes_);
-    ASSERT_TRUE(folder->stage_write(hash_, 0, bytes_) &&
-                folder->stage_finish(hash_, bytes_.size()) && folder->stage_to_version(hash_));
+    ASSERT_TRUE(folder->staging().write(hash_, 0, bytes_) &&
+                folder->staging().finish(hash_, bytes_.size()) &&
+                folder->versions().take_staged(hash_));
     auto file = *fs.open_write("file");
     ASSERT_TRUE(file->write_at(0, bytes_) && file->set_attributes(0644, 1'000'000'000));
     PathEntry entry;
@@ -481,7 +485,7 @@ class KeptBytesTest : public FolderRunnerTest {
     ASSERT_TRUE(!torn() || file->write_at(0, "another"));
   }
   virtual bool torn() const { return false; }
-  bool are_kept() { return slot_->get()->folder->has_version(hash_); }
+  bool are_kept() { return slot_->get()->folder->versions().has(hash_); }
 
   const Bytes bytes_ = "content";
   Hash128 hash_;

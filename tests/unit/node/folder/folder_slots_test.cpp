@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "storage/folder/marker.h"
 #include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::folder_slots_cases {
@@ -23,7 +24,7 @@ TEST(FolderSlots, NameAFolderThatCannotBeSyncedAndSyncTheOthers) {
   for (const FolderId id : {1, 2, 3}) {
     auto disk = std::make_unique<Disk>([] { return std::int64_t{1'700'000'000'000'000'000}; });
     disks[id] = disk.get();
-    ASSERT_TRUE(Folder::create_marker(*disk, {}));
+    ASSERT_TRUE(create_marker(*disk, {}));
     auto open = std::make_shared<OpenFolder>();
     open->folder = *Folder::open(*disk, key, {});
     open->fs = std::move(disk);

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "protocol/content_hash.h"
+#include "storage/folder/marker.h"
 #include "tests/memory_disk/file_system_memory.h"
 
 namespace syncline::look_queue_cases {
@@ -30,7 +31,7 @@ struct ManualScheduler final : WorkScheduler {
 class LookQueueTest : public ::testing::Test {
  protected:
   LookQueueTest() {
-    EXPECT_TRUE(Folder::create_marker(*disk_, {}));
+    EXPECT_TRUE(create_marker(*disk_, {}));
     context_.options.looks_as_of = [] { return std::uint64_t{0}; };
     context_.options.slot->put(
         std::make_shared<OpenFolder>(OpenFolder{disk_, *Folder::open(*disk_, key_, {})}));

@@ -60,7 +60,8 @@ TEST_F(DirectoryTest, ALookSurvivesANewTimeOfItsDirectoryButNotANewMode) {
   other.blind = true;  // no second look
   const auto upload_during = [&](const std::string& path, const auto& change) {
     other.disk->app_write(path, "large");
-    const Observed look{1, other.folder->observe(path, {}, true), other.replica->looks_as_of()};
+    const Observed look{1, other.folder->observe(path, {}, Reading::always),
+                        other.replica->looks_as_of()};
     change(*farm_.machines[0].disk);
     farm_.observe(0, "d");
     farm_.run();

@@ -14,6 +14,7 @@
 #include "protocol/member.h"
 #include "protocol/messages.h"
 #include "storage/folder/folder.h"
+#include "storage/folder/marker.h"
 #include "storage/index/index.h"
 #include "tests/memory_disk/file_system_memory.h"
 
@@ -60,7 +61,7 @@ class ReplicaFarm {
       Machine& m = machines[n];
       m.disk = std::make_unique<MemoryFileSystem>(
           [this, n] { return static_cast<std::int64_t>(now(n).wall_ms) * 1'000'000; });
-      EXPECT_TRUE(Folder::create_marker(*m.disk, {}));
+      EXPECT_TRUE(create_marker(*m.disk, {}));
       m.folder = *Folder::open(*m.disk, key_, {});
       m.index = *Index::open(*m.kv);
       make_replica(n);

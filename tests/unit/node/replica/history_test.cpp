@@ -1,5 +1,6 @@
 // Past versions, purges and rewinds. tests/e2e/history_test.py has the commands.
 #include "node/replica/history/pacer.h"
+#include "storage/folder/version_files.h"
 #include "tests/unit/node/replica/history_fixture.h"
 
 namespace syncline::history_cases {
@@ -179,7 +180,7 @@ TEST_F(HistoryTest, APurgeErasesConflictsAndSparesTheLiveVersion) {
   ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "p", farm.now()));
   pass(10), remove("p"), pass(10'000);
   EXPECT_EQ(kept(), "b");
-  for (auto& machine : farm.machines) EXPECT_TRUE(machine.folder->versions()->empty());
+  for (auto& machine : farm.machines) EXPECT_TRUE(machine.folder->versions().list()->empty());
 }
 
 TEST_F(HistoryTest, ARestartDoesNotSaveAPurgedLoser) {
@@ -191,9 +192,9 @@ TEST_F(HistoryTest, ARestartDoesNotSaveAPurgedLoser) {
   ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "p", farm.now()));
   pass(10), restart(1);
   Folder& folder = *farm.machines[1].folder;
-  ASSERT_EQ(folder.versions()->size(), 1u);
-  farm.feed(1, KeptFound{1, *folder.versions()}), pass(10'000);
-  EXPECT_TRUE(folder.versions()->empty());
+  ASSERT_EQ(folder.versions().list()->size(), 1u);
+  farm.feed(1, KeptFound{1, *folder.versions().list()}), pass(10'000);
+  EXPECT_TRUE(folder.versions().list()->empty());
 }
 
 TEST_F(HistoryTest, ARejectReachesBackOverDamageThatDoesNotCountUntilAPause) {

@@ -265,7 +265,7 @@ TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
 
 TEST_F(ReceiveOnly, attributes_changed_here_hold_back_no_edit_or_deletion) {
   for (std::size_t n = 0; n < 2; ++n) {
-    farm_.machines[n].disk->owned_by(33), farm_.machines[n].folder->sync_attributes({});
+    farm_.machines[n].disk->owned_by(33), farm_.machines[n].folder->configure({});
     farm_.feed(n, DiskOpened{1, farm_.machines[n].folder->traits()});
   }
   const auto chown = [&](const char* path) { farm_.machines[1].disk->app_chown(path, 1000); };

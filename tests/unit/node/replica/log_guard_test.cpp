@@ -100,7 +100,7 @@ TEST_F(HostileMember, FindsEveryRecordOfABurstSignedInTheIndex) {
   for (int i = 0; i < 20; ++i) {
     const std::string path = std::to_string(i % 15);
     writer.disk->app_write(path, std::to_string(i));
-    writer.replica->step(Observed{1, writer.folder->observe(path, {}, true), UINT64_MAX},
+    writer.replica->step(Observed{1, writer.folder->observe(path, {}, Reading::always), UINT64_MAX},
                          farm_.now(), true);
   }
   farm_.advance(1);

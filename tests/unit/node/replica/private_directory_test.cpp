@@ -121,7 +121,7 @@ TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRevival) {
 
 TEST_F(PrivateDirectoryTest, ItsGroupLosesItsRightsIfTheTwoSidesKnewOtherOwners) {
   for (std::size_t n = 0; n < 3; ++n) {
-    disk(n).owned_by(33), farm_.machines[n].folder->sync_attributes({});
+    disk(n).owned_by(33), farm_.machines[n].folder->configure({});
     farm_.feed(n, DiskOpened{1, farm_.machines[n].folder->traits()});
   }
   farm_.cut(0, 1);

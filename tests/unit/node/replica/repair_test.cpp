@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "storage/folder/version_files.h"
 #include "tests/unit/node/replica/farm.h"
 
 // `verify --repair` fetches files with bit rot again, and never publishes the damage.
@@ -22,9 +23,10 @@ class Repair : public ::testing::Test {
     farm_.machines[0].disk->app_write("a", kRotten);
     farm_.now_ms = now_ms + 10'000;
     known_ = farm_.machines[0].index->get(1, "a")->disk->state;
-    seen_ = farm_.machines[0].folder->observe("a", known_, true);
+    seen_ = farm_.machines[0].folder->observe("a", known_, Reading::always);
     EXPECT_TRUE(seen_.disk.print == known_.print && seen_.disk.content.hash != known_.content.hash);
-    EXPECT_TRUE(farm_.machines[0].folder->is_unchanged("a", known_)) << "no stamp tells it";
+    EXPECT_TRUE(farm_.machines[0].folder->are_unchanged({{"a", known_}}).front())
+        << "no stamp tells it";
   }
   Status repair() {
     const Status done =
@@ -88,7 +90,7 @@ TEST_F(Repair, an_edit_meanwhile_wins_and_the_version_is_kept) {
     EXPECT_EQ(farm_.shown(n, "a"), "edited");
     ASSERT_EQ(conflicts(n), 1u);
     EXPECT_EQ(farm_.machines[n].index->conflicts(1, true, 10)[0].loser.content.hash, good);
-    EXPECT_TRUE(farm_.machines[n].folder->has_version(good, true));
+    EXPECT_TRUE(farm_.machines[n].folder->versions().has(good, true));
   }
 }
 

@@ -1,5 +1,6 @@
 // The history's rule, its alarms, and the room on the disk.
 #include "protocol/arrival.h"
+#include "storage/folder/version_files.h"
 #include "tests/unit/node/replica/history_fixture.h"
 
 namespace syncline::history_cases {
@@ -123,7 +124,7 @@ TEST_F(HistoryTest, ConflictsHaveABudgetOfTheirOwn) {
   EXPECT_EQ(kept(), "ab");
   EXPECT_TRUE(summary().alarms.empty());
   EXPECT_EQ(farm.machines[1].index->counts(1).open_conflicts, 2u);
-  EXPECT_EQ(farm.machines[1].folder->versions().value(),
+  EXPECT_EQ(farm.machines[1].folder->versions().list().value(),
             std::vector{HashKey(Key32{}).hash(bytes('d'))});
 }
 
@@ -217,7 +218,7 @@ TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
   farm.restart(0);
   for (const char* path : {"p0", "new"}) {
     farm.machines[0].disk->app_write(path, bytes('x'));
-    Observation seen = farm.machines[0].folder->observe(path, {}, false);
+    Observation seen = farm.machines[0].folder->observe(path, {});
     seen.disk.print.trust = Fingerprint::Trust::exact;
     seen.disk.print.ctime_ns = long_ago_ns;  // as in a directory that was prepared and moved in
     farm.feed(0, Observed{1, std::move(seen)});

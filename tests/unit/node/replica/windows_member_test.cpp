@@ -12,7 +12,7 @@ class WindowsMemberTest : public ::testing::Test, public ReplicaFarm {
  protected:
   WindowsMemberTest() : ReplicaFarm(2, true) {
     disk(0).with_fine_stamps(), disk(1).as_windows();
-    machines[1].folder->sync_attributes({});
+    machines[1].folder->configure({});
     feed(1, DiskOpened{1, kWindowsDisk});
     feed(0, ScanFinished{1}), feed(1, ScanFinished{1});
     link_all();

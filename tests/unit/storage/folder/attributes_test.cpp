@@ -37,12 +37,12 @@ TEST_P(FolderAttributesTest, TheRightToRunAsItsOwnerStaysWhereAFileIs) {
   world->chmod("a", 06755);
   const DiskState seen = known("a");
   EXPECT_EQ(seen.content.mode, 0755u);
-  EXPECT_TRUE(folder->is_unchanged("a", seen));
+  EXPECT_TRUE(folder->are_unchanged({{"a", seen}}).front());
   EXPECT_EQ(folder->observe("a", seen).state, State::unchanged) << "not told anew for ever";
 
   ApplyRequest program;
   program.path = "b", program.content = file("program", 06755),
-  program.bytes = SharedBytes("program");
+  program.source = SharedBytes("program");
   const ApplyResult made = folder->apply(program);
   ASSERT_EQ(made.outcome, Outcome::applied) << made.problem;
   EXPECT_EQ(made.disk.content.mode, 0755u);

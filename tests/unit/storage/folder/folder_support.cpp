@@ -1,5 +1,8 @@
 #include "tests/unit/storage/folder/folder_support.h"
 
+#include "storage/folder/marker.h"
+#include "storage/folder/version_files.h"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -161,7 +164,7 @@ static HashKey test_key() {
 
 Bench::Bench(std::unique_ptr<World> w) : world(std::move(w)), key(test_key()) {
   identity.cluster.bytes.fill(3);
-  EXPECT_TRUE(Folder::create_marker(world->fs(), identity));
+  EXPECT_TRUE(create_marker(world->fs(), identity));
   reopen();
 }
 
@@ -191,15 +194,16 @@ DiskState Bench::known(const std::string& path) {
 
 ApplyResult Bench::put(const std::string& path, const std::string& bytes, const DiskState& expect,
                        bool keep) {
-  return folder->apply({path, file(bytes), expect, SharedBytes(bytes), keep});
+  return folder->apply(
+      {path, file(bytes), expect, SharedBytes(bytes), keep ? Keep::for_conflict : Keep::nothing});
 }
 
 ApplyResult Bench::put(const std::string& path, const Content& content, const DiskState& expect) {
-  return folder->apply({path, content, expect, std::nullopt, false});
+  return folder->apply({path, content, expect});
 }
 
 std::string Bench::version(const Hash128& hash) {
-  auto bytes = folder->read_version(hash, 0, 1 << 20);
+  auto bytes = folder->versions().read(hash, 0, 1 << 20);
   return std::string(bytes ? BytesView(*bytes) : "(no such version)");
 }
 

@@ -4,6 +4,9 @@
 
 #include "protocol/delta/delta.h"
 #include "protocol/limits.h"
+#include "storage/folder/marker.h"
+#include "storage/folder/staging.h"
+#include "storage/folder/version_files.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
 namespace syncline::testing::folder_cases {
@@ -42,10 +45,10 @@ INSTANTIATE_TEST_SUITE_P(Disks, FolderFaultTest,
                          ::testing::Values(Disk::memory, Disk::memory_without_exchange), disk_name);
 
 TEST_P(FolderTest, MarkerBelongsToOneCluster) {
-  EXPECT_TRUE(Folder::create_marker(world->fs(), identity)) << "the same once more";
+  EXPECT_TRUE(create_marker(world->fs(), identity)) << "the same once more";
   Folder::Identity other = identity;
   other.cluster.bytes.fill(9);
-  const auto made = Folder::create_marker(world->fs(), other);
+  const auto made = create_marker(world->fs(), other);
   ASSERT_FALSE(made);
   EXPECT_EQ(made.error().code, Error::Code::exists);
   EXPECT_NE(made.error().message.find(to_hex(identity.cluster)), std::string::npos);
@@ -70,7 +73,7 @@ TEST_P(FolderTest, ObserveTellsWhatIsThere) {
   EXPECT_EQ(a.content, file("hello", 0640, a.print.mtime_ns));
   EXPECT_TRUE(a.print.is_exact());
   EXPECT_EQ(folder->observe("a", a).state, State::unchanged);
-  EXPECT_EQ(folder->observe("a", a, true).state, State::present) << "forced";
+  EXPECT_EQ(folder->observe("a", a, Reading::always).state, State::present) << "forced";
   EXPECT_EQ(folder->observe("a/below", {}).state, State::absent);
 
   world->make_directory("d");
@@ -106,11 +109,12 @@ TEST_P(FolderLeaseTest, ObserveWaitsForWriters) {
   auto writer = world->open_writer("a");
   writer->append("half");
   EXPECT_EQ(folder->observe("a", {}).state, State::busy);
-  EXPECT_FALSE(folder->observe_new("a"));
+  EXPECT_EQ(folder->observe("a", {}, Reading::small_file).state, Observation::State::busy);
   writer->append("whole");
   writer->close();
   EXPECT_EQ(BytesView(*folder->observe("a", {}).content), "halfwhole");
-  EXPECT_EQ(folder->observe_new("a")->content, folder->observe("a", {}).content);
+  EXPECT_EQ(folder->observe("a", {}, Reading::small_file).content,
+            folder->observe("a", {}).content);
 }
 
 TEST_P(FolderTest, OwnDirectoryAndImpossibleNamesAreRefused) {
@@ -132,7 +136,7 @@ TEST_P(FolderTest, ANewFileAppearsWhole) {
   EXPECT_EQ(made.disk.content, file("hello"));
   EXPECT_EQ(folder->observe("a", made.disk).state, State::unchanged)
       << "the fingerprint is that of the visible file";
-  const Observation seen = folder->observe("a", {}, true);
+  const Observation seen = folder->observe("a", {}, Reading::always);
   EXPECT_EQ(seen.disk.content, file("hello")) << "mode and time too";
 }
 
@@ -257,15 +261,16 @@ TEST_P(FolderTest, ALosersBytesAreKept) {
   ASSERT_EQ(put("a", "winner", known("a"), true).outcome, Outcome::applied);
   EXPECT_EQ(version(key.hash("loser")), "loser");
   world->write("b", "loser too");
-  const ApplyResult deleted = folder->apply({"b", Content{}, known("b"), std::nullopt, true});
+  const ApplyResult deleted =
+      folder->apply({"b", Content{}, known("b"), FromStaging{}, Keep::for_conflict});
   ASSERT_EQ(deleted.outcome, Outcome::applied) << deleted.problem;
   EXPECT_EQ(version(key.hash("loser too")), "loser too");
-  EXPECT_EQ(folder->versions()->size(), 2u);
+  EXPECT_EQ(folder->versions().list()->size(), 2u);
   folder->settle_retired(true);
-  EXPECT_TRUE(folder->has_version(key.hash("loser"))) << "settling does not take versions away";
-  EXPECT_TRUE(folder->drop_version(key.hash("loser")));
-  EXPECT_TRUE(folder->drop_version(key.hash("loser"))) << "once more is no error";
-  EXPECT_FALSE(folder->has_version(key.hash("loser")));
+  EXPECT_TRUE(folder->versions().has(key.hash("loser"))) << "settling does not take versions away";
+  EXPECT_TRUE(folder->versions().drop(key.hash("loser")));
+  EXPECT_TRUE(folder->versions().drop(key.hash("loser"))) << "once more is no error";
+  EXPECT_FALSE(folder->versions().has(key.hash("loser")));
 }
 
 // It can be filed only once nobody can write into it any more: until then it is read where it lies.
@@ -273,13 +278,14 @@ TEST_P(FolderBlindTest, ALoserThatFindsNoRoomCanBeHad) {
   world->write("a", "loser");
   const DiskState expected = known("a");
   memory().space_left(0);
-  const ApplyResult deleted = folder->apply({"a", Content{}, expected, std::nullopt, true});
+  const ApplyResult deleted =
+      folder->apply({"a", Content{}, expected, FromStaging{}, Keep::for_conflict});
   ASSERT_EQ(deleted.outcome, Outcome::applied);
   EXPECT_FALSE(deleted.problem.empty());
-  EXPECT_FALSE(folder->has_version(key.hash("loser")));
+  EXPECT_FALSE(folder->versions().has(key.hash("loser")));
   EXPECT_EQ(version(key.hash("loser")), "loser");
   folder->settle_retired(true);
-  EXPECT_TRUE(folder->has_version(key.hash("loser")));
+  EXPECT_TRUE(folder->versions().has(key.hash("loser")));
 }
 
 TEST_P(FolderTest, HardLinksAreSeparateFiles) {
@@ -295,15 +301,15 @@ TEST_P(FolderTest, HardLinksAreSeparateFiles) {
 TEST_P(FolderTest, ALookDoesNotRelyOnAFileToBeOneStill) {
   world->write("target", "bytes");
   ASSERT_TRUE(folder->file_system().make_symlink("link", "target"));
-  EXPECT_EQ(folder->observe("link", {}, false, true).disk.content.kind, Kind::symlink);
-  EXPECT_EQ(folder->observe("none", {}, false, true).state, Observation::State::absent);
-  EXPECT_EQ(folder->observe("target", {}, false, true).disk.content.hash, key.hash("bytes"));
+  EXPECT_EQ(folder->observe("link", {}, Reading::new_file).disk.content.kind, Kind::symlink);
+  EXPECT_EQ(folder->observe("none", {}, Reading::new_file).state, Observation::State::absent);
+  EXPECT_EQ(folder->observe("target", {}, Reading::new_file).disk.content.hash, key.hash("bytes"));
 }
 
 TEST_P(FolderTest, BytesThatLieAreRefused) {
   const Content content = file("right");
   ApplyRequest request;
-  request.path = "a", request.content = content, request.bytes = SharedBytes("wrong");
+  request.path = "a", request.content = content, request.source = SharedBytes("wrong");
   EXPECT_EQ(folder->apply(request).outcome, Outcome::no_content);
   EXPECT_EQ(put("a", content).outcome, Outcome::no_content) << "not staged";
   EXPECT_TRUE(world->paths().empty());
@@ -311,11 +317,11 @@ TEST_P(FolderTest, BytesThatLieAreRefused) {
 
 TEST_P(FolderTest, StagedContentIsTakenOnce) {
   const Content content = file("staged");
-  ASSERT_TRUE(folder->stage_write(content.hash, 0, "staged"));
-  ASSERT_TRUE(folder->stage_finish(content.hash, 6));
+  ASSERT_TRUE(folder->staging().write(content.hash, 0, "staged"));
+  ASSERT_TRUE(folder->staging().finish(content.hash, 6));
   EXPECT_EQ(put("b", content).outcome, Outcome::applied) << "taken";
   EXPECT_EQ(put("c", content).outcome, Outcome::no_content);
-  ASSERT_TRUE(folder->stage_copy(content.hash, 6, "b"));
+  ASSERT_TRUE(folder->staging().copy(content.hash, 6, "b"));
   EXPECT_EQ(put("c", content).outcome, Outcome::applied);
   for (const char* path : {"b", "c"}) EXPECT_EQ(folder->observe(path, {}).disk.content, content);
 }
@@ -323,8 +329,8 @@ TEST_P(FolderTest, StagedContentIsTakenOnce) {
 TEST_P(FolderTest, StagedContentSurvivesAFailedApply) {
   world->write("a", "in the way");
   const Content content = file("staged");
-  ASSERT_TRUE(folder->stage_write(content.hash, 0, "staged"));
-  ASSERT_TRUE(folder->stage_finish(content.hash, 6));
+  ASSERT_TRUE(folder->staging().write(content.hash, 0, "staged"));
+  ASSERT_TRUE(folder->staging().finish(content.hash, 6));
   EXPECT_EQ(put("a", content).outcome, Outcome::changed);
   EXPECT_EQ(put("a", content, known("a")).outcome, Outcome::applied);
 }
@@ -337,25 +343,25 @@ TEST_P(FolderTest, PiecesMayComeInAnyOrder) {
     return BytesView(whole).substr(i * limits::range_bytes, limits::range_bytes);
   };
   const auto put_piece = [&](std::size_t i) {
-    return folder->stage_write(hash, i * limits::range_bytes, piece(i));
+    return folder->staging().write(hash, i * limits::range_bytes, piece(i));
   };
   ASSERT_TRUE(put_piece(0));
   ASSERT_TRUE(put_piece(3));
-  EXPECT_EQ(folder->stage_progress(hash).have_bytes, limits::range_bytes);
+  EXPECT_EQ(folder->staging().progress(hash).have_bytes, limits::range_bytes);
   ASSERT_TRUE(put_piece(1));
-  EXPECT_EQ(folder->stage_progress(hash).have_bytes, 2 * limits::range_bytes);
+  EXPECT_EQ(folder->staging().progress(hash).have_bytes, 2 * limits::range_bytes);
   reopen();
-  EXPECT_EQ(folder->stage_progress(hash).have_bytes, limits::range_bytes)
+  EXPECT_EQ(folder->staging().progress(hash).have_bytes, limits::range_bytes)
       << "the hole is remembered, as it was first";
   ASSERT_TRUE(put_piece(1) && put_piece(2));
   reopen();
-  EXPECT_EQ(folder->stage_progress(hash).have_bytes, 3 * limits::range_bytes);
-  EXPECT_EQ(folder->stage_finish(hash, whole.size()).error().code, Error::Code::invalid)
+  EXPECT_EQ(folder->staging().progress(hash).have_bytes, 3 * limits::range_bytes);
+  EXPECT_EQ(folder->staging().finish(hash, whole.size()).error().code, Error::Code::invalid)
       << "incomplete";
-  EXPECT_EQ(folder->stage_progress(hash).have_bytes, 0u);
+  EXPECT_EQ(folder->staging().progress(hash).have_bytes, 0u);
   for (const std::size_t i : {3u, 2u, 1u, 0u}) ASSERT_TRUE(put_piece(i));
-  ASSERT_TRUE(folder->stage_finish(hash, whole.size()));
-  const auto signature = folder->take_staged_signature(hash);
+  ASSERT_TRUE(folder->staging().finish(hash, whole.size()));
+  const auto signature = folder->staging().take_signature(hash);
   ASSERT_TRUE(signature);
   EXPECT_EQ(signature->file_hash, hash);
   EXPECT_EQ(put("big", file(whole)).outcome, Outcome::applied);
@@ -366,43 +372,43 @@ TEST_P(FolderTest, WhatCameLongAfterAGapNeedNotComeAgain) {
   const std::string piece(limits::range_bytes, 'x');
   const Hash128 hash = key.hash("never complete");
   const auto put_piece = [&](std::uint64_t i) {
-    return folder->stage_write(hash, i * piece.size(), piece).has_value();
+    return folder->staging().write(hash, i * piece.size(), piece).has_value();
   };
   ASSERT_TRUE(put_piece(1) && put_piece(0));
   constexpr std::uint64_t pieces = 200;
   for (std::uint64_t i = 2; i < pieces; ++i) ASSERT_TRUE(put_piece(i));
   reopen();
-  const std::uint64_t have = folder->stage_progress(hash).have_bytes;
+  const std::uint64_t have = folder->staging().progress(hash).have_bytes;
   EXPECT_LE(have, pieces * piece.size());
   EXPECT_GE(have, pieces * piece.size() - (16 << 20));
-  folder->stage_drop(hash);
+  folder->staging().drop(hash);
 }
 
 TEST_P(FolderTest, AFinishedContentIsVerifiedAgainAfterARestart) {
   const Content content = file(std::string(limits::range_bytes, 'x'));
-  ASSERT_TRUE(folder->stage_write(content.hash, 0, std::string(limits::range_bytes, 'x')));
-  ASSERT_TRUE(folder->stage_finish(content.hash, content.size));
+  ASSERT_TRUE(folder->staging().write(content.hash, 0, std::string(limits::range_bytes, 'x')));
+  ASSERT_TRUE(folder->staging().finish(content.hash, content.size));
   reopen();
   EXPECT_EQ(put("a", content).outcome, Outcome::no_content)
       << "its bytes may have been lost with the power";
-  EXPECT_EQ(folder->stage_progress(content.hash).have_bytes, content.size)
+  EXPECT_EQ(folder->staging().progress(content.hash).have_bytes, content.size)
       << "but need not come again";
-  ASSERT_TRUE(folder->stage_finish(content.hash, content.size));
+  ASSERT_TRUE(folder->staging().finish(content.hash, content.size));
   EXPECT_EQ(put("a", content).outcome, Outcome::applied);
 }
 
 TEST_P(FolderTest, WrongContentIsDropped) {
   const Hash128 hash = key.hash("right");
-  ASSERT_TRUE(folder->stage_write(hash, 0, "wrong"));
-  EXPECT_EQ(folder->stage_finish(hash, 5).error().code, Error::Code::invalid);
-  EXPECT_EQ(folder->stage_progress(hash).have_bytes, 0u);
+  ASSERT_TRUE(folder->staging().write(hash, 0, "wrong"));
+  EXPECT_EQ(folder->staging().finish(hash, 5).error().code, Error::Code::invalid);
+  EXPECT_EQ(folder->staging().progress(hash).have_bytes, 0u);
   world->write("a", "wrong");
-  EXPECT_EQ(folder->stage_copy(hash, 5, "a").error().code, Error::Code::invalid);
-  EXPECT_EQ(folder->stage_copy_version(hash).error().code, Error::Code::not_found);
-  EXPECT_EQ(folder->stage_to_version(hash).error().code, Error::Code::not_found);
+  EXPECT_EQ(folder->staging().copy(hash, 5, "a").error().code, Error::Code::invalid);
+  EXPECT_EQ(folder->versions().stage(hash).error().code, Error::Code::not_found);
+  EXPECT_EQ(folder->versions().take_staged(hash).error().code, Error::Code::not_found);
   world->write(".syncline/versions/" + to_hex(hash), "wrong");  // it has rotted
-  EXPECT_EQ(folder->stage_copy_version(hash).error().code, Error::Code::invalid);
-  EXPECT_FALSE(folder->has_version(hash));
+  EXPECT_EQ(folder->versions().stage(hash).error().code, Error::Code::invalid);
+  EXPECT_FALSE(folder->versions().has(hash));
 }
 
 TEST_P(FolderTest, ContentComesOutOfVersionsAndDeltas) {
@@ -417,15 +423,15 @@ TEST_P(FolderTest, ContentComesOutOfVersionsAndDeltas) {
                                         base.disk.content.hash, b.content.hash, 1 << 20);
   ASSERT_TRUE(delta) << delta.error().message;
   EXPECT_LT(delta->size(), 20'000u);
-  ASSERT_TRUE(folder->stage_delta(b.content.hash, changed.size(), "a", *delta));
+  ASSERT_TRUE(folder->staging().patch(b.content.hash, changed.size(), "a", *delta));
   EXPECT_EQ(put("c", file(changed)).outcome, Outcome::applied);
   EXPECT_EQ(world->read("c"), changed);
-  EXPECT_EQ(folder->stage_delta(b.content.hash, changed.size(), "b", *delta).error().code,
+  EXPECT_EQ(folder->staging().patch(b.content.hash, changed.size(), "b", *delta).error().code,
             Error::Code::invalid)
       << "from another base";
-  ASSERT_TRUE(folder->stage_copy(b.content.hash, changed.size(), "c"));
-  ASSERT_TRUE(folder->stage_to_version(b.content.hash));
-  ASSERT_TRUE(folder->stage_copy_version(b.content.hash));
+  ASSERT_TRUE(folder->staging().copy(b.content.hash, changed.size(), "c"));
+  ASSERT_TRUE(folder->versions().take_staged(b.content.hash));
+  ASSERT_TRUE(folder->versions().stage(b.content.hash));
   EXPECT_EQ(put("d", file(changed)).outcome, Outcome::applied);
   EXPECT_EQ(world->read("d"), changed);
 }
@@ -441,20 +447,20 @@ TEST_P(FolderTest, ReadGivesOnlyWhatIsExpected) {
 
 TEST_P(FolderTest, CleaningKeepsWhatIsWanted) {
   const Hash128 wanted = key.hash("wanted"), other = key.hash("other");
-  ASSERT_TRUE(folder->stage_write(wanted, 0, std::string(limits::range_bytes, 'x')));
-  ASSERT_TRUE(folder->stage_write(other, 0, "y"));
+  ASSERT_TRUE(folder->staging().write(wanted, 0, std::string(limits::range_bytes, 'x')));
+  ASSERT_TRUE(folder->staging().write(other, 0, "y"));
   reopen();
   folder->clean_staging([&](const Hash128& hash) { return hash == wanted; });
   EXPECT_EQ(staging(), (std::vector<std::string>{to_hex(wanted) + ".part"}));
-  folder->stage_drop(wanted);
+  folder->staging().drop(wanted);
 }
 
 TEST_P(FolderFaultTest, AFullDiskIsSaidAndLeavesNothing) {
   memory().space_left(3);
   EXPECT_EQ(put("a", "more than that").outcome, Outcome::full);
-  EXPECT_EQ(folder->stage_write(key.hash("b"), 0, "more than that").error().code,
+  EXPECT_EQ(folder->staging().write(key.hash("b"), 0, "more than that").error().code,
             Error::Code::full);
-  folder->stage_drop(key.hash("b"));
+  folder->staging().drop(key.hash("b"));
   EXPECT_TRUE(world->paths().empty());
 }
 

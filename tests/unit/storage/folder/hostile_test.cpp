@@ -11,6 +11,7 @@
 
 #include "storage/folder/hash.h"
 #include "storage/folder/names.h"
+#include "storage/folder/staging.h"
 #include "tests/unit/needs.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
@@ -136,10 +137,10 @@ TEST_F(HostileApplication, ADirectorysSetUserIdBitIsNeitherSentNorApplied) {
 }
 
 TEST_F(HostileApplication, StagingIsTakenBackBeforeItsNextUse) {
-  ASSERT_TRUE(folder->stage_write(key.hash("a"), 0, "a"));
+  ASSERT_TRUE(folder->staging().write(key.hash("a"), 0, "a"));
   give_everything_to_the_site();
   world->chmod(".syncline/staging", 0777);
-  ASSERT_TRUE(folder->stage_write(key.hash("b"), 0, "b"));
+  ASSERT_TRUE(folder->staging().write(key.hash("b"), 0, "b"));
   EXPECT_EQ(stat(".syncline/staging").uid, 0u);
   EXPECT_EQ(stat(".syncline/staging").mode, 0700u);
 }
@@ -155,7 +156,7 @@ TEST_F(HostileApplication, LinksPlantedInStagingAreNeitherWrittenNorGivenAway) {
   world->write("passwd", "root");
   world->link("passwd", folder_names::part(key.hash("evil")));
   world->link("passwd", folder_names::staged(key.hash("mine")));
-  EXPECT_TRUE(folder->stage_write(key.hash("evil"), 0, "evil"));
+  EXPECT_TRUE(folder->staging().write(key.hash("evil"), 0, "evil"));
   EXPECT_EQ(put("a", file("mine")).outcome, Outcome::no_content);
   EXPECT_EQ(world->read("passwd"), "root");
   EXPECT_EQ(stat("passwd").uid, 0u);
@@ -166,8 +167,8 @@ TEST_F(HostileApplication, AHardLinkToAPrivateFileIsNotRead) {
   world->chmod("shadow", 0640);
   world->link("shadow", "link");
   EXPECT_EQ(folder->observe("link", {}).state, Observation::State::failed);
-  EXPECT_FALSE(folder->observe_new("link"));
-  EXPECT_FALSE(folder->stage_copy(key.hash("secret"), 6, "link"));
+  EXPECT_EQ(folder->observe("link", {}, Reading::small_file).state, Observation::State::busy);
+  EXPECT_FALSE(folder->staging().copy(key.hash("secret"), 6, "link"));
   give_everything_to_the_site();
   EXPECT_EQ(folder->observe("link", {}).state, Observation::State::present) << "the site's own";
 }

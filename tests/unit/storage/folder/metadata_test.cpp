@@ -21,7 +21,7 @@ Content with(Content content, const Metadata& metadata) {
 
 class MetadataTest : public ::testing::Test, public Bench {
  protected:
-  MetadataTest() : Bench(Disk::real) { folder->sync_attributes({}); }
+  MetadataTest() : Bench(Disk::real) { folder->configure({}); }
   void SetUp() override {
     SKIP_UNLESS(::geteuid() == 0, "root");
     ASSERT_TRUE(world->fs().set_owner("", 33, 33));
@@ -103,7 +103,7 @@ Bytes acl_for_user_7() {
 }
 
 TEST_F(MetadataTest, WithAclsOffTheMaskIsNotPublished) {
-  folder->sync_attributes(kOnlyModesAndTimes);
+  folder->configure(kOnlyModesAndTimes);
   world->write("a", "x");
   ASSERT_TRUE((*world->fs().open("a"))->set_extended_attribute(kAclXattr, acl_for_user_7()));
   EXPECT_EQ(known("a").content.mode, 0600u);

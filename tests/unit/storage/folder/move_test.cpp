@@ -20,8 +20,7 @@ class FolderTakeTest : public ::testing::TestWithParam<Disk>, public Bench {
     ApplyRequest request;
     request.path = path;
     request.content = was_.content;
-    request.from = from;
-    request.from_known = was_;
+    request.source = MovedFile{{from, was_}};
     return folder->apply(request);
   }
   void expect_left_alone(const ApplyResult& result, const std::string& bytes = "bytes") {
@@ -81,10 +80,9 @@ class FolderTakeDirectoryTest : public ::testing::TestWithParam<Disk>, public Be
   ApplyResult take(const std::string& path = "new") {
     ApplyRequest request;
     request.path = path;
-    request.from = "old";
-    request.from_known = known("old");
-    request.content = request.from_known.content;
-    request.inside = std::make_shared<const std::vector<KnownFile>>(inside_);
+    request.content = known("old").content;
+    request.source = MovedDirectory{{"old", known("old")},
+                                    std::make_shared<const std::vector<KnownFile>>(inside_)};
     return folder->apply(request);
   }
   void expect_left_alone(const ApplyResult& result) {
@@ -101,8 +99,8 @@ TEST_P(FolderTakeDirectoryTest, ItMovesWithAllThatIsInIt) {
   const ApplyResult result = take();
   ASSERT_EQ(result.outcome, Outcome::applied) << result.problem;
   EXPECT_EQ(world->paths(), (std::vector<std::string>{"new", "new/below", "new/below/file"}));
-  EXPECT_TRUE(folder->is_unchanged("new", result.disk));
-  EXPECT_TRUE(folder->is_unchanged("new/below/file", inside_.back().disk))
+  EXPECT_TRUE(folder->are_unchanged({{"new", result.disk}}).front());
+  EXPECT_TRUE(folder->are_unchanged({{"new/below/file", inside_.back().disk}}).front())
       << "no stamp of its files has changed";
 }
 

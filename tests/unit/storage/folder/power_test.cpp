@@ -63,7 +63,7 @@ int torn_files(bool strict, bool replaces = false) {
     auto& disk = dynamic_cast<MemoryFileSystem&>(b.world->fs());
     const DiskState old = replaces ? b.put("a", "old").disk : DiskState{};
     EXPECT_TRUE(disk.sync_all());
-    b.folder->sync_before_showing(strict);
+    b.folder->configure(kOnlyModesAndTimes, strict);
     EXPECT_EQ(b.put("a", "bytes", old).outcome, ApplyResult::Outcome::applied);
     std::mt19937_64 random(seed);
     disk.crash([&] { return random(); });

@@ -4,6 +4,7 @@
 #include <random>
 #include <set>
 
+#include "storage/folder/version_files.h"
 #include "tests/unit/storage/folder/folder_support.h"
 
 namespace syncline::testing::race_cases {
@@ -37,12 +38,11 @@ class Attempt : public Bench {
       : Bench(race.disk), race_(race), fs_(dynamic_cast<MemoryFileSystem&>(world->fs())) {
     world->make_directory("dir");
     world->write(kPath, kOld);
-    request_ = {kPath, wanted(), race.fresh ? folder->observe(kPath, {}).disk : known(kPath),
-                std::nullopt, false};
-    if (request_.content.kind == Kind::file) request_.bytes = SharedBytes(kNew);
-    request_.keep_displaced = race.wanted == Wanted::file_kept;
+    request_ = {kPath, wanted(), race.fresh ? folder->observe(kPath, {}).disk : known(kPath)};
+    if (request_.content.kind == Kind::file) request_.source = SharedBytes(kNew);
+    if (race.wanted == Wanted::file_kept) request_.keep = Keep::for_conflict;
     request_.yields = race.yields;
-    if (race.wanted == Wanted::attributes) request_.bytes = std::nullopt;
+    if (race.wanted == Wanted::attributes) request_.source = FromStaging{};
     if (!race.fresh) world->let_stamps_age();
     base_ = fs_.operations();
   }
@@ -103,7 +103,7 @@ class Attempt : public Bench {
     const Observation seen = folder->observe(kPath, result_.disk);
     if (seen.state == Observation::State::unchanged) {
       EXPECT_EQ(world->read(kPath),
-                BytesView(request_.bytes ? *request_.bytes : SharedBytes(kOld)));
+                std::holds_alternative<SharedBytes>(request_.source) ? kNew : kOld);
     }
   }
 
@@ -282,7 +282,7 @@ TEST(FolderRace, NothingIsLostWhenTheNodeIsKilledAsWell) {
           }
         }
         // What was displaced and then forgotten by the dead node is still among the versions.
-        const auto kept = run.folder->versions().value();
+        const auto kept = run.folder->versions().list().value();
         const bool found = std::any_of(kept.begin(), kept.end(), [&](const Hash128& hash) {
           return run.version(hash).ends_with(kApp);
         });
