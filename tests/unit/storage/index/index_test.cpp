@@ -2,6 +2,7 @@
 #include <atomic>
 #include <thread>
 
+#include "protocol/codec.h"
 #include "storage/index/codec.h"
 #include "tests/unit/storage/index/index_support.h"
 
