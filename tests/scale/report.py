@@ -39,7 +39,7 @@ def spread_table(points):
              p["in_all"]["messages"] / p["nodes"], of_kind(p["in_all"], "announce"), p["in_all"]["contents"],
              records_bytes(p["in_all"])] for p in points]
     return table("One file of 4 KiB, written at one node",
-                 ["nodes", "ms until all have it", "one-way trips", "messages until then", "messages in all", "of them a node",
+                 ["nodes", "ms until all have it", "one-way trips", "messages until then", "messages in all", "per node",
                   "announcements", "bytes of contents", "other bytes"], rows)
 
 
@@ -53,21 +53,21 @@ def idle_table(points):
 def death_table(points):
     rows = [[p["nodes"], p["ms"] if p["level"] else "never", p["in_all"]["messages"], p["in_all"]["messages"] / p["nodes"]] for p in points]
     return table("The writer dies when half of the others have its last file",
-                 ["nodes", "ms until the other half has it", "messages in all", "of them a node"], rows)
+                 ["nodes", "ms until the other half has it", "messages in all", "per node"], rows)
 
 
 def catch_up_table(points):
     rows = [[p["nodes"], p["records"], p["missed"], p["ms"] if p["level"] else "never", p["in_all"]["messages"],
              records_bytes(p["in_all"]), p["in_all"]["contents"]] for p in points]
     return table("A node comes back and catches up",
-                 ["nodes", "records", "changes missed", "ms", "messages", "bytes but contents", "bytes of contents"], rows)
+                 ["nodes", "records", "changes missed", "ms", "messages", "other bytes", "bytes of contents"], rows)
 
 
 def start_table(points):
     rows = [[p["nodes"], p["vector"], p["ms"], p["in_all"]["messages"], records_bytes(p["in_all"]),
              records_bytes(p["in_all"]) / (p["nodes"] - 1)] for p in points]
     return table("A node starts anew, and writes one file",
-                 ["nodes", "actors", "ms until ready", "messages", "bytes but contents", "of them a peer"], rows)
+                 ["nodes", "actors", "ms until ready", "messages", "other bytes", "per peer"], rows)
 
 
 def charts(by):
@@ -81,7 +81,7 @@ def charts(by):
                                                "after the writer's death": [(p["nodes"], p["ms"]) for p in by("death") if p["level"]]}),
         ("Idle: bytes a minute", "nodes", {"to a peer": [(p["nodes"], p["bytes_peer"]) for p in idle],
                                            "of a node to all": [(p["nodes"], p["bytes_node"]) for p in idle]}),
-        ("100 changes missed: cost", "records", {"bytes but contents": [(p["records"], records_bytes(p["in_all"])) for p in missed],
+        ("100 changes missed: cost", "records", {"other bytes": [(p["records"], records_bytes(p["in_all"])) for p in missed],
                                                  "bytes of contents": [(p["records"], p["in_all"]["contents"]) for p in missed],
                                                  "messages": [(p["records"], p["in_all"]["messages"]) for p in missed]}),
     ]
