@@ -78,12 +78,9 @@ bool Purges::erase_page(Purge purge) {
     contents_.history.erase(row);
     contents_.kept.unpin(row.record.content.hash);
   }
-  if (rows.size() == kPageEntries) {
-    cursor_ = history_position(rows.back().record);
-    return true;
-  }
-  drop_losers([&](const PastVersion& loser) { return purge.covers(loser); });
-  return false;
+  cursor_ = rows.size() == kPageEntries ? history_position(rows.back().record) : Bytes();
+  if (cursor_.empty()) drop_losers([&](const PastVersion& loser) { return purge.covers(loser); });
+  return !cursor_.empty();
 }
 
 void Purges::drop_losers(const std::function<bool(const PastVersion&)>& is_purged) {
@@ -111,7 +108,6 @@ void Purges::tick(const Peers& peers) {
     if (erase_page(*purge)) return;
     if (!repeats_) folder_.env.save(name, folder_.ledger.value(name));
   }
-  cursor_.clear();
   queue_.pop_front();
 }
 
