@@ -137,6 +137,7 @@ void Application::redate(const std::string& path) {
   if (!patched || at(path) != patched.mapped().state || holds(path)) return;
   disk_.app_set_mtime(path, patched.mapped().mtime_ns);
   wrote(path, at(path), at(path));
+  history_.last_changed_only_attributes();
   note(Change::attributes, path);
 }
 

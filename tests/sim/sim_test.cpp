@@ -208,10 +208,6 @@ TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }
 
-TEST(ExpectedFailure, OneNodeLacksTheBytesOfALoserThatHadRotted) {
-  expect_failure("rotten_loser_is_not_fetched_again", "restorable conflicts");
-}
-
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }

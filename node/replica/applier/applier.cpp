@@ -113,7 +113,11 @@ void Applier::take_kept(Task& task) {
 void Applier::on_staged(Task& task, const Result<Staged>& result) {
   if (!result && result.error().code == Error::Code::full)
     return fail_for_space(task, task.target.content.size);
-  if (!result) return find_content(task);
+  if (!result) {
+    // A damaged source is removed, and it may have held the bytes of a conflict.
+    if (task.tried_kept) contents_.kept.recheck(task.target.content.hash);
+    return find_content(task);
+  }
   task.signature = result->signature;
   apply(task);
 }

@@ -76,7 +76,12 @@ void Ledger::write(Draft draft, PathEntry entry) {
   if (shows_version(entry) && !record.revision && !record.base.is_zero() &&
       record.base == entry.disk->state.content.hash)
     conflicts.remember_overwritten(origin_of(*entry.disk).dot);
-  if (draft.on_disk) entry.disk = as_version(*draft.on_disk, record);
+  // The next write must not follow a revision that has lost. Its dot would cover our earlier
+  // versions, and the pending winner may be one of them.
+  if (draft.on_disk && record.revision && !wins && entry.disk)
+    entry.disk->state = *draft.on_disk;
+  else if (draft.on_disk)
+    entry.disk = as_version(*draft.on_disk, record);
   if (draft.on_disk && !draft.on_disk->present()) entry.disk.reset();
   if (!draft.keeps_hold) entry.held = Held::no;
   entry.held = policy_of(record.folder).hold_for(record.path, entry);

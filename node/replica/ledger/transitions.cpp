@@ -162,6 +162,16 @@ void Transitions::release(const std::string& path, Held held) {
   env_.post(folder_, path, PathChanged{});
 }
 
+// A held change has no dot yet, so its origin's dot stands in for it.
+static Revision held_revision(const OnDisk& before, const Content& found) {
+  const Content& known = before.state.content;
+  Revision revision = before.revision.value_or(Revision{origin_of(before)});
+  revision.mode_bits |= known.mode ^ found.mode;
+  if (known.mode != found.mode) revision.mode_by = revision.origin.dot;
+  if (known.metadata != found.metadata) revision.metadata_by = revision.origin.dot;
+  return revision;
+}
+
 void Transitions::hold_unpublished(const std::string& path, const DiskState& found, Hlc seen) {
   assert(policy_.receive_only() && path != kRootPath);
   PathEntry entry = get(path);
@@ -171,6 +181,9 @@ void Transitions::hold_unpublished(const std::string& path, const DiskState& fou
   entry.disk->context.raise(before.dot);
   entry.disk->hlc = std::max(before.hlc, seen);
   const bool was_held = std::exchange(entry.held, Held::unpublished) == Held::unpublished;
+  if (same_data(before.state.content, found.content) &&
+      (before.dot.seq > 0 || (was_held && before.revision)))
+    entry.disk->revision = held_revision(before, found.content);
   if (!release_if_equal(entry) && !was_held && release_if_outdated(entry, before.state.content))
     entry.held = policy_.hold_for(path, entry);
   store_and_post(path, std::move(entry));

@@ -6,7 +6,7 @@ namespace syncline::core {
 // tell. While the node was down, all inodes may have changed with the disk.
 static bool changes_only_attributes(const Finding& finding) {
   const PathEntry& entry = finding.entry;
-  if (!entry.disk || shown(entry) == Shown::unpublished) return false;
+  if (!entry.disk || (shown(entry) == Shown::unpublished && !entry.disk->revision)) return false;
   const Content& known = entry.disk->state.content;
   const bool has_new_mtime = known.mtime_ns != finding.content().mtime_ns;
   const bool is_written = finding.has_other_inode() ? has_new_mtime || !finding.offline
@@ -19,7 +19,13 @@ static void follow_disk(Draft& draft, const Finding& finding, bool brought_along
   const PathEntry& entry = finding.entry;
   if (changes_only_attributes(finding)) {
     const OnDisk& disk = *entry.disk;
-    return draft.revise(shows_version(entry) ? disk : placeholder(disk.state), disk.state.content);
+    const bool is_placeholder = shown(entry) == Shown::placeholder;
+    draft.revise(is_placeholder ? placeholder(disk.state) : disk, disk.state.content);
+    if (shown(entry) != Shown::unpublished) return;
+    // See held_revision().
+    draft.changes_mode |= disk.revision->mode_by == disk.revision->origin.dot;
+    draft.changes_metadata |= disk.revision->metadata_by == disk.revision->origin.dot;
+    return;
   }
   switch (shown(entry)) {
     case Shown::version:
