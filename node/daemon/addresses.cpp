@@ -10,7 +10,8 @@ namespace syncline {
 // must be shorter than the 4 s after which they give up a link.
 constexpr std::chrono::seconds kAddressCheck{2};
 
-Addresses::Addresses(const Home& home, WorkScheduler& scheduler, Members& members, Links& links)
+Addresses::Addresses(const Home& home, WorkScheduler& scheduler, MemberDriver& members,
+                     Links& links)
     : home_(home),
       scheduler_(scheduler),
       members_(members),
@@ -23,7 +24,7 @@ void Addresses::start(std::string http) {
   // Without IPv6 in the kernel, [::] has become 0.0.0.0.
   if (parse_address(config_.listen)->is_wildcard())
     config_.listen = links_.transport().local_address();
-  members_.publish_self(own_addresses(config_, peer_addresses()), http_);
+  members_.handle(Listening{own_addresses(config_, peer_addresses()), http_});
   scheduler_.set_timer(timer_, scheduler_.now() + kAddressCheck);
 }
 
@@ -48,7 +49,7 @@ void Addresses::check() {
     const Member* self = members_.find(home_.identity.node);
     if (!self || members_.is_gone() || self->addresses == present) return;
     spdlog::info("this node's addresses are now {}", fmt::join(present, ", "));
-    members_.publish_self(std::move(present), http_);
+    members_.handle(Listening{std::move(present), http_});
   });
 }
 

@@ -8,7 +8,7 @@ namespace syncline {
 // present addresses, and has Links remember where each peer is heard.
 class Addresses {
  public:
-  Addresses(const Home& home, WorkScheduler& scheduler, Members& members, Links& links);
+  Addresses(const Home& home, WorkScheduler& scheduler, MemberDriver& members, Links& links);
 
   // Writes this node's member record. `http` is the HOST:PORT bound. Call after Links::listen().
   void start(std::string http);
@@ -21,7 +21,7 @@ class Addresses {
 
   const Home& home_;
   WorkScheduler& scheduler_;
-  Members& members_;
+  MemberDriver& members_;
   Links& links_;
   const WorkScheduler::Timer timer_;
   Config config_;  // with the address that is actually bound

@@ -1,11 +1,9 @@
 #pragma once
-#include "node/daemon/members.h"
-#include "node/home/invites.h"
-#include "node/home/join.h"
+#include "node/daemon/member_driver.h"
 
 namespace syncline {
 
-// The inviter's side of `cluster invite` and `cluster join`. Owns the open invitations.
+// The inviter's I/O in `cluster invite` and `cluster join`. Owns the open invitations.
 class Admissions {
  public:
   using TokenId = std::array<std::uint8_t, 8>;
@@ -14,7 +12,7 @@ class Admissions {
     TokenId token_id;
     std::string address;
   };
-  Admissions(const Home& home, ReplicaDriver& driver, const Members& members)
+  Admissions(const Home& home, ReplicaDriver& driver, MemberDriver& members)
       : home_(home), driver_(driver), members_(members) {}
 
   Status load();  // reads HOME/invites; call first
@@ -26,10 +24,12 @@ class Admissions {
   Bytes answer(const Newcomer& newcomer, BytesView message);
 
  private:
+  Status keep(Invites changed);
+
   const Home& home_;
   ReplicaDriver& driver_;
-  const Members& members_;
-  std::optional<Invites> invites_;
+  MemberDriver& members_;
+  Invites invites_;
 };
 
 }  // namespace syncline

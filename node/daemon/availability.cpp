@@ -32,7 +32,7 @@ static NodeState state_of(Readiness::State state) {
   return NodeState::stopped;
 }
 
-Availability::Availability(Loop& loop, ReplicaDriver& driver, Members& members,
+Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members,
                            const Folders& folders, const Links& links)
     : driver_(driver),
       members_(members),
@@ -165,12 +165,13 @@ void Availability::refuse_drain(const std::string& why) {
 // A leaving node drains first, then publishes its departure, then waits for a peer to receive it.
 void Availability::poll() {
   resumes_.answer(driver_.replica().readiness().takes_readers(), [this] { return ready(); });
-  const bool left = members_.confirm_departure(), gone = members_.is_gone();
+  members_.handle(Tick{});
+  const bool left = members_.is_departure_known(), gone = members_.is_gone();
   if (drains_.empty() && leaves_.empty()) return;
   if (const std::string why = missing_folders(); !why.empty() && !gone) return refuse_drain(why);
   const bool resumed = driver_.replica().drain_view().phase == DrainView::Phase::off;
   const bool drained = is_drained();
-  if (drained && !gone && !leaves_.empty()) members_.leave();
+  if (drained && !gone && !leaves_.empty()) members_.handle(Leave{});
   const auto recheck = drain_was_early_ ? Clock::now() + kDrainRecheck : Clock::time_point::max();
   drains_.answer(
       drained || resumed, [&] { return drain_reply(drained, false); }, recheck);

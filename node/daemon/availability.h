@@ -8,7 +8,7 @@ namespace syncline {
 // Tells balancers whether this node takes readers. Carries out `drain`, `resume` and `leave`.
 class Availability {
  public:
-  Availability(Loop& loop, ReplicaDriver& driver, Members& members, const Folders& folders,
+  Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members, const Folders& folders,
                const Links& links);
 
   ReadyReply ready() const;
@@ -27,7 +27,7 @@ class Availability {
   Result<ControlReply> drain_reply(bool done, bool gone) const;
 
   ReplicaDriver& driver_;
-  Members& members_;
+  MemberDriver& members_;
   const Folders& folders_;
   const Links& links_;
   PendingReplies drains_, resumes_, leaves_;

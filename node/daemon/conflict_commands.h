@@ -1,6 +1,6 @@
 #pragma once
 #include "node/daemon/folders.h"
-#include "node/daemon/members.h"
+#include "node/daemon/member_driver.h"
 
 namespace syncline {
 

@@ -59,7 +59,7 @@ class Daemon final : private ControlHandler {
   Loop loop_;
   Executor executor_{std::clamp<std::size_t>(std::thread::hardware_concurrency(), 2, 8) + 1};
   ReplicaDriver driver_;
-  Members members_{home_, driver_};
+  MemberDriver members_{home_, driver_};
   Folders folders_{home_, loop_, executor_, driver_};
   EventLog events_{home_, driver_, members_, folders_};
   Hook hook_{Hook::Lane::files, home_.config.hook, loop_, driver_, folders_, events_};
@@ -132,6 +132,7 @@ Status Daemon::start_servers() {
 
 Status Daemon::run() {
   if (Status s = driver_.open(home_, kv_options()); !s) return s;
+  members_.open(driver_.index(), driver_.replica());
   events_.open(), hook_.open(), alarm_hook_.open(), activity_.open(), owners_.open();
   folders_.load();
   if (Status s = admissions_.load(); !s) return s;

@@ -1,6 +1,6 @@
 #pragma once
 #include "node/daemon/folders.h"
-#include "node/daemon/members.h"
+#include "node/daemon/member_driver.h"
 #include "storage/index/journal.h"
 
 namespace syncline {
@@ -18,7 +18,7 @@ class EventLog final : private IndexListener {
   void open();  // call first, after ReplicaDriver::open()
   // Gives the event its cursor and time. Readers get it after the next commit.
   void raise(NodeEvent event);
-  // Raises "joined" once for each new member. Call it after Members::update().
+  // Raises "joined" once for each new member. Call it after MemberDriver::update().
   void note_members();
 
   std::uint64_t cursor() const { return journal_->last(); }  // of the present

@@ -1,6 +1,6 @@
 #pragma once
 #include "node/daemon/history_paths.h"
-#include "node/daemon/members.h"
+#include "node/daemon/member_driver.h"
 
 namespace syncline {
 

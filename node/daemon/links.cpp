@@ -13,7 +13,7 @@ constexpr std::size_t kMaxInboxBytes = 64 << 20, kMaxStalledBytes = 64 << 20;
 constexpr std::size_t kMaxReportedLatencies = 1024;
 constexpr std::size_t kDeliveryBatch = 8;  // small, since Replica::is_full() lags by one batch
 
-Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, Members& members,
+Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& members,
              Admissions& admissions)
     : home_(home),
       driver_(driver),

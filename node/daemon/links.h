@@ -9,7 +9,7 @@ namespace syncline {
 // Connects the transport to the replica, with bounded queues for back-pressure in both directions.
 class Links final : private TransportHandler {
  public:
-  Links(const Home& home, Loop& loop, ReplicaDriver& driver, Members& members,
+  Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& members,
         Admissions& admissions);
 
   Status listen();  // binds the UDP port; call first
@@ -19,7 +19,7 @@ class Links final : private TransportHandler {
   std::uint64_t changes() const { return changes_; }  // counts links that came up or went down
   // Returns why the last link or the last attempt has failed, or "".
   std::string failure(const NodeId& peer) const;
-  void update_peers();  // call after Members::update()
+  void update_peers();  // call after MemberDriver::update()
 
   // Returns where the member is dialed: its remembered address first, then the published ones.
   std::vector<std::string> addresses_of(const Member& member) const;
@@ -65,7 +65,7 @@ class Links final : private TransportHandler {
 
   void link_up(const NodeId& peer) override;
   void link_down(const NodeId& peer, const std::string& reason) override;
-  void disowned(const NodeId& peer) override { members_.disowned(peer); }
+  void disowned(const NodeId& peer) override { members_.handle(Disowned{peer}); }
   void dial_failed(const NodeId& peer, DialFailure how, const std::string& reason) override;
   void caller_refused(const std::string& address, const std::string& reason) override;
   void received(const NodeId& peer, Lane lane, SharedBytes message) override;
@@ -80,7 +80,7 @@ class Links final : private TransportHandler {
 
   const Home& home_;
   ReplicaDriver& driver_;
-  Members& members_;
+  MemberDriver& members_;
   Admissions& admissions_;
   Loop::Alarm& rate_alarm_;
   std::unique_ptr<Transport> transport_;

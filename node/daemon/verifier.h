@@ -1,6 +1,6 @@
 #pragma once
 #include "node/daemon/folders.h"
-#include "node/daemon/members.h"
+#include "node/daemon/member_driver.h"
 #include "node/daemon/pending_replies.h"
 #include "node/folder/verify_file.h"
 #include "node/replica/api/path_key.h"

@@ -5,14 +5,14 @@
 #include "node/home/config.h"
 #include "node/home/home_file.h"
 #include "node/link/transport.h"
-#include "protocol/member.h"
+#include "node/membership/admission.h"
 
 // A node's home directory has mode 0700, and its files 0600. It holds:
 // - config.toml: the administrator's settings (config.h).
 // - identity: this node's secret keys.
 // - cluster: the cluster's id, secrets and first folder. It is written last and completes the home.
 // - members: the verified members, so that a node that lost its index still knows its peers.
-// - invites: the outstanding tokens (invites.h).
+// - invites: the outstanding tokens (invites_file.h).
 // - folders.json: the folders that are paused or being removed (home_folders.h).
 // - http-token: the bearer token for HTTP.
 // - lock, control.sock and index/.
@@ -26,12 +26,6 @@ struct Identity {
 // Returns new keys from the system's random generator.
 Identity make_identity();
 
-struct ClusterSecrets {
-  ClusterId cluster;
-  Key32 hash_key;                   // for HashKey
-  Key32 psk;                        // the pre-shared key of the links between members
-  std::vector<JoinFolder> folders;  // 1 to limits::folders; no id is 0
-};
 // Returns the random secrets of a new cluster with one folder.
 ClusterSecrets make_cluster(const std::string& folder_name);
 

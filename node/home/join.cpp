@@ -65,29 +65,6 @@ class Newcomer final : public TransportHandler {
   std::optional<Result<Bytes>> outcome_;
 };
 
-// Validates the reply. The token's key authenticates the inviter, so this mainly catches bugs.
-Status check_reply(const JoinReply& reply, const Token& token, const Member& self) {
-  if (!reply.refusal.empty()) return refused("the inviter refused: " + printable(reply.refusal));
-  const auto bad = [](std::string_view what) {
-    return fail(Error::Code::invalid, fmt::format("bad answer from the inviter: {}", what));
-  };
-  if (reply.cluster != token.cluster) return bad("it belongs to another cluster");
-  if (reply.hash_key.is_zero() || reply.psk.is_zero()) return bad("no keys");
-  if (reply.you.node != self.node || reply.you.link_key != self.link_key ||
-      reply.you.name != self.name)
-    return bad("it admitted a different node");
-  if (!verify(reply.you, token.cluster)) return bad("this node's signature is invalid");
-  for (const Member& m : reply.members)
-    if (!verify(m, token.cluster)) return bad(fmt::format("{}'s signature is wrong", m.name));
-  if (std::ranges::none_of(reply.members,
-                           [&](const Member& m) { return m.link_key == token.inviter_key; }))
-    return bad("it is not in its own list of members");
-  if (reply.folders.empty()) return bad("no folder");
-  for (const JoinFolder& f : reply.folders)
-    if (f.id == kClusterFolder || !valid_folder_name(f.name)) return bad("invalid folder name");
-  return {};
-}
-
 // Keeps a wildcard address. The inviter replaces it with the source address that it sees.
 std::vector<std::string> claimed_addresses(const Config& config) {
   return config.advertise.empty() ? std::vector{config.listen} : config.advertise;
@@ -179,14 +156,12 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
                    factory, times)
                    .and_then(decode_join_reply);
   if (!reply) return tl::unexpected(reply.error());
-  if (const Status good = check_reply(*reply, *token, self); !good)
-    return tl::unexpected(good.error());
+  const auto members = accept_admission(*reply, *token, self);
+  if (!members) return tl::unexpected(members.error());
 
   const ClusterSecrets cluster{reply->cluster, reply->hash_key, reply->psk, reply->folders};
-  std::vector<Member> members = reply->members;
-  members.push_back(reply->you);
   if (is_behind_nat(setup->config(), reply->you)) setup->advertise(reply->you.addresses);
-  if (const Status done = setup->finish(identity, cluster, members); !done)
+  if (const Status done = setup->finish(identity, cluster, *members); !done)
     return tl::unexpected(done.error());
   auto home = load_home(options.home);
   if (home) adopt_folder_owner(home->path, home->folders.front(), reply->owner);

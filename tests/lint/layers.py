@@ -21,11 +21,13 @@ MAY_INCLUDE = {
     "node/link": ["node/loop"],
     # The replica uses the value types of storage/folder, never a Folder: it does no IO.
     "node/replica": ["storage/disk", "storage/index", "storage/folder"],
+    # No IO either: the simulator runs it.
+    "node/membership": ["storage/index", "node/replica"],
     "node/folder": [*STORAGE, "node/loop", "node/replica"],
     "node/server": [*STORAGE, "node/loop"],
-    "node/home": ["storage/disk", "storage/folder", "node/link", "node/replica"],
+    "node/home": ["storage/disk", "storage/folder", "node/link", "node/replica", "node/membership"],
     "node/daemon": [*STORAGE, "node/loop", "node/link", "node/replica", "node/folder",
-                    "node/server", "node/home"],
+                    "node/membership", "node/server", "node/home"],
     "node/check": ["storage/disk", "storage/watch", "node/loop"],
     "node/main.cpp": ["node/check", "node/loop", "node/link", "node/home", "node/daemon"],
     "cli": [],

@@ -3,8 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-
-#include "protocol/member.h"
+#include <stdexcept>
 
 namespace syncline::sim {
 namespace {
@@ -12,6 +11,35 @@ namespace {
 constexpr std::uint64_t kMembersPollUs = 250'000;
 
 }  // namespace
+
+void Membership::found_cluster() {
+  Node& founder = *nodes_.front();
+  founder.set_home({founder.own_record()});
+  founder.start();
+  for (std::size_t n = 1; n < nodes_.size(); ++n) {
+    const Status joined = join(founder, *nodes_[n]);
+    if (!joined) throw std::logic_error("a simulated join failed: " + joined.error().message);
+  }
+}
+
+Status Membership::join(Node& inviter, Node& newcomer) {
+  const Member door = inviter.own_record(), self = newcomer.own_record();
+  const Key32 secret = door.link_key;  // any key will do: nothing is encrypted here
+  const ClusterSecrets cluster{folder_identity().cluster, secret, secret, {{1, "uploads"}}};
+  const Token token{cluster.cluster, door.link_key, {}, secret, {}, door.addresses};
+  const WallTime now{inviter.wall_ms()};
+  Invites invites;
+  if (const auto issued = invites.issue(token, {}, now); !issued)
+    return tl::unexpected(issued.error());
+  const Admission admission =
+      admit(encode_join_request({kProtocolVersion, self}), self.link_key, token.id,
+            self.addresses.front(),
+            {cluster, signing_key(inviter.number()), inviter.members().all(), invites, now});
+  if (admission.admitted) inviter.feed_members(Admitted{*admission.admitted});
+  return accept_admission(admission.reply, token, self).map([&](std::vector<Member> trusted) {
+    newcomer.set_home(std::move(trusted));
+  });
+}
 
 void Membership::perform(const Step& step) {
   const std::size_t target =
@@ -27,17 +55,17 @@ void Membership::perform(const Step& step) {
       return;
     by.set_leaving();
   } else {
-    by.put_departure({node_id(target), MemberState::evicted, node_id(step.node)});
     evictors_.insert(step.node);
   }
   if (going_.empty()) world_.queue.after(kMembersPollUs, [this] { watch(); });
   going_[target] = {step.verb, step.node};
-  by.feed(Tick{});
+  step.verb == Verb::evict ? by.feed_members(Evict{node_id(target)}) : by.feed(Tick{});
 }
 
 bool Membership::may_link(std::size_t a, std::size_t b) const {
-  return going_.empty() || (nodes_[a]->lists(b) && nodes_[b]->lists(a) &&
-                            nodes_[a]->keeps_links() && nodes_[b]->keeps_links());
+  return going_.empty() ||
+         (nodes_[a]->lists(b) && nodes_[b]->lists(a) && nodes_[a]->members().keeps_links() &&
+          nodes_[b]->members().keeps_links());
 }
 
 void Membership::watch() {
@@ -45,14 +73,14 @@ void Membership::watch() {
     Node& node = *nodes_[number];
     // Repeats the eviction if a power loss has erased it.
     if (Node& by = *nodes_[going.by]; going.how == Verb::evict && by.linkable() && by.lists(number))
-      by.put_departure({node_id(number), MemberState::evicted, node_id(going.by)}), by.feed(Tick{});
+      by.feed_members(Evict{node_id(number)});
     if (node.gone()) continue;
     if (going.how == Verb::leave && node.linkable()) go_on_leaving(node);
     hang_up(node);
     bool linked = false;
     for (const auto& other : nodes_)
       linked = linked || (other.get() != &node && network_.is_linked(number, other->number()));
-    if (!linked && node.running() && node.departure() && !node.keeps_links())
+    if (!linked && node.running() && node.departure() && !node.members().keeps_links())
       declare_gone(node, node.departure() == MemberState::evicted);
   }
   world_.queue.after(kMembersPollUs, [this] { watch(); });
@@ -62,31 +90,20 @@ void Membership::watch() {
 void Membership::go_on_leaving(Node& node) {
   const auto sends_away = [&](const auto& other) {
     return other.get() != &node && other->linkable() && !other->gone() &&
-           !other->lists(node.number()) && network_.passes(node.number(), other->number()) &&
+           node.lists(other->number()) && !other->lists(node.number()) &&
+           network_.passes(node.number(), other->number()) &&
            network_.passes(other->number(), node.number()) &&
            !network_.is_linked(node.number(), other->number());
   };
   const auto by = std::ranges::find_if(nodes_, sends_away);
-  if (!node.departure()) {
-    // If only this node lost its departure in a power loss, being refused looks like an eviction.
-    if (by != nodes_.end())
-      node.put_departure({node_id(node.number()), MemberState::evicted, node_id((*by)->number())});
-    else if (node.replica().drain_view().phase == DrainView::Phase::off)
-      (void)node.replica().drain(node.now());
-    else if (node.replica().drain_view().phase == DrainView::Phase::drained && node.idle())
-      node.put_departure({node_id(node.number()), MemberState::left, node_id(node.number())});
-    return node.feed(Tick{});
-  }
-  const auto peers = node.replica().peers();
-  // Members that are also leaving do not count.
-  const auto has_heard = [&](const auto& other) {
-    return node.lists(other->number()) && std::ranges::any_of(peers, [&](const PeerView& p) {
-             return p.node == node_id(other->number()) && p.linked && p.behind == 0;
-           });
-  };
-  if (std::ranges::any_of(nodes_, has_heard)) node.set_told();
-  // A node killed before the confirmation learns of it when a member refuses its link.
-  if (by != nodes_.end()) node.set_told();
+  // A node that was killed before the confirmation learns of it when a member refuses its link. If
+  // only this node lost its departure in a power loss, that refusal looks like an eviction.
+  if (by != nodes_.end()) return node.feed_members(Disowned{node_id((*by)->number())});
+  if (node.departure()) return node.feed_members(Tick{});
+  const DrainView::Phase phase = node.replica().drain_view().phase;
+  if (phase == DrainView::Phase::drained && node.idle()) return node.feed_members(Leave{});
+  if (phase == DrainView::Phase::off) (void)node.replica().drain(node.now());
+  node.feed(Tick{});
 }
 
 // Members that know of an eviction close the evicted node's links, and tell it when it dials again.
@@ -95,12 +112,11 @@ void Membership::hang_up(Node& node) {
     if (other.get() == &node || !other->running()) continue;
     const bool evicted =
         going_.at(node.number()).how == Verb::evict && !other->lists(node.number());
-    if (!evicted && (!node.running() || node.keeps_links())) continue;
+    if (!evicted && (!node.running() || node.members().keeps_links())) continue;
     network_.reset(node.number(), other->number());
     if (evicted && !other->gone() && node.linkable() && !node.departure() &&
         network_.passes(other->number(), node.number()))
-      node.put_departure({node_id(node.number()), MemberState::evicted, node_id(other->number())}),
-          node.feed(Tick{});
+      node.feed_members(Disowned{node_id(other->number())});
   }
 }
 
@@ -137,7 +153,32 @@ bool Membership::is_settled() const {
   });
 }
 
+// Former members may differ: a node that has lost its index no longer knows them.
+void Membership::check_rosters() const {
+  using Listed = std::map<NodeId, Member>;
+  const auto add = [](Listed& listed, Member member) {
+    member.extensions.clear();  // next_release.h adds them in flight, so their writer lacks them
+    listed[member.node] = member;
+  };
+  Listed expected;  // each member as it lists itself
+  for (const auto& node : nodes_)
+    if (!node->gone()) add(expected, node->members().all().front());
+  for (const auto& node : nodes_) {
+    if (node->gone()) continue;
+    Listed listed;
+    std::string names;
+    for (const Member& member : node->members().all()) {
+      if (member.state != MemberState::joined) continue;
+      add(listed, member);
+      names += " " + member.name;
+    }
+    if (listed != expected)
+      world_.violation("same roster", fmt::format("{} lists{}", node->name(), names));
+  }
+}
+
 void Membership::check() const {
+  check_rosters();
   for (const auto& [number, gone_us] : gone_us_) {
     Node& node = *nodes_[number];
     // Requires a known departure, because a power loss may have erased it.

@@ -132,7 +132,9 @@ void Node::feed(const Event& event) {
 
 void Node::carry_out(std::vector<Effect> effects) {
   const Process* const p = process_.get();
-
+  if (std::ranges::any_of(
+          effects, [](const Effect& e) { return std::holds_alternative<MembersChanged>(e); }))
+    step_members(MembersChanged{});
   for (Effect& effect : effects) {
     if (process_.get() != p) return;  // crashed in the previous effect
     if (world_.trace_on) world_.trace(fmt::format("{} -> {}", name_, to_text(effect, world_)));

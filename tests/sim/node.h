@@ -5,8 +5,8 @@
 
 #include "node/folder/job_runner.h"
 #include "node/folder/verify_file.h"
-#include "node/replica/replica.h"
-#include "protocol/member.h"
+#include "node/membership/admission.h"
+#include "node/membership/members.h"
 #include "storage/folder/version_files.h"
 #include "storage/index/index.h"
 #include "storage/kv/kv.h"
@@ -18,7 +18,8 @@
 namespace syncline::sim {
 
 NodeId node_id(std::size_t number);
-Folder::Identity folder_identity();  // of every node: one cluster
+SigningKey signing_key(std::size_t number);  // see cheap_signatures.cpp
+Folder::Identity folder_identity();          // of every node: one cluster
 
 // One simulated machine: a disk, a clock, applications and, while it runs, the node's process. The
 // process has the real index, folder, change detection and replica. Simulated delays take the place
@@ -69,14 +70,16 @@ class Node {
   void look_at_everything();
   void heal();
 
-  // Membership. set_told() records that another member has learned of this node's departure.
-  void put_departure(const Departure& departure);
+  // Membership (node_members.cpp). set_home() comes before the first start; the rest need a
+  // process.
+  Member own_record() const;  // signed, but not admitted
+  void set_home(std::vector<Member> trusted) { trusted_ = std::move(trusted); }
+  const Members& members() const { return *process_->members; }
+  void feed_members(const MemberEvent& event);
   std::optional<MemberState> departure() const;  // this node's own, if it knows of it
-  bool lists(std::size_t peer) const;            // as a member; a stopped node uses its last list
-  bool keeps_links() const;
-  void set_leaving() { leaving_ = true; }  // its applications have stopped
+  bool lists(std::size_t peer) const;            // as a member, or does not know it yet
+  void set_leaving() { leaving_ = true; }        // its applications have stopped
   bool leaving() const { return leaving_; }
-  void set_told() { told_ = true; }
   void set_gone() { gone_ = true; }
   bool gone() const { return gone_; }
 
@@ -158,6 +161,7 @@ class Node {
     std::unique_ptr<Index> index;
     std::unique_ptr<Folder> folder;  // the checkers' own, open even during a pause
     std::unique_ptr<Replica> replica;
+    std::optional<Members> members;
     bool scanned = false;
     bool paused = false;
     bool awaits_scan = false;
@@ -197,6 +201,9 @@ class Node {
   // rewinds.cpp
   void note_replaced(const ApplyRequest& request, const ApplyResult& result);
   void note_replaced_synced();
+  // node_members.cpp
+  void start_members();
+  void step_members(const MemberEvent& event);
   // node_watch.cpp
   void open_folder();
   void tell(Event event);
@@ -253,6 +260,7 @@ class Node {
   std::unique_ptr<MemoryKv> sleeping_kv_;
   std::unique_ptr<Index> sleeping_;  // while there is no process
   std::optional<Image> image_;
+  std::vector<Member> trusted_;  // HOME/members
   std::set<ActorId> own_actors_;
   std::uint64_t processes_ = 0, disks_ = 0, power_losses_ = 0;
   bool powered_ = true;
@@ -262,7 +270,7 @@ class Node {
   std::uint64_t crash_operations_ = 0;
   bool halted_ = false;
   std::uint64_t ambush_until_us_ = 0, ambush_in_ = 0;
-  bool leaving_ = false, told_ = false, gone_ = false;
+  bool leaving_ = false, gone_ = false;
   bool given_up_ = false, forgotten_ = false;
   Tree left_;                // the tree when the folder was given up
   std::size_t left_at_ = 0;  // the number of writes at that time

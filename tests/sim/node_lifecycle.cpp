@@ -50,6 +50,8 @@ void Node::start() {
   ReplicaOptions options;
   options.self = node_id(number_);
   options.name = name_;
+  for (const Member& member : trusted_)
+    if (member.state == MemberState::joined) options.members.push_back(member.node);
   Random actor(world_.schedule.seed,
                1'000'000 + number_ * 1000 + (planted(Fault::counter_restored) ? 0 : processes_));
   for (auto& byte : std::span(options.actor_secret.bytes).first(ActorId::size))
@@ -69,12 +71,7 @@ void Node::start() {
   sleeping_.reset();
   start_workers();
   world_.trace(fmt::format("{} starts as {}", name_, to_hex(options.actor).substr(0, 8)));
-  // The founder's home lists the members, even if a power loss erased them from the index.
-  if (number_ == 0 && process_->replica->values("members").size() < world_.schedule.nodes) {
-    for (std::size_t n = 0; n < world_.schedule.nodes; ++n) {
-      process_->replica->put_value("members/" + to_hex(node_id(n)), Bytes("member"), now());
-    }
-  }
+  start_members();
   if (!given_up_) open_folder();
   tell(Tick{});
   feed_queued();
@@ -318,27 +315,6 @@ void Node::put_image(const Image& image, std::size_t since) {
   fall_asleep();
   world_.history.set_back(number_, since, anyone_knows);
   world_.queue.after(kStartSettleUs / 10, [this] { start(); });
-}
-
-void Node::put_departure(const Departure& departure) {
-  process_->replica->put_value(departure_path(departure.node), encode_departure(departure), now());
-}
-
-std::optional<MemberState> Node::departure() const {
-  const auto gone = process_->replica->values("gone");
-  const auto own = gone.find(departure_path(node_id(number_)));
-  if (own == gone.end()) return std::nullopt;
-  const auto decoded = decode_departure(own->second);
-  return decoded ? std::optional(decoded->state) : std::nullopt;
-}
-
-bool Node::lists(std::size_t peer) const {
-  return process_ && !process_->replica->values("gone").contains(departure_path(node_id(peer)));
-}
-
-bool Node::keeps_links() const {
-  const auto own = departure();
-  return !own || (*own == MemberState::left && !told_);
 }
 
 bool Node::died_in_call() {

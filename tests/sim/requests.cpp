@@ -144,7 +144,9 @@ void Requests::wait(std::size_t number, const std::string& path, std::int64_t ki
   if (!node.linkable()) return;
   const auto state = file_at(node, path);
   // A new node may not have the member records yet.
-  const bool knows_members = node.replica().values("members").size() == nodes_.size();
+  const bool knows_members = std::ranges::all_of(nodes_, [&](const auto& other) {
+    return node.members().find(node_id(other->number())) || !node.lists(other->number());
+  });
   if (!state || !knows_members) return;
   if (!node.is_told(path, *state)) {  // nobody has looked yet
     if (looks > 0)

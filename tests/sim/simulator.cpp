@@ -484,7 +484,8 @@ void Simulator::judge() {
 
 Outcome Simulator::run() {
   const std::size_t late = std::min<std::size_t>(world_.conditions.late_nodes, nodes_.size() - 1);
-  for (std::size_t n = 0; n + late < nodes_.size(); ++n) nodes_[n]->start();
+  membership_.found_cluster();
+  for (std::size_t n = 1; n + late < nodes_.size(); ++n) nodes_[n]->start();
   if (world_.conditions.faultless != 0) idleness_.watch();
   for (const Step& step : world_.schedule.steps) {
     world_.queue.run_until(step.at_ms * 1000 + stopped_us_);

@@ -229,6 +229,7 @@ constexpr Planted kPlanted[] = {
     {"sender_takes_over", Fault::sender_takes_over, "a sender keeps to itself", 100, held},
     {"ignored_is_synced", Fault::ignored_is_synced, "ignored paths are left alone", 100, held},
     {"members_miscounted", Fault::members_miscounted, "honest status", 50},
+    {"admission_ignored", Fault::admission_ignored, "same roster", 10},
     {"departed_is_ready", Fault::departed_is_ready, "who has gone is out of service", 50, members},
     {"rot_published", Fault::rot_published, "rot is not published", 20, rot_then_read},
     {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},

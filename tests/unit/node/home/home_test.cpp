@@ -11,7 +11,7 @@
 
 #include "node/home/home_folders.h"
 #include "node/home/home_setup.h"
-#include "node/home/invites.h"
+#include "node/home/invites_file.h"
 #include "protocol/limits.h"
 
 namespace syncline::home_cases {
@@ -311,53 +311,30 @@ TEST(OwnAddresses, say_where_others_can_call) {
   EXPECT_EQ(own_addresses(c), c.advertise);
 }
 
-class InvitesTest : public HomeTest {
+class InvitesFileTest : public HomeTest {
  protected:
   std::string file() const { return (root_ / "invites").string(); }
-  static constexpr WallTime kNow{1'000'000};
-  static WallTime later(std::uint64_t ms) { return {kNow.ms + ms}; }
 };
 
-TEST_F(InvitesTest, a_token_is_good_once_also_after_a_restart) {
-  auto invites = Invites::load(file());
-  ASSERT_TRUE(invites);
-  const auto made = invites->create(1, 1000, kNow);
-  ASSERT_TRUE(made);
+TEST_F(InvitesFileTest, a_token_is_good_once_also_after_a_restart) {
+  const WallTime now{1'000'000};
+  const Token token{{}, {}, {1}, make_identity().link.secret, {}, {"192.0.2.1:7440"}};
+  Invites invites = load_invites(root_).value();
+  ASSERT_TRUE(invites.issue(token, {}, now));
+  ASSERT_TRUE(save_invites(root_, invites));
   EXPECT_EQ(mode(file()), 0600u);
 
-  auto restarted = Invites::load(file());
-  ASSERT_TRUE(restarted) << restarted.error().message;
-  EXPECT_EQ(restarted->secret(made->id, later(999)), made->secret);
-  EXPECT_TRUE(restarted->consume(made->id, later(999)));
-  EXPECT_FALSE(restarted->secret(made->id, later(999)));
-  EXPECT_THAT(restarted->consume(made->id, later(999)).error().message, HasSubstr("used up"));
-  EXPECT_FALSE(Invites::load(file())->secret(made->id, kNow));
+  invites = load_invites(root_).value();
+  EXPECT_EQ(invites.secret(token.id, now), token.secret);
+  EXPECT_TRUE(invites.consume(token.id, now));
+  ASSERT_TRUE(save_invites(root_, invites));
+  EXPECT_FALSE(load_invites(root_)->secret(token.id, now));
 }
 
-TEST_F(InvitesTest, uses_are_counted_and_time_ends_them) {
-  auto invites = *Invites::load(file());
-  const auto three = invites.create(3, 1000, kNow);
-  for (int use = 0; use < 3; ++use) EXPECT_TRUE(invites.consume(three->id, kNow)) << use;
-  EXPECT_FALSE(invites.consume(three->id, kNow));
-  const auto timed = invites.create(3, 1000, kNow);
-  EXPECT_FALSE(invites.secret(timed->id, later(1000)));
-  EXPECT_THAT(invites.consume(timed->id, later(1000)).error().message, HasSubstr("expired"));
-  EXPECT_FALSE(invites.secret(TokenId{}, kNow));
-}
-
-TEST_F(InvitesTest, the_list_is_bounded_and_expired_ones_make_room) {
-  auto invites = *Invites::load(file());
-  for (std::size_t i = 0; i < limits::invites; ++i) ASSERT_TRUE(invites.create(1, 1000, kNow)) << i;
-  EXPECT_EQ(invites.create(1, 1000, kNow).error().code, Error::Code::full);
-  EXPECT_EQ(invites.outstanding(kNow), limits::invites);
-  EXPECT_TRUE(invites.create(1, 1000, later(1000)));
-  EXPECT_EQ(Invites::load(file())->outstanding(later(1000)), 1u);
-}
-
-TEST_F(InvitesTest, a_damaged_file_is_named_with_its_line) {
+TEST_F(InvitesFileTest, a_damaged_file_is_named_with_its_line) {
   for (const char* text : {"invite 00\n", "token x\n", "invite 0000000000000000 00 1 1\n"}) {
     put(file(), std::string("# comment\n") + text);
-    const auto loaded = Invites::load(file());
+    const auto loaded = load_invites(root_);
     ASSERT_FALSE(loaded) << text;
     EXPECT_THAT(loaded.error().message, HasSubstr("invites:2: "));
   }

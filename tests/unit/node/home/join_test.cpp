@@ -79,24 +79,30 @@ class JoinTest : public ::testing::Test {
     for (const char* folder : {"a", "b"}) fs::create_directory(root_ / folder);
     founder_ = *init_home(
         {(root_ / "home-a").string(), (root_ / "a").string(), "web1", "192.0.2.1:7440", ""});
-    invites_ = *Invites::load(founder_.path + "/invites");
-    token_ = make_invitation({}, founder_.cluster.cluster, founder_.identity.link.public_key,
-                             {"192.0.2.1:7440"}, *invites_, now())
-                 ->token;
+    invite();
   }
   ~JoinTest() override { fs::remove_all(root_); }
 
   SetupOptions options() const {
     return {(root_ / "home-b").string(), (root_ / "b").string(), "web2", "", ""};
   }
+  void invite() {
+    const Token token{founder_.cluster.cluster,
+                      founder_.identity.link.public_key,
+                      {1},
+                      make_identity().link.secret,
+                      {},
+                      {"192.0.2.1:7440"}};
+    token_ = invites_.issue(token, {}, now())->token;
+  }
   AdmitContext context() {
-    return {founder_.cluster, founder_.identity.signing, founder_.members, *invites_, now()};
+    return {founder_.cluster, founder_.identity.signing, founder_.members, invites_, now()};
   }
 
   // The inviter as the running node has it: the handshake would have checked the token's secret.
   std::optional<Bytes> inviter(const Transport::Options& o, const JoinTarget& target,
                                BytesView request) {
-    if (invites_->secret(target.token_id, now()) != target.token_secret) return Bytes{};
+    if (invites_.secret(target.token_id, now()) != target.token_secret) return Bytes{};
     const Admission admission =
         admit(request, o.keys.public_key, target.token_id, "198.51.100.9:40000", context());
     admitted_ = admission.admitted;
@@ -117,26 +123,10 @@ class JoinTest : public ::testing::Test {
     EXPECT_FALSE(fs::exists(root_ / "home-b")) << what;
     EXPECT_FALSE(fs::exists(root_ / "b/.syncline")) << what;
   }
-  JoinRequest request(const Identity& identity, const std::string& name = "web2") const {
-    return {kProtocolVersion,
-            make_member(identity, founder_.cluster.cluster, name, {"0.0.0.0:7440"}, {})};
-  }
-
-  void fill(std::size_t members) {
-    while (founder_.members.size() < members) {
-      Member m = founder_.members[0];
-      const std::size_t i = founder_.members.size();
-      m.node.bytes[0] = static_cast<std::uint8_t>(i),
-      m.node.bytes[1] = static_cast<std::uint8_t>(i >> 8);
-      m.link_key = Key32::from(m.node.view());
-      m.name = "n" + std::to_string(i);
-      founder_.members.push_back(m);
-    }
-  }
 
   fs::path root_;
   Home founder_;
-  std::optional<Invites> invites_;
+  Invites invites_;
   std::string token_;
   std::optional<Member> admitted_;
 };
@@ -190,7 +180,7 @@ TEST_F(JoinTest, what_this_machine_can_refuse_does_not_use_the_token_up) {
   o = options();
   o.folder = (root_ / "a").string();  // the founder's own
   refused(join_cluster(token_, o, factory()), "already belongs to a cluster");
-  EXPECT_EQ(invites_->outstanding(now()), 1u);
+  EXPECT_EQ(invites_.list.size(), 1u);
 }
 
 TEST_F(JoinTest, nobody_answers) {
@@ -203,7 +193,7 @@ TEST_F(JoinTest, a_refusal_is_passed_on) {
   SetupOptions o = options();
   o.name = "web1";
   refused(join_cluster(token_, o, factory()), "a member named web1 is known already");
-  EXPECT_EQ(invites_->outstanding(now()), 1u);
+  EXPECT_EQ(invites_.list.size(), 1u);
 }
 
 TEST_F(JoinTest, a_port_that_cannot_be_bound_is_passed_on) {
@@ -228,79 +218,12 @@ TEST_F(JoinTest, an_answer_that_does_not_fit_is_refused) {
       spoil(reply);
       return encode_join_reply(reply);
     };
-    token_ = make_invitation({}, founder_.cluster.cluster, founder_.identity.link.public_key,
-                             {"192.0.2.1:7440"}, *invites_, now())
-                 ->token;
+    invite();
     refused(join_cluster(token_, options(), factory(answer)), "bad answer from the inviter");
   }
   refused(join_cluster(token_, options(),
                        factory([](const auto&, const auto&, BytesView) { return Bytes("junk"); })),
           "malformed");
-}
-
-TEST_F(JoinTest, admit_takes_nobody_whose_keys_do_not_fit) {
-  const Identity newcomer = make_identity();
-  const TokenId token = parse_token(token_)->id;
-  const auto reason = [&](const JoinRequest& r, const Key32& key) {
-    const Admission a = admit(encode_join_request(r), key, token, "198.51.100.9:1", context());
-    EXPECT_FALSE(a.admitted);
-    EXPECT_TRUE(a.reply.psk.is_zero());
-    return a.reply.refusal;
-  };
-  EXPECT_THAT(reason(request(newcomer), make_identity().link.public_key), HasSubstr("do not fit"));
-  JoinRequest r = request(newcomer);
-  r.member = make_member(newcomer, ClusterId{}, "web2", {}, {});
-  EXPECT_THAT(reason(r, newcomer.link.public_key), HasSubstr("do not fit"));
-  EXPECT_THAT(reason(request(founder_.identity, "web9"), founder_.identity.link.public_key),
-              HasSubstr("known already"));
-  r = request(newcomer);
-  r.version = r.oldest_version = kProtocolVersion + 1;
-  EXPECT_THAT(reason(r, newcomer.link.public_key), HasSubstr("protocol version"));
-  EXPECT_THAT(admit("abc", {}, token, "a:1", context()).reply.refusal, HasSubstr("malformed"));
-  EXPECT_EQ(invites_->outstanding(now()), 1u);
-  r.oldest_version = kProtocolVersion;  // the next release may join
-  EXPECT_TRUE(
-      admit(encode_join_request(r), newcomer.link.public_key, token, "198.51.100.9:1", context())
-          .admitted);
-}
-
-// Two newcomers at once with a token for one: the handshake lets both in, the admission does not.
-TEST_F(JoinTest, the_second_of_two_at_once_is_refused) {
-  const Identity one = make_identity(), two = make_identity();
-  const TokenId token = parse_token(token_)->id;
-  EXPECT_TRUE(admit(encode_join_request(request(one, "web2")), one.link.public_key, token,
-                    "198.51.100.9:1", context())
-                  .admitted);
-  EXPECT_THAT(admit(encode_join_request(request(two, "web3")), two.link.public_key, token,
-                    "198.51.100.9:1", context())
-                  .reply.refusal,
-              HasSubstr("used up"));
-}
-
-TEST_F(JoinTest, a_cluster_of_the_greatest_size_still_answers) {
-  fill(limits::members - 1);
-  const Identity newcomer = make_identity();
-  const TokenId token = parse_token(token_)->id;
-  const Admission a = admit(encode_join_request(request(newcomer)), newcomer.link.public_key, token,
-                            "[::ffff:198.51.100.9]:1", context());
-  ASSERT_TRUE(a.admitted) << a.reply.refusal;
-  EXPECT_EQ(
-      a.admitted->addresses,
-      std::vector<std::string>{"198.51.100.9:7440"});  // an IPv4 peer of a socket for both families
-  EXPECT_EQ(a.reply.members.size(), limits::join_members);
-  EXPECT_TRUE(decode_join_reply(encode_join_reply(a.reply)));
-}
-
-TEST_F(JoinTest, who_has_left_takes_nobodys_place) {
-  fill(limits::members);
-  const Identity newcomer = make_identity();
-  const auto ask = [&] {
-    return admit(encode_join_request(request(newcomer)), newcomer.link.public_key,
-                 parse_token(token_)->id, "198.51.100.9:1", context());
-  };
-  EXPECT_THAT(ask().reply.refusal, HasSubstr("full"));
-  founder_.members.back().state = MemberState::left;
-  EXPECT_TRUE(ask().admitted);
 }
 
 }  // namespace

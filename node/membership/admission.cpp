@@ -1,8 +1,9 @@
+#include "node/membership/admission.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "node/home/join.h"
 #include "protocol/address.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -105,14 +106,31 @@ Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
   return out;
 }
 
-Result<InviteReply> make_invitation(const InviteRequest& request, const ClusterId& cluster,
-                                    const Key32& own_link_key,
-                                    const std::vector<std::string>& addresses, Invites& invites,
-                                    WallTime now) {
-  const auto invite = invites.create(request.uses, request.ttl_ms, now);
-  if (!invite) return tl::unexpected(invite.error());
-  Token token{cluster, own_link_key, invite->id, invite->secret, invite->expires, addresses};
-  return InviteReply{token_text(token), invite->expires, invite->uses};
+// The token's key authenticates the inviter, so this mainly catches bugs.
+Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token& token,
+                                             const Member& self) {
+  if (!reply.refusal.empty())
+    return fail(Error::Code::refused, "the inviter refused: " + printable(reply.refusal));
+  const auto bad = [](std::string_view what) {
+    return fail(Error::Code::invalid, fmt::format("bad answer from the inviter: {}", what));
+  };
+  if (reply.cluster != token.cluster) return bad("it belongs to another cluster");
+  if (reply.hash_key.is_zero() || reply.psk.is_zero()) return bad("no keys");
+  if (reply.you.node != self.node || reply.you.link_key != self.link_key ||
+      reply.you.name != self.name)
+    return bad("it admitted a different node");
+  if (!verify(reply.you, token.cluster)) return bad("this node's signature is invalid");
+  for (const Member& m : reply.members)
+    if (!verify(m, token.cluster)) return bad(fmt::format("{}'s signature is wrong", m.name));
+  if (std::ranges::none_of(reply.members,
+                           [&](const Member& m) { return m.link_key == token.inviter_key; }))
+    return bad("it is not in its own list of members");
+  if (reply.folders.empty()) return bad("no folder");
+  for (const JoinFolder& f : reply.folders)
+    if (f.id == kClusterFolder || !valid_folder_name(f.name)) return bad("invalid folder name");
+  std::vector<Member> members = reply.members;
+  members.push_back(reply.you);
+  return members;
 }
 
 }  // namespace syncline

@@ -1,11 +1,22 @@
-#include "node/daemon/members.h"
+#include "node/membership/members.h"
 
-#include <spdlog/spdlog.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
 
 namespace syncline {
 
 constexpr const char* kDepartureConfirmed = "told of leaving";  // a key in the index
 constexpr std::size_t kIdDigits = 4;  // the shortest id prefix that may name a member
+
+Members::Members(MemberOptions options)
+    : options_(std::move(options)), roster_(options_.cluster, options_.self, options_.trusted) {}
+
+std::vector<MemberEffect> Members::step(const MemberEvent& event, Now now) {
+  std::visit([&](const auto& e) { on(e, now); }, event);
+  return std::exchange(effects_, {});
+}
 
 const Member* Members::find(const NodeId& node) const {
   const auto it = std::ranges::find(members_, node, &Member::node);
@@ -15,7 +26,7 @@ const Member* Members::find(const NodeId& node) const {
 std::vector<NodeId> Members::peers() const {
   std::vector<NodeId> out;
   for (const Member& m : members_)
-    if (m.node != home_.identity.node && m.state == MemberState::joined) out.push_back(m.node);
+    if (m.node != options_.self && m.state == MemberState::joined) out.push_back(m.node);
   return out;
 }
 
@@ -31,7 +42,7 @@ std::vector<std::string> Members::names_of(const std::vector<NodeId>& nodes) con
 }
 
 std::string Members::writer_name(const Record& record) const {
-  const NodeId node = driver_.replica().writer_of(record);
+  const NodeId node = replica_->writer_of(record);
   if (node.is_zero()) return to_hex(record.dot.actor);
   // A member chooses its own name, and may choose that of another.
   const std::string name = name_of(node);
@@ -42,29 +53,40 @@ std::string Members::writer_name(const Record& record) const {
 }
 
 bool Members::is_gone() const {
-  const Member* self = find(home_.identity.node);
+  const Member* self = find(options_.self);
   return self && self->state != MemberState::joined;
 }
 
 bool Members::keeps_links() const {
-  const Member* self = find(home_.identity.node);
-  return !is_gone() ||
-         (self->state == MemberState::left && !driver_.index().meta(kDepartureConfirmed));
+  const Member* self = find(options_.self);
+  return !is_gone() || (self->state == MemberState::left && !index_->meta(kDepartureConfirmed));
 }
 
-void Members::publish_self(std::vector<std::string> addresses, const std::string& http_address) {
-  Member self = *std::ranges::find(home_.members, home_.identity.node, &Member::node);
+void Members::put(const std::string& path, const Bytes& value, Now now) {
+  replica_->put_value(path, value, now);
+  effects_.emplace_back(Tick{});
+}
+
+void Members::put(const Departure& departure, Now now) {
+  put(departure_path(departure.node), encode_departure(departure), now);
+}
+
+void Members::on(const Listening& event, Now now) {
+  Member self = *std::ranges::find(options_.trusted, options_.self, &Member::node);
   // A rebuilt index lacks the departure record.
   if (self.state != MemberState::joined &&
-      !driver_.replica().values("gone").contains(departure_path(self.node)))
-    put_departure(self.node, self.state, self.node);
-  self.addresses = std::move(addresses);
-  self.name = home_.config.name;
-  self.http = http_address;
+      !replica_->values("gone").contains(departure_path(self.node)))
+    put({self.node, self.state, self.node}, now);
+  self.addresses = event.addresses;
+  self.name = options_.name;
+  self.http = event.http;
   if (!check(self)) self.http.clear();  // many long addresses left no room
-  sign(self, home_.cluster.cluster, home_.identity.signing);
-  driver_.replica().put_value(member_path(self.node), encode_member(self), current_time());
-  driver_.post(Tick{});
+  sign(self, options_.cluster, options_.key);
+  put(member_path(self.node), encode_member(self), now);
+}
+
+void Members::on(const Admitted& event, Now now) {
+  put(member_path(event.member.node), encode_member(event.member), now);
 }
 
 static std::vector<MemberRecord> member_records(const Index& index, const Replica& replica) {
@@ -88,63 +110,63 @@ static std::vector<Departure> departures(const Replica& replica) {
   return all;
 }
 
-void Members::update() {
-  dirty_ = false;
-  const std::size_t ignored = roster_.update(member_records(driver_.index(), driver_.replica()),
-                                             departures(driver_.replica()));
+void Members::on(const MembersChanged&, Now) {
+  const std::size_t ignored =
+      roster_.update(member_records(*index_, *replica_), departures(*replica_));
   if (ignored > std::exchange(ignored_records_, ignored))
-    spdlog::warn(
-        "{} member records are ignored: no known member admitted them, or the cluster is full",
-        ignored);
+    effects_.emplace_back(LogLine{
+        true,
+        fmt::format(
+            "{} member records are ignored: no known member admitted them, or the cluster is full",
+            ignored)});
   members_ = roster_.members();
   std::vector<NodeId> joined;
   std::vector<Member> saved;
   for (const Member& m : members_) {
     if (m.state == MemberState::joined) joined.push_back(m.node);
-    if (m.state == MemberState::joined || m.node == home_.identity.node) saved.push_back(m);
+    if (m.state == MemberState::joined || m.node == options_.self) saved.push_back(m);
   }
-  driver_.replica().set_members(std::move(joined));
-  // A node that has to rebuild its index must still know whom to trust and dial.
-  if (std::string text = members_text(saved); text != saved_text_) {
-    if (const Status s = write_private(home_.path + "/members", text); !s)
-      spdlog::warn("{}", s.error().message);
-    else
-      saved_text_ = std::move(text);
-  }
+  replica_->set_members(std::move(joined));
+  effects_.emplace_back(KeepMembers{std::move(saved)});
 }
 
-void Members::put_departure(const NodeId& node, MemberState state, const NodeId& by) {
-  driver_.replica().put_value(departure_path(node), encode_departure({node, state, by}),
-                              current_time());
-  driver_.post(Tick{});
+void Members::on(const Leave&, Now now) {
+  put({options_.self, MemberState::left, options_.self}, now);
 }
 
-bool Members::confirm_departure() {
+void Members::on(const Evict& event, Now now) {
+  put({event.node, MemberState::evicted, options_.self}, now);
+}
+
+bool Members::is_departure_known() const {
   if (!is_gone()) return false;
-  if (driver_.index().meta(kDepartureConfirmed)) return true;
+  if (index_->meta(kDepartureConfirmed)) return true;
   // Two nodes that leave together may have told only each other. That counts only if nobody stays.
   const std::vector<NodeId> staying = peers();
-  const bool confirmed = std::ranges::any_of(driver_.replica().peers(), [&](const PeerView& p) {
+  return std::ranges::any_of(replica_->peers(), [&](const PeerView& p) {
     return p.linked && p.behind == 0 && (staying.empty() || std::ranges::count(staying, p.node));
   });
-  if (confirmed && keeps_links()) finish_leaving();
-  return confirmed;
+}
+
+void Members::on(const Tick&, Now) {
+  if (is_departure_known() && keeps_links()) finish_leaving();
 }
 
 void Members::finish_leaving() {
-  driver_.index().put_meta(kDepartureConfirmed, "1");
-  dirty_ = true;
-  driver_.post(Tick{});
-  spdlog::info("this node has left the cluster");
+  index_->put_meta(kDepartureConfirmed, "1");
+  effects_.emplace_back(MembersChanged{});
+  effects_.emplace_back(Tick{});
+  effects_.emplace_back(LogLine{false, "this node has left the cluster"});
 }
 
 // Peers may close their links before the departure record, or its acknowledgement, gets here.
-void Members::disowned(const NodeId& peer) {
-  const Member* by = find(peer);
+void Members::on(const Disowned& event, Now now) {
+  const Member* by = find(event.by);
   if (!by || by->state != MemberState::joined) return;
   if (is_gone()) return keeps_links() ? finish_leaving() : void();
-  spdlog::warn("{} does not list this node as a member any more: it was evicted", name_of(peer));
-  put_departure(home_.identity.node, MemberState::evicted, peer);
+  effects_.emplace_back(
+      LogLine{true, by->name + " does not list this node as a member any more: it was evicted"});
+  put({options_.self, MemberState::evicted, event.by}, now);
 }
 
 Result<const Member*> Members::find_peer(const std::string& word, std::string_view if_self) const {
@@ -161,37 +183,30 @@ Result<const Member*> Members::find_peer(const std::string& word, std::string_vi
   }
   if (!found)
     return fail(Error::Code::not_found, "no member " + word + "; see: syncline cluster members");
-  if (found->node == home_.identity.node)
+  if (found->node == options_.self)
     return fail(Error::Code::refused, fmt::format("{} is this node; {}", found->name, if_self));
   if (found->state != MemberState::joined)
     return fail(Error::Code::refused, found->name + " is not a member any more");
   return found;
 }
 
-void Members::evict(const EvictRequest& request, ControlAnswer answer) {
-  const auto found = find_peer(request.node, "it goes with: syncline cluster leave");
-  if (!found) return answer(tl::unexpected(found.error()));
-  const NodeId node = (*found)->node;
-  EvictReply reply{(*found)->name, node};
-  for (const Member& m : roster_.admitted_by(node)) reply.admitted.push_back({m.name, m.node});
-  put_departure(node, MemberState::evicted, home_.identity.node);
-  driver_.defer([this, reply, answer] {
-    if (const std::string& why = driver_.problem(); !why.empty())
-      return answer(fail(Error::Code::full, why + "; the eviction waits until that is fixed"));
-    spdlog::info("{} was evicted by this node", reply.name);
-    answer(reply);
-  });
+Result<EvictReply> Members::plan_eviction(const std::string& word) const {
+  const auto found = find_peer(word, "it goes with: syncline cluster leave");
+  if (!found) return tl::unexpected(found.error());
+  EvictReply reply{(*found)->name, (*found)->node};
+  for (const Member& m : roster_.admitted_by(reply.id)) reply.admitted.push_back({m.name, m.node});
+  return reply;
 }
 
 MembersReply Members::list() const {
   static constexpr const char* states[] = {"joined", "left", "evicted"};
-  const auto views = driver_.replica().peers();
+  const auto views = replica_->peers();
   MembersReply reply;
   for (const Member& m : members_) {
     MemberStatus v;
     v.name = m.name, v.id = m.node, v.addresses = m.addresses, v.http = m.http;
     v.state = states[static_cast<int>(m.state)];
-    v.self = m.node == home_.identity.node;
+    v.self = m.node == options_.self;
     v.linked = v.self || std::any_of(views.begin(), views.end(), [&](const PeerView& p) {
                  return p.node == m.node && p.linked;
                });

@@ -1,4 +1,4 @@
-#include "node/home/roster.h"
+#include "node/membership/roster.h"
 
 #include <gtest/gtest.h>
 

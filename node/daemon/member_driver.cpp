@@ -1,0 +1,48 @@
+#include "node/daemon/member_driver.h"
+
+#include <spdlog/spdlog.h>
+
+namespace syncline {
+
+MemberDriver::MemberDriver(const Home& home, ReplicaDriver& driver)
+    : Members({home.cluster.cluster, home.identity.node, home.identity.signing, home.config.name,
+               home.members}),
+      home_(home),
+      driver_(driver) {}
+
+void MemberDriver::handle(const MemberEvent& event) {
+  for (const MemberEffect& effect : step(event, current_time())) {
+    if (std::holds_alternative<MembersChanged>(effect)) mark_dirty();
+    if (std::holds_alternative<Tick>(effect)) driver_.post(Tick{});
+    if (const auto* keep = std::get_if<KeepMembers>(&effect)) save(keep->members);
+    if (const auto* line = std::get_if<LogLine>(&effect))
+      line->warning ? spdlog::warn(line->text) : spdlog::info(line->text);
+  }
+}
+
+void MemberDriver::update() {
+  dirty_ = false;
+  handle(MembersChanged{});
+}
+
+void MemberDriver::save(const std::vector<Member>& members) {
+  std::string text = members_text(members);
+  if (text == saved_text_) return;
+  if (const Status saved = write_private(home_.path + "/members", text); !saved)
+    return spdlog::warn("{}", saved.error().message);
+  saved_text_ = std::move(text);
+}
+
+void MemberDriver::evict(const EvictRequest& request, ControlAnswer answer) {
+  const auto reply = plan_eviction(request.node);
+  if (!reply) return answer(tl::unexpected(reply.error()));
+  handle(Evict{reply->id});
+  driver_.defer([this, reply = *reply, answer] {
+    if (const std::string& why = driver_.problem(); !why.empty())
+      return answer(fail(Error::Code::full, why + "; the eviction waits until that is fixed"));
+    spdlog::info("{} was evicted by this node", reply.name);
+    answer(reply);
+  });
+}
+
+}  // namespace syncline

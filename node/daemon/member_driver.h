@@ -1,0 +1,29 @@
+#pragma once
+#include "node/daemon/replica_driver.h"
+#include "node/membership/members.h"
+#include "node/server/control_server.h"
+
+namespace syncline {
+
+// Gives Members its events, and carries out the effects. Keeps HOME/members up to date.
+class MemberDriver : public Members {
+ public:
+  MemberDriver(const Home& home, ReplicaDriver& driver);
+
+  void handle(const MemberEvent& event);
+  // MembersChanged waits for update(), so that many changes cost one pass over the records.
+  void mark_dirty() { dirty_ = true; }
+  bool dirty() const { return dirty_; }
+  void update();
+  void evict(const EvictRequest& request, ControlAnswer answer);
+
+ private:
+  void save(const std::vector<Member>& members);
+
+  const Home& home_;
+  ReplicaDriver& driver_;
+  std::string saved_text_;  // of HOME/members
+  bool dirty_ = true;
+};
+
+}  // namespace syncline

@@ -1,0 +1,93 @@
+#pragma once
+#include <variant>
+
+#include "node/membership/roster.h"
+#include "node/replica/replica.h"
+#include "protocol/control/control.h"
+#include "storage/index/index.h"
+
+namespace syncline {
+
+struct Listening {  // at the start, and whenever the addresses change
+  std::vector<std::string> addresses;
+  std::string http;  // the HOST:PORT actually bound
+};
+struct Admitted {  // by this node; see admit()
+  Member member;
+};
+struct Leave {};  // drain the node first
+struct Evict {
+  NodeId node;
+};
+struct Disowned {  // a peer's authenticated claim that this node is no member any more
+  NodeId by;
+};
+// MembersChanged is the replica's effect. A Tick is due whenever peers may have acknowledged more.
+using MemberEvent = std::variant<MembersChanged, Tick, Listening, Admitted, Leave, Evict, Disowned>;
+
+struct KeepMembers {  // for MemberOptions::trusted at the next start, even if the index is lost
+  std::vector<Member> members;
+};
+// A Tick goes to the replica, and commits the index. MembersChanged comes back as an event.
+using MemberEffect = std::variant<MembersChanged, Tick, KeepMembers, LogLine>;
+
+struct MemberOptions {
+  ClusterId cluster;
+  NodeId self;
+  SigningKey key;
+  std::string name;
+  std::vector<Member> trusted;  // from the inviter, or the last KeepMembers; includes this node
+};
+
+// The member list as this node believes it, and its part in arrivals and departures. An event and
+// the time go in, the replica's cluster folder changes, and effects come out. Has no I/O, no clock
+// and no thread, so the simulator runs it, too.
+class Members {
+ public:
+  explicit Members(MemberOptions options);
+  // Call first, and then step() with MembersChanged. Both arguments must outlive their use here.
+  void open(Index& index, Replica& replica) { index_ = &index, replica_ = &replica; }
+  std::vector<MemberEffect> step(const MemberEvent& event, Now now);
+
+  // Lookups, valid until the next step(). all() has this node first and includes former members.
+  const std::vector<Member>& all() const { return members_; }
+  const Member* find(const NodeId& node) const;   // null if unknown
+  std::vector<NodeId> peers() const;              // the current members except this node
+  std::string name_of(const NodeId& node) const;  // the start of the id if unknown
+  std::vector<std::string> names_of(const std::vector<NodeId>& nodes) const;
+  std::string writer_name(const Record& record) const;
+  // Finds another current member by its name or the start of its id. If that is this node, the
+  // error ends with `if_self`.
+  Result<const Member*> find_peer(const std::string& word, std::string_view if_self) const;
+  // Returns what an Evict of the member named `word` would mean, or why it is refused.
+  Result<EvictReply> plan_eviction(const std::string& word) const;
+  MembersReply list() const;
+
+  bool is_gone() const;  // this node has left or was evicted
+  // Returns whether a peer has received this node's departure.
+  bool is_departure_known() const;
+  // Returns false once this node is evicted, or has left and a peer knows that.
+  bool keeps_links() const;
+
+ private:
+  void on(const MembersChanged&, Now now);
+  void on(const Tick&, Now now);
+  void on(const Listening& event, Now now);
+  void on(const Admitted& event, Now now);
+  void on(const Leave&, Now now);
+  void on(const Evict& event, Now now);
+  void on(const Disowned& event, Now now);
+  void put(const std::string& path, const Bytes& value, Now now);
+  void put(const Departure& departure, Now now);
+  void finish_leaving();
+
+  const MemberOptions options_;
+  Index* index_ = nullptr;
+  Replica* replica_ = nullptr;
+  Roster roster_;
+  std::vector<Member> members_;
+  std::size_t ignored_records_ = 0;
+  std::vector<MemberEffect> effects_;
+};
+
+}  // namespace syncline

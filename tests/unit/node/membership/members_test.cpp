@@ -1,0 +1,75 @@
+#include "node/membership/members.h"
+
+#include <gtest/gtest.h>
+
+#include "node/home/home.h"
+#include "storage/kv/kv.h"
+
+namespace syncline::members_cases {
+namespace {
+
+// A node without links, whose home lists one other member.
+class MembersTest : public ::testing::Test {
+ protected:
+  MembersTest() { start_with_empty_index(); }
+  void start_with_empty_index() {
+    replica_.reset();
+    index_.reset();
+    kv_ = make_memory_kv();
+    index_ = *Index::open(*kv_);
+    ReplicaOptions options;
+    options.self = self_.node;
+    options.actor.bytes[0] = 1;
+    options.actor_certificate = encode_actor({options.actor, self_.node, {}});
+    replica_ = std::make_unique<Replica>(*index_, options);
+    members_.emplace(MemberOptions{{}, self_.node, self_.signing, "web1", home_});
+    members_->open(*index_, *replica_);
+    feed(Listening{{"192.0.2.1:7440"}, "192.0.2.1:7441"});
+  }
+  void feed(const MemberEvent& event) {
+    members_->step(event, {1, 1});
+    for (const MemberEffect& effect : members_->step(MembersChanged{}, {1, 1}))
+      if (const auto* keep = std::get_if<KeepMembers>(&effect)) home_ = keep->members;
+  }
+
+  const Identity self_ = make_identity(), peer_ = make_identity();
+  std::vector<Member> home_{make_member(self_, {}, "old name", {}, {}),
+                            make_member(peer_, {}, "web2", {}, {})};
+  std::unique_ptr<Kv> kv_;
+  std::unique_ptr<Index> index_;
+  std::unique_ptr<Replica> replica_;
+  std::optional<Members> members_;
+};
+
+TEST_F(MembersTest, a_start_publishes_name_and_addresses) {
+  EXPECT_EQ(members_->name_of(self_.node), "web1");
+  EXPECT_EQ(home_.front().http, "192.0.2.1:7441");
+}
+
+TEST_F(MembersTest, a_leaver_keeps_its_links_until_a_member_knows) {
+  feed(Leave{});
+  feed(Tick{});
+  EXPECT_TRUE(members_->is_gone() && members_->keeps_links());
+  EXPECT_FALSE(members_->is_departure_known());
+  feed(Disowned{peer_.node});
+  EXPECT_TRUE(members_->is_departure_known());
+  EXPECT_FALSE(members_->keeps_links());
+}
+
+TEST_F(MembersTest, only_a_current_member_can_disown_this_node) {
+  feed(Evict{peer_.node});
+  feed(Disowned{peer_.node});
+  feed(Disowned{make_identity().node});
+  EXPECT_FALSE(members_->is_gone());
+  EXPECT_EQ(home_.size(), 1u);
+}
+
+TEST_F(MembersTest, an_eviction_outlives_the_index) {
+  feed(Disowned{peer_.node});
+  start_with_empty_index();
+  EXPECT_FALSE(members_->keeps_links());
+  EXPECT_TRUE(replica_->values("gone").contains(departure_path(self_.node)));
+}
+
+}  // namespace
+}  // namespace syncline::members_cases
