@@ -9,7 +9,7 @@ constexpr unsigned kLiveDenials = 8, kEmptiedDenials = 5;
 
 // The writer decides. If it is no member any more, the member with the least id decides.
 bool decides_for(const FolderScope& folder, const Dot& version) {
-  const Members& members = folder.ledger.members;
+  const MemberIds& members = folder.ledger.members;
   const NodeId writer = members.node_of(version.actor), self = folder.env.options.self;
   const bool departed = !writer.is_zero() && !std::ranges::binary_search(members.ids(), writer);
   return writer == self || (departed && members.ids().front() == self);

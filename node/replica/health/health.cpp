@@ -11,7 +11,7 @@ constexpr std::uint64_t kRepeatOfferMs = 10'000;
 
 using State = Readiness::State;
 
-Health::Health(Env& env, const Members& members, Gossip& gossip, Trees& trees)
+Health::Health(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees)
     : env_(env),
       members_(members),
       gossip_(gossip),

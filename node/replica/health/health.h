@@ -15,7 +15,7 @@ namespace syncline::core {
 // receivers behind, and the writer alone could not take their readers.
 class Health {
  public:
-  Health(Env& env, const Members& members, Gossip& gossip, Trees& trees);
+  Health(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees);
 
   // As of the last tick.
   const Readiness& readiness() const { return readiness_; }
@@ -48,7 +48,7 @@ class Health {
   void confirm();
 
   Env& env_;
-  const Members& members_;
+  const MemberIds& members_;
   Gossip& gossip_;
   const Trees& trees_;
   LagMeter lag_;

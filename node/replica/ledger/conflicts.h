@@ -1,7 +1,7 @@
 #pragma once
 #include <deque>
 
-#include "node/replica/ledger/members.h"
+#include "node/replica/ledger/member_ids.h"
 #include "node/replica/ledger/own_log.h"
 
 namespace syncline::core {
@@ -9,7 +9,7 @@ namespace syncline::core {
 // Opens and resolves conflicts. Posts ConflictChanged for each change.
 class Conflicts {
  public:
-  Conflicts(Env& env, Index& index, OwnLog& log, const Members& members)
+  Conflicts(Env& env, Index& index, OwnLog& log, const MemberIds& members)
       : env_(env), index_(index), log_(log), members_(members) {}
 
   // Returns the open conflict that `loser` has lost, if any.
@@ -40,7 +40,7 @@ class Conflicts {
   Env& env_;
   Index& index_;
   OwnLog& log_;
-  const Members& members_;
+  const MemberIds& members_;
   std::deque<Dot> overwritten_;  // origins, the latest last
 };
 

@@ -18,7 +18,7 @@ class Ledger {
  public:
   Ledger(Env& env, Index& index);
 
-  Members members;
+  MemberIds members;
   LogicalClock clock;
   LogGuard guard;
   OwnLog log;

@@ -2,7 +2,7 @@
 #include <memory>
 
 #include "node/replica/base/entries.h"
-#include "node/replica/ledger/members.h"
+#include "node/replica/ledger/member_ids.h"
 
 namespace syncline::core {
 
@@ -10,7 +10,7 @@ namespace syncline::core {
 // the index.
 class Policy {
  public:
-  Policy(const Index& index, const Members& members, FolderId folder, FolderMode mode)
+  Policy(const Index& index, const MemberIds& members, FolderId folder, FolderMode mode)
       : index_(index), members_(members), folder_(folder), mode_(mode) {}
 
   std::shared_ptr<const IgnoreRules> rules;  // null until they have been read
@@ -45,7 +45,7 @@ class Policy {
   bool is_below_held_file(const std::string& path, Held held) const;
 
   const Index& index_;
-  const Members& members_;
+  const MemberIds& members_;
   FolderId folder_;
   FolderMode mode_;
 };

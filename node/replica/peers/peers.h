@@ -5,7 +5,7 @@
 #include <set>
 
 #include "node/replica/base/problems.h"
-#include "node/replica/ledger/members.h"
+#include "node/replica/ledger/member_ids.h"
 
 namespace syncline::core {
 
@@ -71,7 +71,7 @@ struct Peer {
 // The linked peers, by ascending id.
 class Peers {
  public:
-  Peers(const Env& env, const Members& members) : env_(env), members_(members) {}
+  Peers(const Env& env, const MemberIds& members) : env_(env), members_(members) {}
 
   auto begin() { return links_.begin(); }
   auto end() { return links_.end(); }
@@ -112,7 +112,7 @@ class Peers {
 
  private:
   const Env& env_;
-  const Members& members_;
+  const MemberIds& members_;
   std::map<NodeId, Peer> links_;
   std::map<NodeId, std::uint64_t> readers_until_ms_;
   // A cache: readiness asks after every step.

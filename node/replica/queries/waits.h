@@ -11,7 +11,7 @@ namespace syncline::core {
 // Replica::start_wait().
 class Waits {
  public:
-  Waits(Env& env, const Members& members, const Gossip& gossip, const Trees& trees,
+  Waits(Env& env, const MemberIds& members, const Gossip& gossip, const Trees& trees,
         Durability& durability, UnsyncedFiles& unsynced)
       : env_(env),
         members_(members),
@@ -49,7 +49,7 @@ class Waits {
   void finish(Wait& wait);
 
   Env& env_;
-  const Members& members_;
+  const MemberIds& members_;
   const Gossip& gossip_;
   const Trees& trees_;
   Durability& durability_;

@@ -1,4 +1,4 @@
-#include "node/replica/ledger/members.h"
+#include "node/replica/ledger/member_ids.h"
 
 #include <algorithm>
 
@@ -8,7 +8,7 @@
 
 namespace syncline::core {
 
-const Members::Roll& Members::roll() const {
+const MemberIds::Roll& MemberIds::roll() const {
   if (cache_) return *cache_;
   std::set<NodeId> ids(given_.begin(), given_.end());
   if (!verified_) {
@@ -33,13 +33,13 @@ const Members::Roll& Members::roll() const {
   return cache_.emplace(Roll{{ids.begin(), ids.end()}, std::move(departure)});
 }
 
-bool Members::all_others_in(const std::set<NodeId>& nodes) const {
+bool MemberIds::all_others_in(const std::set<NodeId>& nodes) const {
   return !ids().empty() && std::ranges::all_of(ids(), [&](const NodeId& member) {
     return member == env_.options.self || nodes.contains(member);
   });
 }
 
-NodeId Members::node_of(const ActorId& actor) const {
+NodeId MemberIds::node_of(const ActorId& actor) const {
   if (actor == env_.options.actor) return env_.options.self;
   const auto entry = env_.index.get(kClusterFolder, actor_path(actor));
   if (!entry || !entry->live) return {};
@@ -47,13 +47,13 @@ NodeId Members::node_of(const ActorId& actor) const {
   return certificate && certificate->actor == actor ? certificate->node : NodeId{};
 }
 
-void Members::set_verified(std::vector<NodeId> members) {
+void MemberIds::set_verified(std::vector<NodeId> members) {
   given_ = std::move(members);
   verified_ = true;
   invalidate();
 }
 
-void Members::invalidate() {
+void MemberIds::invalidate() {
   cache_.reset();
   ++generation_;
 }

@@ -8,9 +8,9 @@
 namespace syncline::core {
 
 // The members of the cluster, and which member is behind which actor.
-class Members {
+class MemberIds {
  public:
-  explicit Members(const Env& env) : env_(env), given_(env.options.members) {}
+  explicit MemberIds(const Env& env) : env_(env), given_(env.options.members) {}
 
   // Ascending. This node is among them once its own record exists.
   const std::vector<NodeId>& ids() const { return roll().ids; }
