@@ -151,8 +151,10 @@ TEST(KvLmdb, NoiseInTheDatabaseIsFoundAtTheOpenOrHarmless) {
     auto kv = must_open(options_for(temp / "index"));
     for (int i = 0; i < 12; ++i) {
       KvBatch batch;
-      for (int n = 0; n < 300; ++n)
-        batch.emplace_back(fmt::format("key {}", rng() % 3000), Bytes(rng() % 200, 'v'));
+      for (int n = 0; n < 300; ++n) {
+        Bytes value(rng() % 200, 'v');  // compilers evaluate arguments in different orders
+        batch.emplace_back(fmt::format("key {}", rng() % 3000), std::move(value));
+      }
       if (i == 6) batch.emplace_back("large", Bytes(50'000, 'l'));
       apply_to(model, batch);
       ASSERT_TRUE(kv->apply(std::move(batch)));
