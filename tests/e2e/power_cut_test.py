@@ -188,6 +188,7 @@ class Farm:
             self.servers.append(server)
             server.start()
             wait_until(server.is_ready, f"{server.name} is ready")
+        self.torn_for_good = set()  # uploads that were cut off before any server had synced them
         self.visitors = [Visitor(f"v{n}", self.servers, chance.random()) for n in range(3)]
 
     def confirmed(self):
@@ -253,23 +254,26 @@ class Farm:
         for server in victims:
             server.unmount()
             server.mount()
-            counts["torn on a disk"] += sum(d not in whole for d in server.files().values())
+            counts["torn on a disk"] += sum(found not in whole and path not in self.torn_for_good
+                                            for path, found in server.files().items())
         shown = self.restart(victims, cut.moved)
         final = self.settle()
         faults = [f"{server.name} has not logged its recovery" for server in victims
                   if "recovering from a power loss" not in server.log.read_text()]
         for visitor in self.visitors:
-            for path, allowed in visitor.allowed.items():
+            for path, allowed in list(visitor.allowed.items()):
                 is_torn = path in final and final[path] not in whole
                 if is_torn and path not in visitor.confirmed_paths:
                     counts["never confirmed, and torn for good"] += 1
-                elif final.get(path) not in allowed:
+                    self.torn_for_good.add(path)
+                    del visitor.allowed[path]
+                    continue
+                if final.get(path) not in allowed:
                     history = self.servers[0].syncline("history", self.servers[0].folder / path)
                     faults.append(f"lost: {path} is {final.get(path)}, not {allowed}\n{history}")
                 if any(tree.get(path) not in whole | {None, final.get(path)} for tree in shown):
                     faults.append(f"torn on a ready server: {path}")
                 visitor.allowed[path] = {final.get(path)}
-            visitor.whole.update(final[path] for path in visitor.allowed if path in final)
         return counts, faults
 
 

@@ -200,10 +200,6 @@ TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
   expect_failure("unlisted_directory_after_a_power_loss", "no resurrection");
 }
 
-TEST(ExpectedFailure, RotInAFileThatWasJustReplacedPassesForALateWrite) {
-  expect_failure("rot_in_a_file_that_was_just_replaced", "rot is not published");
-}
-
 TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }

@@ -207,12 +207,11 @@ void Applier::apply(Task& task) {
       folder_.policy.ignores(target.path, target.content.kind))
     return end(task);
   const bool has_waited = task.intent.has_value();
-  !has_waited&& needs_sync(task, entry) ? await_sync(task, entry) : start_job(task, entry);
+  if (has_waited || !needs_sync(task, entry)) return start_job(task, entry);
+  await_sync(task, entry);
 }
 
 bool Applier::needs_sync(const Task& task, const PathEntry& entry) const {
-  if (disk_kind(entry) == Kind::directory && entry.disk->state.content == task.target.content)
-    return false;
   // A receive-only folder cannot publish a torn file and let it lose. So its new paths wait, too.
   if (is_on_disk(entry) || !task.moved_from.empty() || folder_.policy.receive_only()) return true;
   // An upload must not overtake the change that closes its directory.
