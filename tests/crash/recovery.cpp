@@ -132,8 +132,10 @@ class Recovery {
       const auto look = looks_.find(path);
       if (look == looks_.end()) {
         fault("the index claims of " + path + " what is not there, and the scan passes over it");
-      } else if (folder_->observe(path, entry.disk->state, look->second.force).state ==
-                 Observation::State::unchanged) {
+      } else if (folder_
+                     ->observe(path, entry.disk->state,
+                               look->second.force ? Reading::always : Reading::if_changed)
+                     .state == Observation::State::unchanged) {
         fault("the index claims of " + path + " what is not there, and a look finds it unchanged");
       }
     }

@@ -21,7 +21,7 @@ TEST(FolderSlots, NameAFolderThatCannotBeSyncedAndSyncTheOthers) {
   FolderSlots slots;
   std::map<FolderId, Disk*> disks;
   std::map<FolderId, std::shared_ptr<FolderSlot>> all;
-  for (const FolderId id : {1, 2, 3}) {
+  for (const FolderId id : {1U, 2U, 3U}) {
     auto disk = std::make_unique<Disk>([] { return std::int64_t{1'700'000'000'000'000'000}; });
     disks[id] = disk.get();
     ASSERT_TRUE(create_marker(*disk, {}));

@@ -191,8 +191,9 @@ class ReplicaFarm {
   // Looks at `path`, as after a watch event.
   void observe(std::size_t n, const std::string& path, bool asked = false) {
     const auto entry = machines[n].index->get(1, path);
-    Observation o = machines[n].folder->observe(
-        path, entry && entry->disk ? entry->disk->state : DiskState{}, !asked);
+    Observation o =
+        machines[n].folder->observe(path, entry && entry->disk ? entry->disk->state : DiskState{},
+                                    asked ? Reading::if_changed : Reading::always);
     if (o.state == Observation::State::busy && !asked) return;
     feed(n, Observed{1, std::move(o), UINT64_MAX, asked});
   }

@@ -25,7 +25,7 @@ TEST(BufferPool, BelongsToOnePieceAtATime) {
       };
       std::vector<Piece> pieces;
       for (int i = 0; i < 400; ++i) {
-        const std::size_t bytes = sizes[i % std::size(sizes)];
+        const std::size_t bytes = sizes[static_cast<std::size_t>(i) % std::size(sizes)];
         const char mark = static_cast<char>(4 * i + thread);
         pieces.push_back({pooled_buffer(bytes), bytes, mark});
         std::memset(pieces.back().buffer.get(), mark, bytes);
