@@ -166,7 +166,8 @@ RC_GTEST_PROP(MergeLaws, WhatTheWinnersWriterHadSeenIsNeverAConflict, ()) {
 
 RC_GTEST_PROP(MergeLaws, ARevisionWinsAndLosesAsItsOriginDoes, ()) {
   const auto v = *versions();
-  RC_PRE(v.size() >= 2 && origin_of(v[0]) != origin_of(v[1]));
+  RC_PRE(v.size() >= 2);
+  RC_PRE(origin_of(v[0]) != origin_of(v[1]));
   Record revised = v[0];
   revised.revision = {origin_of(v[0])};
   revised.hlc = {1000};

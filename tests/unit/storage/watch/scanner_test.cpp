@@ -44,7 +44,7 @@ TEST(Scanner, DifferencesAreFound) {
   world.fs.app_write("written", "other bytes");
   world.fs.app_chmod("chmodded", 0600);
   world.fs.app_chmod("dir", 0700);
-  world.fs.app_set_mtime("dir2", 5);
+  world.fs.app_set_mtime("dir2", 5);  // not synced
   world.fs.app_remove("link");
   world.fs.app_symlink("link", "written");
   world.fs.app_remove("retyped");
@@ -56,8 +56,8 @@ TEST(Scanner, DifferencesAreFound) {
   world.put("racy", racy);
   const Found found = world.scan();
   EXPECT_EQ(found.state, State::done);
-  EXPECT_THAT(found.changed, ElementsAre("chmodded", "dir", "dir2", "link", "new", "new/file",
-                                         "racy", "retyped", "written"));
+  EXPECT_THAT(found.changed, ElementsAre("chmodded", "dir", "link", "new", "new/file", "racy",
+                                         "retyped", "written"));
   EXPECT_THAT(found.absent, ElementsAre("gone/2", "gone/1", "gone")) << "children first";
   EXPECT_EQ(found.totals.absent, 3u);
 }
@@ -73,7 +73,7 @@ TEST(Scanner, IgnoredPathsAreNeitherEnteredNorMissed) {
   ScanOptions with = world.options();
   with.ignore = std::make_shared<IgnoreRules>(IgnoreRules::parse("/cache/\n*.tmp\n"));
   const Found found = world.scan(with);
-  EXPECT_THAT(found.changed, ElementsAre("d", "d/new.jpg"));
+  EXPECT_THAT(found.changed, ElementsAre("d/new.jpg"));
   EXPECT_THAT(found.absent, ElementsAre("gone.jpg"));
   EXPECT_EQ(std::ranges::count(world.fs.take_log(), "list cache"), 0);
   with.subtree = "cache/b";
@@ -155,7 +155,7 @@ TEST(Scanner, ASubtreeIsScannedAlone) {
   ScanOptions options = world.options();
   options.subtree = "b";
   const Found found = world.scan(options);
-  EXPECT_THAT(found.changed, ElementsAre("b", "b/new"));
+  EXPECT_THAT(found.changed, ElementsAre("b/new"));
   EXPECT_THAT(found.absent, ElementsAre("b/1"));
 
   options.subtree = "c";
@@ -277,7 +277,8 @@ TEST_P(ScannerModel, FindsTheDifferenceOfTheTwoSets) {
     }
     const auto before = known.find(path);
     if (before == known.end() || before->second.print.inode != stat.print.inode ||
-        before->second.print.mtime_ns != stat.print.mtime_ns) {
+        (stat.type != FileType::directory &&
+         before->second.print.mtime_ns != stat.print.mtime_ns)) {
       changed.insert(path);
     }
   }
