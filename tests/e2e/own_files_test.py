@@ -128,15 +128,23 @@ class OwnFiles(e2e_case.ClusterTest):
         self.remove_unknown_files()
         self.assert_undisturbed()
 
+    def remove_refused_marker(self, path):
+        """On another server the planted marker could become root's, and then pass for a backup's."""
+        self.until(lambda: f"{path}: it is a copy of the folder's marker" in self.one.cli("status").stdout, "the copy is named")
+        self.assertFalse((self.one.folder / path).exists())
+        self.site(self.two, f"rm {path}")
+
     def test_a_store_inside_is_never_published(self):
         self.begin(mount="folder")
         plant = "mv .syncline {}; mkdir .syncline; printf '%s' '" + (self.two.store() / "folder").read_text() + "' >.syncline/folder"
         self.site(self.two, plant.format("loot"))
         self.until(lambda: self.two.store().stat().st_uid == 0, "the store has its name again")
+        self.remove_refused_marker("loot/folder")
         self.assert_undisturbed()
         self.two.stop()
         self.site(self.two, plant.format("more-loot"))
         self.start()
+        self.remove_refused_marker("more-loot/folder")
         self.assert_undisturbed()
         self.assert_history_is_kept_and_private()
 
