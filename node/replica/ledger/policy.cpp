@@ -39,6 +39,9 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
       is_below_held_file(path, Held::unpublished))
     return Held::unapplied;
   if (!send_only()) return Held::no;
+  // Two servers often make the same directory, the root above all. Its apply changes nothing.
+  if (disk_kind(entry) == Kind::directory && entry.disk->state.content == entry.live->content)
+    return Held::no;
   // A send-only folder does take back its own versions, which a power loss may have destroyed.
   const bool restores = members_.is_own(entry.live->dot) &&
                         (entry.live->cause == Cause::edit || entry.live->cause == Cause::restore) &&
