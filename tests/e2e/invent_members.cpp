@@ -2,8 +2,7 @@
 // node, as an attacker on that server could. The node spreads them at its next start.
 #include <sodium.h>
 
-#include "node/home/home.h"
-#include "storage/index/index.h"
+#include "node/daemon/replica_driver.h"
 
 int main(int argc, char** argv) {
   using namespace syncline;
@@ -11,22 +10,18 @@ int main(int argc, char** argv) {
   const Home home = load_home(argv[1]).value();
   KvOptions options;
   options.directory = home.path + "/index";
-  const auto kv = open_lmdb_kv(options).value();
-  const auto index = Index::open(*kv).value();
-  Dot dot;
-  randombytes_buf(dot.actor.bytes.data(), ActorId::size);
-  while (dot.seq < std::stoull(argv[2])) {
+  ReplicaDriver driver;  // signs the log, as the attacker can
+  if (!driver.open(home, options)) return 1;
+  for (int number = 1; number <= std::stoi(argv[2]); ++number) {
     Member ghost = make_member(make_identity(), home.cluster.cluster,
-                               "ghost" + std::to_string(++dot.seq), {}, home.identity.node);
+                               "ghost" + std::to_string(number), {}, home.identity.node);
     ghost.extensions.assign(600, 'x');  // a full list is then larger than any other file of a home
     if (std::string_view(argv[3]) == "signed")
       sign_admission(ghost, home.cluster.cluster, home.identity.signing);
-    const Record record{.path = member_path(ghost.node),
-                        .content = {.kind = Kind::value, .target = encode_member(ghost)},
-                        .dot = dot};
-    index->put(kClusterFolder, record.path, {record});
+    driver.replica().put_value(member_path(ghost.node), encode_member(ghost), current_time());
   }
-  index->advance(dot.actor, dot.seq);
-  if (!index->commit()) return 1;
-  kv->flush_wait();
+  driver.post(Tick{});
+  driver.step();
+  if (!driver.commit()) return 1;
+  driver.kv().flush_wait();
 }
