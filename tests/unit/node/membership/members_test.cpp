@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "node/home/home.h"
+#include "protocol/log_head.h"
 #include "storage/kv/kv.h"
 
 namespace syncline::members_cases {
@@ -19,7 +20,7 @@ class MembersTest : public ::testing::Test {
     index_ = *Index::open(*kv_);
     ReplicaOptions options;
     options.self = self_.node;
-    options.actor.bytes[0] = 1;
+    options.actor = LogSigner(options.self, options.actor_secret).actor();
     options.actor_certificate = encode_actor({options.actor, self_.node, {}});
     replica_ = std::make_unique<Replica>(*index_, options);
     members_.emplace(MemberOptions{{}, self_.node, self_.signing, "web1", home_});

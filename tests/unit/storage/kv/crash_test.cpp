@@ -45,7 +45,12 @@ TEST(KvLmdb, RecoveryTellsHowTheLastRunEnded) {
 // What kill -9 would leave of an open one.
 std::string killed(TempDirectory& temp, const char* name) {
   std::string copy = temp / name;
-  fs::copy(temp / "index", copy);
+  fs::create_directory(copy);
+  for (const auto& file : fs::directory_iterator(temp / "index")) {
+    std::error_code failed;  // the commit thread may just be deleting a log that it has stored
+    fs::copy(file.path(), copy / file.path().filename(), failed);
+    EXPECT_FALSE(failed && fs::exists(file.path())) << file.path();
+  }
   return copy;
 }
 
