@@ -190,7 +190,7 @@ Count crash_everywhere(Machine& m, std::uint64_t seed) {
                       verdict.faults.front(), crash.state.describe(m.recorder().operations()));
     }
   };
-  for_each_crash(m.recorder().operations(), {.seed = seed, .random_states = 80},
+  for_each_crash(m.recorder().operations(), {.seed = seed, .random_states = 100},
                  [&](const CrashState& state) {
                    judge({state, true, {}});
                    if (count.states % 4 == 0) judge({state, true, count.states / 4 % 40});

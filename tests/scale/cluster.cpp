@@ -96,7 +96,7 @@ void Cluster::later(std::size_t n, std::uint64_t us, std::function<void()> what)
 void Cluster::feed(std::size_t n, const Event& event) {
   Machine& m = machines_[n];
   auto effects = m.replica->step(event, now());
-  (void)m.index->commit();
+  m.replica->committed(m.index->commit().value());
   carry_out(n, std::move(effects));
   plan_tick(n);
 }

@@ -44,6 +44,11 @@ Schedule bad_disk(std::uint64_t seed) { return make_fair(make_bad_disk_schedule(
 
 Schedule members(std::uint64_t seed) { return make_fair(make_members_schedule(seed)); }
 
+// Of four or more, the evicted node would be unready anyway: it reaches no majority.
+Schedule one_of_three_evicted(std::uint64_t seed) {
+  return parse_schedule("seed " + std::to_string(seed) + "\nnodes 3\n8000 n0 evict n2\n").value();
+}
+
 Schedule windows(std::uint64_t seed) { return with_windows(fair(seed)); }
 // Slow disks keep the endless fight cheap.
 Schedule edit_on_windows(std::uint64_t) {
@@ -230,7 +235,8 @@ constexpr Planted kPlanted[] = {
     {"ignored_is_synced", Fault::ignored_is_synced, "ignored paths are left alone", 100, held},
     {"members_miscounted", Fault::members_miscounted, "honest status", 50},
     {"admission_ignored", Fault::admission_ignored, "same roster", 10},
-    {"departed_is_ready", Fault::departed_is_ready, "who has gone is out of service", 50, members},
+    {"departed_is_ready", Fault::departed_is_ready, "who has gone is out of service", 5,
+     one_of_three_evicted},
     {"rot_published", Fault::rot_published, "rot is not published", 20, rot_then_read},
     {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
