@@ -41,7 +41,9 @@ TEST_P(ScaleTest, CatchingUpCostsWhatWasMissed) {
   };
   EXPECT_EQ(some.in_all.contents_bytes, 90 * 4096u);  // ten are deletions
   EXPECT_EQ(more.in_all.contents_bytes, 4 * some.in_all.contents_bytes);
-  EXPECT_LT(cost(some), 100 * 400);
+  // A signature and its share of a log's head. Among twenty nodes most logs are fetched twice.
+  const int signed_bytes = GetParam() > 10 ? 2 * 120 : 0;
+  EXPECT_LT(cost(some), 100 * (400 + signed_bytes));
   EXPECT_LT(cost(more) / cost(some), 4.5);  // a part of it is there however little was missed
   EXPECT_NEAR(cost(large) / cost(some), 1, 0.1);
   EXPECT_NEAR(static_cast<double>(large.in_all.but_digests().messages) /
