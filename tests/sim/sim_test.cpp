@@ -200,6 +200,18 @@ TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
   expect_failure("unlisted_directory_after_a_power_loss", "no resurrection");
 }
 
+// Only the way back may fail. The rule must hold in these schedules, too.
+void expect_inexact_rewind(std::uint64_t hostile_seed) {
+  const Outcome outcome = simulate(make_hostile_schedule(hostile_seed));
+  EXPECT_FALSE(outcome.violations.empty());
+  for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, "the way back is exact");
+}
+
+TEST(ExpectedFailure, ARewindOnFullDisksGivesUpSomeFiles) { expect_inexact_rewind(11846); }
+TEST(ExpectedFailure, ARewindOnFullDisksDoesNotFinish) { expect_inexact_rewind(20122); }
+TEST(ExpectedFailure, ADiskLacksTheRoomThatTheDryRunHasPromised) { expect_inexact_rewind(10364); }
+TEST(ExpectedFailure, ANewFileOutlivesARewind) { expect_inexact_rewind(10248); }
+
 TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }
