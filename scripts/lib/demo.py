@@ -64,7 +64,7 @@ class Demo:
         self.payload_bytes = 0
         self.apps = {}
         self.conflicts_seen = 0
-        self.web_servers = []
+        self.web_servers = {}
 
     # The farm.
 
@@ -98,7 +98,7 @@ class Demo:
 
     def start_nginx(self, name, parts):
         server = WebServer("nginx", self.farm.directory / "nginx" / name, parts)
-        self.web_servers.append(server)
+        self.web_servers[name] = server
         server.start()
 
     def balancer_answers(self):
@@ -109,7 +109,7 @@ class Demo:
             return False
 
     def stop(self):
-        for server in self.web_servers:
+        for server in self.web_servers.values():
             server.stop()
         for app in self.apps.values():
             app.kill()
@@ -196,10 +196,11 @@ class Demo:
     def show_kill(self):
         victim = self.farm.nodes[1]
         more = max(3, self.uploads // 10)
-        say(f"kill -9 of {victim.name}, node and application. {more} more uploads through the balancer ...")
+        say(f"{victim.name} dies: node, application and nginx. {more} more uploads through the balancer ...")
         victim.kill9()
         self.apps[victim.name].kill()
         self.apps[victim.name].wait()
+        self.web_servers[victim.name].stop()
         names = [f"while-{victim.name}-was-down-{i:03d}.jpg" for i in range(more)]
         for name in names:
             self.measure(name, *self.upload(name))
@@ -212,6 +213,7 @@ class Demo:
             if hashlib.blake2b((victim.folder / name).read_bytes()).digest() != self.digests[name][0]:
                 raise Failed(f"{victim.name} says it is ready, but {name} differs")
         self.start_app(victim)
+        self.web_servers[victim.name].start()
         wait_until(lambda: self.client.request("GET", "/")[1] == victim.name, f"the balancer uses {victim.name} again", 15)
         say(f"  {victim.name} is back: ready {caught_up:.2f} s after its start, with everything it missed.\n")
         self.show_reading_back(names)
