@@ -84,13 +84,13 @@ class Migration(e2e_case.ClusterTest):
         app2.join(app1.invite())
         app2.start()
         self.farm.wait_linked(self.deadline(30))
-        e2e_case.wait_until(lambda: not compare(), lambda: f"rsync -anic has nothing to say: {compare()}", self.deadline(30))
+        e2e_case.wait_until(lambda: not compare(), lambda: f"rsync -aOnic has nothing to say: {compare()}", self.deadline(30))
         for number in range(3):  # the job goes on, uploads go on at app1
             (app1.folder / f"new{number}.jpg").write_bytes(self.random.randbytes(2000))
             (app1.folder / "1" / f"{7 * number + 1}.jpg").unlink()
             self.assertEqual((0, ""), (job().returncode, job().stderr))
             self.assertTrue((app2.folder / ".syncline" / "folder").exists(), "the job keeps its hands off")
-        e2e_case.wait_until(lambda: not compare(), lambda: f"rsync -anic has nothing to say: {compare()}", self.deadline(30))
+        e2e_case.wait_until(lambda: not compare(), lambda: f"rsync -aOnic has nothing to say: {compare()}", self.deadline(30))
         self.assertEqual([], app1.conflicts(), "what both brought is the same")
         # The job is disabled, the balancer switched.
         (app2.folder / "upload-at-app2.jpg").write_bytes(b"unpinned")
