@@ -15,8 +15,8 @@ namespace syncline {
 namespace {
 
 constexpr std::uint8_t kFormat = 1;  // first byte of every value here
-// A member's first byte is kFormat plus one bit for each optional field.
-constexpr unsigned kWithHttp = 1, kWithAdmission = 2, kWithExtensions = 4;
+// A member's first byte is kFormat plus one bit for each optional field and flag.
+constexpr unsigned kWithHttp = 1, kWithAdmission = 2, kWithExtensions = 4, kEphemeral = 8;
 
 // Returns the bytes to sign. Each kind of signature has its own label. The encoding is unambiguous:
 // no label is a prefix of another, and the other parts have fixed lengths.
@@ -59,7 +59,7 @@ FolderOwner read_folder_owner(Reader& r) {
 void write(Writer& w, const Member& m) {
   w.varint(kFormat + (m.http.empty() ? 0 : kWithHttp) +
            (m.admission.is_zero() ? 0 : kWithAdmission) +
-           (m.extensions.empty() ? 0 : kWithExtensions));
+           (m.extensions.empty() ? 0 : kWithExtensions) + (m.ephemeral ? kEphemeral : 0));
   w.id(m.node), w.id(m.link_key), w.id(m.signature);
   w.bytes(m.name), w.varint(m.addresses.size());
   for (const auto& a : m.addresses) w.bytes(a);
@@ -72,7 +72,8 @@ void write(Writer& w, const Member& m) {
 Member read_member(Reader& r) {
   Member m;
   const unsigned optional = unsigned{r.u8()} - kFormat;
-  if (optional > (kWithHttp | kWithAdmission | kWithExtensions)) r.fail();
+  if (optional > (kWithHttp | kWithAdmission | kWithExtensions | kEphemeral)) r.fail();
+  m.ephemeral = optional & kEphemeral;
   m.node = r.id<NodeId>(), m.link_key = r.id<Key32>(), m.signature = r.id<Signature64>();
   m.name = r.bytes(limits::node_name_bytes);
   for (std::size_t n = r.count(limits::addresses); n > 0 && r.ok(); --n)

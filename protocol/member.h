@@ -24,6 +24,7 @@ struct Member {
   std::string http;         // HOST:PORT of its HTTP server, possibly 0.0.0.0; empty if unknown
   Signature64 admission{};  // by `admitted_by`; zero for the founder
   Bytes extensions{};       // fields of later releases: stored and forwarded unchanged
+  bool ephemeral = false;   // its disk ends with it; otherwise the member is lasting
   bool operator==(const Member&) const = default;
 };
 

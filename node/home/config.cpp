@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <charconv>
+#include <cstdlib>
 #include <functional>
 #include <map>
 #include <optional>
@@ -32,7 +34,7 @@ constexpr std::array<std::string_view, 3> kModes{"send-receive", "receive-only",
 constexpr std::array<std::string_view, 3> kOwners{"name", "number", "off"};
 constexpr std::array<std::string_view, 3> kBrakeModes{"off", "alarm", "hold"};
 constexpr std::int64_t kRescanMin = 10, kRescanMax = 30 * 24 * 3600;
-constexpr std::int64_t kBehindMax = 24 * 3600;
+constexpr std::int64_t kBehindMax = 24 * 3600, kGraceMax = 24 * 3600;
 
 // Describes a bad value. nullopt means that the value was stored in the config.
 using Problem = std::optional<std::string>;
@@ -57,10 +59,27 @@ Problem advertise(const toml::node& node, std::vector<std::string>& into) {
   const toml::array* list = node.as_array();
   if (!list || list->size() > limits::addresses)
     return fmt::format("must be a list of at most {} \"HOST:PORT\"", limits::addresses);
+  into.clear();
   for (const toml::node& item : *list) {
     if (const Problem problem = address(item, false, into.emplace_back())) return problem;
     if (parse_address(into.back())->is_wildcard())
       return "must name an address that others can reach";
+  }
+  return std::nullopt;
+}
+
+// A host without a port gets the default port.
+Problem discover(const toml::node& node, std::vector<std::string>& into) {
+  const toml::array* list = node.as_array();
+  if (!list || list->size() > limits::addresses)
+    return fmt::format("must be a list of at most {} \"HOST\" or \"HOST:PORT\"", limits::addresses);
+  into.clear();
+  for (const toml::node& item : *list) {
+    std::string text = text_of(item).value_or("");
+    if (text.ends_with(']') || text.find(':') == std::string::npos)
+      text += fmt::format(":{}", Config::kDefaultPort);
+    if (const Problem problem = address(toml::value(text), false, into.emplace_back()))
+      return problem;
   }
   return std::nullopt;
 }
@@ -122,6 +141,7 @@ Problem schedule(const toml::node& node, std::vector<std::string>& into) {
   const toml::array* list = node.as_array();
   if (!list || list->size() > limits::rate_periods)
     return fmt::format("must be a list of at most {} periods", limits::rate_periods);
+  into.clear();
   for (const toml::node& item : *list) {
     const auto text = text_of(item);
     const auto parsed = parse_rate_period(text.value_or(""));
@@ -135,6 +155,7 @@ Problem strings(const toml::node& node, std::vector<std::string>& into) {
   const toml::array* list = node.as_array();
   if (!list || !(list->empty() || list->is_homogeneous<std::string>()))
     return "must be a list of strings, [\"like\", \"this\"]";
+  into.clear();
   for (const toml::node& item : *list) into.push_back(*text_of(item));
   return std::nullopt;
 }
@@ -244,6 +265,62 @@ Problem folder_sections(const Loader& loader, const toml::node& node, Config& in
   return std::nullopt;
 }
 
+// Returns the keys outside all sections.
+Keys top_keys(Config& c) {
+  using Node = const toml::node&;
+  return {
+      {"name", [&](Node n) { return node_name(n, c.name); }},
+      {"listen", [&](Node n) { return address(n, false, c.listen); }},
+      {"http", [&](Node n) { return address(n, true, c.http); }},
+      {"advertise", [&](Node n) { return advertise(n, c.advertise); }},
+      {"discover", [&](Node n) { return discover(n, c.discover); }},
+      {"key_file",
+       [&](Node n) { return text_of(n) == "" ? Problem{} : absolute_path(n, c.key_file); }},
+      {"ephemeral", [&](Node n) { return flag(n, c.ephemeral); }},
+      {"begin", [&](Node n) { return flag(n, c.begin); }},
+      {"grace_s", [&](Node n) { return number(n, 0, kGraceMax, c.grace_s); }},
+      {"log", [&](Node n) { return word(n, kLevels, c.log); }},
+      {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
+  };
+}
+
+Keys limits_keys(Config& c) {
+  using Node = const toml::node&;
+  return {{"rescan_seconds",
+           [&](Node n) { return number(n, kRescanMin, kRescanMax, c.rescan_seconds); }},
+          {"mass_delete_percent", [&](Node n) { return number(n, 1, 100, c.mass_delete_percent); }},
+          {"upload", [&](Node n) { return rate(n, c.bandwidth.upload); }},
+          {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
+}
+
+Keys balancer_keys(BalancerConfig& c) {
+  using Node = const toml::node&;
+  return {
+      {"agent", [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.agent); }},
+      {"seconds_behind", [&](Node n) { return number(n, 1, kBehindMax, c.seconds_behind); }}};
+}
+
+// Gives `take` a value that was typed without the quotes and brackets of TOML. The text counts as
+// a string, a number, a flag, or a list with commas: the first of these that the key accepts.
+Problem take_text(const Take& take, const std::string& text) {
+  const Problem problem = take(toml::value(text));
+  if (!problem) return problem;
+  std::int64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error == std::errc{} && end == text.data() + text.size() && !take(toml::value(value)))
+    return std::nullopt;
+  const bool yes = text == "true" || text == "1";
+  if ((yes || text == "false" || text == "0") && !take(toml::value(yes))) return std::nullopt;
+  if (!problem->starts_with("must be a list")) return problem;
+  toml::array list;
+  for (std::size_t at = 0; (at = text.find_first_not_of(", ", at)) != std::string::npos;) {
+    const std::string item = text.substr(at, text.find(',', at) - at);
+    list.push_back(item.substr(0, item.find_last_not_of(' ') + 1));
+    at += item.size();
+  }
+  return take(list);
+}
+
 }  // namespace
 
 Result<Config> parse_config(std::string_view text, const std::string& file) {
@@ -252,33 +329,13 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
   if (!parsed)
     return loader.bad(parsed.error().source().begin.line, printable(parsed.error().description()));
 
-  using Node = const toml::node&;
   Config c;
   Status folder, bounds, balancer, hook;
-  const Keys limits_keys{
-      {"rescan_seconds",
-       [&](Node n) { return number(n, kRescanMin, kRescanMax, c.rescan_seconds); }},
-      {"mass_delete_percent", [&](Node n) { return number(n, 1, 100, c.mass_delete_percent); }},
-      {"upload", [&](Node n) { return rate(n, c.bandwidth.upload); }},
-      {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
-  const Keys balancer_keys{
-      {"agent",
-       [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.balancer.agent); }},
-      {"seconds_behind",
-       [&](Node n) { return number(n, 1, kBehindMax, c.balancer.seconds_behind); }},
-  };
-  const Keys keys{
-      {"name", [&](Node n) { return node_name(n, c.name); }},
-      {"listen", [&](Node n) { return address(n, false, c.listen); }},
-      {"http", [&](Node n) { return address(n, true, c.http); }},
-      {"advertise", [&](Node n) { return advertise(n, c.advertise); }},
-      {"log", [&](Node n) { return word(n, kLevels, c.log); }},
-      {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
-      {"folders", [&](Node n) { return folder_sections(loader, n, c, folder); }},
-      {"limits", table_of(loader, "limits", limits_keys, bounds)},
-      {"balancer", table_of(loader, "balancer", balancer_keys, balancer)},
-      {"hook", table_of(loader, "hook", hook_keys(c.hook), hook)},
-  };
+  Keys keys = top_keys(c);
+  keys["folders"] = [&](const toml::node& n) { return folder_sections(loader, n, c, folder); };
+  keys["limits"] = table_of(loader, "limits", limits_keys(c), bounds);
+  keys["balancer"] = table_of(loader, "balancer", balancer_keys(c.balancer), balancer);
+  keys["hook"] = table_of(loader, "hook", hook_keys(c.hook), hook);
   const Status all = loader.take(parsed.table(), keys, "");
   for (const Status& status : {all, folder, bounds, balancer, hook})
     if (!status) return tl::unexpected(status.error());
@@ -287,6 +344,34 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
     return loader.bad(parsed.table().get("hook")->source().begin.line,
                       "[hook] needs the name of a user to run as, such as user = \"www-data\"");
   return c;
+}
+
+std::string process_variable(const char* name) {
+  const char* value = std::getenv(name);
+  return value ? value : "";
+}
+
+Result<Config> with_environment(Config config, const std::string& first_folder,
+                                const Environment& variable) {
+  Keys top = top_keys(config);
+  if (const auto folder = config.folders.find(first_folder); folder != config.folders.end())
+    top["folder"] = folder_keys(folder->second).at("path");
+  const std::pair<std::string, Keys> sections[] = {
+      {"", top}, {"balancer_", balancer_keys(config.balancer)}, {"hook_", hook_keys(config.hook)}};
+  for (const auto& [section, keys] : sections) {
+    for (const auto& [key, take] : keys) {
+      std::string name = fmt::format("SYNCLINE_{}{}", section, key);
+      for (char& c : name) c = static_cast<char>(std::toupper(c));
+      const std::string text = variable(name.c_str());
+      if (const Problem problem = text.empty() ? Problem{} : take_text(take, text))
+        return fail(Error::Code::invalid, fmt::format("{}: {}", name, *problem));
+    }
+  }
+  if (!config.hook.command.empty() && config.hook.user.empty())
+    return fail(
+        Error::Code::invalid,
+        "SYNCLINE_HOOK_COMMAND needs a user to run as, such as SYNCLINE_HOOK_USER=www-data");
+  return config;
 }
 
 std::string_view mode_name(FolderMode mode) { return kModes[static_cast<std::size_t>(mode)]; }
@@ -375,12 +460,13 @@ brake_percent = {}
       h.max_versions, quoted_word(h.brake, kBrakeModes), h.brake_files, h.brake_percent);
 }
 
+static std::string list_text(const std::vector<std::string>& items) {
+  std::string out;
+  for (const std::string_view item : items) out += (out.empty() ? "" : ", ") + quoted(item);
+  return out;
+}
+
 static std::string hook_text(const HookConfig& hook) {
-  const auto list = [](const std::vector<std::string>& items) {
-    std::string out;
-    for (const std::string_view item : items) out += (out.empty() ? "" : ", ") + quoted(item);
-    return out;
-  };
   return fmt::format(R"([hook]
 # A program to call for each event, such as ["/usr/local/bin/purge-cdn"], and the user to run it as.
 command = [{}]
@@ -388,19 +474,30 @@ user = {}
 # The types of events, such as ["arrived", "conflict", "unwell"]. Empty means all.
 events = [{}]
 timeout_seconds = {})",
-                     list(hook.command), quoted(std::string_view(hook.user)), list(hook.events),
-                     hook.timeout_seconds);
+                     list_text(hook.command), quoted(std::string_view(hook.user)),
+                     list_text(hook.events), hook.timeout_seconds);
+}
+
+static std::string membership_text(const Config& c) {
+  return fmt::format(
+      R"(# Names or addresses at which other members are found, such as ["web.internal"], and the file with
+# the cluster's key.
+discover = [{}]
+key_file = {}
+# Whether this server's disk ends with it. It then hands its files over at SIGTERM, for at most
+# grace_s seconds, and stops counting when it falls silent.
+ephemeral = {}
+grace_s = {}
+# Whether this server's folder counts as complete if it finds no member that has a complete one.
+begin = {})",
+      list_text(c.discover), quoted(c.key_file), c.ephemeral, c.grace_s, c.begin);
 }
 
 std::string config_text(const Config& c) {
   std::string folders;
   for (const auto& [name, folder] : c.folders) folders += folder_text(name, folder);
-  std::string advertise;
-  for (const auto& a : c.advertise) advertise += (advertise.empty() ? "" : ", ") + quoted(a);
-  std::string periods;
-  for (const auto& p : c.bandwidth.schedule) periods += (periods.empty() ? "" : ", ") + quoted(p);
   const std::string example = c.advertise.empty() ? "# advertise = [\"192.0.2.7:7440\"]"
-                                                  : "advertise = [" + advertise + "]";
+                                                  : "advertise = [" + list_text(c.advertise) + "]";
   return fmt::format(
       R"(# The settings of this Syncline node. Restart the node after a change.
 name = {}
@@ -409,6 +506,8 @@ name = {}
 listen = {}
 
 # The addresses that other nodes should dial. Set them behind NAT or in a container.
+{}
+
 {}
 
 # The address for health checks, metrics and waits. Unless it is a loopback address, requests
@@ -440,9 +539,10 @@ agent = {}
 # A node that has lacked a change for so long leaves its visitors to the servers that keep up.
 seconds_behind = {}
 {})",
-      quoted(c.name), quoted(c.listen), example, quoted(c.http), quoted_word(c.log, kLevels),
-      c.ready_without_majority, c.rescan_seconds, c.mass_delete_percent, quoted(c.bandwidth.upload),
-      periods, hook_text(c.hook), quoted(c.balancer.agent), c.balancer.seconds_behind, folders);
+      quoted(c.name), quoted(c.listen), example, membership_text(c), quoted(c.http),
+      quoted_word(c.log, kLevels), c.ready_without_majority, c.rescan_seconds,
+      c.mass_delete_percent, quoted(c.bandwidth.upload), list_text(c.bandwidth.schedule),
+      hook_text(c.hook), quoted(c.balancer.agent), c.balancer.seconds_behind, folders);
 }
 
 // Returns `text` without the three keys that with_folder() sets, and with `added` at the top of the

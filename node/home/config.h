@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -39,12 +40,18 @@ std::optional<DurabilityMode> durability_named(std::string_view name);
 // The settings in HOME/config.toml. The node reads them once, when it starts.
 struct Config {
   static constexpr const char* kDefaultListen = "[::]:7440";  // IPv4 and IPv6
+  static constexpr std::uint16_t kDefaultPort = 7440;
   static constexpr const char* kDefaultHttp = "127.0.0.1:7441";
 
   std::string name;                     // valid_node_name()
   std::string listen = kDefaultListen;  // UDP HOST:PORT; the port is never 0
   std::string http = kDefaultHttp;      // TCP HOST:PORT; port 0 for any free port
   std::vector<std::string> advertise;   // HOST:PORT for peers to dial; if empty, from `listen`
+  std::vector<std::string> discover;    // HOST:PORT; names and addresses of the other members
+  std::string key_file;                 // an absolute path; empty for none
+  bool ephemeral = false;               // this server's disk ends with it
+  bool begin = false;                   // become complete if no complete member is found
+  std::uint64_t grace_s = 25;           // for an ephemeral member's hand-over at SIGTERM
   LogLevel log = LogLevel::info;
   bool ready_without_majority = false;     // serve readers while cut off from most members
   std::uint64_t rescan_seconds = 3600;     // between full scans; 10 s to 30 days
@@ -59,6 +66,16 @@ struct Config {
 // Parses the text of `file`. Fails with Error::invalid, "FILE:LINE: what". Unknown keys are errors,
 // so that a misspelt key is noticed.
 Result<Config> parse_config(std::string_view text, const std::string& file);
+
+// Returns the value of a variable, or "" if it is not set.
+using Environment = std::function<std::string(const char* name)>;
+std::string process_variable(const char* name);
+
+// Returns `config` with the SYNCLINE_* variables in place of the settings that belong to one
+// server. SYNCLINE_FOLDER is the path of the folder named `first_folder`, if there is one. An
+// empty variable counts as not set. Fails with Error::invalid, "VARIABLE: what".
+Result<Config> with_environment(Config config, const std::string& first_folder,
+                                const Environment& variable = process_variable);
 
 // Returns the text of the file, with comments. Every string in `config` must be UTF-8.
 std::string config_text(const Config& config);

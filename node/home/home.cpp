@@ -170,7 +170,9 @@ Result<Home> load_home(const std::string& path) {
   if (!secrets) return tl::unexpected(secrets.error());
   auto keys = parse_identity(*identity, path + "/identity");
   if (!keys) return tl::unexpected(keys.error());
-  auto settings = parse_config(*config, path + "/config.toml");
+  auto settings = parse_config(*config, path + "/config.toml").and_then([&](Config written) {
+    return with_environment(std::move(written), secrets->folders.front().name);
+  });
   if (!settings) return tl::unexpected(settings.error());
   auto list = parse_members(*members, path + "/members", secrets->cluster);
   if (!list) return tl::unexpected(list.error());

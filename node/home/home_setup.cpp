@@ -35,7 +35,8 @@ Status take_address(const char* option, const std::string& given, bool any_port,
 }
 
 Status take_name(const std::string& given, std::string& into) {
-  into = given.empty() ? host_name().substr(0, limits::node_name_bytes) : given;
+  if (!given.empty()) into = given;
+  if (into.empty()) into = host_name().substr(0, limits::node_name_bytes);
   if (valid_node_name(into)) return {};
   return fail(Error::Code::invalid, fmt::format("\"{}\" is not a valid node name: use 1 to {} "
                                                 "letters, digits, '.', '-' or '_' (--name NODE)",
@@ -47,6 +48,9 @@ Status take_name(const std::string& given, std::string& into) {
 Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder missing) {
   HomeSetup setup;
   setup.home_ = options.home;
+  auto config = with_environment({}, "");
+  if (!config) return tl::unexpected(config.error());
+  setup.config_ = *std::move(config);
   Status good = take_name(options.name, setup.config_.name);
   if (good) good = take_address("--listen", options.listen, false, setup.config_.listen);
   if (good) good = take_address("--http", options.http, true, setup.config_.http);

@@ -23,6 +23,45 @@ TEST(Config, what_is_not_there_has_its_default) {
   EXPECT_EQ(c->http, "127.0.0.1:7441");
 }
 
+Result<Config> with_variables(std::map<std::string, std::string> variables) {
+  const auto written = parse("advertise = [\"old:1\"]\n" + std::string(kLeast));
+  return with_environment(*written, "up", [&](const char* name) { return variables[name]; });
+}
+
+TEST(Config, variables_replace_what_belongs_to_one_server) {
+  const auto c = with_variables({{"SYNCLINE_NAME", "7"},
+                                 {"SYNCLINE_ADVERTISE", "a:1"},
+                                 {"SYNCLINE_DISCOVER", "web.internal, [::1],b:9 "},
+                                 {"SYNCLINE_FOLDER", "/uploads"},
+                                 {"SYNCLINE_KEY_FILE", "/run/key"},
+                                 {"SYNCLINE_EPHEMERAL", "1"},
+                                 {"SYNCLINE_BEGIN", "true"},
+                                 {"SYNCLINE_GRACE_S", "1"},
+                                 {"SYNCLINE_HOOK_COMMAND", "/bin/purge,--all"},
+                                 {"SYNCLINE_HOOK_USER", "www-data"},
+                                 {"SYNCLINE_PORT", "udp://10.0.0.1:7440"}});  // Kubernetes sets it
+  ASSERT_TRUE(c) << c.error().message;
+  Config expected;
+  expected.name = "7", expected.folders["up"].path = "/uploads", expected.advertise = {"a:1"};
+  expected.discover = {"web.internal:7440", "[::1]:7440", "b:9"}, expected.key_file = "/run/key";
+  expected.ephemeral = true, expected.begin = true, expected.grace_s = 1;
+  expected.hook.command = {"/bin/purge", "--all"}, expected.hook.user = "www-data";
+  EXPECT_EQ(*c, expected);
+  EXPECT_EQ(parse(config_text(*c)).value(), expected);
+}
+
+TEST(Config, a_bad_variable_is_named) {
+  const auto error = [](const char* name, const char* value) {
+    const auto c = with_variables({{name, value}});
+    return c ? "accepted" : c.error().message;
+  };
+  EXPECT_EQ(error("SYNCLINE_BEGIN", "yes"), "SYNCLINE_BEGIN: must be true or false");
+  EXPECT_EQ(error("SYNCLINE_FOLDER", "uploads"), "SYNCLINE_FOLDER: must be an absolute path");
+  EXPECT_THAT(error("SYNCLINE_GRACE_S", "25s"), StartsWith("SYNCLINE_GRACE_S: must be a number"));
+  EXPECT_THAT(error("SYNCLINE_DISCOVER", "a:0"), StartsWith("SYNCLINE_DISCOVER: the port"));
+  EXPECT_THAT(error("SYNCLINE_HOOK_COMMAND", "/bin/true"), HasSubstr("SYNCLINE_HOOK_USER"));
+}
+
 TEST(Config, each_folder_has_its_own_settings) {
   const auto c = parse(kLeast + std::string("days = 3\n[folders.media]\nbrake = \"hold\"\n"));
   ASSERT_TRUE(c) << c.error().message;
