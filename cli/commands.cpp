@@ -251,9 +251,11 @@ int tell(const Command& command, const WaitReply& reply) {
   return kTimedOut;
 }
 
+// `resume` gets this reply too. It has done its work even if the node must still catch up.
 int tell(const Command& command, const ReadyReply& reply) {
   print(command.json ? json_text(reply) + "\n" : render(reply));
-  return kDone;
+  const bool is_check = std::holds_alternative<ReadyRequest>(std::get<Ask>(command.what));
+  return is_check && !reply.ready ? kFailed : kDone;
 }
 std::string why_not_drained(const DrainReply& reply) {
   std::string why = reply.lacking.empty() ? "no other node is linked"

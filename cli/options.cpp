@@ -107,7 +107,7 @@ CLI::App* add_command(CLI::App& above, const char* name, const char* help, Value
 struct Commands {
   CLI::App *init, *run, *restart, *cluster, *invite, *join, *members, *status, *conflicts, *show,
       *diff, *restore, *leave, *evict, *address, *verify, *drop, *wait, *drain, *resume, *folder,
-      *folders, *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove, *check;
+      *folders, *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove, *check, *ready;
 };
 
 void add_conflicts(CLI::App& app, Values& v, Commands& c) {
@@ -209,6 +209,7 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.status = add_command(app, "status", "show all servers, what they lack, and what is wrong", v);
   c.status->add_flag("--watch", v.watch, "repeat every second, until Ctrl-C");
   c.status->add_flag("--verbose", v.verbose, "also show versions, ports and the traffic of links");
+  c.ready = add_command(app, "ready", "exit 0 if this server should get visitors, else 1", v);
   add_monitoring_commands(app, v.monitoring, v.json);
   add_conflicts(app, v, c);
   v.history.add_to(app, v.json);
@@ -283,6 +284,8 @@ Command command_of(const Commands& c, const Values& v) {
     out.what = Ask(AddressRequest{v.id, v.address});
   } else if (c.status->parsed()) {
     out.what = ShowStatus{v.watch, v.verbose};
+  } else if (c.ready->parsed()) {
+    out.what = Ask(ReadyRequest{});
   } else if (v.monitoring) {
     out.what = *v.monitoring;
   } else if (c.folders->parsed()) {

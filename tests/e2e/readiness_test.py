@@ -62,7 +62,12 @@ class Readiness(e2e_case.ClusterTest):
         for i in range(40):
             self.assertEqual((first.folder / f"upload-{i}").read_bytes(), (holder.folder / f"upload-{i}").read_bytes())
         self.assert_out_of_service(first)
+        check = first.cli("ready")
+        self.assertEqual(1, check.returncode)
+        self.assertIn("NOT READY: drained", check.stdout)
+        self.assertEqual("ready\n", second.command("ready"))
         first.stop()
+        self.assertEqual(1, first.cli("ready").returncode)
         first.start()
         self.wait_state(first, "drained")
         self.assert_out_of_service(first)
