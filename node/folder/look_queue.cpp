@@ -445,6 +445,11 @@ void LookQueue::applied(const std::vector<std::string>& paths) {
   look_at_own_changes(std::move(own));
 }
 
+// Only a real look settles an owed write. Without one, a later touch would pass for that write.
+bool LookQueue::may_be_own(const Look& look) {
+  return own_changes_.take_recent(look.path) && !look.force && !owed_.check(look.path);
+}
+
 // The watcher reports this node's applies, too. A stat shows whether anything else has happened.
 void LookQueue::look_at_own_changes(std::vector<Look> looks) {
   const auto open = folder();

@@ -86,7 +86,7 @@ class LookQueue {
   bool start_scan_looks();
   bool awaits_running_look(const Look& look);
   bool is_new(const Look& look) const;
-  bool may_be_own(const Look& look) { return own_changes_.take_recent(look.path) && !look.force; }
+  bool may_be_own(const Look& look);
   bool look_at_new_directory(const Look& look);
   void look_at_new_files(std::vector<Look> looks);
   void look_at_own_changes(std::vector<Look> looks);

@@ -201,6 +201,19 @@ TEST_F(OwedWriteTest, TheWriteFollowsARenameOfItsDirectory) {
   EXPECT_TRUE(finds_write("e/f"));
 }
 
+TEST_F(OwedWriteTest, ASaveThatRacedWithAnApplyDoesNotTurnALaterTouchIntoAWrite) {
+  looks_.own_changes().begin("d/f");
+  hear_of_file(EventKind::closed_write, "d/f.tmp");
+  look("d/f");
+  believe(finish("d/f"));
+  looks_.applied({"d/f"});
+  hear_of_file(EventKind::moved, "d/f", "d/f.tmp");
+  believe(finish("d/f"));
+  disk_->app_set_mtime("d/f", 1'000'000'000);
+  look("d/f");
+  EXPECT_FALSE(finish("d/f").written);
+}
+
 TEST_F(OwedWriteTest, AWriteThroughAHardLinkIsNoChangeOfAttributes) {
   disk_->app_link("d/f", "link");
   chmod();
