@@ -412,6 +412,10 @@ void ChangeDetector::request_scan(const std::string& subtree, const std::string&
 
 void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   using State = ScanSlice::State;
+  // A later scan could not tell the torn files in that place from new ones.
+  if (const auto error = std::ranges::find_if(slice.problems, &ScanProblem::is_disk_error);
+      error != slice.problems.end() && context_.index.is_recovering(options().id))
+    return stop("after a power loss all of it must be scanned: " + error->reason);
   if (slice.state == State::done && is_full_scan && !stopped().empty()) {
     back_in_service();
     if (looks_.take_missed()) request_scan("");

@@ -150,9 +150,18 @@ Result<FileStat> PosixFileSystem::stat(std::string_view path) {
   return to_file_stat(raw, path);
 }
 
+// A scan must tell a directory that locks this node out, such as lost+found, from a failing disk.
+static tl::unexpected<Error> listing_error(Error error, int root, std::string_view directory) {
+  const std::string path = "./" + std::string(directory);
+  if (error.code == Error::Code::io &&
+      ::faccessat(root, path.c_str(), R_OK | X_OK, AT_EACCESS) != 0 && errno == EACCES)
+    error.code = Error::Code::refused;
+  return tl::unexpected(std::move(error));
+}
+
 Result<std::vector<DirectoryItem>> PosixFileSystem::list(std::string_view directory) {
   auto fd = paths_.open(directory, O_RDONLY | O_DIRECTORY, "list");
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return listing_error(fd.error(), paths_.root(), directory);
   const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(fd->get()), ::closedir);
   if (!stream) return os_error(errno, "list", directory);
   fd->release();  // the stream's now
@@ -171,7 +180,9 @@ Result<std::vector<DirectoryItem>> PosixFileSystem::list(std::string_view direct
 std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view directory,
                                                          std::span<const DirectoryItem> items) {
   const auto fd = paths_.open(directory, O_PATH | O_DIRECTORY, "look into");
-  if (!fd) return std::vector<Result<FileStat>>(items.size(), tl::unexpected(fd.error()));
+  if (!fd)
+    return std::vector<Result<FileStat>>(items.size(),
+                                         listing_error(fd.error(), paths_.root(), directory));
   std::vector<Result<FileStat>> out;
   out.reserve(items.size());
   for (const DirectoryItem& item : items) {
@@ -179,7 +190,7 @@ std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view direct
     if (::fstatat(fd->get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) == 0)
       out.push_back(to_file_stat(raw, item.name));
     else
-      out.emplace_back(os_error(errno, "look at", item.name));
+      out.emplace_back(listing_error(os_error(errno, "look at", item.name).value(), fd->get(), ""));
   }
   return out;
 }

@@ -270,8 +270,8 @@ void Scanner::missing(const Indexed& item) {
 void Scanner::report(const WalkEntry& entry, std::string reason, ScanSlice& slice) {
   ++totals_.problems;
   if (counting_) return;
-  slice.problems.push_back(
-      {entry.path, std::move(reason), entry.state == WalkEntry::State::unknown});
+  slice.problems.push_back({entry.path, std::move(reason), entry.state == WalkEntry::State::unknown,
+                            entry.is_disk_error});
 }
 
 // Reports absences in reverse, children before their directory. The index orders long paths

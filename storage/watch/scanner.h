@@ -37,8 +37,9 @@ inline constexpr std::uint64_t kMassDelete = 100;
 
 struct ScanProblem {
   std::string path;
-  std::string reason;       // one line for `status`
-  bool unreadable = false;  // an I/O error, which may pass
+  std::string reason;          // one line for `status`
+  bool unreadable = false;     // not even its kind is known
+  bool is_disk_error = false;  // see WalkEntry
 };
 
 struct ScanSlice {

@@ -80,12 +80,15 @@ bool TreeWalk::next_item() {
   return false;
 }
 
-static WalkEntry::State state_after(const Error& error, WalkEntry::State otherwise) {
-  return error.code == Error::Code::unsupported ? WalkEntry::State::elsewhere : otherwise;
+static void note_failure(WalkEntry& entry, const Error& error, WalkEntry::State state) {
+  entry.state = error.code == Error::Code::unsupported ? WalkEntry::State::elsewhere : state;
+  entry.problem = error.message;
+  entry.is_disk_error = error.code == Error::Code::io || error.code == Error::Code::busy;
 }
 
 void TreeWalk::arrive(Result<FileStat> stat) {
   current_.problem.clear();
+  current_.is_disk_error = false;
   const std::string& path = current_.path;
   const std::size_t name_size = path.size() - (path.rfind('/') + 1);  // npos + 1 is 0
   if (path.size() > limits::path_bytes || name_size > limits::name_bytes) {
@@ -93,18 +96,13 @@ void TreeWalk::arrive(Result<FileStat> stat) {
     current_.problem = "its path or name is too long to be synced";
     return;
   }
-  if (!stat) {
-    current_.state = state_after(stat.error(), WalkEntry::State::unknown);
-    current_.problem = stat.error().message;
-    return;
-  }
+  if (!stat) return note_failure(current_, stat.error(), WalkEntry::State::unknown);
   current_.state = WalkEntry::State::found;
   current_.stat = *stat;
   if (stat->type != FileType::directory) return;
   const Status entered = enter(path);
   if (entered || entered.error().code == Error::Code::not_found) return;  // gone: empty by now
-  current_.state = state_after(entered.error(), WalkEntry::State::unlistable);
-  current_.problem = entered.error().message;
+  note_failure(current_, entered.error(), WalkEntry::State::unlistable);
 }
 
 }  // namespace syncline

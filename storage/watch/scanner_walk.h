@@ -22,6 +22,7 @@ struct WalkEntry {
   std::string path;
   FileStat stat;
   std::string problem;
+  bool is_disk_error = false;  // `problem` may pass, unlike a lack of rights
 };
 
 // Walks `start` and all paths below it in the index's order: preorder, names sorted bytewise. With

@@ -196,10 +196,6 @@ TEST(ExpectedFailure, AChangeThatNobodyHadHeardOfLosesToAForgottenVersion) {
   }
 }
 
-TEST(ExpectedFailure, AFileReturnsIfItsDirectoryCannotBeListedAfterAPowerLoss) {
-  expect_failure("unlisted_directory_after_a_power_loss", "no resurrection");
-}
-
 // Only the way back may fail. The rule must hold in these schedules, too.
 void expect_inexact_rewind(std::uint64_t hostile_seed) {
   const Outcome outcome = simulate(make_hostile_schedule(hostile_seed));

@@ -6,6 +6,9 @@ constexpr std::size_t kMaxUnreadPaths = 16'384;
 
 PowerLoss::PowerLoss(FolderScope& folder, const FirstScan& first_scan)
     : folder_(folder), first_scan_(first_scan) {
+  for (auto& [name, path] : folder.index.metas(unread_prefix())) {
+    if (!path.empty()) unread_.emplace(std::move(path), name);
+  }
   const auto survived = folder.index.recovery(folder.id);
   if (!survived) return;
   survived_ = *survived;
@@ -39,16 +42,38 @@ Draft PowerLoss::draft_of(const Finding& finding) const {
 }
 
 void PowerLoss::on_judged(const Finding& finding) {
-  if (finding.is_conclusive())
-    unread_.erase(finding.path());
-  else if (finding.may_be_torn && unread_.size() < kMaxUnreadPaths)
-    unread_.insert(finding.path());
+  if (finding.seen.state == Seen::busy || finding.seen.state == Seen::failed) {
+    if (finding.may_be_torn) add_unread(finding.path());
+  } else if (const auto read = unread_.extract(finding.path())) {
+    folder_.env.save(read.mapped(), "");
+  }
+}
+
+void PowerLoss::add_unread(const std::string& path) {
+  if (unread_.contains(path) || unread_.size() >= kMaxUnreadPaths) return;
+  std::string name;
+  do {
+    name = unread_prefix() + std::to_string(next_slot_++);
+  } while (!folder_.env.load(name).empty());
+  folder_.env.save(name, path);
+  unread_.emplace(path, std::move(name));
+}
+
+// No scan reports a path that is as the index knows it, or one that it never knew and that is gone.
+void PowerLoss::on_scan_finished() {
+  if (folder_.recovering) return end_if_scanned();
+  for (const auto& [path, name] : unread_) folder_.look_at(path);
 }
 
 void PowerLoss::end_if_scanned() {
   if (!folder_.recovering || !first_scan_.is_complete()) return;
   end();
   folder_.env.info("the scan after the power loss has ended");
+}
+
+void PowerLoss::forget_all() {
+  for (const auto& [path, name] : std::exchange(unread_, {})) folder_.env.save(name, "");
+  end();
 }
 
 void PowerLoss::end() {

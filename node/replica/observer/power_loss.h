@@ -1,12 +1,14 @@
 #pragma once
-#include <set>
+#include <map>
 
 #include "node/replica/observer/finding.h"
 #include "node/replica/observer/first_scan.h"
 
 namespace syncline::core {
 
-// The recovery of one folder from a power loss. It lasts for one scan, and outlives a kill -9.
+// The recovery of one folder from a power loss. It lasts for one scan, and outlives a kill -9. A
+// disk error in that scan stops the folder (see ChangeDetector). For a file that the scan finds but
+// cannot read, the recovery lasts until a look has read it.
 //
 // The index is back at its last sync. Intents explain what applies have replaced since, as after a
 // kill -9 (see Applier). Any other difference may be an application's write, a new file from a
@@ -25,16 +27,23 @@ class PowerLoss {
 
   // Call for each look that the observer has believed.
   void on_judged(const Finding& finding);
+  void on_scan_finished();
   void end_if_scanned();
-  void end();
+  // Call when the folder is given up.
+  void forget_all();
 
  private:
   bool is_emptied(const Finding& finding) const;
+  std::string unread_prefix() const { return "unread/" + std::to_string(folder_.id) + '/'; }
+  void add_unread(const std::string& path);
+  void end();
 
   FolderScope& folder_;
   const FirstScan& first_scan_;
-  VersionVector survived_;        // what the index held after the power loss
-  std::set<std::string> unread_;  // paths that the scan found busy or unreadable
+  VersionVector survived_;  // what the index held after the power loss
+  // The paths that the scan found busy or unreadable, each with its name among the saved values.
+  std::map<std::string, std::string> unread_;
+  std::size_t next_slot_ = 0;
 };
 
 }  // namespace syncline::core

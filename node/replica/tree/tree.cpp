@@ -22,7 +22,7 @@ std::vector<JobId> Tree::close() {
   contents_.fetcher.cancel_all();
   applier_.forget_intents();
   observer_.crash.forget_all();
-  observer_.power_loss.end();
+  observer_.power_loss.forget_all();
   return folder_.jobs.running();
 }
 
@@ -94,7 +94,7 @@ void Tree::on(const ScanFinished&) {
   if (folder_.stopped() || clock_wrong_) return;
   folder_.scanned = true;
   observer_.first_scan.on_scan_finished();
-  observer_.power_loss.end_if_scanned();
+  observer_.power_loss.on_scan_finished();
   applier_.backlog.request_pass();
   observer_.holds.on_scan_finished();
   scheduler_.begin_awaited();

@@ -141,6 +141,23 @@ TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesLater) {
   expect_everywhere("new", "whole", 0);
 }
 
+TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesAfterARestart) {
+  upload(0, "new", "whole");
+  tear("new", "");
+  farm_.restart_after_power_loss(1);
+  Observation failed;
+  failed.state = Observation::State::failed, failed.path = "new", failed.problem = "a disk error";
+  farm_.feed(1, Observed{1, failed});
+  farm_.feed(1, ScanFinished{1});
+  farm_.restart(1);
+  scan("new");
+  expect_everywhere("new", "whole", 0);
+  farm_.restart(1);
+  disk(1).app_write("new", "");
+  scan("new");
+  expect_everywhere("new", "", 0);
+}
+
 TEST_F(PowerLossTest, ARemovalThatArrivesDuringTheScanWins) {
   upload(0, "new", "whole");
   farm_.restart_after_power_loss(1);

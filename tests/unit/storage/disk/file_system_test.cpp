@@ -361,6 +361,31 @@ TEST(PosixFileSystem, WhatIsMountedInTheFolderIsNeitherHereNorAbsent) {
   EXPECT_EQ(WEXITSTATUS(status), 0);
 }
 
+// After a power loss, a directory that fails with Error::io stops its folder.
+TEST(PosixFileSystem, ADirectoryThatLocksTheNodeOutIsNoDiskError) {
+  const auto world = make_world(Disk::real);
+  const std::string root = std::filesystem::path(world->where()).string();
+  for (const char* name : {"/closed", "/names"}) std::filesystem::create_directory(root + name);
+  std::ofstream(root + "/names/file") << "x";
+  ::chmod(root.c_str(), 0755), ::chmod((root + "/closed").c_str(), 0);
+  ::chmod((root + "/names").c_str(), 0444);
+  const auto count_wrong = [&fs = world->fs()] {
+    if (::geteuid() == 0 && ::setuid(65534) != 0) return 255;
+    const auto closed = fs.list("closed");
+    const auto file = fs.stat_many("names", fs.list("names").value()).at(0);
+    return (closed || closed.error().code != Code::refused) +
+           (file || file.error().code != Code::refused);
+  };
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(count_wrong());
+  int status = 0;
+  ::waitpid(child, &status, 0);
+  for (const char* name : {"/closed", "/names"}) ::chmod((root + name).c_str(), 0700);
+  ASSERT_TRUE(WIFEXITED(status));
+  SKIP_UNLESS(WEXITSTATUS(status) != 255, "a second user");
+  EXPECT_EQ(WEXITSTATUS(status), 0);
+}
+
 TEST(PosixFileSystem, AFifoIsNeverOpened) {
   auto world = make_world(Disk::real);
   Bench bench(std::move(world));
