@@ -12,15 +12,24 @@ inline constexpr std::uint64_t kTombstoneHours = 30 * 24,
 // stored and passed on only as far as this node holds the logs, so a false claim does not last.
 class Horizon {
  public:
-  explicit Horizon(Env& env) : env_(env) {
-    const Bytes saved = env.load(kName);
-    Reader in(saved);
-    claimed_ = held_ = read_vector(in, limits::vector_entries);
+  explicit Horizon(Env& env) : env_(env), held_(load(kName)), own_(load(kOwnName)) {
+    claimed_ = held_;
   }
 
   const VersionVector& held() const { return held_; }
   bool covers(const Dot& dot) const { return claimed_.covers(dot); }
 
+  // True if this node has had the version, or a successor, for as long as it keeps tombstones. If
+  // the index lacks that version's path, the path was deleted. A peer's claim proves no such thing:
+  // this node may be new, and the successor still on its way.
+  bool has_outlived(const Dot& dot) const { return own_.covers(dot); }
+
+  // Raises the horizon to a vector that this node itself has held for that long.
+  void raise_own(const VersionVector& snapshot) {
+    own_ = snapshot;
+    save(kOwnName, own_);
+    raise(snapshot);
+  }
   void raise(const VersionVector& claim) {
     for (const auto& [actor, seq] : claim.entries()) {
       if (claimed_.entries().size() < limits::actors || env_.index.vector().get(actor) > 0)
@@ -35,17 +44,25 @@ class Horizon {
     for (const auto& [actor, seq] : env_.index.vector().entries()) {
       if (const auto both = std::min(seq, claimed_.get(actor))) held_.raise(actor, both);
     }
-    if (held_ == before) return;
-    Writer out;
-    write(out, held_);
-    env_.save(kName, out.data());
+    if (held_ != before) save(kName, held_);
   }
 
  private:
-  static constexpr std::string_view kName = "horizon";
+  static constexpr std::string_view kName = "horizon", kOwnName = "own horizon";
+
+  VersionVector load(std::string_view name) const {
+    const Bytes saved = env_.load(name);
+    Reader in(saved);
+    return read_vector(in, limits::vector_entries);
+  }
+  void save(std::string_view name, const VersionVector& vector) {
+    Writer out;
+    write(out, vector);
+    env_.save(name, out.data());
+  }
 
   Env& env_;
-  VersionVector claimed_, held_;
+  VersionVector claimed_, held_, own_;
 };
 
 }  // namespace syncline::core

@@ -107,6 +107,12 @@ Bytes Ledger::value(const std::string& path) const {
   return entry && entry->live ? entry->live->content.target : Bytes();
 }
 
+// True for a change of attributes whose origin is older than all tombstones that this node keeps.
+static bool revises_old_version(const Record& record, const Horizon& horizon) {
+  return record.revision && record.content.kind != Kind::deleted &&
+         record.cause != Cause::revival && horizon.has_outlived(record.revision->origin.dot);
+}
+
 void Ledger::accept(Entries::Item item, const NodeId& sender) {
   if (const auto* record = std::get_if<Record>(&item.entry))
     return accept(*record, std::move(item.attachment), sender);
@@ -129,6 +135,7 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       record.content.kind == Kind::deleted
           ? exists(entry) && !record.context.covers(entry.live->dot)
           : has_tombstone(entry);
+  const bool revises_deleted_path = !entry.live && revises_old_version(record, horizon);
   const auto loser = loser_with_attributes(entry, record);
   const Content replaced =
       entry.held == Held::unpublished && entry.live ? entry.live->content : Content{};
@@ -138,6 +145,7 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
     if (!release_if_equal(entry))
       entry.held = policy_of(record.folder).hold_for(record.path, entry);
     store(record, entry);
+    if (revises_deleted_path) return repeat_deletion(record);
     if (!undoes_revival) revive_directories(record.folder, record.path);
   }
   if (loser) keep_attributes(*loser);
@@ -248,6 +256,7 @@ void Ledger::delete_if_collected(const Record& version) {
 void Ledger::repeat_deletion(Record version) {
   // A hostile peer could name versions that are still on their way, to keep them out of conflicts.
   if (version.content.kind != Kind::deleted) version.context = {};
+  if (revises_old_version(version, horizon)) version.context.raise(version.revision->origin.dot);
   Draft tombstone(version.folder, version.path);
   tombstone.follow(version);
   tombstone.record.cause = Cause::repeat;

@@ -46,7 +46,7 @@ bool TombstoneCollector::tick() {
   const bool due = unswept_.empty() && hours_ >= oldest.hour + kTombstoneHours &&
                    is_settled_everywhere(oldest.vector);
   if (due) {
-    ledger_.horizon.raise(oldest.vector);
+    ledger_.horizon.raise_own(oldest.vector);
     for (const auto& [actor, seq] : oldest.vector.entries()) unswept_.push_back({actor, seq});
     next_slice_ms_ = env_.now.mono_ms + kSweepDelayMs;
     snapshots_.pop_front();

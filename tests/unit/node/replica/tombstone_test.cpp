@@ -31,6 +31,20 @@ class Tombstones : public ::testing::Test {
     farm_.restart(n), farm_.feed(n, ScanFinished{1});
     farm_.link(n, (n + 1) % 3), farm_.link(n, (n + 2) % 3);
   }
+  // Deletes "d", waits until its tombstones are collected, and gives node 2 its earlier disks.
+  void go_back_to_an_old_backup() {
+    auto& machine = farm_.machines[2];
+    auto old_disk = machine.disk->copy();
+    auto old_kv = machine.kv->copy();
+    remove_directory();
+    pass_days(31);
+    ASSERT_EQ(tombstones(0) + tombstones(1), 0u);
+    farm_.cut(2, 0), farm_.cut(2, 1);
+    machine.replica.reset();
+    machine.index = *Index::open(*old_kv);
+    machine.folder = *Folder::open(*old_disk, HashKey({}), {});
+    machine.kv = std::move(old_kv), machine.disk = std::move(old_disk);
+  }
   void expect_deleted_everywhere() {
     for (std::size_t n = 0; n < 3; ++n) {
       EXPECT_FALSE(disk(n).app_stat("d")) << n;
@@ -66,17 +80,7 @@ TEST_F(Tombstones, WaitForAnAbsentMember) {
 }
 
 TEST_F(Tombstones, AnOlderBackupLosesWhatWasDeletedSince) {
-  auto& machine = farm_.machines[2];
-  auto old_disk = machine.disk->copy();
-  auto old_kv = machine.kv->copy();
-  remove_directory();
-  pass_days(31);
-  ASSERT_EQ(tombstones(0) + tombstones(1), 0u);
-  farm_.cut(2, 0), farm_.cut(2, 1);
-  machine.replica.reset();
-  machine.index = *Index::open(*old_kv);
-  machine.folder = *Folder::open(*old_disk, HashKey({}), {});
-  machine.kv = std::move(old_kv), machine.disk = std::move(old_disk);
+  go_back_to_an_old_backup();
   // The backup catches up, and the others restart before they have read its logs.
   farm_.held = [](const auto& packet) { return packet.to == 2 && packet.template is<Need>(); };
   restart(2);
@@ -86,6 +90,37 @@ TEST_F(Tombstones, AnOlderBackupLosesWhatWasDeletedSince) {
   restart(0), restart(1);
   pass_seconds(30);
   expect_deleted_everywhere();
+}
+
+TEST_F(Tombstones, ABootScriptOnAnOlderBackupBringsNothingBack) {
+  go_back_to_an_old_backup();
+  for (std::size_t n = 0; n < 3; ++n) farm_.restart(n);
+  for (const char* path : {"d", "d/gone", "stays"})
+    disk(2).app_chmod(path, 0700), farm_.observe(2, path);
+  for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
+  farm_.link_all();
+  pass_seconds(30);
+  expect_deleted_everywhere();
+  for (std::size_t n = 0; n < 3; ++n) {
+    EXPECT_EQ(disk(n).app_stat("stays")->mode, 0700u) << n;
+    EXPECT_EQ(farm_.machines[n].index->counts(1).open_conflicts, 0u) << n;
+  }
+}
+
+// A log leaves out a version that a chmod has replaced, so the chmod comes to an unknown path.
+TEST_F(Tombstones, ANewIndexTakesTheChmodOfAnOldFile) {
+  pass_days(31);
+  disk(1).app_chmod("stays", 0600), farm_.observe(1, "stays");
+  pass_seconds(2);
+  auto& machine = farm_.machines[2];
+  farm_.cut(2, 0), farm_.cut(2, 1);
+  machine.replica.reset(), machine.index.reset();
+  machine.kv = make_memory_kv();
+  machine.index = *Index::open(*machine.kv);
+  disk(2).app_remove("stays");
+  restart(2);
+  pass_seconds(30);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(farm_.shown(n, "stays"), "stays") << n;
 }
 
 // Nodes collect at different times. A node that still has the tombstone must not differ for ever.
