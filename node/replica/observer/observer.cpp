@@ -44,9 +44,10 @@ bool Observer::judge(const Observation& seen, std::uint64_t as_of, bool renaming
     return false;
   }
   if (races.is_stale(seen, as_of)) {
-    folder_.look_at(path);
+    races.look_again(path);
     return false;
   }
+  races.on_believed(path);
   inspect(finding);
   power_loss.on_judged(finding);
   return true;

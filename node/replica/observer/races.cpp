@@ -2,13 +2,28 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxStampedPaths = 8192;
+constexpr std::size_t kMaxStampedPaths = 8192, kMaxRepeatedPaths = 1024;
+
+void Races::forget_stamps() {
+  auto all = std::exchange(stamps_, {});
+  forgotten_upto_ = folder_.env.look_stamp;
+  for (const auto& [path, forgotten_upto] : repeated_) {
+    for (std::string_view at = path; !at.empty(); at = parent_path(at)) {
+      if (const auto it = all.find(at); it != all.end()) stamps_.insert(all.extract(it));
+    }
+  }
+  if (stamps_.size() <= kMaxStampedPaths / 2) return;
+  stamps_.clear();  // the application has chosen very deep paths
+  repeated_.clear();
+}
+
+void Races::look_again(const std::string& path) {
+  if (repeated_.size() < kMaxRepeatedPaths) repeated_.try_emplace(path, forgotten_upto_);
+  folder_.look_at(path);
+}
 
 void Races::note_change(const std::string& path, bool unordered) {
-  if (stamps_.size() > kMaxStampedPaths) {
-    stamps_.clear();
-    forgotten_upto_ = folder_.env.look_stamp;
-  }
+  if (stamps_.size() > kMaxStampedPaths) forget_stamps();
   const std::uint64_t stamp = ++folder_.env.look_stamp;
   Stamps& own = stamps_[path];
   own.change = stamp;
@@ -27,7 +42,9 @@ Races::Stamps Races::stamps_of(std::string_view path) const {
 bool Races::is_stale(const Observation& seen, std::uint64_t as_of) const {
   if (as_of >= folder_.env.look_stamp) return false;
   const Stamps own = stamps_of(seen.path);
-  if (as_of < forgotten_upto_ || as_of < (seen.unordered ? own.change : own.unordered_change))
+  const auto repeated = repeated_.find(seen.path);
+  if (as_of < (repeated == repeated_.end() ? forgotten_upto_ : repeated->second) ||
+      as_of < (seen.unordered ? own.change : own.unordered_change))
     return true;
   for (auto above = parent_path(seen.path); !above.empty(); above = parent_path(above)) {
     if (as_of < stamps_of(above).change) return true;

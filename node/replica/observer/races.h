@@ -17,6 +17,10 @@ class Races {
   void note_change(const std::string& path, bool unordered = false);
   bool is_stale(const Observation& seen, std::uint64_t as_of) const;
   bool has_changed_since(const std::string& path, std::uint64_t as_of) const;
+  // Call one of these two after is_stale(). Stamps are forgotten during a burst of applies, which
+  // makes all running looks stale. They are kept for the repeated look, however long that takes.
+  void look_again(const std::string& path);
+  void on_believed(const std::string& path) { repeated_.erase(path); }
 
   // Order a look when the next job below the directory ends, or when the path is free again.
   void look_after_change_below(const std::string& directory) { after_change_.insert(directory); }
@@ -33,10 +37,12 @@ class Races {
     std::uint64_t change = 0, unordered_change = 0, change_below = 0, question = 0;
   };
   Stamps stamps_of(std::string_view path) const;
+  void forget_stamps();
 
   FolderScope& folder_;
   std::map<std::string, Stamps, std::less<>> stamps_;
   std::uint64_t forgotten_upto_ = 0;
+  std::map<std::string, std::uint64_t> repeated_;  // each with a `forgotten_upto_` of its own
   std::set<std::string> after_change_, when_free_;
 };
 
