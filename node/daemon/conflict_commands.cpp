@@ -1,5 +1,6 @@
 #include "node/daemon/conflict_commands.h"
 
+#include "protocol/arrival.h"
 #include "protocol/limits.h"
 #include "storage/folder/names.h"
 #include "storage/folder/version_files.h"
@@ -9,7 +10,8 @@ namespace syncline {
 ConflictSide ConflictCommands::side_of(const Record& record) const {
   ConflictSide side;
   side.node = members_.writer_name(record);
-  side.time = WallTime{record.hlc.ms()};
+  // A file that was found after a power loss has no time of its own.
+  side.time = WallTime{record.hlc.ms() > 0 ? record.hlc.ms() : found_ms(record).value_or(0)};
   const Content& c = record.content;
   side.kind = c.kind, side.size = c.size, side.mode = c.mode, side.hash = c.hash,
   side.target = c.target;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "protocol/arrival.h"
+
 namespace syncline {
 
 constexpr std::chrono::seconds kNextLinesPatience{30};
@@ -155,14 +157,11 @@ HistoryReply HistoryCommands::versions_of(const HistoryOrder& order,
   for (const FoundVersion& version : view.versions) {
     const Record& record = version.record;
     const auto conflict = driver_.index().conflict(order.folder, record.path, record.dot);
-    VersionEntry& entry = reply.versions.emplace_back(VersionEntry{conflict_id(record),
-                                                                   members_.writer_name(record),
-                                                                   {record.hlc.ms()},
-                                                                   record.content.kind,
-                                                                   record.content.size,
-                                                                   version.is_live(),
-                                                                   conflict && !conflict->resolved,
-                                                                   version.is_restorable()});
+    const WallTime written{arrival_ms(record, current_time().wall_ms)};  // as a rewind counts
+    VersionEntry& entry = reply.versions.emplace_back(
+        VersionEntry{conflict_id(record), members_.writer_name(record), written,
+                     record.content.kind, record.content.size, version.is_live(),
+                     conflict && !conflict->resolved, version.is_restorable()});
     if (entry.live) continue;
     entry.replaced = {version.until_ms};
     entry.replaced_on = members_.name_of(driver_.replica().node_of(version.replaced_on));

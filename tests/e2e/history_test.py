@@ -75,6 +75,17 @@ class HistoryTest(e2e_case.ClusterTest):
                    "only b.jpg is kept")
         self.assertEqual([], three.json("history", "private/a.txt")["versions"])
 
+    def test_what_a_scan_has_found_is_listed_with_the_time_of_that_scan(self):
+        """Its own date may be anything. After a power loss it is in 1970."""
+        one, two, _ = self.farm.nodes
+        one.stop()
+        (one.folder / "a").write_text("a")
+        then = datetime.datetime.fromisoformat(mark())
+        one.start()
+        self.expect({"a": "a"})
+        (version,) = two.json("history", "a")["versions"]
+        self.assertGreater(datetime.datetime.fromisoformat(version["time"]), then)
+
     def test_all_commands_take_the_same_paths(self):
         one = self.farm.nodes[0]
         self.write(one, {"d/a": "a"})
