@@ -8,6 +8,7 @@ import ctypes
 import os
 import pathlib
 import pwd
+import re
 import shutil
 import signal
 import socket
@@ -71,6 +72,15 @@ def as_site_user():
 def _listens(host, port):
     with host.inside(), socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def _children(parent):
+    found = set()
+    for status in pathlib.Path("/proc").glob("[0-9]*/status"):
+        with contextlib.suppress(OSError):  # the process has ended
+            if f"\nPPid:\t{parent}\n" in status.read_text():
+                found.add(status.parent.name)
+    return found
 
 
 class Disk:
@@ -192,14 +202,24 @@ class Balancer:
         """Does what DNS or a cloud's balancer does when a server has moved."""
         self._load(self._config.read_text().replace(f" {old_address}:", f" {new_address}:"))
 
+    def has_given_up(self, server):
+        """Returns whether the server has failed its latest check of readiness."""
+        workers = "|".join(_children(self._process.pid))
+        return re.findall(rf"\((?:{workers})\) : Server ready/{server.name} is (\w+)", self._log.read_text())[-1:] == ["DOWN"]
+
     def _load(self, text):
         self._config.write_text(text)
         if self._process:
-            self._process.send_signal(signal.SIGUSR2)
-            return
+            return self._reload()
         with open(self._log, "ab") as log:
             self._process = LOOPBACK.popen(["haproxy", "-W", "-db", "-f", self._config], stdout=log, stderr=log)
         wait_until(lambda: _listens(LOOPBACK, 80), "HAProxy listens", 60)
+
+    def _reload(self):
+        """Outwaits the old worker, whose retries would meet the next event's outage."""
+        old = _children(self._process.pid)
+        self._process.send_signal(signal.SIGUSR2)
+        wait_until(lambda: (now := _children(self._process.pid)) and not now & old, "HAProxy's old worker has ended", 120)
 
 
 class Farm(Cluster):

@@ -170,6 +170,8 @@ class Month:
         server.power_off()
         server.set_address(new_address or old_address)
         time.sleep(self.day_s / 4)
+        # No real machine boots between two checks. One that did would get visitors while unready.
+        wait_until(lambda: self.farm.balancer.has_given_up(server), f"the balancer misses {server.name}", self.farm.patience)
         server.power_on()
         self.farm.wait_linked(self.farm.patience)
         server.in_service = True
