@@ -219,6 +219,11 @@ int tell(const Command& command, const FolderReply& reply) {
   if (!command.json && !reply.note.empty()) print(printable(reply.note) + "\n");
   return kDone;
 }
+int tell(const Command& command, const ConfigReply& reply) {
+  const auto action = std::get<ConfigRequest>(std::get<Ask>(command.what)).action;
+  print(command.json ? json_text(reply) + "\n" : render(reply, action));
+  return kDone;
+}
 int tell(const Command& command, const RevertReply& reply) {
   print(command.json
             ? json_text(reply) + "\n"

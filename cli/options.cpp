@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "cli/complete.h"
+#include "cli/options_config.h"
 #include "cli/options_history.h"
 #include "cli/options_lb.h"
 #include "cli/options_monitoring.h"
@@ -30,7 +31,7 @@ struct Values {
   bool json = false, repair = false, watch = false, durable = false, strict = false,
        accept_deletions = false;
   bool verbose = false;
-  std::optional<decltype(Command::what)> monitoring;
+  std::optional<decltype(Command::what)> monitoring, config;
   LbCommands lb;
   HistoryOptions history;
 };
@@ -210,6 +211,7 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.status->add_flag("--watch", v.watch, "repeat every second, until Ctrl-C");
   c.status->add_flag("--verbose", v.verbose, "also show versions, ports and the traffic of links");
   c.ready = add_command(app, "ready", "exit 0 if this server should get visitors, else 1", v);
+  add_config_commands(app, v.config, v.json);
   add_monitoring_commands(app, v.monitoring, v.json);
   add_conflicts(app, v, c);
   v.history.add_to(app, v.json);
@@ -286,6 +288,8 @@ Command command_of(const Commands& c, const Values& v) {
     out.what = ShowStatus{v.watch, v.verbose};
   } else if (c.ready->parsed()) {
     out.what = Ask(ReadyRequest{});
+  } else if (v.config) {
+    out.what = *v.config;
   } else if (v.monitoring) {
     out.what = *v.monitoring;
   } else if (c.folders->parsed()) {

@@ -21,6 +21,7 @@ std::string render(const HistoryReply& history);
 std::string render(const RewindReply& rewind, bool lists_all = false);
 std::string render(const DeletedReply& deleted, bool names_folders = false);
 std::string render(const OrderReply& order);
+std::string render(const ConfigReply& reply, ConfigRequest::Action action);
 std::string render_history_line(const FolderStatus& folder, bool is_alone);
 std::string render(const WaitReply& wait);
 std::string render(const ReadyReply& ready);

@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "protocol/control/spelling.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -15,15 +16,6 @@ std::size_t next_command_word(const std::vector<std::string>& words, std::size_t
   while (at < words.size() && words[at].starts_with('-'))
     at += words[at] == "--home" || words[at] == "--folder" ? 2u : 1u;
   return std::min(at, words.size());
-}
-
-// Whether so many insertions, deletions and replacements turn `a` into `b`.
-bool within_edits(std::string_view a, std::string_view b, std::size_t edits) {
-  if (a.empty() || b.empty()) return a.size() + b.size() <= edits;
-  if (a.front() == b.front()) return within_edits(a.substr(1), b.substr(1), edits);
-  return edits > 0 &&
-         (within_edits(a.substr(1), b, edits - 1) || within_edits(a, b.substr(1), edits - 1) ||
-          within_edits(a.substr(1), b.substr(1), edits - 1));
 }
 
 // Looks one level down, too: `evict` finds `cluster evict`. Returns "" if nothing is close.

@@ -7,6 +7,7 @@
 #include "node/daemon/conflict_commands.h"
 #include "node/daemon/deleted_files.h"
 #include "node/daemon/disk_gauge.h"
+#include "node/daemon/farm_settings.h"
 #include "node/daemon/history_commands.h"
 #include "node/daemon/hook.h"
 #include "node/daemon/previews.h"
@@ -71,6 +72,7 @@ class Daemon final : private ControlHandler {
   Addresses addresses_{home_, scheduler_, members_, links_};
   JobRunner jobs_{scheduler_, [this](FolderId id) { return folders_.runner(id); },
                   [this](Event e) { driver_.post(std::move(e)); }};
+  FarmSettings settings_{home_, driver_, members_, folders_, links_};
   SyncRecovery recovery_{scheduler_, driver_, folders_};
   ClientRequests clients_{home_, loop_, driver_, members_, folders_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
@@ -138,6 +140,7 @@ Status Daemon::run() {
   if (Status s = admissions_.load(); !s) return s;
   if (Status s = links_.listen(); !s) return s;
   if (Status s = start_servers(); !s) return s;
+  settings_.update();  // before the first Tick: config.toml may keep less of the history
   loop_.watch(links_.transport().fd(), [] {});
   loop_.on_stop_signal([this] { loop_.stop(); });
   loop_.before_wait([this] { turn(); });
@@ -173,7 +176,7 @@ void Daemon::turn() {
   for (process_events(); driver_.has_deferred(); process_events()) driver_.run_next_deferred();
   if (driver_.stalled()) return links_.keep_alive();
   jobs_.outcomes_taken();
-  folders_.poll();
+  folders_.poll(), settings_.poll();
   history_.poll(), alarms_.poll();
   availability_.poll();
   verifier_.poll();
@@ -226,7 +229,7 @@ void Daemon::execute(Effect& effect) {
         kv.flush();
         if (kv.durable() >= kv.applied()) driver_.post(Durable{kv.durable()});
       },
-      [&](MembersChanged&) { members_.mark_dirty(); },
+      [&](MembersChanged&) { members_.mark_dirty(), settings_.mark_dirty(); },
       [&](WaitOver& e) { clients_.end_wait(e.wait), activity_.end_wait(e.wait); },
       [&](FindOver& e) { clients_.end_find(e.find); },
       [&](LogLine& e) { e.warning ? spdlog::warn(e.text) : spdlog::info(e.text); }};
@@ -242,38 +245,40 @@ StatusReply Daemon::status(bool thorough) {
 }
 
 void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
-  const Handlers handlers{[&](const StatusRequest&) { answer(status(true)); },
-                          [&](const EventsRequest& r) { events_.follow(r, answer); },
-                          [&](const UiRequest&) { answer(http_->open_page()); },
-                          [&](const ReadyRequest&) { answer(availability_.ready()); },
-                          [&](const DrainRequest& r) { availability_.drain(r, answer); },
-                          [&](const ResumeRequest&) { availability_.resume(answer); },
-                          [&](const LeaveRequest& r) { availability_.leave(r, answer); },
-                          [&](const MembersRequest&) { answer(members_.list()); },
-                          [&](const EvictRequest& r) { members_.evict(r, answer); },
-                          [&](const AddressRequest& r) { answer(addresses_.tell(r)); },
-                          [&](const InviteRequest& r) { answer(admissions_.invite(r)); },
-                          [&](const ConflictsRequest& r) { answer(conflicts_.list(r)); },
-                          [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },
-                          [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
-                          [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
-                          [&](const HistoryRequest& r) { history_.list(r, answer); },
-                          [&](const DeletedRequest& r) { answer(deleted_.list(r)); },
-                          [&](const RewindRequest& r) { history_.rewind(r, answer); },
-                          [&](const PurgeRequest& r) { history_.purge(r, answer); },
-                          [&](const ApproveRequest& r) { history_.approve(r, answer); },
-                          [&](const WaitRequest& r) { clients_.wait(r, answer); },
-                          [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
-                          [&](const FolderAddRequest& r) { answer(folders_.add(r)); },
-                          [&](const FolderPreviewRequest& r) {
-                            const auto folder = folders_.validate(r.add);
-                            if (!folder) return answer(tl::unexpected(folder.error()));
-                            preview_folder(*folder, driver_.index(), scheduler_, answer);
-                          },
-                          [&](const FolderRemoveRequest& r) { folders_.remove(r, answer); },
-                          [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
-                          [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
-                          [&](const RevertRequest& r) { answer(folders_.revert(r)); }};
+  const Handlers handlers{
+      [&](const StatusRequest&) { answer(status(true)); },
+      [&](const EventsRequest& r) { events_.follow(r, answer); },
+      [&](const UiRequest&) { answer(http_->open_page()); },
+      [&](const ReadyRequest&) { answer(availability_.ready()); },
+      [&](const DrainRequest& r) { availability_.drain(r, answer); },
+      [&](const ResumeRequest&) { availability_.resume(answer); },
+      [&](const LeaveRequest& r) { availability_.leave(r, answer); },
+      [&](const MembersRequest&) { answer(members_.list()); },
+      [&](const EvictRequest& r) { members_.evict(r, answer); },
+      [&](const AddressRequest& r) { answer(addresses_.tell(r)); },
+      [&](const InviteRequest& r) { answer(admissions_.invite(r)); },
+      [&](const ConflictsRequest& r) { answer(conflicts_.list(r)); },
+      [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },
+      [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
+      [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
+      [&](const HistoryRequest& r) { history_.list(r, answer); },
+      [&](const DeletedRequest& r) { answer(deleted_.list(r)); },
+      [&](const RewindRequest& r) { history_.rewind(r, answer); },
+      [&](const PurgeRequest& r) { history_.purge(r, answer); },
+      [&](const ApproveRequest& r) { history_.approve(r, answer); },
+      [&](const WaitRequest& r) { clients_.wait(r, answer); },
+      [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
+      [&](const ConfigRequest& r) { settings_.handle(r, answer); },
+      [&](const FolderAddRequest& r) { answer(folders_.add(r, [this] { settings_.update(); })); },
+      [&](const FolderPreviewRequest& r) {
+        const auto folder = folders_.validate(r.add);
+        if (!folder) return answer(tl::unexpected(folder.error()));
+        preview_folder(*folder, driver_.index(), scheduler_, answer);
+      },
+      [&](const FolderRemoveRequest& r) { folders_.remove(r, answer); },
+      [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
+      [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
+      [&](const RevertRequest& r) { answer(folders_.revert(r)); }};
   std::visit(handlers, request);
 }
 

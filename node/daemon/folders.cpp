@@ -190,7 +190,8 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   return add;
 }
 
-Result<ControlReply> Folders::add(const FolderAddRequest& request) {
+Result<ControlReply> Folders::add(const FolderAddRequest& request,
+                                  const std::function<void()>& before_start) {
   auto add = validate(request);
   if (!add) return tl::unexpected(add.error());
   if (const Status good = check_writable_directory(add->settings.path); !good)
@@ -219,6 +220,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request) {
   if (reply.founded)
     driver_.replica().put_value(folder_path(f.id()), encode_folder(known), current_time());
   driver_.replica().add_folder(f.id(), f.home.settings, current_time());
+  before_start();
   f.runner->start();
   spdlog::info("added folder {} at {}", f.home.name, f.path());
   driver_.post(Tick{});

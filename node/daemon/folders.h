@@ -46,7 +46,9 @@ class Folders {
 
   // Returns the folder that add() would make, or why it would refuse. Changes nothing.
   Result<HomeFolder> validate(const FolderAddRequest& request) const;
-  Result<ControlReply> add(const FolderAddRequest& request);
+  // Calls `before_start` once the new folder is in all().
+  Result<ControlReply> add(const FolderAddRequest& request,
+                           const std::function<void()>& before_start);
   Result<ControlReply> pause(const FolderPauseRequest& request);
   Result<ControlReply> resume(const FolderResumeRequest& request);
   Result<ControlReply> revert(const RevertRequest& request);

@@ -30,10 +30,14 @@ Status Links::listen() {
   return {};
 }
 
+void Links::set_bandwidth(const Bandwidth& bandwidth) {
+  if (std::exchange(bandwidth_, bandwidth) != bandwidth) apply_rate();
+}
+
 // Polls the bandwidth schedule, because the wall clock may be set at any time.
 void Links::apply_rate() {
   rate_alarm_.set(Clock::now() + kRateCheck);
-  const std::uint64_t rate = home_.config.bandwidth.rate_at(local_minute_of_day());
+  const std::uint64_t rate = bandwidth_.rate_at(local_minute_of_day());
   if (rate_ == rate) return;
   if (rate > 0 || rate_)
     spdlog::info("uploads: {}", rate == 0 ? "no limit" : fmt::format("at most {} bytes/s", rate));

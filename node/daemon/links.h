@@ -19,7 +19,8 @@ class Links final : private TransportHandler {
   std::uint64_t changes() const { return changes_; }  // counts links that came up or went down
   // Returns why the last link or the last attempt has failed, or "".
   std::string failure(const NodeId& peer) const;
-  void update_peers();  // call after MemberDriver::update()
+  void set_bandwidth(const Bandwidth& bandwidth);  // in place of that of config.toml
+  void update_peers();                             // call after MemberDriver::update()
 
   // Returns where the member is dialed: its remembered address first, then the published ones.
   std::vector<std::string> addresses_of(const Member& member) const;
@@ -94,6 +95,7 @@ class Links final : private TransportHandler {
   std::map<JoinLinkId, Admissions::Newcomer> newcomers_;
   std::deque<Incoming> inbox_;
   std::size_t inbox_bytes_ = 0, bytes_while_stalled_ = 0;
+  Bandwidth bandwidth_ = home_.config.bandwidth;
   std::optional<std::uint64_t> rate_;  // the upload limit in force, in bytes a second
   Clock::time_point started_ = Clock::now(), round_trips_due_{};
 };

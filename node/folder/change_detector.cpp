@@ -25,6 +25,9 @@ Look look_at(std::string_view path, bool force) {
   return look;
 }
 
+// The slot and the caller hold the folder, too.
+bool is_held_by_tasks(const std::shared_ptr<OpenFolder>& folder) { return folder.use_count() > 2; }
+
 // What no watcher reports.
 struct CheckUp {
   Status root;  // fails if something was mounted over the folder
@@ -63,6 +66,7 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
       period_timer_(context_.scheduler.add_timer([this] { on_period(); })),
       check_timer_(context_.scheduler.add_timer([this] { check_up(); })),
       forget_timer_(context_.scheduler.add_timer([this] { forget_slice(); })),
+      configure_timer_(context_.scheduler.add_timer([this] { reconfigure(); })),
       reopen_delay_(kReopen) {
   if (options().paused) condition_.pause = Pause::paused;
 }
@@ -111,6 +115,26 @@ void ChangeDetector::cannot_sync(const std::string& why) {
 
 void ChangeDetector::remember_tree() {
   if (!forget_cursor_) marker_.renew();
+}
+
+void ChangeDetector::set_options(const AttributeOptions& attributes, std::uint32_t missing_percent,
+                                 std::chrono::seconds rescan) {
+  Options& options = context_.options;
+  options.missing_percent = missing_percent;
+  if (std::exchange(options.rescan, rescan) != rescan && open() && stopped().empty())
+    set_timer(period_timer_, rescan);
+  if (std::exchange(options.attributes, attributes) != attributes) reconfigure();
+}
+
+// Workers read a folder's traits without a lock. A folder that is not open gets them in serve().
+void ChangeDetector::reconfigure() {
+  const auto folder = open();
+  if (!folder) return;
+  if (is_held_by_tasks(folder)) return set_timer(configure_timer_, kCloseRetry);
+  folder->folder->configure(options().attributes, options().strict);
+  context_.tell(DiskOpened{options().id, folder->folder->traits()});
+  spdlog::info("{}: the new attributes are in force", options().path);
+  if (stopped().empty()) look("", true);
 }
 
 // Opens everything anew, because the path may name another directory by now.
@@ -215,8 +239,7 @@ void ChangeDetector::close() {
   context_.scheduler.set_timer(period_timer_, WorkScheduler::kNever);
   const auto folder = options().slot->get();
   if (!folder) return;
-  const bool held_by_tasks = folder.use_count() > 2;  // besides the slot and this function
-  if (held_by_tasks) return set_timer(period_timer_, kCloseRetry);
+  if (is_held_by_tasks(folder)) return set_timer(period_timer_, kCloseRetry);
   context_.scheduler.run(
       "", WorkScheduler::Queue::bulk, [folder] { return folder->folder->sync(); },
       [this, folder](const Status& synced) {

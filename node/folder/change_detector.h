@@ -43,6 +43,9 @@ class ChangeDetector {
   // Stops and closes a folder whose sync fails, so that the other folders can become durable. Once
   // its disk works again, its files are treated like those of a new member.
   void cannot_sync(const std::string& why);
+  // Changes these three options. New attributes count as soon as no task uses the folder.
+  void set_options(const AttributeOptions& attributes, std::uint32_t missing_percent,
+                   std::chrono::seconds rescan);
   // Makes earlier backups of the folder recognisable, from the index's next commit on.
   void remember_tree();
 
@@ -92,6 +95,7 @@ class ChangeDetector {
 
   void try_open();
   void serve(std::shared_ptr<FileSystem> disk);
+  void reconfigure();
   void probe_disk(std::shared_ptr<FileSystem> disk);
   void forget_tree(std::string_view why);
   void forget_slice();
@@ -116,7 +120,7 @@ class ChangeDetector {
   void on_slice(ScanSlice slice, bool is_full_scan);
   void on_progress();
 
-  const FolderContext context_;
+  FolderContext context_;
   FolderPlatform& platform_;
   FolderCondition condition_;
   Exclusions exclusions_;
@@ -131,7 +135,7 @@ class ChangeDetector {
   std::string watch_error_;        // why there is no watcher
   bool watcher_starting_ = false;  // a full scan waits until all directories are watched
 
-  const WorkScheduler::Timer period_timer_, check_timer_, forget_timer_;
+  const WorkScheduler::Timer period_timer_, check_timer_, forget_timer_, configure_timer_;
   std::chrono::seconds reopen_delay_;
   bool checking_ = false, checks_soon_ = false;
   // Set while the index forgets a replaced tree: the last path that is done.

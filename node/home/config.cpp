@@ -11,35 +11,18 @@
 #include <map>
 #include <optional>
 
+#include "node/home/config_keys.h"
 #include "protocol/address.h"
+#include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
 
-// Compiled in here, the only file that reads TOML; errors as values.
-#undef TOML_HEADER_ONLY
-#undef TOML_SHARED_LIB
-#define TOML_HEADER_ONLY 1
-#define TOML_EXCEPTIONS 0
-#include <toml++/toml.h>
-
-#include "protocol/control/native_path.h"
-
 namespace syncline {
 namespace {
 
-constexpr std::array<std::string_view, 4> kLevels{"debug", "info", "warning", "error"};
-constexpr std::array<std::string_view, 2> kDurabilities{"group", "strict"};
-constexpr std::array<std::string_view, 3> kModes{"send-receive", "receive-only", "send-only"};
-constexpr std::array<std::string_view, 3> kOwners{"name", "number", "off"};
-constexpr std::array<std::string_view, 3> kBrakeModes{"off", "alarm", "hold"};
 constexpr std::int64_t kRescanMin = 10, kRescanMax = 30 * 24 * 3600;
 constexpr std::int64_t kBehindMax = 24 * 3600, kGraceMax = 24 * 3600;
-
-// Describes a bad value. nullopt means that the value was stored in the config.
-using Problem = std::optional<std::string>;
-using Take = std::function<Problem(const toml::node&)>;
-using Keys = std::map<std::string_view, Take, std::less<>>;
 
 std::optional<std::string> text_of(const toml::node& node) {
   return node.value_exact<std::string>();
@@ -222,32 +205,6 @@ Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) 
   };
 }
 
-Keys folder_keys(FolderSettings& folder) {
-  constexpr std::int64_t kMaxDays = 3650, kMaxCount = 100'000'000;
-  using Node = const toml::node&;
-  const auto within = [](std::int64_t least, std::int64_t most, std::uint64_t& into) -> Take {
-    return [=, &into](Node n) { return number(n, least, most, into); };
-  };
-  AttributeOptions& attributes = folder.attributes;
-  HistoryPolicy& history = folder.history;
-  return {{"path", [&](Node n) { return absolute_path(n, folder.path); }},
-          {"durability", [&](Node n) { return word(n, kDurabilities, folder.durability); }},
-          {"mode", [&](Node n) { return word(n, kModes, folder.mode); }},
-          {"owners", [&](Node n) { return word(n, kOwners, attributes.owners); }},
-          {"acls", [&](Node n) { return flag(n, attributes.acls); }},
-          {"xattrs", [&](Node n) { return flag(n, attributes.xattrs); }},
-          {"holes", [&](Node n) { return flag(n, attributes.holes); }},
-          {"safe_links", [&](Node n) { return flag(n, attributes.safe_links); }},
-          {"days", within(0, kMaxDays, history.days)},
-          {"max_disk_percent", within(0, 100, history.max_disk_percent)},
-          {"min_free_percent", within(0, 100, history.min_free_percent)},
-          {"max_versions", within(1, kMaxCount, history.max_versions)},
-          {"protect_after_seconds", within(0, kMaxCount, history.protect_after_seconds)},
-          {"brake", [&](Node n) { return word(n, kBrakeModes, history.brake); }},
-          {"brake_files", within(1, kMaxCount, history.brake_files)},
-          {"brake_percent", within(0, 100, history.brake_percent)}};
-}
-
 // Reads the sections [folders.NAME]. Stores an error in one of them, with its line, in `inner`.
 Problem folder_sections(const Loader& loader, const toml::node& node, Config& into, Status& inner) {
   const toml::table* table = node.as_table();
@@ -284,6 +241,41 @@ Keys top_keys(Config& c) {
   };
 }
 
+Keys balancer_keys(BalancerConfig& c) {
+  using Node = const toml::node&;
+  return {
+      {"agent", [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.agent); }},
+      {"seconds_behind", [&](Node n) { return number(n, 1, kBehindMax, c.seconds_behind); }}};
+}
+
+}  // namespace
+
+Keys folder_keys(FolderSettings& folder) {
+  constexpr std::int64_t kMaxDays = 3650, kMaxCount = 100'000'000;
+  using Node = const toml::node&;
+  const auto within = [](std::int64_t least, std::int64_t most, std::uint64_t& into) -> Take {
+    return [=, &into](Node n) { return number(n, least, most, into); };
+  };
+  AttributeOptions& attributes = folder.attributes;
+  HistoryPolicy& history = folder.history;
+  return {{"path", [&](Node n) { return absolute_path(n, folder.path); }},
+          {"durability", [&](Node n) { return word(n, kDurabilities, folder.durability); }},
+          {"mode", [&](Node n) { return word(n, kModes, folder.mode); }},
+          {"owners", [&](Node n) { return word(n, kOwners, attributes.owners); }},
+          {"acls", [&](Node n) { return flag(n, attributes.acls); }},
+          {"xattrs", [&](Node n) { return flag(n, attributes.xattrs); }},
+          {"holes", [&](Node n) { return flag(n, attributes.holes); }},
+          {"safe_links", [&](Node n) { return flag(n, attributes.safe_links); }},
+          {"days", within(0, kMaxDays, history.days)},
+          {"max_disk_percent", within(0, 100, history.max_disk_percent)},
+          {"min_free_percent", within(0, 100, history.min_free_percent)},
+          {"max_versions", within(1, kMaxCount, history.max_versions)},
+          {"protect_after_seconds", within(0, kMaxCount, history.protect_after_seconds)},
+          {"brake", [&](Node n) { return word(n, kBrakeModes, history.brake); }},
+          {"brake_files", within(1, kMaxCount, history.brake_files)},
+          {"brake_percent", within(0, 100, history.brake_percent)}};
+}
+
 Keys limits_keys(Config& c) {
   using Node = const toml::node&;
   return {{"rescan_seconds",
@@ -293,15 +285,6 @@ Keys limits_keys(Config& c) {
           {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
 }
 
-Keys balancer_keys(BalancerConfig& c) {
-  using Node = const toml::node&;
-  return {
-      {"agent", [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.agent); }},
-      {"seconds_behind", [&](Node n) { return number(n, 1, kBehindMax, c.seconds_behind); }}};
-}
-
-// Gives `take` a value that was typed without the quotes and brackets of TOML. The text counts as
-// a string, a number, a flag, or a list with commas: the first of these that the key accepts.
 Problem take_text(const Take& take, const std::string& text) {
   const Problem problem = take(toml::value(text));
   if (!problem) return problem;
@@ -320,8 +303,6 @@ Problem take_text(const Take& take, const std::string& text) {
   }
   return take(list);
 }
-
-}  // namespace
 
 Result<Config> parse_config(std::string_view text, const std::string& file) {
   const Loader loader(file);
@@ -354,8 +335,10 @@ std::string process_variable(const char* name) {
 Result<Config> with_environment(Config config, const std::string& first_folder,
                                 const Environment& variable) {
   Keys top = top_keys(config);
-  if (const auto folder = config.folders.find(first_folder); folder != config.folders.end())
-    top["folder"] = folder_keys(folder->second).at("path");
+  if (const auto folder = config.folders.find(first_folder); folder != config.folders.end()) {
+    const Keys keys = folder_keys(folder->second);
+    top.insert({{"folder", keys.at("path")}, *keys.find("mode"), *keys.find("durability")});
+  }
   const std::pair<std::string, Keys> sections[] = {
       {"", top}, {"balancer_", balancer_keys(config.balancer)}, {"hook_", hook_keys(config.hook)}};
   for (const auto& [section, keys] : sections) {
@@ -386,208 +369,6 @@ std::optional<FolderMode> mode_named(std::string_view name) {
 }
 std::optional<DurabilityMode> durability_named(std::string_view name) {
   return named<DurabilityMode>(name, kDurabilities);
-}
-
-// A TOML basic string.
-static std::string quoted(std::string_view text) {
-  std::string out = "\"";
-  for (const char ch : text) {
-    const auto byte = static_cast<unsigned char>(ch);
-    if (ch == '"' || ch == '\\') {
-      out += '\\', out += ch;
-    } else if (byte < 0x20 || byte == 0x7f) {
-      out += fmt::format("\\u{:04x}", byte);
-    } else {
-      out += ch;
-    }
-  }
-  return out + '"';
-}
-
-template <class E, std::size_t N>
-static std::string quoted_word(E value, const std::array<std::string_view, N>& words) {
-  return quoted(words[static_cast<std::size_t>(value)]);
-}
-
-static std::string folder_heading(std::string_view name) {
-  const bool is_bare = std::ranges::all_of(
-      name, [](unsigned char c) { return c < 0x80 && (std::isalnum(c) || c == '-' || c == '_'); });
-  return fmt::format("[folders.{}]\n", is_bare ? std::string(name) : quoted(name));
-}
-
-static std::string path_line(std::string_view path) {
-  return path.empty() ? "" : "path = " + quoted(path) + "\n";
-}
-
-static std::string folder_text(const std::string& name, const FolderSettings& folder) {
-  const AttributeOptions& a = folder.attributes;
-  const HistoryPolicy& h = folder.history;
-  return fmt::format(
-      R"(
-# Each folder has a section like this one. `syncline folder add` and `remove` set its path.
-{}{}# group: a received file is visible at once, and is synced to disk together with others.
-# strict: each file is synced to disk before it becomes visible.
-durability = {}
-# send-receive, receive-only (local changes are not published), or send-only (remote changes are
-# not applied). `syncline folder list` shows what is held back.
-mode = {}
-
-# What is synced besides modes and times. Owners travel by "name" or "number", or are "off".
-# safe_links leaves out symlinks that lead out of the folder.
-owners = {}
-acls = {}
-xattrs = {}
-holes = {}
-safe_links = {}
-
-# How long the history keeps replaced and deleted files; 0 keeps none.
-days = {}
-# What had been live for so long is protected: it stays for all its days, unless you approve.
-protect_after_seconds = {}
-# The rest goes sooner if the history takes more of the disk than this, or leaves less of it free.
-max_disk_percent = {}
-min_free_percent = {}
-max_versions = {}
-# What to do if another server destroys so many files, and this share of the folder's bytes, within
-# ten minutes: off, alarm, or hold (also apply no more of it until `syncline approve` or `reject`).
-brake = {}
-brake_files = {}
-brake_percent = {}
-)",
-      folder_heading(name), path_line(folder.path), quoted_word(folder.durability, kDurabilities),
-      quoted_word(folder.mode, kModes), quoted_word(a.owners, kOwners), a.acls, a.xattrs, a.holes,
-      a.safe_links, h.days, h.protect_after_seconds, h.max_disk_percent, h.min_free_percent,
-      h.max_versions, quoted_word(h.brake, kBrakeModes), h.brake_files, h.brake_percent);
-}
-
-static std::string list_text(const std::vector<std::string>& items) {
-  std::string out;
-  for (const std::string_view item : items) out += (out.empty() ? "" : ", ") + quoted(item);
-  return out;
-}
-
-static std::string hook_text(const HookConfig& hook) {
-  return fmt::format(R"([hook]
-# A program to call for each event, such as ["/usr/local/bin/purge-cdn"], and the user to run it as.
-command = [{}]
-user = {}
-# The types of events, such as ["arrived", "conflict", "unwell"]. Empty means all.
-events = [{}]
-timeout_seconds = {})",
-                     list_text(hook.command), quoted(std::string_view(hook.user)),
-                     list_text(hook.events), hook.timeout_seconds);
-}
-
-static std::string membership_text(const Config& c) {
-  return fmt::format(
-      R"(# Names or addresses at which other members are found, such as ["web.internal"], and the file with
-# the cluster's key.
-discover = [{}]
-key_file = {}
-# Whether this server's disk ends with it. It then hands its files over at SIGTERM, for at most
-# grace_s seconds, and stops counting when it falls silent.
-ephemeral = {}
-grace_s = {}
-# Whether this server's folder counts as complete if it finds no member that has a complete one.
-begin = {})",
-      list_text(c.discover), quoted(c.key_file), c.ephemeral, c.grace_s, c.begin);
-}
-
-std::string config_text(const Config& c) {
-  std::string folders;
-  for (const auto& [name, folder] : c.folders) folders += folder_text(name, folder);
-  const std::string example = c.advertise.empty() ? "# advertise = [\"192.0.2.7:7440\"]"
-                                                  : "advertise = [" + list_text(c.advertise) + "]";
-  return fmt::format(
-      R"(# The settings of this Syncline node. Restart the node after a change.
-name = {}
-
-# The UDP address for links to other nodes. [::] means every interface; 0.0.0.0 only their IPv4.
-listen = {}
-
-# The addresses that other nodes should dial. Set them behind NAT or in a container.
-{}
-
-{}
-
-# The address for health checks, metrics and waits. Unless it is a loopback address, requests
-# other than /healthz and /readyz need "Authorization: Bearer TOKEN", from the file http-token.
-http = {}
-
-# debug, info, warning, error
-log = {}
-
-# Whether to serve readers while cut off from the majority of three or more members.
-ready_without_majority = {}
-
-[limits]
-# The time between full scans, which find changes that the system did not report.
-rescan_seconds = {}
-# If a scan misses more than this share of the files, the folder stops and nothing is deleted. With
-# 100, only an empty folder stops. To go on: syncline folder resume NAME --accept-deletions
-mass_delete_percent = {}
-# The sending rate to all other nodes together: "unlimited", "20 MiB/s", "100 Mbit/s".
-upload = {}
-# Other rates by local time, such as ["08:00-18:00 5 MiB/s"]. The first match counts.
-schedule = [{}]
-
-{}
-
-[balancer]
-# The TCP HOST:PORT for HAProxy's agent-check, open to anybody who can reach it. "" turns it off.
-agent = {}
-# A node that has lacked a change for so long leaves its visitors to the servers that keep up.
-seconds_behind = {}
-{})",
-      quoted(c.name), quoted(c.listen), example, membership_text(c), quoted(c.http),
-      quoted_word(c.log, kLevels), c.ready_without_majority, c.rescan_seconds,
-      c.mass_delete_percent, quoted(c.bandwidth.upload), list_text(c.bandwidth.schedule),
-      hook_text(c.hook), quoted(c.balancer.agent), c.balancer.seconds_behind, folders);
-}
-
-// Returns `text` without the three keys that with_folder() sets, and with `added` at the top of the
-// section.
-static std::string replace_folder_keys(std::string_view text, const toml::table& section,
-                                       const std::string& added) {
-  const auto is_replaced = [&](std::uint32_t line) {
-    return std::ranges::any_of(std::array{"path", "durability", "mode"}, [&](const char* key) {
-      const toml::node* value = section.get(key);
-      return value && line >= value->source().begin.line && line <= value->source().end.line;
-    });
-  };
-  std::string out;
-  for (std::uint32_t number = 1; !text.empty(); ++number) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
-    if (!is_replaced(number)) out.append(line).append("\n");
-    if (number == section.source().begin.line) out += added;
-  }
-  return out;
-}
-
-Result<std::string> with_folder(std::string_view text, const std::string& file,
-                                const std::string& name, const FolderSettings& settings) {
-  auto expected = parse_config(text, file);
-  if (!expected) return tl::unexpected(expected.error());
-  FolderSettings& folder = expected->folders[name];
-  folder.path = settings.path, folder.durability = settings.durability, folder.mode = settings.mode;
-  std::string added = path_line(folder.path);
-  if (folder.durability != DurabilityMode::group)
-    added += "durability = " + quoted_word(folder.durability, kDurabilities) + "\n";
-  if (folder.mode != FolderMode::send_receive)
-    added += "mode = " + quoted_word(folder.mode, kModes) + "\n";
-  const toml::parse_result parsed = toml::parse(text);
-  const toml::table* section = parsed.table()["folders"][name].as_table();
-  std::string changed = section ? replace_folder_keys(text, *section, added)
-                                : fmt::format("{}\n{}{}", text, folder_heading(name), added);
-  // TOML has other ways to write a table. Editing lines could damage those.
-  if (const auto result = parse_config(changed, file); result && *result == *expected)
-    return changed;
-  return fail(
-      Error::Code::invalid,
-      fmt::format("{}: cannot set the path of {}; give each of at most {} folders a section "
-                  "[folders.NAME]",
-                  file, name, limits::folders));
 }
 
 }  // namespace syncline

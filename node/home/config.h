@@ -72,7 +72,7 @@ using Environment = std::function<std::string(const char* name)>;
 std::string process_variable(const char* name);
 
 // Returns `config` with the SYNCLINE_* variables in place of the settings that belong to one
-// server. SYNCLINE_FOLDER is the path of the folder named `first_folder`, if there is one. An
+// server. SYNCLINE_FOLDER, _MODE and _DURABILITY are for `first_folder`, if there is one. An
 // empty variable counts as not set. Fails with Error::invalid, "VARIABLE: what".
 Result<Config> with_environment(Config config, const std::string& first_folder,
                                 const Environment& variable = process_variable);

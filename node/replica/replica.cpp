@@ -38,6 +38,10 @@ std::uint64_t Replica::looks_as_of() const { return core_->env.look_stamp; }
 void Replica::add_folder(FolderId folder, const FolderSettings& settings, Now now) {
   at(now).add_folder(folder, settings);
 }
+void Replica::set_history(FolderId folder, const HistoryPolicy& policy, Now now) {
+  core::FolderHistory* history = at(now).histories.find(folder);
+  if (history && std::exchange(history->store.policy, policy) != policy) history->brake.load();
+}
 void Replica::remove_folder(FolderId folder, Now now) { at(now).remove_folder(folder); }
 bool Replica::is_busy(FolderId folder) const { return core_->is_busy(folder); }
 

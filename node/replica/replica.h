@@ -43,6 +43,8 @@ class Replica {
 
   // Begins to sync a folder. The index must have nothing of it on disk: see forget_disk().
   void add_folder(FolderId folder, const FolderSettings& settings, Now now);
+  // Changes how much of its past a folder keeps, from the next Tick on.
+  void set_history(FolderId folder, const HistoryPolicy& policy, Now now);
   // Stops syncing a folder. Its records stay, and are still passed on.
   void remove_folder(FolderId folder, Now now);
   // True while jobs may change the folder.

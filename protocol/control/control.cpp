@@ -13,11 +13,11 @@ namespace syncline {
 
 std::string_view request_name(const ControlRequest& request) {
   static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
-      "status",         "ready",         "members", "invite", "conflicts",  "show",
-      "restore",        "drop",          "wait",    "revert", "drain",      "resume",
-      "leave",          "evict",         "address", "verify", "folder_add", "folder_remove",
-      "folder_pause",   "folder_resume", "history", "rewind", "purge",      "approve",
-      "folder_preview", "events",        "ui",      "deleted"};
+      "status",        "config",         "ready",         "members", "invite", "conflicts",
+      "show",          "restore",        "drop",          "wait",    "revert", "drain",
+      "resume",        "leave",          "evict",         "address", "verify", "folder_add",
+      "folder_remove", "folder_pause",   "folder_resume", "history", "rewind", "purge",
+      "approve",       "folder_preview", "events",        "ui",      "deleted"};
   return words[request.index()];
 }
 
@@ -172,6 +172,7 @@ Result<Reply> decode_reply(std::string_view text) {
 }
 template Result<Done> decode_reply(std::string_view);
 template Result<StatusReply> decode_reply(std::string_view);
+template Result<ConfigReply> decode_reply(std::string_view);
 template Result<EventsReply> decode_reply(std::string_view);
 template Result<UiReply> decode_reply(std::string_view);
 template Result<ReadyReply> decode_reply(std::string_view);

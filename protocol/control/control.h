@@ -7,6 +7,7 @@
 
 #include "protocol/control/monitoring.h"
 #include "protocol/control/preview.h"
+#include "protocol/control/settings.h"
 #include "protocol/control/status.h"
 #include "protocol/error.h"
 #include "protocol/record.h"
@@ -311,18 +312,18 @@ struct FolderResumeRequest {
 };
 
 using ControlRequest =
-    std::variant<StatusRequest, ReadyRequest, MembersRequest, InviteRequest, ConflictsRequest,
-                 ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest,
-                 RevertRequest, DrainRequest, ResumeRequest, LeaveRequest, EvictRequest,
-                 AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
+    std::variant<StatusRequest, ConfigRequest, ReadyRequest, MembersRequest, InviteRequest,
+                 ConflictsRequest, ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest,
+                 WaitRequest, RevertRequest, DrainRequest, ResumeRequest, LeaveRequest,
+                 EvictRequest, AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
                  FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
                  PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
                  DeletedRequest>;
 using ControlReply =
-    std::variant<Done, StatusReply, ReadyReply, MembersReply, InviteReply, ConflictsReply,
-                 ConflictShowReply, RestoreReply, WaitReply, RevertReply, DrainReply, EvictReply,
-                 AddressReply, VerifyReply, FolderReply, HistoryReply, RewindReply, OrderReply,
-                 PreviewReply, EventsReply, UiReply, DeletedReply>;
+    std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
+                 ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,
+                 DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
+                 RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

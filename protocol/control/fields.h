@@ -4,6 +4,7 @@
 #include "protocol/control/control.h"
 #include "protocol/control/history_fields.h"
 #include "protocol/control/json.h"
+#include "protocol/control/settings_fields.h"
 #include "protocol/limits.h"
 
 // The JSON names of the fields of every request and reply. Private to protocol/control/.

@@ -10,7 +10,8 @@ static std::uint64_t age_key(const Hash128& content) { return Reader(content.vie
 bool ContentAges::is_recent(const Record& version) const {
   const Env& env = folder_.env;
   const std::uint64_t running_ms = env.now.mono_ms - std::max(env.started_ms, added_ms_);
-  return version.hlc.ms() + std::min(youth_ms_, running_ms) > env.now.wall_ms && !found_ms(version);
+  return version.hlc.ms() + std::min(youth_ms(), running_ms) > env.now.wall_ms &&
+         !found_ms(version);
 }
 
 bool ContentAges::is_young(const Hash128& content) const {
@@ -29,14 +30,14 @@ void ContentAges::on_arrived(const Record& version, bool is_kept) {
   const Hash128& content = version.content.hash;
   const bool is_new = !version.revision && version.base != content;
   if (!is_kept && is_new && is_recent(version) && !is_on_disk_before(version))
-    remember(content, folder_.now_ms() + youth_ms_);
+    remember(content, folder_.now_ms() + youth_ms());
 }
 
 // What is known already stays as it is.
 void ContentAges::remember(const Hash128& content, std::uint64_t young_until_ms) {
   if (expiries_.size() < kMaxRemembered &&
       young_until_ms_.try_emplace(age_key(content), young_until_ms).second)
-    expiries_.emplace_back(folder_.now_ms() + youth_ms_, age_key(content));
+    expiries_.emplace_back(folder_.now_ms() + youth_ms(), age_key(content));
 }
 
 void ContentAges::forget_the_aged() {

@@ -13,8 +13,8 @@ namespace syncline::core {
 // a restart, and while more than kMaxRemembered contents are young.
 class ContentAges {
  public:
-  ContentAges(const FolderScope& folder, std::uint64_t youth_ms)
-      : folder_(folder), youth_ms_(youth_ms), added_ms_(folder.now_ms()) {}
+  ContentAges(const FolderScope& folder, const HistoryPolicy& policy)
+      : folder_(folder), policy_(policy), added_ms_(folder.now_ms()) {}
 
   // True if the version was written just now: not found by a scan, nor before this node's start.
   bool is_recent(const Record& version) const;
@@ -28,11 +28,13 @@ class ContentAges {
  private:
   static constexpr std::size_t kMaxRemembered = 200'000;  // of 56 bytes each
 
+  std::uint64_t youth_ms() const { return policy_.protect_after_seconds * 1000; }
   bool is_on_disk_before(const Record& version) const;
   void remember(const Hash128& content, std::uint64_t young_until_ms);
 
   const FolderScope& folder_;
-  const std::uint64_t youth_ms_, added_ms_;
+  const HistoryPolicy& policy_;
+  const std::uint64_t added_ms_;
   std::unordered_map<std::uint64_t, std::uint64_t> young_until_ms_;  // by the hash's first half
   std::deque<std::pair<std::uint64_t, std::uint64_t>> expiries_;     // times and keys
 };

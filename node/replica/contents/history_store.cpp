@@ -9,7 +9,7 @@ namespace syncline::core {
 HistoryStore::HistoryStore(FolderScope& folder, const Tasks& tasks, const Fetcher& fetcher)
     : policy(folder.settings.history),
       table(folder.ledger.history_table(folder.id)),
-      ages(folder, policy.protect_after_seconds * 1000),
+      ages(folder, policy),
       room(folder.env, policy),
       conflicts(folder, table),
       folder_(folder),

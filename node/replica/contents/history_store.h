@@ -19,7 +19,7 @@ class HistoryStore {
  public:
   HistoryStore(FolderScope& folder, const Tasks& tasks, const Fetcher& fetcher);
 
-  const HistoryPolicy policy;
+  HistoryPolicy policy;  // see Replica::set_history()
   HistoryTable table;
   ContentAges ages;
   Room room;

@@ -16,6 +16,7 @@ class Brake {
   // Call when a peer's file has become live. It may be a renamed one.
   void on_announced(const std::string& path);
 
+  void load();  // reads the alarms again; call it when the policy has changed
   // Call before Retention::tick(), so that a verdict counts at once.
   void tick();
   std::uint64_t next_tick_ms() const {
@@ -25,7 +26,6 @@ class Brake {
  private:
   NodeId writer_to_watch(const Record& version, std::uint64_t at_ms);
   void report(const MassChange& change) { book_.report(change), load(); }
-  void load();
   void begin_census();
   void end_census();
   void update_reports();

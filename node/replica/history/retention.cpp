@@ -14,8 +14,7 @@ Retention::Retention(FolderScope& folder, HistoryStore& store, const AlarmBook& 
   Reader in(saved);
   since_ms_ = in.varint(), whole_since_ms_ = in.varint(), dense_since_ms_ = in.varint();
   if (policy_.days > 0 || !saved.empty()) store.begin_sweep();
-  // Nothing is recorded while the history is off, or while this node lacks the folder.
-  if (!saved.empty() && (policy_.days == 0 || folder.was_never_scanned())) since_ms_ = 0, save();
+  if (!saved.empty() && folder.was_never_scanned()) since_ms_ = 0, save();  // it lacked the folder
 }
 
 void Retention::save() {
@@ -76,6 +75,7 @@ std::uint64_t Retention::next_tick_ms() const {
 
 void Retention::tick() {
   const Now now = folder_.env.now;
+  if (policy_.days == 0 && since_ms_ > 0) since_ms_ = 0, save();  // nothing is recorded meanwhile
   if (policy_.days > 0 && (since_ms_ == 0 || since_ms_ > now.wall_ms + kHourMs))
     since_ms_ = whole_since_ms_ = dense_since_ms_ = now.wall_ms, save();
   if (now.mono_ms < next_tick_ms()) return;

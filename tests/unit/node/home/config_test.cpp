@@ -33,6 +33,7 @@ TEST(Config, variables_replace_what_belongs_to_one_server) {
                                  {"SYNCLINE_ADVERTISE", "a:1"},
                                  {"SYNCLINE_DISCOVER", "web.internal, [::1],b:9 "},
                                  {"SYNCLINE_FOLDER", "/uploads"},
+                                 {"SYNCLINE_MODE", "receive-only"},
                                  {"SYNCLINE_KEY_FILE", "/run/key"},
                                  {"SYNCLINE_EPHEMERAL", "1"},
                                  {"SYNCLINE_BEGIN", "true"},
@@ -44,6 +45,7 @@ TEST(Config, variables_replace_what_belongs_to_one_server) {
   Config expected;
   expected.name = "7", expected.folders["up"].path = "/uploads", expected.advertise = {"a:1"};
   expected.discover = {"web.internal:7440", "[::1]:7440", "b:9"}, expected.key_file = "/run/key";
+  expected.folders["up"].mode = FolderMode::receive_only;
   expected.ephemeral = true, expected.begin = true, expected.grace_s = 1;
   expected.hook.command = {"/bin/purge", "--all"}, expected.hook.user = "www-data";
   EXPECT_EQ(*c, expected);

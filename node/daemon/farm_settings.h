@@ -1,0 +1,47 @@
+#pragma once
+#include "node/daemon/folders.h"
+#include "node/daemon/links.h"
+#include "node/home/farm_keys.h"
+
+namespace syncline {
+
+// Carries out `syncline config`, and puts the farm's settings into force on this node. They are
+// values of the cluster's own folder: see MEMBERSHIP.md, "Settings". A setting for one folder
+// counts before that for all folders, and both count before config.toml. Loop thread.
+class FarmSettings {
+ public:
+  FarmSettings(const Home& home, ReplicaDriver& driver, const MemberDriver& members,
+               Folders& folders, Links& links)
+      : home_(home), driver_(driver), members_(members), folders_(folders), links_(links) {}
+
+  // Puts the settings into force. Call it before a folder starts.
+  void update();
+  void mark_dirty() { dirty_ = true; }  // the cluster's own folder has changed
+  void poll();                          // updates if so; call every turn
+  void handle(const ConfigRequest& request, ControlAnswer answer);
+
+ private:
+  using Source = SettingEntry::Source;
+  struct InForce {
+    FarmValues values;
+    std::map<std::string, Source> sources;  // by key; lacks what config.toml decides
+  };
+  using Texts = std::map<std::string, std::string>;  // by path in the cluster's own folder
+
+  Texts read() const;
+  InForce in_force(const LocalFolder& folder, const Texts& texts) const;
+  void log_changes(const Texts& texts);
+  Result<std::vector<const LocalFolder*>> folders_of(const ConfigRequest& request) const;
+  Status change(const ConfigRequest& request, const FarmKey& key);
+  Result<ConfigReply> carry_out(const ConfigRequest& request);
+
+  const Home& home_;
+  ReplicaDriver& driver_;
+  const MemberDriver& members_;
+  Folders& folders_;
+  Links& links_;
+  Texts texts_;  // as of the last update()
+  bool dirty_ = false;
+};
+
+}  // namespace syncline

@@ -1,0 +1,106 @@
+#include "node/home/farm_keys.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "node/home/config_keys.h"
+#include "protocol/control/spelling.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+namespace {
+
+constexpr const char* kAnyFolder = "any";
+
+Config as_config(const FarmValues& values) {
+  Config config;
+  config.rescan_seconds = values.rescan_seconds;
+  config.mass_delete_percent = values.mass_delete_percent;
+  config.bandwidth = values.bandwidth;
+  config.folders[kAnyFolder] = {.attributes = values.attributes, .history = values.history};
+  return config;
+}
+
+// Returns the file that has these values, and the defaults for all else.
+toml::table as_toml(const FarmValues& values) {
+  return toml::parse(config_text(as_config(values))).table();
+}
+
+std::string typed_form(const toml::node& node) {
+  if (const auto* number = node.as_integer()) return std::to_string(number->get());
+  if (const auto* flag = node.as_boolean()) return flag->get() ? "true" : "false";
+  if (const auto* text = node.as_string()) return text->get();
+  std::string items;
+  for (const toml::node& item : *node.as_array())
+    items += (items.empty() ? "" : ", ") + typed_form(item);
+  return items;
+}
+
+bool is_local_key(const std::string& name) {
+  const toml::table file = as_toml({});
+  return name == "path" || name == "advertise" || (name != "limits" && file[name]) ||
+         file["balancer"][name] || file["hook"][name] || file["folders"][kAnyFolder][name];
+}
+
+// Returns "" if no key is close. People also type a part of a long name.
+std::string closest_key(std::string_view word) {
+  for (std::size_t edits = 0; edits <= 2 && 2 * edits <= word.size(); ++edits)
+    for (const FarmKey& key : farm_keys())
+      if (within_edits(word, key.name, edits)) return key.name;
+  for (const FarmKey& key : farm_keys())
+    if (word.size() > 2 && key.name.find(word) != std::string::npos) return key.name;
+  return "";
+}
+
+}  // namespace
+
+FarmValues farm_values(const Config& config, const FolderSettings& folder) {
+  return {folder.history, folder.attributes, config.rescan_seconds, config.mass_delete_percent,
+          config.bandwidth};
+}
+
+const std::vector<FarmKey>& farm_keys() {
+  static const std::vector<FarmKey> keys = [] {
+    std::vector<FarmKey> all;
+    FolderSettings folder;
+    Config config;
+    for (const auto& [name, take] : folder_keys(folder))
+      if (name != "path" && name != "mode" && name != "durability")
+        all.push_back({std::string(name), true});
+    for (const auto& [name, take] : limits_keys(config)) all.push_back({std::string(name), false});
+    return all;
+  }();
+  return keys;
+}
+
+Result<FarmKey> find_farm_key(const std::string& name) {
+  const auto found = std::ranges::find(farm_keys(), name, &FarmKey::name);
+  if (found != farm_keys().end()) return *found;
+  const std::string last = name.substr(name.rfind('.') + 1);  // of history.days, for example
+  const std::string closest = closest_key(last);
+  if (closest != last && is_local_key(last))
+    return fail(Error::Code::invalid,
+                printable(name) + " belongs to one server; set it in that server's config.toml");
+  return fail(Error::Code::invalid,
+              fmt::format("unknown key `{}`.{} See: syncline config list", printable(name),
+                          closest.empty() ? "" : " Did you mean `" + closest + "`?"));
+}
+
+Result<FarmValues> with_farm_value(const FarmValues& values, const FarmKey& key,
+                                   const std::string& text) {
+  Config config = as_config(values);
+  FolderSettings& folder = config.folders.at(kAnyFolder);
+  const Keys keys = key.is_per_folder ? folder_keys(folder) : limits_keys(config);
+  if (const Problem problem = take_text(keys.at(key.name), text))
+    return fail(Error::Code::invalid, fmt::format("{}: {}", key.name, *problem));
+  return farm_values(config, folder);
+}
+
+std::string farm_value_text(const FarmValues& values, const FarmKey& key) {
+  const toml::table file = as_toml(values);
+  const auto section = key.is_per_folder ? file["folders"][kAnyFolder] : file["limits"];
+  return typed_form(*section[key.name].node());
+}
+
+}  // namespace syncline

@@ -1,0 +1,33 @@
+#pragma once
+#include <cstdint>
+#include <string>
+#include <vector>
+
+// The request and the reply of `syncline config`.
+namespace syncline {
+
+struct SettingEntry {
+  // Where the value comes from: this server's config.toml, the farm's setting for all folders, or
+  // the farm's setting for this folder.
+  enum class Source : std::uint8_t { server, farm, folder };
+  std::string key, value;
+  std::string folder;  // empty for a key that is not set by folder
+  Source source = Source::server;
+  bool operator==(const SettingEntry&) const = default;
+};
+struct ConfigReply {
+  std::vector<SettingEntry> settings;  // in force on this node, after the change
+  std::vector<std::string> absent;     // after a change: the members that get it later
+  bool operator==(const ConfigReply&) const = default;
+};
+struct ConfigRequest {
+  using Reply = ConfigReply;
+  enum class Action : std::uint8_t { list, get, set, unset };
+  Action action = Action::list;
+  std::string key{}, value{};
+  std::string folder{};  // empty: all folders
+  bool yes = false;      // allows a change that ends the history sooner
+  bool operator==(const ConfigRequest&) const = default;
+};
+
+}  // namespace syncline

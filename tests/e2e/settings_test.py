@@ -1,0 +1,104 @@
+"""`syncline config` changes all servers without a restart. It reaches nothing that is local."""
+import os
+
+import e2e_case
+
+
+class Settings(e2e_case.ClusterTest):
+    nodes = 2
+
+    def until(self, condition, what):
+        e2e_case.wait_until(condition, what, self.deadline(60))
+
+    def value(self, node, key, *options):
+        return node.cli("config", "get", key, *options).stdout.strip()
+
+    def set(self, key, value, *options):
+        self.farm.nodes[0].command("config", "set", key, value, *options)
+        for node in self.farm.nodes:
+            self.until(lambda: self.value(node, key) == value, f"{node.name} has {key} = {value}")
+
+    def replace_a_file(self, name):
+        for content in ("old", "new"):
+            (self.farm.nodes[0].folder / "draft").write_text(name + content)
+            os.rename(self.farm.nodes[0].folder / "draft", self.farm.nodes[0].folder / name)
+            self.wait_equal()
+
+    def test_history_attributes_and_limits_change_on_running_servers(self):
+        first, second = self.farm.nodes
+
+        def versions():
+            return second.status()["folders"][0]["history"]["versions"]
+
+        self.replace_a_file("a")
+        self.until(lambda: versions() > 0, "the history has the old file")
+        self.assert_refused(first.cli("config", "set", "days", "0"), 1, "whole history", "--yes")
+        self.set("days", "0", "--yes")
+        self.until(lambda: versions() == 0, "the history is dropped")
+        self.set("days", "14")
+        self.replace_a_file("b")
+        self.until(lambda: versions() > 0, "the history is kept again")
+        self.assertIn("web1 has set days to 14", second.log.read_text())
+
+        self.say("config.toml does not count for a moment at the start")
+        second.stop()
+        config = second.home / "config.toml"
+        config.write_text(config.read_text().replace("\ndays = 7\n", "\ndays = 0\n"))
+        second.start()
+        self.farm.wait_linked(self.deadline(60))
+        second.command("restore", "b", "--version", second.json("history", "b")["versions"][1]["id"], "--as", "restored")
+        self.until(lambda: (second.folder / "restored").exists(), "the old file is back")
+        self.assertEqual("bold", (second.folder / "restored").read_text())
+
+        self.set("safe_links", "true")
+        self.set("upload", "20 MiB/s")
+        self.until(lambda: "at most 20971520 bytes/s" in second.log.read_text(), "the rate is limited")
+        self.until(lambda: "new attributes" in second.log.read_text(), "the attributes are in force")
+        (second.folder / "out").symlink_to("/etc/passwd")
+        self.until(lambda: "leads out of the folder" in second.cli("status").stdout, "the link is refused")
+        self.assertFalse((first.folder / "out").is_symlink())
+        first.command("config", "unset", "safe_links")
+        self.until((first.folder / "out").is_symlink, "the link is synced after all")
+
+    def test_a_restart_a_new_server_and_a_new_folder_get_the_settings(self):
+        first, second = self.farm.nodes
+        self.set("brake", "hold")
+        second.stop()
+        self.until(lambda: first.json("config", "set", "days", "30")["absent"] == ["web2"], "the reply names web2")
+        third = self.farm.new_node()
+        third.join(first.invite())
+        for node in (second, third):
+            node.start()
+            self.until(lambda: (self.value(node, "brake"), self.value(node, "days")) == ("hold", "30"), f"{node.name} has both")
+
+        media = first.folder.with_name("media")
+        media.mkdir()
+        first.command("folder", "add", media)
+        first.command("config", "set", "days", "40", "--folder", "media")
+        entries = first.json("config", "get", "days")["settings"]
+        self.assertEqual([("uploads", "30", "farm"), ("media", "40", "folder")], [(e["folder"], e["value"], e["source"]) for e in entries])
+        self.assertEqual("hold", self.value(first, "brake", "--folder", "media"))
+        self.assert_refused(first.cli("config", "unset", "days"), 1, "over 7 days", "--yes")
+
+    def test_bad_input_gets_one_line_and_changes_nothing(self):
+        first = self.farm.nodes[0]
+        before = first.json("config", "list")
+        for words, said in ((["dais", "3"], "did you mean `days`"),
+                            (["history.days", "3"], "did you mean `days`"),
+                            (["links", "true"], "did you mean `safe_links`"),
+                            (["brake", "stop"], '"off", "alarm", "hold"'),
+                            (["days", "soon"], "a number from 0 to"),
+                            (["upload", "fast"], "20 MiB/s"),
+                            (["upload", "1 MiB/s", "--folder", "uploads"], "leave out --folder"),
+                            (["days", "9", "--folder", "nothing"], "no folder named"),
+                            (["path", "/etc"], "belongs to one server"),
+                            (["listen", "[::]:1"], "belongs to one server"),
+                            (["hook.command", "/bin/sh"], "belongs to one server")):
+            done = first.cli("config", "set", *words)
+            self.assertNotEqual(0, done.returncode)
+            self.assert_refused(done, done.returncode, said)
+        self.assertEqual(before, first.json("config", "list"))
+
+
+if __name__ == "__main__":
+    e2e_case.main()
