@@ -8,6 +8,8 @@ namespace syncline::limits {
 // Paths and files.
 inline constexpr std::size_t path_bytes = 4096;  // a relative path
 inline constexpr std::size_t name_bytes = 255;   // one component
+// Components of a path. Much work on a path is repeated for each directory above it.
+inline constexpr std::size_t path_depth = 128;
 inline constexpr std::size_t symlink_target_bytes = 4096;
 inline constexpr std::uint64_t file_bytes = std::uint64_t{1} << 46;  // 64 TiB
 inline constexpr std::size_t ignore_file_bytes = 256 * 1024;         // the rest is skipped

@@ -1,5 +1,7 @@
 #include "protocol/record.h"
 
+#include <algorithm>
+
 #include "protocol/attributes.h"
 #include "protocol/limits.h"
 #include "protocol/metadata.h"
@@ -15,7 +17,7 @@ bool worth_a_conflict(const Content& winner, const Content& loser) {
 bool is_canonical_path(std::string_view path) {
   if (path == kRootPath) return true;
   if (path.empty() || path.size() > limits::path_bytes) return false;
-  while (true) {
+  for (std::size_t depth = 0; depth < limits::path_depth; ++depth) {
     const std::size_t slash = path.find('/');
     const std::string_view name = path.substr(0, slash);
     if (name.empty() || name == "." || name == ".." || name.size() > limits::name_bytes)
@@ -24,6 +26,11 @@ bool is_canonical_path(std::string_view path) {
     if (slash == std::string_view::npos) return true;
     path.remove_prefix(slash + 1);
   }
+  return false;
+}
+
+std::size_t depth_of(std::string_view path) {
+  return 1 + static_cast<std::size_t>(std::ranges::count(path, '/'));
 }
 
 std::string_view parent_path(std::string_view path) {

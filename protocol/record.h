@@ -115,6 +115,8 @@ inline constexpr std::string_view kRootPath = ".";
 // True for kRootPath, and for a relative path within the limits. Its components are separated by
 // '/', hold no NUL, and are not empty, "." or "..".
 bool is_canonical_path(std::string_view path);
+// Returns the number of components: 3 for "a/b/c".
+std::size_t depth_of(std::string_view path);
 // Returns "a/b" for "a/b/c", and "" for "a". The result points into `path`.
 std::string_view parent_path(std::string_view path);
 

@@ -53,9 +53,7 @@ bool PathWriter::give_up(const Error& error) {
 
 ApplyResult PathWriter::run() {
   if (!Folder::Impl::is_tree_path(r_.path) || r_.content.kind == Kind::value) {
-    set(Outcome::unsupported,
-        fmt::format("the path is longer than {} bytes, or a name in it longer than {}: shorten it",
-                    limits::path_bytes, limits::name_bytes));
+    set(Outcome::unsupported, Folder::Impl::path_limits_text());
   } else if (r_.content.hash == f_.marker_hash) {
     // It might belong to the node's user here. An application could then pass it off as a backup's.
     set(Outcome::unsupported, "it is a copy of the folder's marker: remove it");

@@ -23,6 +23,7 @@ struct Folder::Impl {
 
   // True for a canonical path outside .syncline.
   static bool is_tree_path(std::string_view path);
+  static std::string path_limits_text();  // the problem of a path that is no tree path
 
   FileSystem& fs;
   const HashKey key;

@@ -215,4 +215,10 @@ bool Folder::Impl::is_tree_path(std::string_view path) {
   return is_canonical_path(path) && !is_own_path(path);
 }
 
+std::string Folder::Impl::path_limits_text() {
+  return fmt::format(
+      "the path is longer than {} bytes or {} names, or has a name of over {} bytes: shorten it",
+      limits::path_bytes, limits::path_depth, limits::name_bytes);
+}
+
 }  // namespace syncline

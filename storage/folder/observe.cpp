@@ -275,14 +275,23 @@ std::vector<bool> Folder::are_unchanged(const std::vector<KnownFile>& known) {
   return out;
 }
 
+// True if the path is one name beyond the limits, and nothing is there. That ends its problem.
+static bool is_gone_beyond_limits(FileSystem& fs, std::string_view path) {
+  const std::string_view parent = parent_path(path);
+  const bool is_beyond = depth_of(path) > limits::path_depth || path.size() > limits::path_bytes;
+  if (!is_beyond || !Folder::Impl::is_tree_path(parent) ||
+      !Folder::Impl::is_tree_path(path.substr(parent.size() + 1)))
+    return false;
+  const auto stat = fs.stat(path);
+  return !stat && stat.error().code == Error::Code::not_found;
+}
+
 Observation Folder::observe(std::string_view path, const DiskState& known, Reading reading) {
   if (!Impl::is_tree_path(path)) {
     Observation out;
     out.path = path;
-    out.state = State::unsupported;
-    out.problem =
-        fmt::format("the path is longer than {} bytes, or a name in it longer than {}: shorten it",
-                    limits::path_bytes, limits::name_bytes);
+    out.state = is_gone_beyond_limits(impl_->fs, path) ? State::absent : State::unsupported;
+    if (out.state == State::unsupported) out.problem = Impl::path_limits_text();
     return out;
   }
   PathReader reader(*impl_, path);

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "protocol/limits.h"
+#include "protocol/record.h"
 
 namespace syncline {
 namespace {
@@ -91,9 +92,10 @@ void TreeWalk::arrive(Result<FileStat> stat) {
   current_.is_disk_error = false;
   const std::string& path = current_.path;
   const std::size_t name_size = path.size() - (path.rfind('/') + 1);  // npos + 1 is 0
-  if (path.size() > limits::path_bytes || name_size > limits::name_bytes) {
+  if (path.size() > limits::path_bytes || name_size > limits::name_bytes ||
+      depth_of(path) > limits::path_depth) {
     current_.state = WalkEntry::State::unfit;
-    current_.problem = "its path or name is too long to be synced";
+    current_.problem = "its path or name is too deep or too long to be synced";
     return;
   }
   if (!stat) return note_failure(current_, stat.error(), WalkEntry::State::unknown);

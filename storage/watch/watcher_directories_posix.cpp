@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "protocol/limits.h"
+#include "protocol/record.h"
 
 namespace syncline {
 namespace {
@@ -181,7 +182,11 @@ bool DirectoryWatches::has_no_directory(const Fd& directory) const {
 // Watches `directory`, which is now at `at`. Queues a listing if it is new there.
 void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, const Sink& sink) {
   const std::string path = join(tree_.path(at.parent), at.name);
-  if (path.size() >= limits::path_bytes) return drop_at(at, sink);  // the scanner reports it
+  if (path.size() >= limits::path_bytes || depth_of(path) > limits::path_depth) {
+    drop_at(at, sink);
+    if (walk != Walk::initial) sink(event(EventKind::arrived, path, true));  // a look reports it
+    return;
+  }
   if (posix::device_of(directory.get()) != device_) return drop_at(at, sink);  // it is not synced
   int watch = calls_.add(directory.get(), false);
   if (watch < 0) return cannot_watch(at, -watch, walk, sink);

@@ -4,6 +4,7 @@
 import os
 import socket
 import stat
+import subprocess
 
 import e2e_case
 import needs
@@ -13,6 +14,7 @@ CONTROL_NAMES = [b"line\nbreak", b"tab\tname", b"escape\x1b[31mred", b"bell\x07"
                  b" ", b"...", b"trailing ", b"trailing."]
 NOT_UTF8 = [b"latin-\xe9\xe8", b"\xff\xfe", b"half-\xc3"]
 LONG = [b"x" * 255, "é".encode() * 127]
+MAX_DEPTH = 128
 
 
 class BadTree(e2e_case.ClusterTest):
@@ -34,6 +36,21 @@ class BadTree(e2e_case.ClusterTest):
         # The judge must have seen them: rsync would be silent about names that neither side has.
         self.assertEqual(set(os.listdir(root)), set(os.listdir(os.fsencode(second.folder))))
         self.assertEqual(b"content of line\nbreak", (second.folder / "line\nbreak").read_bytes())
+
+    def test_a_tree_is_synced_down_to_the_limit_of_depth(self):
+        first, second = self.farm.nodes
+        deepest = "/".join(["d"] * MAX_DEPTH)
+        self.addCleanup(subprocess.run, ["rm", "-rf", first.folder / "d"])  # too deep for Python
+        subprocess.run(["mkdir", "-p", "/".join(["d"] * 2300)], cwd=first.folder, check=True)
+
+        def problems():
+            return [problem["path"] for problem in first.status()["problems"]]
+
+        e2e_case.wait_until((second.folder / deepest).exists, "the rest is synced", self.deadline(60))
+        e2e_case.wait_until(lambda: problems() == [deepest + "/d"], "status names the first one beyond", self.deadline(60))
+        self.assertEqual([], os.listdir(second.folder / deepest))
+        subprocess.run(["rm", "-rf", "d"], cwd=first.folder, check=True)
+        e2e_case.wait_until(lambda: not (second.folder / "d").exists(), "it is removed", self.deadline(60))
 
     def test_attributes(self):
         first, second = self.farm.nodes

@@ -34,6 +34,10 @@ TEST(Path, CanonicalOnly) {
   EXPECT_FALSE(is_canonical_path(std::string("a\0b", 3)));
   EXPECT_TRUE(is_canonical_path(std::string(limits::name_bytes, 'n')));
   EXPECT_FALSE(is_canonical_path(std::string(limits::name_bytes + 1, 'n')));
+  std::string deep = "d";
+  while (depth_of(deep) < limits::path_depth) deep += "/d";
+  EXPECT_TRUE(is_canonical_path(deep));
+  EXPECT_FALSE(is_canonical_path(deep + "/d"));
 }
 
 TEST(Merge, ConcurrentEditsKeepTheLoserAsAConflict) {

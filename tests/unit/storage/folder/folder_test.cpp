@@ -117,6 +117,18 @@ TEST_P(FolderLeaseTest, ObserveWaitsForWriters) {
             folder->observe("a", {}).content);
 }
 
+TEST_P(FolderTest, WhatIsTooDeepIsRefusedUntilItIsGone) {
+  std::string deepest = "d";
+  while (depth_of(deepest) < limits::path_depth) deepest += "/d";
+  const std::string beyond = deepest + "/f";
+  ASSERT_EQ(put(deepest.substr(2) + "/f", "x").outcome, Outcome::applied);
+  ASSERT_TRUE(folder->file_system().make_directory(deepest, 0755));
+  EXPECT_EQ(put(beyond, "x").outcome, Outcome::unsupported);
+  EXPECT_EQ(folder->observe(beyond, {}).state, State::absent);
+  ASSERT_TRUE(folder->file_system().make_directory(beyond, 0755));
+  EXPECT_EQ(folder->observe(beyond, {}).state, State::unsupported);
+}
+
 TEST_P(FolderTest, OwnDirectoryAndImpossibleNamesAreRefused) {
   for (const std::string& path :
        {std::string(".syncline"), std::string(".syncline/folder"), std::string(256, 'n'),
