@@ -238,7 +238,7 @@ void get(Reader& r, HistoryQuery& m) {
 void put(Writer& w, const HistoryPage& m) {
   w.varint(m.id), w.varint(m.since_ms), w.varint(m.versions.size());
   for (const PastVersion& version : m.versions) write(w, version);
-  w.bytes(m.upto), w.varint(m.free_bytes ? *m.free_bytes + 1 : 0);
+  w.bytes(m.upto), w.varint(m.free_bytes ? *m.free_bytes + 1 : 0), w.varint(m.pending_bytes);
 }
 void get(Reader& r, HistoryPage& m) {
   m.id = r.varint();
@@ -247,6 +247,7 @@ void get(Reader& r, HistoryPage& m) {
     m.versions.push_back(read_past_version(r));
   m.upto = r.bytes(limits::history_position_bytes);
   if (const std::uint64_t free = r.varint(); free > 0) m.free_bytes = free - 1;
+  m.pending_bytes = r.varint();
 }
 
 constexpr const char* kNames[] = {

@@ -188,6 +188,7 @@ struct HistoryPage {
   std::vector<PastVersion> versions{};
   Bytes upto{};                               // the `after` of the next query; empty at the end
   std::optional<std::uint64_t> free_bytes{};  // on the folder's disk; below 2^64 - 1
+  std::uint64_t pending_bytes = 0;            // of the files that this disk has yet to take
   bool operator==(const HistoryPage&) const = default;
 };
 

@@ -143,8 +143,9 @@ void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
 void HistoryCommands::approve(const ApproveRequest& request, ControlAnswer answer) {
   const auto alarm = find_alarm(request.folder, request.server);
   if (!alarm) return answer(tl::unexpected(alarm.error()));
-  driver_.replica().approve(alarm->folder, alarm->change.writer, current_time());
-  confirm(std::move(answer));
+  const Status approved =
+      driver_.replica().approve(alarm->folder, alarm->change.writer, current_time());
+  approved ? confirm(std::move(answer)) : answer(tl::unexpected(approved.error()));
 }
 
 HistoryReply HistoryCommands::versions_of(const HistoryOrder& order,

@@ -109,9 +109,13 @@ Status Replica::purge_history(FolderId folder, const std::string& path, Now now)
   return history ? history->purges.order(path) : no_such_folder();
 }
 
-void Replica::approve(FolderId folder, const NodeId& writer, Now now) {
-  if (core::FolderHistory* history = at(now).histories.find(folder))
-    history->book.decide(writer, true);
+Status Replica::approve(FolderId folder, const NodeId& writer, Now now) {
+  core::FolderHistory* history = at(now).histories.find(folder);
+  if (!history) return no_such_folder();
+  if (!core_->histories.idle())
+    return fail(Error::Code::busy, "this node is still restoring files; try again later");
+  history->book.decide(writer, true);
+  return {};
 }
 
 HistorySummary Replica::history_summary(FolderId folder) const {

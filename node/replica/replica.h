@@ -83,8 +83,9 @@ class Replica {
   void take_history_lines(std::uint64_t id);
   // Erases the past versions and conflicts at and below `path` ("": everywhere) on all members.
   Status purge_history(FolderId folder, const std::string& path, Now now);
-  // Ends the writer's alarm on all members, which then apply what they have held.
-  void approve(FolderId folder, const NodeId& writer, Now now);
+  // Ends the writer's alarm on all members, which then apply what they have held. Refuses while
+  // this node restores: the files that the run has not reached yet would be released.
+  Status approve(FolderId folder, const NodeId& writer, Now now);
   HistorySummary history_summary(FolderId folder) const;
 
   // Returns at most `limit` held paths, in preorder.

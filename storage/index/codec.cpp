@@ -169,6 +169,10 @@ Bytes log_key(const ActorId& actor, std::uint64_t seq) {
   return key;
 }
 
+Bytes awaited_key(FolderId folder, const Hash128& hash, std::string_view path) {
+  return folder_key(Table::awaited, folder).append(hash.view()) + path_key(path);
+}
+
 Bytes content_key(const Hash128& hash, FolderId folder) {
   Bytes key = id_key(Table::content, hash);
   append_folder(key, folder);

@@ -14,6 +14,7 @@ enum class Table : char {
   dead = 't',           // folder, path -> any other PathEntry
   pending = 'p',        // folder, path
   held = 'q',           // folder, path
+  awaited = 'A',        // folder, hash of a pending restore, path
   log = 'g',            // actor, seq -> LogTarget
   content = 'h',        // hash on disk, folder, path
   open_conflict = 'k',  // folder, path, loser's dot -> Conflict
@@ -48,6 +49,8 @@ Bytes entry_key(Table table, FolderId folder, std::string_view path);
 Bytes log_key(const ActorId& actor, std::uint64_t seq);
 Bytes content_key(const Hash128& hash, FolderId folder);
 Bytes content_key(const Hash128& hash, FolderId folder, std::string_view path);
+// With an empty path, returns the prefix of the keys of all paths that wait for the content.
+Bytes awaited_key(FolderId folder, const Hash128& hash, std::string_view path);
 // Returns the prefix of the keys of all conflicts of a path.
 Bytes conflict_key(Table table, FolderId folder, std::string_view path);
 Bytes conflict_key(Table table, FolderId folder, std::string_view path, const Dot& loser);

@@ -35,6 +35,8 @@ struct Index::Impl {
   void move_log(const Dot& was, const Dot& is, const LogTarget& target);
   void move_content(FolderId folder, std::string_view path, const PathEntry& was,
                     const PathEntry& is);
+  void move_awaited(FolderId folder, std::string_view path, const PathEntry& was,
+                    const PathEntry& is);
   void replace(FolderId folder, std::string_view path, const PathEntry& is);
   struct Counted {
     IndexCounts counts;
@@ -112,6 +114,11 @@ Hash128 content_of(const PathEntry& e) {
   return has ? e.disk->state.content.hash : Hash128{};
 }
 
+// Returns the content that a restore has yet to bring to this disk, or zero.
+Hash128 awaited_by(const PathEntry& e) {
+  return e.pending() && e.live->cause == Cause::restore ? e.live->content.hash : Hash128{};
+}
+
 bool keeps_bytes(const Conflict& c) { return !c.resolved && c.loser.content.kind == Kind::file; }
 Table table_of(const Conflict& c) {
   return c.resolved ? Table::resolved_conflict : Table::open_conflict;
@@ -164,6 +171,14 @@ void Index::Impl::move_content(FolderId folder, std::string_view path, const Pat
   if (!after.is_zero()) set(content_key(after, folder, path), Bytes(path_in_value(path)));
 }
 
+void Index::Impl::move_awaited(FolderId folder, std::string_view path, const PathEntry& was,
+                               const PathEntry& is) {
+  const Hash128 before = awaited_by(was), after = awaited_by(is);
+  if (before == after) return;
+  if (!before.is_zero()) drop(awaited_key(folder, before, path));
+  if (!after.is_zero()) set(awaited_key(folder, after, path), "");
+}
+
 void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntry& is) {
   static const PathEntry nothing;
   const EntryCache::Known& known = entry(folder, path);  // valid until the entry is stored below
@@ -175,6 +190,7 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
     set(entry_key(is_live(is) ? Table::live : Table::dead, folder, path), encode_entry(path, is));
   move_log(dot_of(was), dot_of(is), {.folder = folder, .path = std::string(path), .loser = {}});
   move_content(folder, path, was, is);
+  move_awaited(folder, path, was, is);
   flag(Table::pending, folder, path, was.pending(), is.pending());
   flag(Table::held, folder, path, is_listed(was), is_listed(is));
   shift(counts_of(folder), count(was), count(is));
@@ -292,6 +308,11 @@ std::vector<Conflict> Index::conflicts_of(FolderId folder, std::string_view path
 
 bool Index::conflict_needs(const Hash128& content) const {
   const Bytes prefix = loser_key(content);
+  return !impl_->view().range(prefix, prefix_end(prefix), 1).empty();
+}
+
+bool Index::restore_needs(FolderId folder, const Hash128& content) const {
+  const Bytes prefix = awaited_key(folder, content, "");
   return !impl_->view().range(prefix, prefix_end(prefix), 1).empty();
 }
 

@@ -112,6 +112,8 @@ class Index {
   std::vector<Conflict> conflicts_of(FolderId folder, std::string_view path) const;
   // True if the loser of an open conflict has this content.
   bool conflict_needs(const Hash128& content) const;
+  // True if a pending version has this content, and a restore has written that version.
+  bool restore_needs(FolderId folder, const Hash128& content) const;
 
   // Says up to which seq each actor's log is held without gaps.
   const VersionVector& vector() const;

@@ -133,7 +133,9 @@ void Siege::check_way_back() {
   // BrakeMode::hold lets the removal of the attacker's own names wait for a verdict, too.
   for (const MassChange& alarm : node.replica().history_summary(1).alarms) {
     if (static_cast<BrakeMode>(world_.conditions.brake) != BrakeMode::hold) break;
-    node.replica().approve(1, alarm.writer, node.now()), node.feed(Tick{});
+    if (const Status done = node.replica().approve(1, alarm.writer, node.now()); !done)
+      world_.violation(kWayBack, done.error().message);
+    node.feed(Tick{});
   }
   const auto await_trees = [&] {
     for (int round = 0; round < kRounds && !find_difference().empty(); ++round)

@@ -68,6 +68,18 @@ TEST(HostileSeedTest, NothingProtectedIsLost) {
   }
 }
 
+void expect_exact_rewind(std::uint64_t hostile_seed) {
+  for (const Violation& v : simulate(make_hostile_schedule(hostile_seed)).violations)
+    ADD_FAILURE() << v.checker << ": " << v.text << "; again: scripts/sim --hostile --seed "
+                  << hostile_seed;
+}
+
+TEST(WayBackTest, AnApprovalReleasesNoFileThatIsNotBackYet) { expect_exact_rewind(11846); }
+TEST(WayBackTest, ARewindOnFullDisksFinishes) { expect_exact_rewind(20122); }
+TEST(WayBackTest, ADryRunCountsTheFilesThatWerePendingBefore) { expect_exact_rewind(10364); }
+TEST(WayBackTest, NoFileWaitsForTheRoomOfItsOwnStagingFile) { expect_exact_rewind(11079); }
+TEST(WayBackTest, WhatStandsInForABackdatedFileIsNew) { expect_exact_rewind(10248); }
+
 // Disks that are going bad.
 class BadDiskSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
@@ -195,18 +207,6 @@ TEST(ExpectedFailure, AChangeThatNobodyHadHeardOfLosesToAForgottenVersion) {
     expect_failure(name, "no resurrection", true);
   }
 }
-
-// Only the way back may fail. The rule must hold in these schedules, too.
-void expect_inexact_rewind(std::uint64_t hostile_seed) {
-  const Outcome outcome = simulate(make_hostile_schedule(hostile_seed));
-  EXPECT_FALSE(outcome.violations.empty());
-  for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, "the way back is exact");
-}
-
-TEST(ExpectedFailure, ARewindOnFullDisksGivesUpSomeFiles) { expect_inexact_rewind(11846); }
-TEST(ExpectedFailure, ARewindOnFullDisksDoesNotFinish) { expect_inexact_rewind(20122); }
-TEST(ExpectedFailure, ADiskLacksTheRoomThatTheDryRunHasPromised) { expect_inexact_rewind(10364); }
-TEST(ExpectedFailure, ANewFileOutlivesARewind) { expect_inexact_rewind(10248); }
 
 TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");

@@ -40,8 +40,11 @@ bool DiskSpace::reserve(const std::string& path, const Content& content) {
   }
   const bool may_be_a_move =
       !folder_.problems.is_stuck(path) && !folder_.path_with(content.hash).empty();
-  if (!may_be_a_move) wait_for_space(path, content.size);
-  return may_be_a_move;
+  if (may_be_a_move) return true;
+  // The staging file of an earlier attempt may take the very room that the path would wait for.
+  if (retries_.contains(path)) fetcher_.drop_staged(content.hash);
+  wait_for_space(path, content.size);
+  return false;
 }
 
 void DiskSpace::on_full(const std::string& path, std::uint64_t bytes) {

@@ -43,7 +43,7 @@ class DiskSpace {
 
   FolderScope& folder_;
   const Tasks& tasks_;
-  const Fetcher& fetcher_;
+  Fetcher& fetcher_;
   HistoryStore& history_;
   Backlog& backlog_;
   Retries& retries_;

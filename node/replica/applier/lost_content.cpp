@@ -1,5 +1,7 @@
 #include "node/replica/applier/lost_content.h"
 
+#include "protocol/arrival.h"
+
 namespace syncline::core {
 
 namespace {
@@ -68,6 +70,7 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
   draft.record.base = content;
   draft.follow(*entry.live);
   draft.written_ms = Draft::kEarliest;  // it is no new write, and must not beat one or a rewind
+  draft.is_found = found_ms(*entry.live).has_value();  // or it would inherit a backdated time
   if (is_on_disk(entry)) draft.follow(*entry.disk);
   if (loser)
     draft.follow(*loser);

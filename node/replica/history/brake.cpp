@@ -74,13 +74,7 @@ void Brake::begin_census() {
   if ((book_.open().empty() && !is_crowded) || folder_.now_ms() < census_ms_ ||
       std::exchange(counted_state_, state) == state)
     return;
-  std::vector<MassChange> known;
-  for (const MassChange& alarm : book_.open())
-    if (alarm.over_quota) known.push_back({alarm.writer, {alarm.period.first_ms, kNever}});
-  // What a reject brings back may still be on its way out of the history.
-  for (const auto& [writer, verdicts] : book_.verdicts())
-    if (has_pending) known.push_back({writer, book_.last_verdict(writer).period});
-  census_.emplace(folder_, store_.table, retention_, book_.open(), std::move(known));
+  census_.emplace(folder_, store_.table, retention_, book_.open());
 }
 
 // A large history is counted less often, so that the walk takes a small part of the time.

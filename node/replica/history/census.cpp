@@ -3,12 +3,8 @@
 namespace syncline::core {
 
 Census::Census(const FolderScope& folder, const HistoryTable& table, const Retention& retention,
-               std::vector<MassChange> alarms, std::vector<MassChange> known)
-    : folder_(folder),
-      table_(table),
-      retention_(retention),
-      alarms_(std::move(alarms)),
-      known_(std::move(known)) {
+               std::vector<MassChange> alarms)
+    : folder_(folder), table_(table), retention_(retention), alarms_(std::move(alarms)) {
   for (MassChange& alarm : alarms_) alarm.files = alarm.bytes = 0;
 }
 
@@ -30,10 +26,10 @@ void Census::count(const HistoryRow& row, const NodeId& writer) {
     const auto& live = folder_.peek(row.record.path).live;
     if (!live || !same_bytes(live->content, content)) ++alarm.files, alarm.bytes += content.size;
   }
-  const auto explains = [&](const MassChange& change) {
-    return change.writer == writer && change.period.has_replaced(row);
+  const auto explains = [&](const MassChange& alarm) {
+    return alarm.over_quota && alarm.writer == writer && row.until_ms > alarm.period.first_ms;
   };
-  if (!retention_.protects(row) || std::ranges::any_of(known_, explains)) return;
+  if (!retention_.protects(row) || std::ranges::any_of(alarms_, explains)) return;
   const Footprint room = table_.share_of(row);
   Share& share = shares_[writer];
   share.room += room, ++share.rows;

@@ -9,15 +9,15 @@ namespace syncline::core {
 // protected versions, and counts what each open alarm is about.
 class Census {
  public:
-  // What the `known` changes have replaced needs no further alarm.
+  // What the writer of an alarm about the quota has replaced since then needs no further alarm.
   Census(const FolderScope& folder, const HistoryTable& table, const Retention& retention,
-         std::vector<MassChange> alarms, std::vector<MassChange> known);
+         std::vector<MassChange> alarms);
 
   // Returns false at the end. Then the rest may be called.
   bool read_page();
   // The alarms, with the files that existed before and have been deleted or rewritten since.
   const std::vector<MassChange>& counted() const { return alarms_; }
-  // Returns the change to blame if the protected versions outside `known` exceed a limit.
+  // Returns the change to blame if the protected versions without an alarm exceed a limit.
   std::optional<MassChange> find_excess(std::uint64_t max_versions) const;
 
  private:
@@ -32,7 +32,6 @@ class Census {
   const HistoryTable& table_;
   const Retention& retention_;
   std::vector<MassChange> alarms_;
-  const std::vector<MassChange> known_;
   std::map<NodeId, Share> shares_;
   Bytes cursor_;
 };

@@ -33,7 +33,7 @@ void Restorer::restore(FoundVersion version) {
 void Restorer::finish() {
   leave_directories("");
   unapplied_.insert(unapplied_.end(), postponed_.begin(), postponed_.end());
-  arrived_ms_ = folder_.now_ms(), is_finished_ = true;
+  least_pending_ = UINT64_MAX, is_finished_ = true;
 }
 
 // Very long paths with a common head come in any order, so their directories wait for all of them.
@@ -145,9 +145,10 @@ void Restorer::count_room(const FoundVersion& version, const PathEntry& entry) {
 }
 
 // Even a file that is at hand needs room while it is copied.
-void Restorer::report_room(const NodeId& member, std::uint64_t free_bytes) {
-  const std::uint64_t spared = std::max(at_hand_bytes_[member], largest_bytes_) - largest_bytes_;
-  view_.room.push_back({member, coming_bytes_ - spared, free_bytes, going_bytes_});
+void Restorer::report_room(const HistoryView::Room& room) {
+  const std::uint64_t at_hand = std::max(at_hand_bytes_[room.member], largest_bytes_);
+  const std::uint64_t needed = room.needed_bytes + coming_bytes_ - (at_hand - largest_bytes_);
+  view_.room.push_back({room.member, needed, room.free_bytes, going_bytes_});
 }
 
 // Comes first in the list, because it may show newer files of the directory to more users.
@@ -169,20 +170,22 @@ void Restorer::report_failure(const std::string& path, std::string why) {
 
 // A member that trickles the bytes, or keeps the path pending, never makes it count as stuck. A
 // path that lacks space gets a second turn at the end: the removals that follow it may make room.
+// That turn lasts for as long as the pending paths become fewer.
 std::size_t Restorer::poll_unapplied() {
   constexpr std::uint64_t kPatienceMs = 600'000, kMinBytesPerMs = 100, kSecondTurnMs = 20'000;
   constexpr std::size_t kMaxPostponed = 32'768;
   const std::uint64_t now_ms = folder_.now_ms();
+  if (folder_.counts().pending < least_pending_)
+    least_pending_ = folder_.counts().pending, progress_ms_ = now_ms;
   for (; !unapplied_.empty(); unapplied_.pop_front(), first_since_ms_ = kNever) {
     const auto& [path, size] = unapplied_.front();
     first_since_ms_ = std::min(first_since_ms_, now_ms);
     const bool is_late = now_ms > first_since_ms_ + kPatienceMs + size / kMinBytesPerMs;
     const bool lacks_space = folder_.problems.lacks_space(path);
-    if (!folder_.peek(path).pending() || folder_.problems.is_unholdable(path))
-      arrived_ms_ = now_ms;
-    else if (lacks_space && !is_finished_ && postponed_.size() < kMaxPostponed)
+    if (!folder_.peek(path).pending() || folder_.problems.is_unholdable(path)) continue;
+    if (lacks_space && !is_finished_ && postponed_.size() < kMaxPostponed)
       postponed_.push_back(unapplied_.front());
-    else if (lacks_space ? now_ms > arrived_ms_ + kSecondTurnMs
+    else if (lacks_space ? now_ms > progress_ms_ + kSecondTurnMs
                          : is_late || folder_.problems.is_stuck(path))
       report_failure(path, "it has not arrived yet; see: syncline status");
     else

@@ -22,8 +22,8 @@ class Restorer {
   // OwnLog::sign_deferred() before the notes are delivered.
   void restore(FoundVersion version);
   void finish();
-  // Says what the versions so far take at most on a member's disk, which has so much free.
-  void report_room(const NodeId& member, std::uint64_t free_bytes);
+  // Adds what the versions so far take at most on a member's disk, and reports the sum.
+  void report_room(const HistoryView::Room& room);
   void report_failure(const std::string& path, std::string why);
   // Returns how many of the written versions may not be on this disk yet.
   std::size_t poll_unapplied();
@@ -50,8 +50,8 @@ class Restorer {
   std::uint64_t coming_bytes_ = 0, going_bytes_ = 0, largest_bytes_ = 0;
   std::map<NodeId, std::uint64_t> at_hand_bytes_;  // of `coming_bytes_`, by holder
   std::deque<std::pair<std::string, std::uint64_t>> unapplied_, postponed_;  // paths and sizes
-  // Since when the first unapplied version is awaited, and when the last one came to this disk.
-  std::uint64_t first_since_ms_ = kNever, arrived_ms_ = 0;
+  // Since when the first unapplied version is awaited, and when fewer paths were last pending.
+  std::uint64_t first_since_ms_ = kNever, progress_ms_ = 0, least_pending_ = UINT64_MAX;
   bool is_finished_ = false;
 };
 

@@ -32,27 +32,27 @@ void Retention::pin_for_rewind(std::uint64_t at_ms) {
   rewind_ms_ = at_ms, restart_ms_ = folder_.now_ms() + kHourMs;
 }
 
-bool Retention::is_conflict(const HistoryRow& row) const {
-  return folder_.ledger.conflicts.find_open(folder_.id, row.record.path, row.record.dot)
-      .has_value();
+// A restore needs a content and not a row: after a rename, the row of another path has the bytes.
+bool Retention::is_needed(const HistoryRow& row) const {
+  return folder_.ledger.conflicts.find_open(folder_.id, row.record.path, row.record.dot) ||
+         folder_.index.restore_needs(folder_.id, row.record.content.hash);
 }
 
 // While its file is still in the tree, the row is needed to claim the bytes.
 bool Retention::is_in_use(const HistoryRow& row) const {
   const auto& disk = folder_.peek(row.record.path).disk;
-  return (disk && disk->dot == row.record.dot && needs_bytes(row.record.content)) ||
-         is_conflict(row);
+  return (disk && disk->dot == row.record.dot && needs_bytes(row.record.content)) || is_needed(row);
 }
 
 bool Retention::protects(const HistoryRow& row) const {
-  if (!row.is_protected || row.is_overruled || is_conflict(row)) return false;
+  if (!row.is_protected || row.is_overruled || is_needed(row)) return false;
   const auto verdicts = book_.verdicts().find(folder_.ledger.members.node_of(row.replaced_on));
   const auto releases = [&](const auto& v) { return v.approves && v.period.has_replaced(row); };
   return verdicts == book_.verdicts().end() || std::ranges::none_of(verdicts->second, releases);
 }
 
 Retention::Rank Retention::rank_of(const HistoryRow& row) const {
-  if (protects(row) || is_conflict(row)) return Rank::kept;
+  if (protects(row) || is_needed(row)) return Rank::kept;
   if (row.record.content.size > store_.room.quota().bytes) return Rank::oversized;
   const auto was_live = [&](std::uint64_t ms) { return Period{ms, ms}.overlaps(row); };
   const auto precedes = [&](const MassChange& alarm) { return was_live(alarm.period.first_ms); };
@@ -125,10 +125,10 @@ bool Retention::shrink() {
   const auto too_large = [&] { return !used().fits(room.quota()) || !room.deficit().empty(); };
   const auto too_many = [&] { return has_too_many(); };
   auto cursor = cursors_.begin();
-  const auto pass = [&](const auto& is_needed, const auto& visit) {
+  const auto pass = [&](const auto& is_due, const auto& visit) {
     ++cursor;
-    return is_needed() &&
-           walk(*cursor, [&](HistoryRow& row) { return is_needed() && (visit(row), true); });
+    return is_due() &&
+           walk(*cursor, [&](HistoryRow& row) { return is_due() && (visit(row), true); });
   };
   // The row stays, so that a rewind can say what it cannot restore.
   const auto bytes_of = [&](Rank rank) {

@@ -10,8 +10,8 @@ namespace syncline::core {
 //
 //   What had been live for long stays until its days are over, unless an administrator says so.
 //
-// All else goes when the history is over its quota, or the disk is below its floor. If that is not
-// enough, the Brake raises an alarm. Times are those of the wall clock.
+// All else goes when the history is over its quota, or the disk is below its floor, unless a
+// conflict or a restore needs it. Then the Brake may raise an alarm. Times are the wall clock's.
 class Retention {
  public:
   Retention(FolderScope& folder, HistoryStore& store, const AlarmBook& book);
@@ -43,7 +43,7 @@ class Retention {
   // In the order in which rows go. Nothing but their age ends those that are `kept`.
   enum class Rank { oversized, short_lived, released, pinned, kept };
   Rank rank_of(const HistoryRow& row) const;
-  bool is_conflict(const HistoryRow& row) const;
+  bool is_needed(const HistoryRow& row) const;  // by an open conflict, or a pending restore
   bool is_in_use(const HistoryRow& row) const;
   Footprint used() const { return store_.table.totals().kept - store_.conflicts.used(); }
   bool has_too_many() const { return store_.table.totals().versions > policy_.max_versions; }

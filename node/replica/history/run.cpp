@@ -232,7 +232,7 @@ void Run::end_survey() {
   surveyed_ = true;
   if (choice_) restore_choice();
   restorer_.finish();
-  for (const auto& [member, bytes] : survey.free_bytes()) restorer_.report_room(member, bytes);
+  for (const auto& [member, room] : survey.rooms()) restorer_.report_room(room);
   if (found_any_ || order.what == Action::list) return;
   if (order.what == Action::undelete)
     end(Error{Error::Code::not_found, "no deleted path in the history matches " + order.match});

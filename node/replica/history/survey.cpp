@@ -64,7 +64,7 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
   source.waited_ms += folder_.now_ms() - std::exchange(source.asked_ms, kNever);
   source.ended = page.upto <= source.after;
   source.since_ms = page.since_ms;
-  if (page.free_bytes) free_bytes_.try_emplace(member, *page.free_bytes);
+  if (page.free_bytes) rooms_.insert({member, {member, page.pending_bytes, *page.free_bytes}});
   const HistoryTable own = folder_.ledger.history_table(folder_.id);
   for (const PastVersion& version : page.versions) {
     const Record& record = version.record;

@@ -31,8 +31,8 @@ class Survey {
   // The earliest start of the history of a member that still answers.
   std::optional<std::uint64_t> since_ms() const;
   const std::vector<NodeId>& absent() const { return absent_; }
-  // Of the disks of the members that have told it.
-  const std::map<NodeId, std::uint64_t>& free_bytes() const { return free_bytes_; }
+  // What the members' disks have free, and need for the files that were pending before.
+  const std::map<NodeId, HistoryView::Room>& rooms() const { return rooms_; }
   // True if fill() returned false only to keep its step short.
   bool has_local_work() const;
 
@@ -58,7 +58,7 @@ class Survey {
   std::map<NodeId, Source> members_;
   Source live_;  // its `after` is a path
   std::vector<NodeId> absent_;
-  std::map<NodeId, std::uint64_t> free_bytes_;
+  std::map<NodeId, HistoryView::Room> rooms_;
 };
 
 }  // namespace syncline::core

@@ -70,7 +70,11 @@ class HistoryTest : public ::testing::Test {
     for (std::size_t n = 0; n < letters.size(); ++n) write("p" + std::to_string(n), letters[n]);
     pass(kHourMs);
   }
-  void approve() { farm.machines[0].replica->approve(1, farm.node(0), farm.now()), pass(10); }
+  Status try_to_approve() { return farm.machines[0].replica->approve(1, farm.node(0), farm.now()); }
+  void approve() {
+    EXPECT_TRUE(try_to_approve());
+    pass(10);
+  }
   HistoryView reject(bool remove_new = false, bool dry_run = false) {
     const MassChange alarm = summary().alarms.at(0);
     return run({.what = What::reject,

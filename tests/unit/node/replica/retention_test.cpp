@@ -210,6 +210,59 @@ TEST_F(HistoryTest, ARewindWaitsForTheRoomThatItsOwnRemovalsMake) {
   EXPECT_TRUE(farm.shown(0, "p2") == bytes('c'));
 }
 
+// After a rename the bytes belong to the row of the new name, which no rewind has asked for.
+TEST_F(HistoryTest, AnApprovalReleasesNothingThatARewindHasYetToBringBack) {
+  set_quota(1), start(kNoWarning);
+  write_old("abc");
+  const std::uint64_t before = mark();
+  write("copy", 'a'), remove("p0"), pass(kHourMs);
+  for (const char* path : {"copy", "p1", "p2"})
+    farm.machines[0].disk->app_remove(path), farm.observe(0, path);
+  pass(10);
+  for (auto& machine : farm.machines) machine.disk->space_left(0);
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = before}).failed, 3u);
+  restart(1), approve(), pass(8 * 24 * kHourMs);
+  EXPECT_EQ(kept(), "abc");
+  for (auto& machine : farm.machines) machine.disk->heal();
+  for (int n = 0; n < 5; ++n) pass(60'000);
+  for (std::size_t n = 0; n < 2; ++n) {
+    EXPECT_TRUE(farm.shown(n, "p0") == bytes('a'));
+    EXPECT_TRUE(farm.shown(n, "p2") == bytes('c'));
+  }
+  pass(2 * kHourMs);
+  EXPECT_EQ(kept(), "");
+}
+
+TEST_F(HistoryTest, AnApprovalIsRefusedWhileARewindRuns) {
+  start(kNoWarning);
+  const HistoryView& rewind = start_large_rewind();
+  EXPECT_EQ(try_to_approve().error().code, Error::Code::busy);
+  for (int n = 0; n < 100 && !rewind.over; ++n) pass(10);
+  EXPECT_TRUE(try_to_approve());
+}
+
+TEST_F(HistoryTest, AllFilesThatLackRoomShareOneWait) {
+  start(kNoWarning);
+  write_old("abcdef");
+  const std::uint64_t before = mark();
+  for (int n = 0; n < 6; ++n) {
+    const std::string path = "p" + std::to_string(n);
+    remove(path), farm.upload(0, path + ".locked", "");
+  }
+  farm.machines[0].disk->space_left(0);
+  const std::uint64_t began = mark();
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = before, .remove_new = true}).failed, 6u);
+  EXPECT_LT(farm.now().wall_ms - began, 40'000u);
+}
+
+TEST_F(HistoryTest, ADryRunCountsTheFilesThatADiskHasYetToTake) {
+  start(kNoWarning);
+  disk().space_left(0), write("p", 'a');
+  const auto room = run({.what = What::rewind, .at_ms = mark(), .dry_run = true}).room;
+  EXPECT_EQ(room.at(0).needed_bytes, 0u);
+  EXPECT_EQ(room.at(1).needed_bytes, kFileBytes);
+}
+
 TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
   start();
   write_old("a");
