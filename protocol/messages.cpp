@@ -160,7 +160,7 @@ void get(Reader& r, Unavailable& m) { m.id = r.varint(); }
 
 void put(Writer& w, const Probe& m) {
   w.varint(m.id), w.varint(m.folder), w.bytes(m.path), write(w, m.dot), w.u64(m.hlc.value),
-      w.u8(m.durable);
+      w.u8(m.durable), w.u8(m.passive);
 }
 void get(Reader& r, Probe& m) {
   m.id = r.varint();
@@ -169,6 +169,7 @@ void get(Reader& r, Probe& m) {
   m.dot = read_dot(r);
   m.hlc.value = r.u64();
   m.durable = r.u8() != 0;
+  m.passive = r.u8() != 0;
   if (!is_canonical_path(m.path)) r.fail();
 }
 

@@ -124,6 +124,7 @@ struct Probe {
   Dot dot;
   Hlc hlc;  // of the version's origin
   bool durable = false;
+  bool passive = false;  // only measures: the path passes no other one
   bool operator==(const Probe&) const = default;
 };
 struct ProbeAnswer {

@@ -1,16 +1,11 @@
 #include "node/daemon/activity.h"
 
 #include "node/daemon/event_log.h"
-#include "node/daemon/median.h"
-#include "protocol/control/report.h"
 
 namespace syncline {
 
-constexpr std::chrono::milliseconds kSampleInterval{250};
 constexpr std::chrono::minutes kSampleTimeout{5};
-constexpr std::size_t kMaxSampleWaits = 8, kMaxLatenciesPerMinute = 512, kRateSeconds = 15;
-// A sample is a wait, so it passes the peers' backlog. A video must not do that unasked.
-constexpr std::uint64_t kMaxSampleBytes = 16 << 20;
+constexpr std::size_t kMaxSampleWaits = 48, kRateSeconds = 15;
 constexpr std::uint64_t kMinuteMs = 60'000;
 
 // Returns how long it took to notice and hash a file. The kernel dates files by a coarse clock, so
@@ -35,12 +30,10 @@ void Activity::on_entry(FolderId folder, std::string_view path, const PathEntry&
   ++minute.uploads, minute.bytes += is.disk->state.content.size;
   if (is.disk->dot.actor != driver_.actor()) return arrival_.add(age_ms * 1000);
   ++own_uploads_;
-  if (const auto now = Clock::now();
-      now >= sample_due_ && is.disk->state.content.size <= kMaxSampleBytes) {
-    sample_due_ = now + kSampleInterval;
-    next_sample_ =
-        Sample{folder, std::string(path), now - time_since_write(is.disk->state.print, wall_ms)};
-  }
+  const auto now = Clock::now();
+  if (!sampler_.on_upload(now) || waits_.size() + chosen_.size() >= kMaxSampleWaits) return;
+  chosen_.push_back({folder, std::string(path),
+                     now - time_since_write(is.disk->state.print, wall_ms), sampler_.take()});
 }
 
 Activity::Minute& Activity::minute_at(std::uint64_t wall_ms) {
@@ -56,14 +49,15 @@ Activity::Minute& Activity::minute_at(std::uint64_t wall_ms) {
 void Activity::poll() {
   const auto now = Clock::now();
   measure_rate(now);
-  if (!waits_.empty() && now - waits_.begin()->second > kSampleTimeout)
+  if (!waits_.empty() && now - waits_.begin()->second.written > kSampleTimeout)
     end_wait(waits_.begin()->first);
-  const auto sample = std::exchange(next_sample_, std::nullopt);
-  if (!sample || waits_.size() >= kMaxSampleWaits) return;
-  const auto id = driver_.replica().start_wait(sample->folder, sample->path, {}, current_time());
-  if (!id) return;
-  waits_[*id] = sample->written;
-  driver_.post(Tick{});
+  for (Sample& sample : std::exchange(chosen_, {})) {
+    const auto id =
+        driver_.replica().start_wait(sample.folder, sample.path, {.passive = true}, current_time());
+    if (!id) continue;
+    waits_[*id] = std::move(sample);
+    driver_.post(Tick{});
+  }
 }
 
 void Activity::end_wait(std::uint64_t id) {
@@ -72,19 +66,18 @@ void Activity::end_wait(std::uint64_t id) {
   const WaitView view = driver_.replica().wait_state(id);
   driver_.replica().end_wait(id);
   if (view.over && (!view.done || view.have.size() < 2)) return;  // there was nobody to reach
-  const auto us =
-      static_cast<std::uint64_t>((Clock::now() - wait.mapped()) / std::chrono::microseconds(1));
-  everywhere_.add(us);
-  add_latency(us);
-  if (unreported_us_.size() < Report::kMaxLatencies) unreported_us_.push_back(us);
+  const Sample& sample = wait.mapped();
+  const auto us = (Clock::now() - sample.written) / std::chrono::microseconds(1);
+  const Latency latency{static_cast<std::uint64_t>(us), sample.uploads};
+  everywhere_.add(latency.us);
+  add_latency(latency);
+  if (unreported_.size() < Report::kMaxLatencies) unreported_.push_back(latency);
 }
 
-void Activity::add_latency(std::uint64_t us) {
+void Activity::add_latency(const Latency& latency) {
   Minute& minute = minute_at(current_time().wall_ms);
-  minute.slowest_us = std::max(minute.slowest_us, us);
-  auto& sorted = minute.latencies_us;
-  if (sorted.size() < kMaxLatenciesPerMinute)
-    sorted.insert(std::ranges::upper_bound(sorted, us), us);
+  minute.slowest_us = std::max(minute.slowest_us, latency.us);
+  minute.latency_us.add(latency.us, latency.uploads);
 }
 
 std::uint64_t Activity::changes_left() const {
@@ -128,15 +121,14 @@ void Activity::count_bytes(Progress& progress) const {
 void Activity::add_to(StatusReply& s) const {
   s.uploads = UploadTotals{own_uploads_, everywhere_, arrival_};
   const std::uint64_t present = s.now.ms / kMinuteMs;
-  std::vector<Samples> hour;
+  Median hour;
   for (const auto& [number, m] : minutes_) {
     if (number > present || present - number >= MinuteStatus::kKept) continue;
-    const auto& sorted = m.latencies_us;
-    s.minutes.push_back({WallTime{number * kMinuteMs}, m.uploads, m.bytes,
-                         sorted.empty() ? 0 : sorted[sorted.size() / 2], m.slowest_us});
-    hour.push_back({sorted, m.uploads});
+    s.minutes.push_back(
+        {WallTime{number * kMinuteMs}, m.uploads, m.bytes, m.latency_us.get(), m.slowest_us});
+    hour.add(m.latency_us);
   }
-  s.median_us = median_of(hour);
+  s.median_us = hour.get();
 }
 
 }  // namespace syncline

@@ -1,13 +1,14 @@
 #pragma once
+#include "node/daemon/median.h"
 #include "node/daemon/replica_driver.h"
-#include "node/loop/clock.h"
-#include "protocol/control/status.h"
+#include "node/daemon/upload_sampler.h"
+#include "protocol/control/report.h"
 
 namespace syncline {
 
 // Measures uploads: how many there are, how long they take, and when this node will have caught up.
 //
-// The time to reach everybody is measured by the writer, with a `wait` for a few uploads a second.
+// The time to reach everybody is measured by the writer, with a passive wait for some uploads.
 // So it needs no agreement of clocks, and costs the other uploads nothing.
 class Activity final : private IndexListener {
  public:
@@ -18,9 +19,9 @@ class Activity final : private IndexListener {
   void end_wait(std::uint64_t id);                      // ignores the waits of others
 
   // Returns this node's measurements since the last call, for its peers.
-  std::vector<std::uint64_t> take_latencies() { return std::exchange(unreported_us_, {}); }
+  std::vector<Latency> take_latencies() { return std::exchange(unreported_, {}); }
   // Adds a measurement of any member to the present minute.
-  void add_latency(std::uint64_t us);
+  void add_latency(const Latency& latency);
 
   Progress progress() const;
   // Fills in the minutes and the histograms.
@@ -29,12 +30,13 @@ class Activity final : private IndexListener {
  private:
   struct Minute {
     std::uint64_t uploads = 0, bytes = 0, slowest_us = 0;
-    std::vector<std::uint64_t> latencies_us;
+    Median latency_us;
   };
   struct Sample {
     FolderId folder = 0;
     std::string path;
     Clock::time_point written;
+    std::uint64_t uploads = 1;  // for how many it stands
   };
   void on_entry(FolderId folder, std::string_view path, const PathEntry& was,
                 const PathEntry& is) override;
@@ -48,10 +50,10 @@ class Activity final : private IndexListener {
   LatencyHistogram everywhere_, arrival_;
   std::uint64_t own_uploads_ = 0;
 
-  std::optional<Sample> next_sample_;
-  Clock::time_point sample_due_{};
-  std::map<std::uint64_t, Clock::time_point> waits_;  // by id, so the oldest comes first
-  std::vector<std::uint64_t> unreported_us_;
+  UploadSampler sampler_;
+  std::vector<Sample> chosen_;             // in this turn
+  std::map<std::uint64_t, Sample> waits_;  // by id, so the oldest comes first
+  std::vector<Latency> unreported_;
 
   std::uint64_t applied_ = 0, applied_bytes_ = 0;  // since this node last lacked nothing
   std::deque<std::pair<Clock::time_point, std::uint64_t>> applied_at_;  // of the last seconds

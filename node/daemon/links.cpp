@@ -53,9 +53,9 @@ std::string Links::failure(const NodeId& peer) const {
   return failures_.contains(peer) ? failures_.at(peer) : "";
 }
 
-void Links::send_report(Report report, std::vector<std::uint64_t> latencies_us) {
-  const bool news = std::exchange(own_report_, report) != report || !latencies_us.empty();
-  report.latencies_us = std::move(latencies_us);
+void Links::send_report(Report report, std::vector<Latency> latencies) {
+  const bool news = std::exchange(own_report_, report) != report || !latencies.empty();
+  report.latencies = std::move(latencies);
   const Bytes message = encode_report(report);
   for (auto& [peer, link] : up_) {
     if (news || !link.has_report) link.has_report = transport_->send(peer, Lane::control, message);
@@ -65,8 +65,8 @@ void Links::send_report(Report report, std::vector<std::uint64_t> latencies_us) 
 void Links::take_report(const NodeId& peer, BytesView message) {
   auto report = decode_report(message);
   if (!report) return spdlog::debug("{} sent a malformed report", members_.name_of(peer));
-  if (latencies_us_.size() < kMaxReportedLatencies)
-    std::ranges::copy(report->latencies_us, std::back_inserter(latencies_us_));
+  if (latencies_.size() < kMaxReportedLatencies)
+    std::ranges::copy(report->latencies, std::back_inserter(latencies_));
   reports_[peer] = *std::move(report);
 }
 

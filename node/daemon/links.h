@@ -41,11 +41,11 @@ class Links final : private TransportHandler {
   void flush(bool urgent);  // see Transport::set_urgent()
 
   // Sends the report to each peer that has not got an equal one, or to all if there are latencies.
-  void send_report(Report report, std::vector<std::uint64_t> latencies_us);
+  void send_report(Report report, std::vector<Latency> latencies);
   // Returns the peer's latest report, also after its link went down. Null if there is none.
   const Report* report_of(const NodeId& peer) const;
   // Returns the latencies that peers have reported since the last call.
-  std::vector<std::uint64_t> take_latencies() { return std::exchange(latencies_us_, {}); }
+  std::vector<Latency> take_latencies() { return std::exchange(latencies_, {}); }
 
  private:
   using TokenId = Admissions::TokenId;
@@ -91,7 +91,7 @@ class Links final : private TransportHandler {
   std::map<NodeId, std::string> failures_;
   Report own_report_;
   std::map<NodeId, Report> reports_;
-  std::vector<std::uint64_t> latencies_us_;
+  std::vector<Latency> latencies_;
   std::map<JoinLinkId, Admissions::Newcomer> newcomers_;
   std::deque<Incoming> inbox_;
   std::size_t inbox_bytes_ = 0, bytes_while_stalled_ = 0;

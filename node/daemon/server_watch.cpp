@@ -21,7 +21,7 @@ void ServerWatch::poll(const std::function<StatusReply()>& status) {
   due_ = now + std::max(kReportInterval, peers * kReportIntervalPerPeer);
   if (s.peers.size() > kPeersWithoutPause) earliest_ = now + peers * kMinReportIntervalPerPeer;
   links_.send_report(report_of(s), activity_.take_latencies());
-  for (const std::uint64_t us : links_.take_latencies()) activity_.add_latency(us);
+  for (const Latency& latency : links_.take_latencies()) activity_.add_latency(latency);
   judge(s.id, s.node, state_name(s.state), s.reason);
   for (const PeerStatus& peer : s.peers) judge(peer.id, peer.name, peer.state, peer.reason);
 }

@@ -22,7 +22,8 @@ Bytes encode_report(const Report& report) {
   list(report.problems, PeerStatus::kMaxProblems, [&](const ProblemStatus& p) {
     text(p.folder), text(p.path), text(p.problem), w.varint(p.since.ms);
   });
-  list(report.latencies_us, Report::kMaxLatencies, [&](std::uint64_t us) { w.varint(us); });
+  list(report.latencies, Report::kMaxLatencies,
+       [&](const Latency& l) { w.varint(l.us), w.varint(l.uploads); });
   for (const std::uint64_t bytes : {report.progress.bytes_done, report.progress.bytes_left,
                                     report.disk.free, report.disk.total})
     w.varint(std::min<std::uint64_t>(bytes, kMaxReportNumber));
@@ -43,7 +44,7 @@ std::optional<Report> decode_report(BytesView message) {
   for (std::size_t n = r.count(PeerStatus::kMaxProblems); n > 0; --n)
     report.problems.push_back({text(), text(), text(), WallTime{number()}});
   for (std::size_t n = r.count(Report::kMaxLatencies); n > 0; --n)
-    report.latencies_us.push_back(number());
+    report.latencies.push_back({number(), r.count(UINT32_MAX)});
   report.progress.bytes_done = number(), report.progress.bytes_left = number();
   report.disk = {number(), number()};
   read_trailing_extensions(r);

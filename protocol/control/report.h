@@ -3,11 +3,17 @@
 
 namespace syncline {
 
+// How long a sampled upload took to reach everybody, and for how many uploads that stands.
+struct Latency {
+  std::uint64_t us = 0, uploads = 1;
+  bool operator==(const Latency&) const = default;
+};
+
 // What a node tells its peers about itself (PROTOCOL.md, "Reports"). It is shown to people, and
 // has no effect on what is synced. The functions below are thread-safe.
 struct Report {
   static constexpr std::uint8_t kType = 64;  // beyond the types of the replica's messages
-  static constexpr std::size_t kMaxLatencies = 64;
+  static constexpr std::size_t kMaxLatencies = 128;
 
   std::string state, reason, version;
   std::vector<FolderId> folders;
@@ -15,8 +21,7 @@ struct Report {
   Progress progress;
   std::uint64_t problem_count = 0;
   std::vector<ProblemStatus> problems;
-  // How long the node's sampled uploads took to reach everybody, since its last report.
-  std::vector<std::uint64_t> latencies_us;
+  std::vector<Latency> latencies;  // since its last report
   DiskRoom disk{};
   bool operator==(const Report&) const = default;
 };

@@ -33,7 +33,7 @@ Seeds control_seeds() {
           R"({"path":"a.jpg","nodes":2,"durable":true,"timeout_ms":2000})",
           "2026-01-31T19:00:00.000Z",
           encode_report(
-              {"stopped", "why", "1.0", {1, 2}, 3, {4, 5, 6}, 7, {{"f", "p", "x", {8}}}, {9}}),
+              {"stopped", "why", "1.0", {1, 2}, 3, {4, 5, 6}, 7, {{"f", "p", "x", {8}}}, {{9, 1}}}),
           encode_reply(ControlReply(status)),
           encode_reply(ControlReply(conflicts))};
 }

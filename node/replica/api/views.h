@@ -80,6 +80,7 @@ struct WaitGoal {
   enum class Who : std::uint8_t { all, majority, count } who = Who::all;
   std::size_t count = 0;
   bool durable = false;  // the version must survive a power loss
+  bool passive = false;  // only measures: the members do not hurry
 };
 
 struct WaitView {

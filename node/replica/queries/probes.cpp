@@ -27,7 +27,7 @@ void Probes::on_probe(const NodeId& peer, Probe probe) {
 
 void Probes::set_urgent(const Probe& probe, bool urgent) {
   Tree* tree = find_tree(trees_, probe.folder);
-  if (!tree) return;
+  if (!tree || probe.passive) return;
   tree->set_urgent(probe.path, urgent);
   if (urgent && !tree->has_task(probe.path) && tree->folder().peek(probe.path).pending())
     tree->expedite(probe.path, false);

@@ -22,7 +22,7 @@ Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
     return fail(Error::Code::not_found, key.path + ": this node has no such path");
   if (waits_.size() >= kMaxProbes) return fail(Error::Code::full, "too many waits at once");
   const std::uint64_t id = ++last_id_;
-  advance(waits_[id] = {Probe{id, key.folder, key.path, {}, {}, goal.durable}, goal});
+  advance(waits_[id] = {Probe{id, key.folder, key.path, {}, {}, goal.durable, goal.passive}, goal});
   return id;
 }
 

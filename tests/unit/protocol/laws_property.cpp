@@ -212,13 +212,14 @@ Message example() {
   return *rc::gen::element<Message>(
       Hello{kProtocolVersion, "n", 5, r.dot.actor, true, *vector(), 1, 2, *vector()},
       Announce{r.dot.actor, true, *vector()}, Digest{}, AskVector{}, Need{{{r.dot.actor, 4}}},
-      entries, want, Piece{1, 2, Bytes("xy")}, Unavailable{8}, Probe{1, 1, "p", r.dot, r.hlc, true},
-      ProbeAnswer{5, false}, ProbeAnswer{6, true}, ClockRefusal{r.dot.actor, 100},
-      Lookup{6, 1, "a/b"}, LookupAnswer{6, LookupAnswer::What::live, r.dot},
+      entries, want, Piece{1, 2, Bytes("xy")}, Unavailable{8},
+      Probe{1, 1, "p", r.dot, r.hlc, true, true}, ProbeAnswer{5, false}, ProbeAnswer{6, true},
+      ClockRefusal{r.dot.actor, 100}, Lookup{6, 1, "a/b"},
+      LookupAnswer{6, LookupAnswer::What::live, r.dot},
       LookupAnswer{6, LookupAnswer::What::none, {}},
       LookupAnswer{6, LookupAnswer::What::unsure, {}}, Settle{7, {1, folder_id_of("media")}},
       Settled{7}, HistoryQuery{8, 1, "a", true, {3, 4}, "b"},
-      HistoryPage{8, 2, {{r, 3, 5, r.dot.actor, Kind::file, true}}, "c"});
+      HistoryPage{8, 2, {{r, 3, 5, r.dot.actor, Kind::file, true}}, "c", 6, 7});
 }
 
 RC_GTEST_PROP(MessageLaws, DecodesWhatItEncodes, ()) {

@@ -94,6 +94,17 @@ TEST_F(Transfers, a_wait_passes_the_backlog) {
   EXPECT_THAT(replica(0).wait_state(*wait).have, ::testing::Contains(farm_.node(1)));
 }
 
+TEST_F(Transfers, a_passive_wait_takes_its_turn) {
+  fall_behind();
+  const auto wait = replica(0).start_wait(1, "f59", {.passive = true}, farm_.now());
+  farm_.feed(0, Tick{});
+  farm_.run();
+  EXPECT_THAT(replica(0).wait_state(*wait).lacking, ::testing::Contains(farm_.node(1)));
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_THAT(replica(0).wait_state(*wait).have, ::testing::Contains(farm_.node(1)));
+}
+
 TEST_F(Transfers, a_fresh_upload_waits_only_for_what_is_on_the_link) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   fall_behind();
