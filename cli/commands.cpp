@@ -1,6 +1,7 @@
 #include "cli/commands.h"
 
 #include <fmt/format.h>
+#include <sodium.h>
 
 #include <algorithm>
 #include <chrono>
@@ -16,6 +17,7 @@
 #include "cli/setup.h"
 #include "cli/system.h"
 #include "protocol/control/text.h"
+#include "protocol/key.h"
 
 namespace syncline {
 namespace {
@@ -187,6 +189,10 @@ int tell(const Command& command, const InviteReply& reply) {
                     join_command(reply.token, folder)));
   return kDone;
 }
+// The key alone goes to standard output, so that it can be piped.
+int tell(const Command& command, const KeyReply& reply) {
+  return print((command.json ? json_text(reply) : printable(reply.key)) + "\n") ? kDone : kFailed;
+}
 int tell(const Command& command, const RestoreReply& reply) {
   print(command.json ? json_text(reply) + "\n"
                      : fmt::format("restored {}\n", printable(reply.path)));
@@ -196,9 +202,14 @@ int tell(const Command& command, const EvictReply& reply) {
   print(command.json ? json_text(reply) + "\n"
                      : fmt::format("{} is not a member any more; its files stay on its disk\n",
                                    printable(reply.name)));
+  if (!command.json && !reply.open_keys.empty())
+    fmt::print(stderr,
+               "! It can come back with an open key. To prevent that, run `syncline key revoke ID` "
+               "for: {}\n",
+               printable(fmt::format("{}", fmt::join(reply.open_keys, " "))));
   if (command.json || reply.admitted.empty()) return kDone;
   print(
-      "It had admitted these members. Remove any that you do not know: syncline cluster evict "
+      "It may have admitted these members. Remove any that you do not know: syncline cluster evict "
       "ID\n");
   for (const auto& member : reply.admitted)
     print(fmt::format("  {:.16}  {}\n", to_hex(member.id), printable(member.name)));
@@ -287,6 +298,12 @@ int tell(const Command& command, const DrainReply& reply) {
   fmt::print(stderr, "syncline: timed out: {}; the node goes on draining until `syncline resume`\n",
              printable(why_not_drained(reply)));
   return kTimedOut;
+}
+
+int run(const Command& command, const NewKey& wanted) {
+  if (sodium_init() < 0) return failed({Error::Code::io, "the system gives no random numbers"});
+  const Token key = new_cluster_key(wanted.folder);
+  return tell(command, KeyReply{key_name(key_of(key).admitter), token_text(key)});
 }
 
 int run(const Command& command, const AddFolder& add) {

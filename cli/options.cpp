@@ -11,6 +11,7 @@
 #include "cli/complete.h"
 #include "cli/options_config.h"
 #include "cli/options_history.h"
+#include "cli/options_keys.h"
 #include "cli/options_lb.h"
 #include "cli/options_monitoring.h"
 #include "cli/suggest.h"
@@ -31,7 +32,7 @@ struct Values {
   bool json = false, repair = false, watch = false, durable = false, strict = false,
        accept_deletions = false;
   bool verbose = false;
-  std::optional<decltype(Command::what)> monitoring, config;
+  std::optional<decltype(Command::what)> monitoring, config, key;
   LbCommands lb;
   HistoryOptions history;
 };
@@ -173,7 +174,8 @@ Commands add_commands(CLI::App& app, Values& v) {
   Commands c{};
   c.init = app.add_subcommand("init", "create a cluster with this folder, and start the service");
   add_setup_options(c.init, v);
-  c.run = app.add_subcommand("run", "run the node in the foreground");
+  c.run =
+      app.add_subcommand("run", "run the node in the foreground; SYNCLINE_KEY_FILE makes it join");
   c.restart = app.add_subcommand("restart", "restart the service after a change of config.toml");
   c.cluster = app.add_subcommand("cluster", "invite, join, members, address, leave, evict");
   c.cluster->require_subcommand(1);
@@ -207,6 +209,7 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.evict =
       add_command(*c.cluster, "evict", "remove another node for good, even one that is down", v);
   c.evict->add_option("NODE", v.id, "its name, or the start of its id")->required();
+  add_key_commands(app, v.key, v.json);
   c.status = add_command(app, "status", "show all servers, what they lack, and what is wrong", v);
   c.status->add_flag("--watch", v.watch, "repeat every second, until Ctrl-C");
   c.status->add_flag("--verbose", v.verbose, "also show versions, ports and the traffic of links");
@@ -292,6 +295,8 @@ Command command_of(const Commands& c, const Values& v) {
     out.what = *v.config;
   } else if (v.monitoring) {
     out.what = *v.monitoring;
+  } else if (v.key) {
+    out.what = *v.key;
   } else if (c.folders->parsed()) {
     out.what = ShowFolders{};
   } else if (c.folder_add->parsed()) {
@@ -380,7 +385,7 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
   if (v.home.empty())
     v.home = default_home(user_is_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"))
                  .value_or("");
-  if (v.home.empty()) {
+  if (v.home.empty() && !(v.key && std::holds_alternative<NewKey>(*v.key))) {
     fmt::print(stderr, "syncline: no home directory is known: name one with --home DIR\n");
     return 2;
   }

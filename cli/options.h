@@ -24,6 +24,9 @@ struct SetUpNode {                     // init and join
   bool dry_run = false;
 };
 struct RestartNode {};
+struct NewKey {
+  std::string folder = "uploads";  // its name
+};
 struct AddFolder {
   FolderAddRequest request;
   bool dry_run = false;
@@ -67,7 +70,7 @@ struct ImportRsync {
 using Ask = ControlRequest;  // everything else is one request and its answer
 
 struct Command {
-  std::variant<StartNode, SetUpNode, RestartNode, AddFolder, ShowStatus, ShowEvents,
+  std::variant<StartNode, SetUpNode, RestartNode, NewKey, AddFolder, ShowStatus, ShowEvents,
                PrintMonitoring, RunVerify, RunRewind, RunPurge, ShowDeleted, ShowFolders, ShowDiff,
                PrintLb, CheckLb, ImportRsync, Ask>
       what;

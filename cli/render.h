@@ -15,6 +15,7 @@ std::string render_folders(const StatusReply& status);
 std::string render(const MembersReply& members);
 std::string render(const PreviewReply& preview);
 std::string render(const InviteReply& invite);
+std::string render(const KeysReply& keys);
 std::string render(const ConflictsReply& conflicts);
 std::string render(const ConflictShowReply& conflict);
 std::string render(const HistoryReply& history);

@@ -201,6 +201,20 @@ std::string render(const MembersReply& reply) {
   return table.text();
 }
 
+std::string render(const KeysReply& reply) {
+  if (reply.keys.empty()) return "no keys, and no open invitations\n";
+  Table table({{"id", kLeft},
+               {"kind", kLeft},
+               {"state", kLeft},
+               {"members", kRight},
+               {"ends", kLeft},
+               {"issued by", kLeft}});
+  for (const KeyStatus& key : reply.keys)
+    table.row({key.id, key.kind, key.state, human_count(key.admitted),
+               key.expires.ms == 0 ? "never" : iso8601(key.expires), key.issuer});
+  return table.text();
+}
+
 // The token alone on standard output, so that it can be piped.
 std::string render(const InviteReply& invite) { return printable(invite.token) + "\n"; }
 

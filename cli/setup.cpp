@@ -136,6 +136,12 @@ Result<int> set_up_node(const Command& command, const SetUpNode& setup) {
   const auto node = parse_setup_report(made->output);
   if (!node) return tl::unexpected(node.error());
   if (command.json) fmt::print("{}", made->output);
+  if (!node->changed) {
+    if (!command.json)
+      fmt::print("Nothing to do: {} is set up already, with the folder {}. See: syncline status\n",
+                 node->node, printable(node->folder));
+    return 0;
+  }
   return start_new_node(*node, command.json).map([] { return 0; });
 }
 

@@ -33,14 +33,11 @@ int failed(const Error& error) {
 }
 
 // `syncline` reads this, and words it for people.
-int report(const Home& home) {
-  const NodeId admitted_by =
-      std::ranges::find(home.members, home.identity.node, &Member::node)->admitted_by;
-  const auto inviter = std::ranges::find(home.members, admitted_by, &Member::node);
-  fmt::print("{}\n", json_text(SetupReport{
-                         home.config.name, home.identity.node, home.cluster.cluster, home.path,
-                         home.folders.front().settings.path, home.config.listen, home.config.http,
-                         inviter == home.members.end() ? "" : inviter->name}));
+int report(const Home& home, const std::string& inviter, bool changed) {
+  fmt::print("{}\n",
+             json_text(SetupReport{home.config.name, home.identity.node, home.cluster.cluster,
+                                   home.path, home.folders.front().settings.path,
+                                   home.config.listen, home.config.http, inviter, changed}));
   return kDone;
 }
 
@@ -89,6 +86,19 @@ int print_needs(const std::string& path) {
   return kDone;
 }
 
+// A repeated command succeeds, also while the node runs and after the token has expired.
+int set_up(bool founding, const SetupOptions& options) {
+  const std::string text = founding ? "" : read_token();
+  std::optional<ClusterId> cluster;
+  if (!founding) cluster = parse_token(text).value_or(Token{}).cluster;
+  if (const auto same = find_same_home(options, cluster)) return report(*same, "", false);
+  const auto made = founding ? init_home(options) : join_cluster(text, options, &Transport::create);
+  if (!made) return failed(made.error());
+  const std::string warning = folder_owner_warning(made->path, made->folders.front());
+  if (!warning.empty()) fmt::print(stderr, "syncline: {}\n", warning);
+  return report(*made, founding ? "" : made->members.front().name, true);
+}
+
 int run_home(const char* home) { return run_node({home}); }
 
 int run_command(const CLI::App& app, Arguments& a) {
@@ -104,13 +114,7 @@ int run_command(const CLI::App& app, Arguments& a) {
     fmt::print("{}\n", encode_reply(*preview));
     return kDone;
   }
-  const bool founding = app.got_subcommand("init");
-  const auto made =
-      founding ? init_home(a.setup) : join_cluster(read_token(), a.setup, &Transport::create);
-  if (!made) return failed(made.error());
-  const std::string warning = folder_owner_warning(made->path, made->folders.front());
-  if (!warning.empty()) fmt::print(stderr, "syncline: {}\n", warning);
-  return report(*made);
+  return set_up(app.got_subcommand("init"), a.setup);
 }
 
 }  // namespace

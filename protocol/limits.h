@@ -37,7 +37,8 @@ inline constexpr std::size_t address_bytes = 272;     // HOST:PORT
 inline constexpr std::size_t addresses = 16;          // per member
 inline constexpr std::size_t token_bytes = 8 * 1024;  // as text
 inline constexpr std::size_t join_members = 64;       // in a JoinReply
-inline constexpr std::size_t invites = 256;           // outstanding per node
+inline constexpr std::size_t open_keys = 256;         // lasting keys and invitations
+inline constexpr std::size_t listed_keys = 2048;      // in `key list`, and in a home
 inline constexpr std::uint32_t invite_uses = 1000;
 inline constexpr std::uint64_t invite_ttl_ms = 30ull * 24 * 3600 * 1000;
 
@@ -67,7 +68,7 @@ inline constexpr std::size_t handshake_sources = 1024;  // addresses with their 
 inline constexpr std::size_t join_links = 16;           // open at once
 inline constexpr std::size_t pending_inits = 4;         // unanswered handshakes per peer
 inline constexpr std::size_t resolver_queries = 32;     // running at once
-inline constexpr std::size_t resolved_addresses = 8;    // per host name
+inline constexpr std::size_t resolved_addresses = 256;  // per host name
 
 // The control socket and status reports.
 inline constexpr std::size_t control_clients = 64;

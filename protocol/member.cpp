@@ -142,11 +142,11 @@ void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key) {
 bool verify(const Member& member, const ClusterId& cluster) { return verify_it(member, cluster); }
 bool verify(const Actor& actor, const ClusterId& cluster) { return verify_it(actor, cluster); }
 
-void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& inviter) {
-  crypto_sign_ed25519_sk_to_pk(member.admitted_by.bytes.data(), inviter.bytes.data());
+void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& admitter) {
+  crypto_sign_ed25519_sk_to_pk(member.admitted_by.bytes.data(), admitter.bytes.data());
   const Bytes text = admission_statement(member, cluster);
   crypto_sign_detached(member.admission.bytes.data(), nullptr, raw(text), text.size(),
-                       inviter.bytes.data());
+                       admitter.bytes.data());
 }
 
 bool verify_admission(const Member& member, const ClusterId& cluster) {

@@ -19,7 +19,7 @@ struct Member {
   Signature64 signature;               // by `node` over ("syncline member", cluster id, link_key)
   std::string name;                    // valid_node_name()
   std::vector<std::string> addresses;  // HOST:PORT each; if empty, the member must dial us
-  NodeId admitted_by;                  // zero for the founder
+  NodeId admitted_by;                  // ClusterKey::admitter; zero for the founder
   MemberState state = MemberState::joined;
   std::string http;         // HOST:PORT of its HTTP server, possibly 0.0.0.0; empty if unknown
   Signature64 admission{};  // by `admitted_by`; zero for the founder
@@ -81,8 +81,8 @@ void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key);
 // True if `signature` is valid for this cluster. Costs about 0.1 ms.
 bool verify(const Member& member, const ClusterId& cluster);
 bool verify(const Actor& actor, const ClusterId& cluster);
-// Sets `admitted_by` and `admission` from the inviter's key.
-void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& inviter);
+// Sets `admitted_by` and `admission` from admitter_of() a key's seed.
+void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& admitter);
 bool verify_admission(const Member& member, const ClusterId& cluster);
 
 // check() and the decoders fail with Error::invalid for a bad name, address, length or state. They
@@ -97,7 +97,7 @@ Result<Actor> decode_actor(BytesView bytes);
 Result<Departure> decode_departure(BytesView bytes);
 Result<ClusterFolder> decode_folder(BytesView bytes);
 
-// The two messages of `cluster join`, over a link whose key is the token's secret.
+// The two messages of a join link, in `cluster join` and in a knock.
 struct JoinRequest {
   std::uint32_t version = 0;  // the newest one that the new node speaks; always comes first
   Member member;              // signed by the new node; the inviter replaces wildcard addresses
@@ -116,7 +116,7 @@ struct JoinReply {
   Key32 psk;                        // of the links between members; secret
   Member you;                       // as admitted, with the addresses that the others will use
   std::vector<JoinFolder> folders;  // at most limits::folders
-  std::vector<Member> members;      // includes the inviter; at most limits::join_members
+  std::vector<Member> members;      // the sender first; at most limits::join_members
   FolderOwner owner{};              // of the inviter's first folder
   bool operator==(const JoinReply&) const = default;
 };

@@ -3,17 +3,19 @@
 #include <fmt/format.h>
 #include <sodium.h>
 
+#include <algorithm>
 #include <cassert>
 
 #include "protocol/address.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
+#include "protocol/member.h"
 
 namespace syncline {
 namespace {
 
 constexpr std::string_view kPrefix = "syncline-";
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kVersion = 2;
 constexpr std::size_t kChecksumBytes = 4;  // against a bad paste, not against an attacker
 constexpr int kBase64 = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
 
@@ -32,15 +34,45 @@ std::string_view trimmed(std::string_view text) {
   return text.substr(first, text.find_last_not_of(blanks) - first + 1);
 }
 
+bool is_well_formed(const Token& token) {
+  if (!token.is_invitation())
+    return token.addresses.empty() && token.secrets && valid_folder_name(token.secrets->folder);
+  const auto can_be_dialed = [](const std::string& text) {
+    const auto address = parse_address(text);
+    return address && address->port != 0;
+  };
+  return !token.secrets && !token.addresses.empty() &&
+         token.addresses.size() <= limits::addresses &&
+         std::ranges::all_of(token.addresses, can_be_dialed);
+}
+
+Token read_token_fields(Reader& r) {
+  Token token;
+  token.cluster = r.id<ClusterId>(), token.door = r.id<Key32>(), token.seed = r.id<Key32>();
+  token.expires.ms = r.u64();
+  if (token.is_invitation()) {
+    for (std::size_t n = r.count(limits::addresses); n > 0 && r.ok(); --n)
+      token.addresses.emplace_back(r.bytes(limits::address_bytes));
+    return token;
+  }
+  Token::Secrets& secrets = token.secrets.emplace();
+  secrets.hash_key = r.id<Key32>(), secrets.psk = r.id<Key32>();
+  secrets.folder = r.bytes(limits::name_bytes);
+  return token;
+}
+
 }  // namespace
 
 std::string token_text(const Token& token) {
-  assert(!token.addresses.empty() && token.addresses.size() <= limits::addresses);
+  assert(is_well_formed(token));
   Writer w;
-  w.u8(kVersion), w.id(token.cluster), w.id(token.inviter_key);
-  w.raw({reinterpret_cast<const char*>(token.id.data()), token.id.size()});
-  w.id(token.secret), w.u64(token.expires.ms), w.varint(token.addresses.size());
-  for (const auto& a : token.addresses) w.bytes(a);
+  w.u8(kVersion), w.id(token.cluster), w.id(token.door), w.id(token.seed), w.u64(token.expires.ms);
+  if (token.secrets) {
+    w.id(token.secrets->hash_key), w.id(token.secrets->psk), w.bytes(token.secrets->folder);
+  } else {
+    w.varint(token.addresses.size());
+    for (const auto& a : token.addresses) w.bytes(a);
+  }
   const Bytes body = w.data() + checksum(w.data());
   std::string base64(sodium_base64_ENCODED_LEN(body.size(), kBase64), '\0');
   sodium_bin2base64(base64.data(), base64.size(),
@@ -49,15 +81,14 @@ std::string token_text(const Token& token) {
   return std::string(kPrefix) + base64;
 }
 
-Result<Token> parse_token(std::string_view text) {
-  const auto bad = [](std::string_view why) {
-    return fail(Error::Code::invalid, fmt::format("the token {}", why));
+Result<Token> parse_token_as(std::string_view noun, std::string_view text) {
+  const auto bad = [noun](std::string_view why) {
+    return fail(Error::Code::invalid, fmt::format("the {} {}", noun, why));
   };
-  constexpr std::string_view cut =
-      "is damaged or cut off: copy everything that `syncline cluster invite` printed";
+  constexpr std::string_view cut = "is damaged or cut off: copy all that `syncline` printed";
   text = trimmed(text);
   if (!text.starts_with(kPrefix))
-    return bad("does not start with \"syncline-\": this is not a join token");
+    return bad(fmt::format("does not start with \"syncline-\": this is not a join {}", noun));
   text.remove_prefix(kPrefix.size());
   if (text.size() > limits::token_bytes) return bad("is too long");
 
@@ -72,19 +103,10 @@ Result<Token> parse_token(std::string_view text) {
   if (checksum(content) != BytesView(body).substr(content.size())) return bad(cut);
 
   Reader r(content);
-  Token token;
   if (r.u8() != kVersion)
     return bad("is from another version of syncline: use the same version on all nodes");
-  token.cluster = r.id<ClusterId>(), token.inviter_key = r.id<Key32>();
-  const BytesView id = r.raw(token.id.size());
-  if (r.ok()) std::copy(id.begin(), id.end(), token.id.begin());
-  token.secret = r.id<Key32>(), token.expires.ms = r.u64();
-  for (std::size_t n = r.count(limits::addresses); n > 0 && r.ok(); --n)
-    token.addresses.emplace_back(r.bytes(limits::address_bytes));
-  if (!r.done() || token.addresses.empty()) return bad("is malformed");
-  for (const auto& a : token.addresses)
-    if (const auto address = parse_address(a); !address || address->port == 0)
-      return bad("is malformed");
+  Token token = read_token_fields(r);
+  if (!r.done() || !is_well_formed(token)) return bad("is malformed");
   return token;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,22 +14,30 @@ namespace syncline {
 
 using TokenId = std::array<std::uint8_t, 8>;
 
-// A secret invitation. With it a new node finds the inviter, and each authenticates the other. See
-// MEMBERSHIP.md, "Token".
+// A key as its holder has it. An invitation is a key with an end and some addresses. A lasting key
+// has the cluster's secrets instead, so that a server can start alone. See MEMBERSHIP.md, "Keys".
 struct Token {
+  struct Secrets {
+    Key32 hash_key, psk;
+    std::string folder;  // the name of the first folder; valid_folder_name()
+    bool operator==(const Secrets&) const = default;
+  };
   ClusterId cluster;
-  Key32 inviter_key;                   // X25519
-  TokenId id{};                        // sent in clear
-  Key32 secret;                        // the PSK of the join link; never sent
-  WallTime expires;                    // by the inviter's clock, which decides
-  std::vector<std::string> addresses;  // of the inviter, HOST:PORT, 1..limits::addresses
+  Key32 door;                            // door_key() of the cluster
+  Key32 seed;                            // never sent, and no member stores it
+  WallTime expires{};                    // by the clock of the member that is asked; 0: never
+  std::vector<std::string> addresses{};  // of an invitation: 1..limits::addresses HOST:PORT
+  std::optional<Secrets> secrets{};      // of a lasting key
+
+  bool is_invitation() const { return expires.ms != 0; }
   bool operator==(const Token&) const = default;
 };
 
-// Returns the text that `cluster invite` prints: "syncline-", then base64url with a checksum.
+// Returns the text that people paste: "syncline-", then base64url with a checksum.
 std::string token_text(const Token& token);
-// Parses a token, ignoring surrounding blanks. Fails with Error::invalid. The message never quotes
-// the token.
-Result<Token> parse_token(std::string_view text);
+// Parses a token, ignoring surrounding blanks. Fails with Error::invalid. The message calls the
+// text by `noun`, and never quotes it.
+Result<Token> parse_token_as(std::string_view noun, std::string_view text);
+inline Result<Token> parse_token(std::string_view text) { return parse_token_as("token", text); }
 
 }  // namespace syncline

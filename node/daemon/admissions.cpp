@@ -5,66 +5,98 @@
 
 #include "node/daemon/previews.h"
 #include "node/home/folder_owner.h"
-#include "node/home/invites_file.h"
 
 namespace syncline {
 
-Status Admissions::load() {
-  return load_invites(home_.path).map([this](Invites i) { invites_ = std::move(i); });
+static Key32 random_seed() {
+  Key32 seed;
+  randombytes_buf(seed.bytes.data(), seed.bytes.size());
+  return seed;
 }
 
-Status Admissions::keep(Invites changed) {
-  return save_invites(home_.path, changed).map([&] { invites_ = std::move(changed); });
+AdmitContext Admissions::context() const {
+  return {home_.cluster, members_.all(), members_.keys(), WallTime{current_time().wall_ms}};
 }
 
-Result<ControlReply> Admissions::invite(const InviteRequest& request) {
+// By then MemberDriver has also written HOME/keys, which outlasts a power loss.
+void Admissions::answer_when_stored(ControlReply reply, ControlAnswer answer) {
+  driver_.defer([this, reply = std::move(reply), answer = std::move(answer)] {
+    if (const std::string& why = driver_.problem(); !why.empty())
+      return answer(fail(Error::Code::full, why + "; try again when that is fixed"));
+    answer(reply);
+  });
+}
+
+void Admissions::invite(const InviteRequest& request, ControlAnswer answer) {
+  std::vector<Member> others;  // those most likely to be there later come first
+  for (const PeerView& peer : driver_.replica().peers())
+    if (const Member* m = members_.find(peer.node); m && peer.linked) others.push_back(*m);
+  std::ranges::stable_partition(others, [](const Member& m) { return !m.ephemeral; });
+  const auto token = issue_invitation(random_seed(), request.ttl_ms, others, context());
+  if (!token) return answer(tl::unexpected(token.error()));
+  ClusterKey key = key_of(*token);
+  key.uses = request.uses;
+  sign(key, home_.cluster.cluster, home_.identity.signing);
+  members_.handle(AddKey{key});
+  answer_when_stored(InviteReply{token_text(*token), key.expires, key.uses}, std::move(answer));
+}
+
+void Admissions::issue(ControlAnswer answer) {
+  const auto token = issue_key(random_seed(), context());
+  if (!token) return answer(tl::unexpected(token.error()));
+  const ClusterKey key = key_of(*token);
+  members_.handle(AddKey{key});
+  spdlog::info("key {} was issued by this node", key_name(key.admitter));
+  answer_when_stored(KeyReply{key_name(key.admitter), token_text(*token)}, std::move(answer));
+}
+
+void Admissions::revoke(const KeyRevokeRequest& request, ControlAnswer answer) {
   if (members_.is_gone())
-    return fail(Error::Code::refused, "this node is not a member any more: invite on one that is");
-  const Member* self = members_.find(home_.identity.node);
-  Token token{home_.cluster.cluster,
-              home_.identity.link.public_key,
-              {},
-              {},
-              {},
-              self && !self->addresses.empty() ? self->addresses : own_addresses(home_.config)};
-  randombytes_buf(token.id.data(), token.id.size());
-  randombytes_buf(token.secret.bytes.data(), token.secret.bytes.size());
-  Invites invites = invites_;
-  const auto reply = invites.issue(std::move(token), request, WallTime{current_time().wall_ms});
-  if (!reply) return tl::unexpected(reply.error());
-  if (const Status kept = keep(std::move(invites)); !kept) return tl::unexpected(kept.error());
-  return *reply;
+    return answer(fail(Error::Code::refused, "this node is not a member any more"));
+  const auto named = members_.keys().named(request.id);
+  if (!named) return answer(tl::unexpected(named.error()));
+  KeysReply reply;
+  for (const NodeId& admitter : *named) {
+    ClusterKey key = *members_.keys().find(admitter);
+    key.revoked = true;
+    reply.keys.push_back(members_.describe(key, context().now));
+    members_.handle(RevokeKey{admitter});
+    spdlog::info("key {} was revoked by this node", key_name(admitter));
+  }
+  answer_when_stored(std::move(reply), std::move(answer));
 }
 
-std::optional<Key32> Admissions::token_secret(const TokenId& token_id) {
-  return invites_.secret(token_id, WallTime{current_time().wall_ms});
+std::optional<Key32> Admissions::token_secret(const TokenId& token_id) const {
+  const ClusterKey* key = members_.keys().find(token_id);
+  return key && !members_.is_gone() ? std::optional(key->secret) : std::nullopt;
 }
 
-Bytes Admissions::answer(const Newcomer& newcomer, BytesView message) {
-  if (const auto query = decode_preview_query(message)) {
-    spdlog::info("a dry run from {} asks about {} paths", newcomer.address, query->paths.size());
-    JoinReply reply;
-    reply.refusal = name_objection(query->node, members_.all());
-    if (!reply.refusal.empty()) return encode_join_reply(reply);
-    return encode_preview_answer(
-        preview_versions(driver_.index(), home_.folders.front().id, query->paths));
-  }
-  Invites invites = invites_;
-  const AdmitContext context{home_.cluster, home_.identity.signing, members_.all(), invites,
-                             WallTime{current_time().wall_ms}};
-  Admission admission = admit(message, newcomer.key, newcomer.token_id, newcomer.address, context);
-  if (const Status kept = admission.admitted ? keep(std::move(invites)) : Status(); !kept) {
-    admission = {};
-    admission.reply.refusal = kept.error().message;
-  }
-  if (admission.admitted) {
+Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query) const {
+  spdlog::info("a dry run from {} asks about {} paths", caller.address, query.paths.size());
+  JoinReply reply;
+  reply.refusal = key_objection(caller.token_id, context());
+  if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());
+  if (!reply.refusal.empty()) return encode_join_reply(reply);
+  return encode_preview_answer(
+      preview_versions(driver_.index(), home_.folders.front().id, query.paths));
+}
+
+Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {
+  if (const auto query = decode_preview_query(message)) return {answer_dry_run(caller, *query)};
+  Admission admission = admit(message, caller.key, caller.token_id, caller.address, context());
+  if (const auto& member = admission.admitted) {
     admission.reply.owner = read_folder_owner(home_.folders.front().settings.path);
-    members_.handle(Admitted{*admission.admitted});
-    spdlog::info("{} joined from {}", admission.admitted->name, newcomer.address);
-  } else {
-    spdlog::warn("a join from {} was refused: {}", newcomer.address, admission.reply.refusal);
+    if (admission.knocker.is_zero())
+      members_.handle(Admitted{*member});
+    else
+      members_.handle(Introduced{*member});
+    spdlog::info("{} joined from {}", member->name, caller.address);
+  } else if (const std::string& why = admission.reply.refusal; !why.empty()) {
+    const auto level =
+        std::exchange(last_refusal_, why) == why ? spdlog::level::debug : spdlog::level::warn;
+    spdlog::log(level, "a join from {} was refused: {}", caller.address, why);
   }
-  return encode_join_reply(admission.reply);
+  return {encode_join_reply(admission.reply), admission.knocker};
 }
 
 }  // namespace syncline

@@ -1,35 +1,46 @@
 #pragma once
 #include "node/daemon/member_driver.h"
+#include "protocol/preview.h"
 
 namespace syncline {
 
-// The inviter's I/O in `cluster invite` and `cluster join`. Owns the open invitations.
+// Carries out `cluster invite` and `key`, and answers at the door. node/membership/admission.h has
+// the decisions.
 class Admissions {
  public:
-  using TokenId = std::array<std::uint8_t, 8>;
-  struct Newcomer {  // as authenticated by the handshake
+  struct Caller {  // as authenticated by the handshake
     Key32 key;
     TokenId token_id;
     std::string address;
   };
+  struct Answer {
+    Bytes reply;       // send it after the next commit
+    NodeId knocker{};  // as in Admission
+  };
   Admissions(const Home& home, ReplicaDriver& driver, MemberDriver& members)
       : home_(home), driver_(driver), members_(members) {}
 
-  Status load();  // reads HOME/invites; call first
-  Result<ControlReply> invite(const InviteRequest& request);
-  // Returns nullopt if the token is unknown, expired or used.
-  std::optional<Key32> token_secret(const TokenId& token_id);
-  // Admits or refuses the newcomer, or answers its dry run. Returns the encoded reply; send it
-  // after the next commit.
-  Bytes answer(const Newcomer& newcomer, BytesView message);
+  void invite(const InviteRequest& request, ControlAnswer answer);
+  void issue(ControlAnswer answer);
+  void revoke(const KeyRevokeRequest& request, ControlAnswer answer);
+  KeysReply list() const { return members_.list_keys(context().now); }
+
+  // Returns what this node knows now. Valid until the members change.
+  AdmitContext context() const;
+  // Returns nullopt if the key is unknown. A closed key opens a link, so that its holder learns why
+  // it is refused, and so that the members which it has admitted can knock.
+  std::optional<Key32> token_secret(const TokenId& token_id) const;
+  // Admits or refuses the caller, or answers its dry run.
+  Answer answer(const Caller& caller, BytesView message);
 
  private:
-  Status keep(Invites changed);
+  void answer_when_stored(ControlReply reply, ControlAnswer answer);
+  Bytes answer_dry_run(const Caller& caller, const PreviewQuery& query) const;
 
   const Home& home_;
   ReplicaDriver& driver_;
   MemberDriver& members_;
-  Invites invites_;
+  std::string last_refusal_;  // a refused node knocks again every second
 };
 
 }  // namespace syncline

@@ -6,8 +6,10 @@
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
 #include "node/daemon/deleted_files.h"
+#include "node/daemon/discovery.h"
 #include "node/daemon/disk_gauge.h"
 #include "node/daemon/farm_settings.h"
+#include "node/daemon/first_start.h"
 #include "node/daemon/history_commands.h"
 #include "node/daemon/hook.h"
 #include "node/daemon/previews.h"
@@ -70,6 +72,7 @@ class Daemon final : private ControlHandler {
   Links links_{home_, loop_, driver_, members_, admissions_};
   LoopScheduler scheduler_{loop_, executor_};
   Addresses addresses_{home_, scheduler_, members_, links_};
+  Discovery discovery_{home_, loop_, members_, admissions_, links_};
   JobRunner jobs_{scheduler_, [this](FolderId id) { return folders_.runner(id); },
                   [this](Event e) { driver_.post(std::move(e)); }};
   FarmSettings settings_{home_, driver_, members_, folders_, links_};
@@ -137,7 +140,6 @@ Status Daemon::run() {
   members_.open(driver_.index(), driver_.replica());
   events_.open(), hook_.open(), alarm_hook_.open(), activity_.open(), owners_.open();
   folders_.load();
-  if (Status s = admissions_.load(); !s) return s;
   if (Status s = links_.listen(); !s) return s;
   if (Status s = start_servers(); !s) return s;
   settings_.update();  // before the first Tick: config.toml may keep less of the history
@@ -151,6 +153,7 @@ Status Daemon::run() {
   spdlog::info("node {} serves {}; links on {}, HTTP on {}", home_.config.name,
                folders_.all().front()->path(), address, http_->local_address());
   process_events();  // loads the member list, or the first handshakes would be refused
+  discovery_.start();
   loop_.post(notify_ready);
   loop_.run();
   shut_down();
@@ -237,9 +240,10 @@ void Daemon::execute(Effect& effect) {
 }
 
 StatusReply Daemon::status(bool thorough) {
-  StatusReply reply =
-      status_.report(availability_.ready(), http_->local_address(),
-                     {recovery_.problem(), hook_.problem(), alarm_hook_.problem()}, thorough);
+  StatusReply reply = status_.report(
+      availability_.ready(), http_->local_address(),
+      {recovery_.problem(), hook_.problem(), alarm_hook_.problem(), discovery_.problem()},
+      thorough);
   reply.disk = disks_.read();
   return reply;
 }
@@ -256,7 +260,10 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const MembersRequest&) { answer(members_.list()); },
       [&](const EvictRequest& r) { members_.evict(r, answer); },
       [&](const AddressRequest& r) { answer(addresses_.tell(r)); },
-      [&](const InviteRequest& r) { answer(admissions_.invite(r)); },
+      [&](const InviteRequest& r) { admissions_.invite(r, answer); },
+      [&](const KeysRequest&) { answer(admissions_.list()); },
+      [&](const KeyIssueRequest&) { admissions_.issue(answer); },
+      [&](const KeyRevokeRequest& r) { admissions_.revoke(r, answer); },
       [&](const ConflictsRequest& r) { answer(conflicts_.list(r)); },
       [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },
       [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
@@ -289,6 +296,9 @@ int run_node(const RunOptions& options) {
     notify_failure(e.message);
     return 1;
   };
+  const auto goes_on = await_home(options.home);
+  if (!goes_on) return refuse(goes_on.error());
+  if (!*goes_on) return 0;
   auto home = load_home(options.home);
   if (!home) return refuse(home.error());
   auto lock = HomeLock::take(home->path);

@@ -39,9 +39,10 @@ void EventLog::note_members() {
     if (member.state != MemberState::joined || driver_.index().meta(key(member.node))) continue;
     driver_.index().put_meta(key(member.node), "1");
     if (is_new_index) continue;
+    const std::string admitter = members_.admitter_name(member);
     raise({.type = "joined",
            .server = member.name,
-           .text = fmt::format("admitted by {}, at {}", members_.name_of(member.admitted_by),
+           .text = fmt::format("admitted by {}, at {}", admitter.empty() ? "nobody" : admitter,
                                fmt::join(member.addresses, " "))});
   }
 }

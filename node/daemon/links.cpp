@@ -19,11 +19,13 @@ Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& 
       driver_(driver),
       members_(members),
       admissions_(admissions),
+      door_{door_secret(home.cluster.psk), door_key(home.cluster.psk)},
       rate_alarm_(loop.alarm([this] { apply_rate(); })) {}
 
 Status Links::listen() {
   auto transport = Transport::create(
-      {home_.config.listen, home_.cluster.cluster, home_.cluster.psk, home_.identity.link}, *this);
+      {home_.config.listen, home_.cluster.cluster, home_.cluster.psk, home_.identity.link, door_},
+      *this);
   if (!transport) return tl::unexpected(transport.error());
   transport_ = std::move(*transport);
   apply_rate();
@@ -106,6 +108,19 @@ void Links::remember_address(const NodeId& peer, const std::string& address) {
 
 void Links::remember_addresses() {
   for (const auto& [peer, link] : up_) remember_address(peer, transport_->stats(peer).address);
+}
+
+void Links::found_at(const NodeId& peer, const std::string& address) {
+  if (peer != home_.identity.node && !up_.contains(peer)) remember_address(peer, address);
+}
+
+std::set<std::string> Links::linked_addresses() const {
+  std::set<std::string> all;
+  for (const auto& [peer, link] : up_) {
+    all.insert(transport_->stats(peer).address);
+    if (const Member* m = members_.find(peer)) all.insert(m->addresses.begin(), m->addresses.end());
+  }
+  return all;
 }
 
 void Links::receive() {
@@ -223,21 +238,41 @@ void Links::caller_refused(const std::string& address, const std::string& reason
 
 std::optional<Key32> Links::token_secret(const TokenId& id) { return admissions_.token_secret(id); }
 
+void Links::knock(const std::string& address, const Knock& knock, KnockDone done) {
+  const JoinLinkId link = transport_->join({door_.public_key, knock.id, knock.secret, {address}});
+  knocks_[link] = {knock.request, std::move(done)};
+}
+
 void Links::join_opened(JoinLinkId link, const Key32& key, const TokenId& token_id,
                         const std::string& address) {
-  newcomers_[link] = {key, token_id, address};
+  if (knocks_.contains(link))
+    transport_->join_send(link, knocks_.at(link).request);
+  else
+    callers_[link] = {key, token_id, address};
 }
 
 // Joins are decided one per commit, so that each sees the member admitted before it.
 void Links::join_received(JoinLinkId link, BytesView message) {
-  const auto newcomer = newcomers_.extract(link);
-  if (!newcomer) return;
-  driver_.defer([this, link, who = newcomer.mapped(), request = Bytes(message)] {
-    driver_.defer([this, link, reply = admissions_.answer(who, request)] {
+  if (const auto knock = knocks_.extract(link)) {
+    transport_->join_close(link);
+    return knock.mapped().done(Bytes(message));
+  }
+  const auto caller = callers_.extract(link);
+  if (!caller) return;
+  driver_.defer([this, link, who = caller.mapped(), request = Bytes(message)] {
+    Admissions::Answer answer = admissions_.answer(who, request);
+    if (!answer.knocker.is_zero()) found_at(answer.knocker, who.address);
+    driver_.defer([this, link, reply = std::move(answer.reply)] {
       transport_->join_send(link, reply);
       transport_->join_close(link);
     });
   });
+}
+
+void Links::join_closed(JoinLinkId link, const std::string& reason) {
+  callers_.erase(link);
+  if (const auto knock = knocks_.extract(link))
+    knock.mapped().done(fail(Error::Code::refused, reason));
 }
 
 }  // namespace syncline

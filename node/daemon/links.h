@@ -28,6 +28,15 @@ class Links final : private TransportHandler {
   void remember_address(const NodeId& peer, const std::string& address);
   // Does that for every link. A link follows its peer to a new address without an event.
   void remember_addresses();
+  // Remembers where a knock has met a member, unless there is a link to it.
+  void found_at(const NodeId& peer, const std::string& address);
+  bool is_alone() const { return up_.empty(); }
+  // Returns the addresses of the linked peers: where they are heard, and what they have published.
+  std::set<std::string> linked_addresses() const;
+
+  // Sends a request over a join link to `address`. Calls `done` once, within receive().
+  using KnockDone = std::function<void(const Result<Bytes>& reply)>;
+  void knock(const std::string& address, const Knock& knock, KnockDone done);
 
   // Reads the socket and posts events. Messages of Lane::small wait in the inbox.
   void receive();
@@ -48,7 +57,10 @@ class Links final : private TransportHandler {
   std::vector<Latency> take_latencies() { return std::exchange(latencies_, {}); }
 
  private:
-  using TokenId = Admissions::TokenId;
+  struct Knocking {
+    Bytes request;
+    KnockDone done;
+  };
   struct Incoming {
     NodeId peer;
     SharedBytes message;
@@ -74,7 +86,7 @@ class Links final : private TransportHandler {
   std::optional<Key32> token_secret(const TokenId& id) override;
   void join_opened(JoinLinkId, const Key32&, const TokenId&, const std::string& address) override;
   void join_received(JoinLinkId link, BytesView message) override;
-  void join_closed(JoinLinkId link, const std::string&) override { newcomers_.erase(link); }
+  void join_closed(JoinLinkId link, const std::string& reason) override;
   void post(Incoming& incoming);
   void take_report(const NodeId& peer, BytesView message);
   void apply_rate();
@@ -83,6 +95,7 @@ class Links final : private TransportHandler {
   ReplicaDriver& driver_;
   MemberDriver& members_;
   Admissions& admissions_;
+  const LinkKeys door_;
   Loop::Alarm& rate_alarm_;
   std::unique_ptr<Transport> transport_;
   std::map<NodeId, Link> up_;
@@ -92,7 +105,8 @@ class Links final : private TransportHandler {
   Report own_report_;
   std::map<NodeId, Report> reports_;
   std::vector<Latency> latencies_;
-  std::map<JoinLinkId, Admissions::Newcomer> newcomers_;
+  std::map<JoinLinkId, Admissions::Caller> callers_;
+  std::map<JoinLinkId, Knocking> knocks_;
   std::deque<Incoming> inbox_;
   std::size_t inbox_bytes_ = 0, bytes_while_stalled_ = 0;
   Bandwidth bandwidth_ = home_.config.bandwidth;

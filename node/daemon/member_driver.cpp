@@ -6,7 +6,7 @@ namespace syncline {
 
 MemberDriver::MemberDriver(const Home& home, ReplicaDriver& driver)
     : Members({home.cluster.cluster, home.identity.node, home.identity.signing, home.config.name,
-               home.members}),
+               home.members, home.keys}),
       home_(home),
       driver_(driver) {}
 
@@ -14,7 +14,10 @@ void MemberDriver::handle(const MemberEvent& event) {
   for (const MemberEffect& effect : step(event, current_time())) {
     if (std::holds_alternative<MembersChanged>(effect)) mark_dirty();
     if (std::holds_alternative<Tick>(effect)) driver_.post(Tick{});
-    if (const auto* keep = std::get_if<KeepMembers>(&effect)) save(keep->members);
+    if (const auto* keep = std::get_if<KeepMembers>(&effect)) {
+      save("keys", keys_text(keep->keys));
+      save("members", members_text(keep->members));
+    }
     if (const auto* line = std::get_if<LogLine>(&effect))
       line->warning ? spdlog::warn(line->text) : spdlog::info(line->text);
   }
@@ -25,16 +28,15 @@ void MemberDriver::update() {
   handle(MembersChanged{});
 }
 
-void MemberDriver::save(const std::vector<Member>& members) {
-  std::string text = members_text(members);
-  if (text == saved_text_) return;
-  if (const Status saved = write_private(home_.path + "/members", text); !saved)
+void MemberDriver::save(const std::string& name, std::string text) {
+  if (text == saved_[name]) return;
+  if (const Status saved = write_private(home_.path + "/" + name, text); !saved)
     return spdlog::warn("{}", saved.error().message);
-  saved_text_ = std::move(text);
+  saved_[name] = std::move(text);
 }
 
 void MemberDriver::evict(const EvictRequest& request, ControlAnswer answer) {
-  const auto reply = plan_eviction(request.node);
+  const auto reply = plan_eviction(request.node, WallTime{current_time().wall_ms});
   if (!reply) return answer(tl::unexpected(reply.error()));
   handle(Evict{reply->id});
   driver_.defer([this, reply = *reply, answer] {

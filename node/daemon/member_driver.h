@@ -5,7 +5,8 @@
 
 namespace syncline {
 
-// Gives Members its events, and carries out the effects. Keeps HOME/members up to date.
+// Gives Members its events, and carries out the effects. Keeps HOME/members and HOME/keys up to
+// date.
 class MemberDriver : public Members {
  public:
   MemberDriver(const Home& home, ReplicaDriver& driver);
@@ -18,11 +19,11 @@ class MemberDriver : public Members {
   void evict(const EvictRequest& request, ControlAnswer answer);
 
  private:
-  void save(const std::vector<Member>& members);
+  void save(const std::string& name, std::string text);
 
   const Home& home_;
   ReplicaDriver& driver_;
-  std::string saved_text_;  // of HOME/members
+  std::map<std::string, std::string> saved_;  // the texts of the files, by name
   bool dirty_ = true;
 };
 

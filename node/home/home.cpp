@@ -90,6 +90,21 @@ Result<std::vector<Member>> parse_members(std::string_view text, const std::stri
   return members;
 }
 
+// A missing file counts as empty.
+Result<std::vector<ClusterKey>> load_keys(const std::string& file) {
+  std::vector<ClusterKey> keys;
+  const auto text = read_private(file, limits::home_file_bytes);
+  if (!text && text.error().code == Error::Code::not_found) return keys;
+  if (!text) return tl::unexpected(text.error());
+  for (const HomeLine& line : home_lines(*text)) {
+    const auto key = decode_key(from_hex(line.value).value_or(""));
+    if (line.key != "key" || !key)
+      return bad_line(file, line.number, "is not a valid key; copy this file from another member");
+    keys.push_back(*key);
+  }
+  return keys;
+}
+
 }  // namespace
 
 Identity make_identity() {
@@ -129,6 +144,12 @@ std::string members_text(const std::vector<Member>& members) {
   return text;
 }
 
+std::string keys_text(const std::vector<ClusterKey>& keys) {
+  std::string text = "# The keys of the cluster. Secret. The node keeps this file up to date.\n";
+  for (const ClusterKey& key : keys) text += fmt::format("key {}\n", to_hex(encode_key(key)));
+  return text;
+}
+
 Result<ClusterSecrets> parse_cluster(std::string_view text, const std::string& file) {
   ClusterSecrets c;
   for (const HomeLine& line : home_lines(text)) {
@@ -155,7 +176,7 @@ Result<Home> load_home(const std::string& path) {
     return fail(
         Error::Code::not_found,
         fmt::format("no node in {}; create a cluster with: syncline init FOLDER, or join one with: "
-                    "syncline cluster join - FOLDER",
+                    "syncline cluster join - FOLDER, or set SYNCLINE_KEY_FILE",
                     path));
   const auto identity = read("identity"), config = read("config.toml");
   const auto members = read_private(path + "/members", limits::members_file_bytes);
@@ -181,7 +202,9 @@ Result<Home> load_home(const std::string& path) {
                     "does not list this node; the files of this home come from different nodes");
   auto folders = load_folders(path, secrets->folders.front(), *settings);
   if (!folders) return tl::unexpected(folders.error());
-  home.folders = *std::move(folders);
+  auto cluster_keys = load_keys(path + "/keys");
+  if (!cluster_keys) return tl::unexpected(cluster_keys.error());
+  home.folders = *std::move(folders), home.keys = *std::move(cluster_keys);
   home.cluster = *std::move(secrets), home.identity = *std::move(keys);
   home.config = *std::move(settings), home.members = *std::move(list);
   return home;

@@ -12,7 +12,7 @@
 // - identity: this node's secret keys.
 // - cluster: the cluster's id, secrets and first folder. It is written last and completes the home.
 // - members: the verified members, so that a node that lost its index still knows its peers.
-// - invites: the outstanding tokens (invites_file.h).
+// - keys: the keys of the cluster and their revocations, for the same reason.
 // - folders.json: the folders that are paused or being removed (home_folders.h).
 // - http-token: the bearer token for HTTP.
 // - lock, control.sock and index/.
@@ -46,6 +46,7 @@ struct Home {
   ClusterSecrets cluster;
   std::vector<HomeFolder> folders;  // begins with the folder given to `init` or `join`
   std::vector<Member> members;      // includes this node; each has passed verify()
+  std::vector<ClusterKey> keys;
 };
 
 // Reads and checks a home. Fails with Error::not_found if it holds no node. Other errors name the
@@ -56,6 +57,7 @@ Result<Home> load_home(const std::string& path);
 std::string identity_text(const Identity& identity);
 std::string cluster_text(const ClusterSecrets& cluster);
 std::string members_text(const std::vector<Member>& members);
+std::string keys_text(const std::vector<ClusterKey>& keys);
 Result<ClusterSecrets> parse_cluster(std::string_view text, const std::string& file);
 
 // Returns 1 to limits::addresses addresses for peers to dial: `advertise` if set, else `listen`. A

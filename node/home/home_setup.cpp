@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
+#include <fstream>
 
 #include "node/home/home_folders.h"
 #include "protocol/address.h"
@@ -45,10 +47,35 @@ Status take_name(const std::string& given, std::string& into) {
 
 }  // namespace
 
-Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder missing) {
+bool has_home(const std::string& path) {
+  std::error_code error;
+  return fs::exists(path + "/cluster", error);
+}
+
+std::optional<Home> find_same_home(const SetupOptions& options, std::optional<ClusterId> joined) {
+  auto home = load_home(options.home);
+  if (!home) return std::nullopt;
+  Config asked = home->config;
+  const bool same_settings = take_name(options.name, asked.name) &&
+                             take_address("", options.listen, false, asked.listen) &&
+                             take_address("", options.http, true, asked.http) &&
+                             asked == home->config;
+  std::error_code error;
+  const bool same_folder =
+      fs::equivalent(options.folder, home->folders.front().settings.path, error);
+  const Member& self = *std::ranges::find(home->members, home->identity.node, &Member::node);
+  const bool same_cluster = joined ? *joined == home->cluster.cluster : self.admitted_by.is_zero();
+  if (!same_settings || !same_folder || !same_cluster || self.state != MemberState::joined)
+    return std::nullopt;
+  return *std::move(home);
+}
+
+Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder missing,
+                                   std::optional<ClusterId> keyed) {
   HomeSetup setup;
   setup.home_ = options.home;
-  auto config = with_environment({}, "");
+  setup.config_.ephemeral = keyed.has_value();
+  auto config = with_environment(setup.config_, "");
   if (!config) return tl::unexpected(config.error());
   setup.config_ = *std::move(config);
   Status good = take_name(options.name, setup.config_.name);
@@ -71,7 +98,7 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
                     setup.home_));
   if (cluster.error().code != Error::Code::not_found) return tl::unexpected(cluster.error());
   setup.written_.push_back(setup.home_ + "/lock");
-  if (good = setup.check_marker(); !good) return tl::unexpected(good.error());
+  if (good = setup.check_marker(keyed); !good) return tl::unexpected(good.error());
   return setup;
 }
 
@@ -99,10 +126,20 @@ Status HomeSetup::check_folder(const std::string& folder) {
 }
 
 // A marker means that the folder is in use, unless a killed set-up of this home left it behind.
-Status HomeSetup::check_marker() {
+// A server with a key may have lost its home and kept its folder, as a container does.
+Status HomeSetup::check_marker(const std::optional<ClusterId>& keyed) {
   const std::string marker = marker_path(folder_.path);
   std::error_code error;
   if (!fs::exists(fs::symlink_status(marker, error))) return {};
+  if (keyed) {
+    const auto found = open_file_system(folder_.path).and_then([&](const auto& files) {
+      return read_marker(*files, {*keyed, kFirstFolder});
+    });
+    found_marker_ = found.has_value();
+    if (found || found.error().code == Error::Code::not_found) return {};
+    return fail(found.error().code,
+                fmt::format("the key does not fit {}: {}", folder_.path, found.error().message));
+  }
   const auto in_use = fail(
       Error::Code::refused,
       fmt::format("folder {} already belongs to a cluster; if its node is gone for good, remove {}",
@@ -140,7 +177,7 @@ Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
       !done)
     return fail(done.error().code,
                 fmt::format("folder {}: {}", folder_.path, done.error().message));
-  marked_ = true;
+  marked_ = !found_marker_;
   return {};
 }
 
@@ -186,6 +223,39 @@ Result<Home> init_home(const SetupOptions& options) {
   if (const Status done = setup->finish(identity, cluster, {self}); !done)
     return tl::unexpected(done.error());
   return load_home(options.home);
+}
+
+// The file's mode is not checked: orchestrators mount secrets for everybody in the container.
+Result<Token> read_key_file(const std::string& path) {
+  const auto bad = [&](std::string_view why) {
+    return fail(Error::Code::invalid, fmt::format("key file {}: {}", printable(path), why));
+  };
+  std::error_code error;
+  if (!fs::is_regular_file(path, error)) return bad(error ? error.message() : "is no plain file");
+  std::ifstream file(fs::path(path), std::ios::binary);
+  std::string text(2 * limits::token_bytes, '\0');
+  file.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!file.is_open() || file.bad()) return bad("this user cannot read it");
+  text.resize(static_cast<std::size_t>(file.gcount()));
+  const auto key = parse_token_as("key", text);
+  if (!key) return bad(key.error().message);
+  if (key->is_invitation())
+    return bad("that is an invitation, for `syncline join`; get a key with: syncline key issue");
+  return key;
+}
+
+Status make_keyed_home(const Token& key, const SetupOptions& options) {
+  auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create, key.cluster);
+  if (!setup) return tl::unexpected(setup.error());
+  const Token::Secrets& secrets = key.secrets.value();
+  const ClusterSecrets cluster{
+      key.cluster, secrets.hash_key, secrets.psk, {{kFirstFolder, secrets.folder}}};
+  const Identity identity = make_identity();
+  const Config& config = setup->config();
+  Member self = make_member(identity, key.cluster, config.name, own_addresses(config), NodeId{});
+  self.ephemeral = config.ephemeral;
+  self = with_admission(std::move(self), key);
+  return check(self).and_then([&] { return setup->finish(identity, cluster, {self}); });
 }
 
 }  // namespace syncline

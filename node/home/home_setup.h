@@ -16,6 +16,12 @@ struct SetupOptions {
   std::string http;
 };
 
+// Returns whether `path` holds a complete home, usable or not.
+bool has_home(const std::string& path);
+// Returns the home if an earlier `init` or `join` has made it from these options, and its node is
+// still a member. `joined` is the cluster of `join`, and nullopt for `init`. Takes no lock.
+std::optional<Home> find_same_home(const SetupOptions& options, std::optional<ClusterId> joined);
+
 // Creates a home completely or not at all. begin() makes all checks, and creates only directories
 // and the lock. finish() writes the files, marks the folder, and writes HOME/cluster last.
 // Without a finish() the destructor removes what was created. If the process is killed in between,
@@ -24,9 +30,11 @@ class HomeSetup {
  public:
   enum class MissingFolder : std::uint8_t { refuse, create };
   // Fails if the home already holds a node, an option is malformed, or the folder is unusable or
-  // belongs to another cluster.
+  // has a marker. `keyed` is the cluster of a lasting key: its marker is welcome, and the node is
+  // ephemeral unless a variable says otherwise.
   static Result<HomeSetup> begin(const SetupOptions& options,
-                                 MissingFolder missing = MissingFolder::refuse);
+                                 MissingFolder missing = MissingFolder::refuse,
+                                 std::optional<ClusterId> keyed = std::nullopt);
   HomeSetup(HomeSetup&&) noexcept = default;
   HomeSetup& operator=(HomeSetup&&) = delete;
   ~HomeSetup();
@@ -49,7 +57,7 @@ class HomeSetup {
   HomeSetup() = default;
   Status create_folder(const std::string& folder);
   Status check_folder(const std::string& folder);
-  Status check_marker();
+  Status check_marker(const std::optional<ClusterId>& keyed);
   Status write(const std::string& name, const std::string& text);
   Status mark_folder(const ClusterSecrets& cluster);
 
@@ -59,10 +67,17 @@ class HomeSetup {
   std::optional<HomeLock> lock_;      // engaged until moved from
   std::vector<std::string> made_;     // directories, outermost first
   std::vector<std::string> written_;  // files
-  bool marked_ = false;
+  bool marked_ = false;               // by this set-up
+  bool found_marker_ = false;
 };
 
 // Founds a cluster, as `syncline init` does. Returns the new home.
 Result<Home> init_home(const SetupOptions& options);
+
+// Reads a lasting key. Fails with one line that names the file and never quotes it.
+Result<Token> read_key_file(const std::string& path);
+// Makes the home of a node that has admitted itself with the lasting `key`, and a missing folder.
+// Asks nobody: the node finds the other members when it runs.
+Status make_keyed_home(const Token& key, const SetupOptions& options);
 
 }  // namespace syncline

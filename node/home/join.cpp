@@ -88,18 +88,22 @@ Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, c
   Newcomer newcomer(std::move(request));
   auto transport = factory(options, newcomer);
   if (!transport) return tl::unexpected(transport.error());
-  const JoinTarget target{token.inviter_key, token.id, token.secret, token.addresses};
+  const ClusterKey key = key_of(token);
+  const JoinTarget target{token.door, key.id(), key.secret, token.addresses};
   auto outcome = newcomer.run(**transport, target, Clock::now() + times.total);
   if (outcome) return *std::move(outcome);
   return refused(fmt::format(
-      "no answer from {} in {} s: the inviting node must be running, its UDP port reachable, and "
-      "the "
-      "token unused and not expired",
+      "no answer from {} in {} s: a member of the token's cluster must run there, and its UDP port "
+      "be reachable",
       fmt::join(token.addresses, ", "), static_cast<double>(times.total.count()) / 1000));
 }
 
 Result<Token> unexpired_token(const std::string& text) {
   auto token = parse_token(text);
+  if (token && !token->is_invitation())
+    return refused(
+        "this key is for SYNCLINE_KEY_FILE and `syncline run`; get a token for `join` on a member "
+        "with: syncline invite");
   if (const WallTime now = wall_clock(); token && token->expires <= now)
     return refused(
         fmt::format("the token has expired: it was valid until {}, and it is {} here; "
@@ -150,8 +154,10 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   // A refusal after the admission would leave a member that never comes.
   if (const Status usable = setup->probe_disk(); !usable) return tl::unexpected(usable.error());
   const Identity identity = make_identity();
-  const Member self = make_member(identity, token->cluster, setup->config().name,
-                                  claimed_addresses(setup->config()), NodeId{});
+  Member self = make_member(identity, token->cluster, setup->config().name,
+                            claimed_addresses(setup->config()), NodeId{});
+  self.ephemeral = setup->config().ephemeral;
+  self = with_admission(std::move(self), *token);
   auto reply = ask(*token, identity, encode_join_request({kProtocolVersion, self}), setup->config(),
                    factory, times)
                    .and_then(decode_join_reply);

@@ -20,8 +20,9 @@ struct JoinTimes {
   std::chrono::milliseconds total{10'000};  // how long to wait for the reply
 };
 
-// Asks the token's inviter for admission, and creates the home and a missing folder. Blocks. Fails
-// if the token is malformed, the inviter refuses, or nobody answers. No home is left behind then.
+// Asks a member for admission, and creates the home and a missing folder. Blocks. Fails if the
+// token is malformed, the member refuses, or nobody answers. No home is left behind then. The
+// member that has answered comes first in Home::members.
 Result<Home> join_cluster(const std::string& token, const SetupOptions& options,
                           const TransportFactory& transport, const JoinTimes& times = {});
 

@@ -77,6 +77,12 @@ class LinkTransport final : public Transport, private LinkOwner {
     Clock::time_point deadline;
     std::string problem;
   };
+  struct Responder {  // one static key under which this node answers inits
+    explicit Responder(const LinkKeys& link_keys);
+    noise::DhKeys keys;
+    Mac1Check mac1_ok;
+    CookieJar cookies;
+  };
   struct Dial {
     enum class For : std::uint8_t { link, renewal, join } what;
     NodeId node;  // unset for a join
@@ -146,8 +152,8 @@ class LinkTransport final : public Transport, private LinkOwner {
   TransportHandler& handler_;
   std::unique_ptr<DatagramSocket> socket_;
   Resolver resolver_;
-  Mac1Check mac1_ok_;
-  CookieJar cookies_;
+  Responder for_members_;
+  std::optional<Responder> door_;
   HandshakeGate gate_;
   TokenBucket refusals_told_{1, 1};
   RateLimiter rate_;

@@ -50,8 +50,13 @@ LinkTransport::LinkTransport(const Options& options, const Tuning& tuning,
       handler_(handler),
       socket_(std::move(socket)),
       resolver_(tuning.look_up),
-      mac1_ok_(options.keys.public_key),
-      cookies_(options.keys.public_key, fill_random) {}
+      for_members_(options.keys),
+      door_(options.door) {}
+
+LinkTransport::Responder::Responder(const LinkKeys& link_keys)
+    : keys{link_keys.secret, link_keys.public_key},
+      mac1_ok(link_keys.public_key),
+      cookies(link_keys.public_key, fill_random) {}
 
 LinkTransport::~LinkTransport() {
   guard_.reset();
@@ -60,6 +65,7 @@ LinkTransport::~LinkTransport() {
   socket_->flush();
   sodium_memzero(&options_.cluster_psk, Key32::size);
   sodium_memzero(&options_.keys.secret, Key32::size);
+  if (options_.door) sodium_memzero(&options_.door->secret, Key32::size);
 }
 
 static std::vector<std::string> called_at(const LinkPeer& peer) {

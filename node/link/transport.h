@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,9 +30,9 @@ struct LinkPeer {
   bool gone = false;
 };
 
-// The part of a join token that a newcomer needs to reach its inviter.
+// What a caller needs to open a join link to any member of a cluster.
 struct JoinTarget {
-  Key32 inviter_public_key;  // X25519
+  Key32 door;  // the public key of Transport::Options::door
   std::array<std::uint8_t, 8> token_id{};
   Key32 token_secret;  // the PSK of Noise IKpsk1
   std::vector<std::string> addresses;
@@ -68,7 +69,7 @@ class TransportHandler {
   virtual void received(const NodeId& peer, Lane lane, SharedBytes message) = 0;
   // Reports that a lane which refused a send() is at most half full again.
   virtual void writable(const NodeId& peer, Lane lane) = 0;
-  // Returns the token's secret, or nullopt if the token is unknown, expired or used.
+  // Returns the token's secret, or nullopt if the token is unknown.
   virtual std::optional<Key32> token_secret(const std::array<std::uint8_t, 8>& token_id) = 0;
   virtual void join_opened(JoinLinkId link, const Key32& newcomer_public_key,
                            const std::array<std::uint8_t, 8>& token_id,
@@ -87,6 +88,7 @@ class Transport {
     ClusterId cluster;   // both ends must agree on it
     Key32 cluster_psk;   // PSK of Noise IKpsk2 between members
     LinkKeys keys;
+    std::optional<LinkKeys> door{};  // answers join links; the same on all members
   };
   // Fails if the address is malformed or in use. `handler` must outlive the transport.
   static Result<std::unique_ptr<Transport>> create(const Options& options,
@@ -113,7 +115,7 @@ class Transport {
   virtual std::size_t queued_bytes(const NodeId& peer, Lane lane) const = 0;
   virtual LinkStats stats(const NodeId& peer) const = 0;
 
-  // Dials an inviter. The handler gets join_opened() or join_closed().
+  // Dials the addresses until a member answers. The handler gets join_opened() or join_closed().
   virtual JoinLinkId join(const JoinTarget& target) = 0;
   virtual bool join_send(JoinLinkId link, BytesView message) = 0;
   virtual void join_close(JoinLinkId link) = 0;  // delivers the queued messages first

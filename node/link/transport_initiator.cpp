@@ -77,7 +77,7 @@ void LinkTransport::dial_inviter(Id id, Joining& joining) {
   if (!to) return;
   HandshakeInitiator::Options options;
   options.kind = HandshakeKind::join;
-  options.responder = joining.target.inviter_public_key;
+  options.responder = joining.target.door;
   options.psk = joining.target.token_secret;
   options.token_id = joining.target.token_id;
   const Status sent = send_init(Dial::For::join, {}, id, options, *to, joining.dialer);
@@ -148,8 +148,7 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
     const JoinTarget target = found->second.target;
     cancel_dials(found->second.dialer);
     joining_.erase(found);
-    add_link({call.id, Role::join_out, true, {}, target.inviter_public_key, target.token_id, from},
-             done);
+    add_link({call.id, Role::join_out, true, {}, target.door, target.token_id, from}, done);
     return;
   }
   const auto found = peers_.find(call.node);
@@ -172,9 +171,16 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
     peer.link = id;
 }
 
-// A refusal can be forged, so members are dialed again. A newcomer gives up.
+// A refusal can be forged, so members are dialed again. A newcomer gives up, unless it has other
+// addresses: the member that refuses may not have heard of the token yet.
 void LinkTransport::dial_refused(const Dial& call, const HandshakeInitiator::Refused& refused) {
-  if (call.what == Dial::For::join) return close_join(call.id, refused.reason);
+  if (call.what == Dial::For::join) {
+    const auto found = joining_.find(call.id);
+    if (found == joining_.end()) return;
+    found->second.problem = refused.reason;
+    if (found->second.target.addresses.size() == 1) close_join(call.id, refused.reason);
+    return;
+  }
   const bool rejected =
       refused.code == HandshakeRefusal::second || refused.code == HandshakeRefusal::not_member;
   report_dial(call.node, rejected ? DialFailure::rejected : DialFailure::incompatible,

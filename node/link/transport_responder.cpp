@@ -38,22 +38,23 @@ const char* describe(HandshakeRefusal why) {
 void LinkTransport::answer(const DatagramSocket::Received& datagram) {
   if (datagram.bytes.size() != wire::init_bytes) return;
   const auto type = static_cast<DatagramType>(byte_at(datagram.bytes, wire::type_at));
-  if ((type != DatagramType::init && type != DatagramType::join_init) || !mac1_ok_(datagram.bytes))
-    return;
+  if (type != DatagramType::init && (type != DatagramType::join_init || !door_)) return;
+  Responder& own = type == DatagramType::init ? for_members_ : *door_;
+  if (!own.mac1_ok(datagram.bytes)) return;
 
   const auto ms = static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count());
   const Bytes from = datagram.from.key();
   switch (
-      gate_.admit(cookies_.mac2_ok(datagram.bytes, from, ms), datagram.from.rate_source(), ms)) {
+      gate_.admit(own.cookies.mac2_ok(datagram.bytes, from, ms), datagram.from.rate_source(), ms)) {
     case HandshakeGate::Verdict::drop:
       return;
     case HandshakeGate::Verdict::ask_cookie:
-      return reply(datagram.from, cookies_.reply(datagram.bytes, from, ms));
+      return reply(datagram.from, own.cookies.reply(datagram.bytes, from, ms));
     case HandshakeGate::Verdict::answer:
       break;
   }
-  auto opened = HandshakeResponder::open({own_, options_.cluster}, datagram.bytes);
+  auto opened = HandshakeResponder::open({own.keys, options_.cluster}, datagram.bytes);
   if (const HandshakeRefusal* why = std::get_if<HandshakeRefusal>(&opened))
     return refuse(datagram, *why);
   auto& responder = std::get<HandshakeResponder>(opened);

@@ -12,6 +12,8 @@
 namespace syncline {
 namespace {
 
+constexpr std::size_t kOtherDoors = 3;  // in an invitation; each makes it longer to paste
+
 // "::ffff:192.0.2.7" is how a socket for both families names an IPv4 peer; the others may have
 // sockets for IPv4 only.
 std::string plain_host(const std::string& host) {
@@ -39,8 +41,16 @@ std::vector<std::string> reachable(const std::vector<std::string>& claimed,
   return out;
 }
 
-// Returns the reason to refuse the request, or "".
-std::string objection(const JoinRequest& request, const Key32& link_key, const AdmitContext& c) {
+const Member* with_either_key(const Member& wanted, std::span<const Member> members) {
+  const auto found = std::ranges::find_if(members, [&](const Member& m) {
+    return m.node == wanted.node || m.link_key == wanted.link_key;
+  });
+  return found == members.end() ? nullptr : &*found;
+}
+
+// Returns why nobody may send this request, or "".
+std::string request_objection(const JoinRequest& request, const Key32& link_key,
+                              const AdmitContext& c) {
   const Member& m = request.member;
   if (!negotiate_version(request.oldest_version, request.version))
     return fmt::format(
@@ -48,17 +58,54 @@ std::string objection(const JoinRequest& request, const Key32& link_key, const A
         kProtocolVersion, request.version);
   if (m.link_key != link_key || m.state != MemberState::joined || !verify(m, c.cluster.cluster))
     return "the new node's keys do not fit together";
-  for (const Member& other : c.members) {
-    if (other.node == m.node || other.link_key == m.link_key)
-      return fmt::format("a member with these keys is known already: {}", other.name);
-  }
-  if (std::string taken = name_objection(m.name, c.members); !taken.empty()) return taken;
+  if (c.members.front().state != MemberState::joined) return "it is not a member any more";
+  const Member* known = with_either_key(m, c.members);
+  if (known && (known->node != m.node || known->link_key != m.link_key))
+    return fmt::format("a member with these keys is known already: {}", known->name);
+  if (known && known->state != MemberState::joined)
+    return "this node has left or was evicted; to come back it joins with a new home";
+  return {};
+}
+
+// Returns why this stranger cannot become a member, or "".
+std::string newcomer_objection(const Member& m, const TokenId& id, const AdmitContext& c) {
+  if (std::string closed = key_objection(id, c); !closed.empty()) return closed;
+  const ClusterKey& key = *c.keys.find(id);
+  if (m.admitted_by != key.admitter || !verify_admission(m, c.cluster.cluster))
+    return "the new node does not hold the key";
+  // A node with a lasting key runs already, and nobody is there to choose another name.
+  if (key.is_invitation() && !m.ephemeral)
+    if (std::string taken = name_objection(m.name, c.members); !taken.empty()) return taken;
   const auto joined = std::ranges::count(c.members, MemberState::joined, &Member::state);
   if (static_cast<std::size_t>(joined) >= limits::members)
     return "the cluster is full; remove a member with: syncline cluster evict NODE";
   if (c.members.size() >= limits::known_members)
     return "the cluster cannot remember any more members; create a new cluster";
   return {};
+}
+
+JoinReply welcome(const Member& caller, const AdmitContext& c) {
+  JoinReply reply;
+  reply.cluster = c.cluster.cluster, reply.folders = c.cluster.folders;
+  reply.hash_key = c.cluster.hash_key, reply.psk = c.cluster.psk;
+  reply.you = caller;
+  for (const Member& m : c.members)
+    if (m.state == MemberState::joined && reply.members.size() < limits::join_members)
+      reply.members.push_back(m);
+  return reply;
+}
+
+tl::unexpected<Error> bad_answer(std::string_view what) {
+  return fail(Error::Code::invalid, fmt::format("bad answer from the inviter: {}", what));
+}
+
+Result<Token> new_token(const Key32& seed, const AdmitContext& c) {
+  if (c.members.front().state != MemberState::joined)
+    return fail(Error::Code::refused, "this node is not a member any more: ask one that is");
+  if (const std::size_t open = c.keys.open_keys(c.members, c.now).size(); open >= limits::open_keys)
+    return fail(Error::Code::full,
+                fmt::format("{} keys and invitations are open; see: syncline key list", open));
+  return Token{c.cluster.cluster, door_key(c.cluster.psk), seed};
 }
 
 Admission rejection(std::string reason) {
@@ -79,58 +126,115 @@ std::string name_objection(const std::string& name, std::span<const Member> memb
   return {};
 }
 
+Result<Token> issue_key(const Key32& seed, const AdmitContext& context) {
+  const ClusterSecrets& cluster = context.cluster;
+  auto token = new_token(seed, context);
+  if (token) token->secrets = {cluster.hash_key, cluster.psk, cluster.folders.front().name};
+  return token;
+}
+
+Result<Token> issue_invitation(const Key32& seed, std::uint64_t ttl_ms,
+                               std::span<const Member> others, const AdmitContext& context) {
+  auto token = new_token(seed, context);
+  if (!token) return token;
+  token->expires.ms = context.now.ms + ttl_ms;
+  std::vector<std::string>& addresses = token->addresses = context.members.front().addresses;
+  addresses.resize(std::min(addresses.size(), limits::addresses - kOtherDoors));
+  for (const Member& other : others.first(std::min(others.size(), kOtherDoors)))
+    if (!other.addresses.empty()) addresses.push_back(other.addresses.front());
+  if (addresses.empty()) return fail(Error::Code::refused, "no member has an address");
+  return token;
+}
+
+std::string key_objection(const TokenId& id, const AdmitContext& context) {
+  constexpr const char* kInvite = "get a new one on a member with: syncline invite";
+  const ClusterKey* key = context.keys.find(id);
+  if (!key) return "the key or token is unknown";
+  switch (state_of(*key, context.members, context.now)) {
+    case KeyState::open:
+      break;
+    case KeyState::expired:
+      return fmt::format("the token has expired; {}", kInvite);
+    case KeyState::used:
+      return fmt::format("the token is used up; {}", kInvite);
+    case KeyState::revoked:
+      if (key->is_invitation()) return fmt::format("the token was revoked or used up; {}", kInvite);
+      return fmt::format("the key {} was revoked; get a new one with: syncline key issue",
+                         key_name(key->admitter));
+  }
+  return {};
+}
+
 Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
                 const std::string& address, const AdmitContext& context) {
   const auto request = decode_join_request(bytes);
   if (!request) return rejection(request.error().message);
-  if (std::string reason = objection(*request, link_key, context); !reason.empty())
+  if (std::string reason = request_objection(*request, link_key, context); !reason.empty())
     return rejection(std::move(reason));
+  Member caller = request->member;
+  if (const Member* known = with_either_key(caller, context.members))
+    return {welcome(*known, context), std::nullopt, known->node};
 
-  Member newcomer = request->member;
-  sign_admission(newcomer, context.cluster.cluster, context.key);
-  newcomer.addresses = reachable(newcomer.addresses, address);
-  if (const Status good = check(newcomer); !good) return rejection(good.error().message);
-  if (const Status used = context.invites.consume(token_id, context.now); !used)
-    return rejection(used.error().message);
-
-  Admission out;
-  out.reply.cluster = context.cluster.cluster;
-  out.reply.hash_key = context.cluster.hash_key;
-  out.reply.psk = context.cluster.psk;
-  out.reply.folders = context.cluster.folders;
-  out.reply.you = newcomer;
-  for (const Member& m : context.members)
-    if (m.state == MemberState::joined && out.reply.members.size() < limits::join_members)
-      out.reply.members.push_back(m);
-  out.admitted = std::move(newcomer);
-  return out;
+  if (std::string reason = newcomer_objection(caller, token_id, context); !reason.empty())
+    return rejection(std::move(reason));
+  caller.addresses = reachable(caller.addresses, address);
+  if (const Status good = check(caller); !good) return rejection(good.error().message);
+  const bool runs = !context.keys.find(token_id)->is_invitation();
+  return {welcome(caller, context), caller, runs ? caller.node : NodeId{}};
 }
 
-// The token's key authenticates the inviter, so this mainly catches bugs.
+Member with_admission(Member self, const Token& token) {
+  sign_admission(self, token.cluster, admitter_of(token.seed));
+  return self;
+}
+
+// The token's secret authenticates the member, so this mainly catches bugs.
 Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token& token,
                                              const Member& self) {
   if (!reply.refusal.empty())
     return fail(Error::Code::refused, "the inviter refused: " + printable(reply.refusal));
-  const auto bad = [](std::string_view what) {
-    return fail(Error::Code::invalid, fmt::format("bad answer from the inviter: {}", what));
-  };
-  if (reply.cluster != token.cluster) return bad("it belongs to another cluster");
-  if (reply.hash_key.is_zero() || reply.psk.is_zero()) return bad("no keys");
+  if (reply.cluster != token.cluster) return bad_answer("it belongs to another cluster");
+  if (reply.hash_key.is_zero() || door_key(reply.psk) != token.door) return bad_answer("no keys");
   if (reply.you.node != self.node || reply.you.link_key != self.link_key ||
       reply.you.name != self.name)
-    return bad("it admitted a different node");
-  if (!verify(reply.you, token.cluster)) return bad("this node's signature is invalid");
+    return bad_answer("it admitted a different node");
+  if (!verify(reply.you, token.cluster)) return bad_answer("this node's signature is invalid");
   for (const Member& m : reply.members)
-    if (!verify(m, token.cluster)) return bad(fmt::format("{}'s signature is wrong", m.name));
-  if (std::ranges::none_of(reply.members,
-                           [&](const Member& m) { return m.link_key == token.inviter_key; }))
-    return bad("it is not in its own list of members");
-  if (reply.folders.empty()) return bad("no folder");
+    if (!verify(m, token.cluster))
+      return bad_answer(fmt::format("{}'s signature is wrong", m.name));
+  if (reply.members.empty()) return bad_answer("it is not in its own list of members");
+  if (reply.folders.empty()) return bad_answer("no folder");
   for (const JoinFolder& f : reply.folders)
-    if (f.id == kClusterFolder || !valid_folder_name(f.name)) return bad("invalid folder name");
+    if (f.id == kClusterFolder || !valid_folder_name(f.name))
+      return bad_answer("invalid folder name");
   std::vector<Member> members = reply.members;
   members.push_back(reply.you);
   return members;
+}
+
+std::optional<Knock> make_knock(const std::optional<Token>& held, const AdmitContext& context) {
+  const Member& self = context.members.front();
+  const ClusterKey* key = context.keys.find(held ? key_of(*held).admitter : voucher_of(self));
+  if (!key) return std::nullopt;
+  return Knock{key->id(), key->secret,
+               encode_join_request({kProtocolVersion, held ? with_admission(self, *held) : self})};
+}
+
+Result<Member> accept_knock(const JoinReply& reply, const Knock& knock,
+                            const AdmitContext& context) {
+  if (!reply.refusal.empty()) return fail(Error::Code::refused, printable(reply.refusal));
+  if (reply.members.empty() || reply.members.front().state != MemberState::joined ||
+      !verify(reply.members.front(), context.cluster.cluster))
+    return fail(Error::Code::invalid, "its answer names no member of this cluster");
+  const Member& door = reply.members.front();
+  if (const Member* known = with_either_key(door, context.members)) {
+    if (known->node == door.node && known->state == MemberState::joined) return *known;
+    return fail(Error::Code::refused, known->name + " is not a member any more");
+  }
+  if (const std::string closed = key_objection(knock.id, context); !closed.empty())
+    return fail(Error::Code::refused,
+                fmt::format("{} is no known member, and {}", door.name, closed));
+  return door;
 }
 
 }  // namespace syncline

@@ -1,10 +1,10 @@
 #pragma once
 #include <span>
 
-#include "node/membership/invites.h"
+#include "node/membership/keyring.h"
 #include "protocol/member.h"
 
-// The decisions of `cluster join`, on both sides. See MEMBERSHIP.md, "Joining".
+// The decisions on both sides of a join link. See MEMBERSHIP.md, "Joining" and "Knocking".
 namespace syncline {
 
 struct ClusterSecrets {
@@ -17,25 +17,53 @@ struct ClusterSecrets {
 // Returns why a new member cannot have this name, or "".
 std::string name_objection(const std::string& name, std::span<const Member> members);
 
+// What the node that decides knows.
 struct AdmitContext {
   const ClusterSecrets& cluster;
-  const SigningKey& key;            // the inviter's
   std::span<const Member> members;  // current and former members, this node first
-  Invites& invites;
+  const Keyring& keys;
   WallTime now;
 };
+
+// Returns a token for a new lasting key with the random `seed`. Fails with Error::full, or with
+// Error::refused on a former member.
+Result<Token> issue_key(const Key32& seed, const AdmitContext& context);
+// Likewise for an invitation. It names this node's addresses, and one each of a few of `others`.
+Result<Token> issue_invitation(const Key32& seed, std::uint64_t ttl_ms,
+                               std::span<const Member> others, const AdmitContext& context);
+
+// Returns why the key with this id admits nobody, or "".
+std::string key_objection(const TokenId& id, const AdmitContext& context);
+
 struct Admission {
   JoinReply reply;                 // to be sent, whether it admits or refuses
-  std::optional<Member> admitted;  // store the invitations and then this, before the reply is sent
+  std::optional<Member> admitted;  // a new member; store it before the reply is sent
+  NodeId knocker{};                // set if the caller is a running node, new or known
 };
-// Admits or refuses a JoinRequest. `link_key`, `token_id` and `address` come from
-// TransportHandler::join_opened. The host of `address` replaces wildcard hosts in the request.
-// Counts one use of the token only if the node is admitted.
+// Answers a JoinRequest. `link_key`, `token_id` and `address` come from
+// TransportHandler::join_opened. The host of `address` replaces wildcard hosts in the request. A
+// current member is welcome whatever has become of its key, and changes nothing.
 Admission admit(BytesView request, const Key32& link_key, const TokenId& token_id,
                 const std::string& address, const AdmitContext& context);
 
-// The newcomer's side. Returns the members that it can trust, with itself, or why it is not in.
+// Returns `self` with the admission that the holder of `token` gives itself.
+Member with_admission(Member self, const Token& token);
+// The side of `join`. Returns the members that it can trust, with itself, or why it is not in.
 Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token& token,
                                              const Member& self);
+
+// What a running node needs to ask at an address who is there.
+struct Knock {
+  TokenId id{};
+  Key32 secret;
+  Bytes request;
+};
+// Knocks with the lasting key `held`. Without one, it uses the key that admitted this node, which
+// only members know. Returns nullopt if that key has not arrived yet.
+std::optional<Knock> make_knock(const std::optional<Token>& held, const AdmitContext& context);
+// Returns the member that has answered, which may be this node. A stranger is believed only while
+// the key of the knock is open: former members can answer knocks with the keys that they knew.
+Result<Member> accept_knock(const JoinReply& reply, const Knock& knock,
+                            const AdmitContext& context);
 
 }  // namespace syncline

@@ -11,7 +11,9 @@ constexpr const char* kDepartureConfirmed = "told of leaving";  // a key in the 
 constexpr std::size_t kIdDigits = 4;  // the shortest id prefix that may name a member
 
 Members::Members(MemberOptions options)
-    : options_(std::move(options)), roster_(options_.cluster, options_.self, options_.trusted) {}
+    : options_(std::move(options)),
+      keys_(options_.cluster, options_.keys),
+      roster_(options_.cluster, options_.self, options_.trusted) {}
 
 std::vector<MemberEffect> Members::step(const MemberEvent& event, Now now) {
   std::visit([&](const auto& e) { on(e, now); }, event);
@@ -83,10 +85,28 @@ void Members::on(const Listening& event, Now now) {
   if (!check(self)) self.http.clear();  // many long addresses left no room
   sign(self, options_.cluster, options_.key);
   put(member_path(self.node), encode_member(self), now);
+  publish_kept_keys(now);
+  if (self.admitted_by.is_zero()) on(AddKey{founder_key(self.node, options_.key)}, now);
 }
 
 void Members::on(const Admitted& event, Now now) {
   put(member_path(event.member.node), encode_member(event.member), now);
+  // A count of members alone would open the invitation again when one of them is forgotten.
+  const ClusterKey* key = keys_.find(event.member.admitted_by);
+  if (key && std::ranges::count(members_, key->admitter, &Member::admitted_by) + 1 == key->uses)
+    on(RevokeKey{key->admitter}, now);
+}
+
+// A member's own record must not be overwritten: only that one can change its name and addresses.
+// But a member that was forgotten does not know that its record is deleted.
+void Members::on(const Introduced& event, Now now) {
+  const std::string path = member_path(event.member.node);
+  const auto entry = index_->get(kClusterFolder, path);
+  if (entry && entry->live && entry->live->content.kind == Kind::deleted)
+    put(path, encode_member(event.member), now);
+  roster_.trust(event.member);
+  effects_.emplace_back(MembersChanged{});
+  effects_.emplace_back(Tick{});
 }
 
 static std::vector<MemberRecord> member_records(const Index& index, const Replica& replica) {
@@ -110,14 +130,15 @@ static std::vector<Departure> departures(const Replica& replica) {
   return all;
 }
 
-void Members::on(const MembersChanged&, Now) {
+void Members::on(const MembersChanged&, Now now) {
+  keys_.update(replica_->values("keys"), replica_->values("revoked"));
   const std::size_t ignored =
-      roster_.update(member_records(*index_, *replica_), departures(*replica_));
+      roster_.update(member_records(*index_, *replica_), departures(*replica_), keys_);
   if (ignored > std::exchange(ignored_records_, ignored))
     effects_.emplace_back(LogLine{
         true,
         fmt::format(
-            "{} member records are ignored: no known member admitted them, or the cluster is full",
+            "{} member records are ignored: no known key admitted them, or the cluster is full",
             ignored)});
   members_ = roster_.members();
   std::vector<NodeId> joined;
@@ -127,7 +148,7 @@ void Members::on(const MembersChanged&, Now) {
     if (m.state == MemberState::joined || m.node == options_.self) saved.push_back(m);
   }
   replica_->set_members(std::move(joined));
-  effects_.emplace_back(KeepMembers{std::move(saved)});
+  effects_.emplace_back(KeepMembers{saved, keys_.worth_keeping(saved, WallTime{now.wall_ms})});
 }
 
 void Members::on(const Leave&, Now now) {
@@ -190,11 +211,14 @@ Result<const Member*> Members::find_peer(const std::string& word, std::string_vi
   return found;
 }
 
-Result<EvictReply> Members::plan_eviction(const std::string& word) const {
+Result<EvictReply> Members::plan_eviction(const std::string& word, WallTime now) const {
   const auto found = find_peer(word, "it goes with: syncline cluster leave");
   if (!found) return tl::unexpected(found.error());
   EvictReply reply{(*found)->name, (*found)->node};
-  for (const Member& m : roster_.admitted_by(reply.id)) reply.admitted.push_back({m.name, m.node});
+  for (const Member& m : roster_.admitted_by(reply.id, keys_))
+    reply.admitted.push_back({m.name, m.node});
+  for (const KeyStatus& key : list_keys(now).keys)
+    if (key.state == "open") reply.open_keys.push_back(key.id);
   return reply;
 }
 
@@ -210,7 +234,7 @@ MembersReply Members::list() const {
     v.linked = v.self || std::any_of(views.begin(), views.end(), [&](const PeerView& p) {
                  return p.node == m.node && p.linked;
                });
-    if (!m.admitted_by.is_zero()) v.admitted_by = name_of(m.admitted_by);
+    v.admitted_by = admitter_name(m);
     reply.members.push_back(std::move(v));
   }
   return reply;

@@ -12,8 +12,17 @@ struct Listening {  // at the start, and whenever the addresses change
   std::vector<std::string> addresses;
   std::string http;  // the HOST:PORT actually bound
 };
-struct Admitted {  // by this node; see admit()
+struct Admitted {  // by this node, with an invitation; see admit()
   Member member;
+};
+struct Introduced {  // a running node that a knock has found, on either side; it writes its record
+  Member member;
+};
+struct AddKey {  // a key that this node has issued, or has in its key file
+  ClusterKey key;
+};
+struct RevokeKey {
+  NodeId admitter;
 };
 struct Leave {};  // drain the node first
 struct Evict {
@@ -23,10 +32,12 @@ struct Disowned {  // a peer's authenticated claim that this node is no member a
   NodeId by;
 };
 // MembersChanged is the replica's effect. A Tick is due whenever peers may have acknowledged more.
-using MemberEvent = std::variant<MembersChanged, Tick, Listening, Admitted, Leave, Evict, Disowned>;
+using MemberEvent = std::variant<MembersChanged, Tick, Listening, Admitted, Introduced, AddKey,
+                                 RevokeKey, Leave, Evict, Disowned>;
 
-struct KeepMembers {  // for MemberOptions::trusted at the next start, even if the index is lost
+struct KeepMembers {  // for MemberOptions at the next start, even if the index is lost
   std::vector<Member> members;
+  std::vector<ClusterKey> keys{};
 };
 // A Tick goes to the replica, and commits the index. MembersChanged comes back as an event.
 using MemberEffect = std::variant<MembersChanged, Tick, KeepMembers, LogLine>;
@@ -36,7 +47,8 @@ struct MemberOptions {
   NodeId self;
   SigningKey key;
   std::string name;
-  std::vector<Member> trusted;  // from the inviter, or the last KeepMembers; includes this node
+  std::vector<Member> trusted;     // from the inviter, or the last KeepMembers; includes this node
+  std::vector<ClusterKey> keys{};  // from the last KeepMembers
 };
 
 // The member list as this node believes it, and its part in arrivals and departures. An event and
@@ -60,8 +72,14 @@ class Members {
   // error ends with `if_self`.
   Result<const Member*> find_peer(const std::string& word, std::string_view if_self) const;
   // Returns what an Evict of the member named `word` would mean, or why it is refused.
-  Result<EvictReply> plan_eviction(const std::string& word) const;
+  Result<EvictReply> plan_eviction(const std::string& word, WallTime now) const;
   MembersReply list() const;
+
+  const Keyring& keys() const { return keys_; }
+  // Returns who invited the member, or "key ID". Empty for the founder.
+  std::string admitter_name(const Member& member) const;
+  KeyStatus describe(const ClusterKey& key, WallTime now) const;
+  KeysReply list_keys(WallTime now) const;
 
   bool is_gone() const;  // this node has left or was evicted
   // Returns whether a peer has received this node's departure.
@@ -74,16 +92,21 @@ class Members {
   void on(const Tick&, Now now);
   void on(const Listening& event, Now now);
   void on(const Admitted& event, Now now);
+  void on(const Introduced& event, Now now);
+  void on(const AddKey& event, Now now);
+  void on(const RevokeKey& event, Now now);
   void on(const Leave&, Now now);
   void on(const Evict& event, Now now);
   void on(const Disowned& event, Now now);
   void put(const std::string& path, const Bytes& value, Now now);
   void put(const Departure& departure, Now now);
+  void publish_kept_keys(Now now);
   void finish_leaving();
 
   const MemberOptions options_;
   Index* index_ = nullptr;
   Replica* replica_ = nullptr;
+  Keyring keys_;
   Roster roster_;
   std::vector<Member> members_;
   std::size_t ignored_records_ = 0;

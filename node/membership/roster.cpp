@@ -27,12 +27,15 @@ Roster::Roster(const ClusterId& cluster, const NodeId& self, std::span<const Mem
   const auto own = std::ranges::find(trusted, self, &Member::node);
   assert(own != trusted.end());
   add(*own);
-  for (const Member& member : trusted)
-    if (has_room_for(member)) add(member);
+  for (const Member& member : trusted) trust(member);
+}
+
+void Roster::trust(const Member& member) {
+  if (has_room_for(member)) add(member);
 }
 
 std::size_t Roster::update(std::span<const MemberRecord> records,
-                           std::span<const Departure> departures) {
+                           std::span<const Departure> departures, const Keyring& keys) {
   for (const Departure& departure : departures) departed_[departure.node] = departure.state;
   joined_ = 0;
   for (auto& [node, member] : members_) {
@@ -48,8 +51,7 @@ std::size_t Roster::update(std::span<const MemberRecord> records,
     else if (record.writer == known->first)
       known->second = with_own_changes(known->second, record.member);
   }
-  add_own_inviters(unknown);
-  add_admitted(unknown);
+  add_admitted(unknown, keys);
   std::erase_if(unknown, [this](const auto& record) { return members_.contains(record.first); });
 
   unproven_.clear();
@@ -61,39 +63,18 @@ std::size_t Roster::update(std::span<const MemberRecord> records,
   return unknown.size() - unproven_.size();
 }
 
-// Nobody has signed for the founder, and the home directory lists no former members. The line from
-// this node's inviter up to the founder connects this node with all other admissions.
-void Roster::add_own_inviters(const Records& unknown) {
-  std::set<NodeId> visited;
-  for (NodeId node = self_; visited.insert(node).second; node = members_.at(node).admitted_by) {
-    if (members_.contains(node)) continue;
-    const auto record = unknown.find(node);
-    if (record == unknown.end() || !add_verified(*record->second, false)) return;
+// A closed key still vouches for its members: whether it admits was decided at the door.
+void Roster::add_admitted(const Records& unknown, const Keyring& keys) {
+  for (const auto& [node, record] : unknown) {
+    const Member& member = record->member;
+    if (!keys.find(voucher_of(member)) || !has_room_for(member) || forged_.contains(record->dot))
+      continue;
+    const bool is_founder = member.admitted_by.is_zero();
+    if ((is_founder || verify_admission(member, cluster_)) && verify(member, cluster_))
+      add(member);
+    else
+      forged_.insert(record->dot);
   }
-}
-
-void Roster::add_admitted(const Records& unknown) {
-  std::map<NodeId, std::vector<const MemberRecord*>> by_inviter;
-  for (const auto& [node, record] : unknown)
-    by_inviter[record->member.admitted_by].push_back(record);
-  std::vector<NodeId> inviters;
-  for (const auto& [node, member] : members_) inviters.push_back(node);
-  for (std::size_t i = 0; i < inviters.size(); ++i) {
-    for (const MemberRecord* record : by_inviter[inviters[i]])
-      if (add_verified(*record, true)) inviters.push_back(record->member.node);
-  }
-}
-
-bool Roster::add_verified(const MemberRecord& record, bool needs_admission) {
-  const Member& member = record.member;
-  if (!has_room_for(member) || forged_.contains(record.dot)) return false;
-  if (needs_admission && member.admission.is_zero()) return false;
-  if ((needs_admission && !verify_admission(member, cluster_)) || !verify(member, cluster_)) {
-    forged_.insert(record.dot);
-    return false;
-  }
-  add(member);
-  return true;
 }
 
 // Callers are recognised by their link key: a second member with the same key would take over the
@@ -124,16 +105,32 @@ std::vector<Member> Roster::members() const {
   return all;
 }
 
-std::vector<Member> Roster::admitted_by(const NodeId& node) const {
-  std::map<NodeId, std::vector<Member>> by_inviter;
-  for (const Member& member : members())
-    if (member.node != node) by_inviter[member.admitted_by].push_back(member);
-  std::vector<Member> found = by_inviter[node];
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    const std::vector<Member>& next = by_inviter[found[i].node];
-    found.insert(found.end(), next.begin(), next.end());
+// A member can make keys and founders that bear no trace of it, and may hold any lasting key. So
+// only those are cleared whom invitations connect with this node's first inviter, avoiding `node`.
+std::vector<Member> Roster::admitted_by(const NodeId& node, const Keyring& keys) const {
+  std::map<NodeId, NodeId> inviter_of;
+  std::multimap<NodeId, NodeId> guests_of;
+  for (const auto& [id, member] : members_) {
+    const ClusterKey* key = keys.find(member.admitted_by);
+    if (!key || !members_.contains(key->issuer)) continue;
+    inviter_of[id] = key->issuer;
+    guests_of.emplace(key->issuer, id);
   }
-  std::erase_if(found, [](const Member& member) { return member.state != MemberState::joined; });
+  NodeId first = self_;
+  while (const auto line = inviter_of.extract(first)) first = line.mapped();
+
+  std::set<NodeId> cleared{node};
+  for (std::vector<NodeId> next{first}; !next.empty();) {
+    const NodeId inviter = next.back();
+    next.pop_back();
+    if (!cleared.insert(inviter).second) continue;
+    for (auto [guest, end] = guests_of.equal_range(inviter); guest != end; ++guest)
+      next.push_back(guest->second);
+  }
+  std::vector<Member> found = members();
+  std::erase_if(found, [&](const Member& m) {
+    return m.state != MemberState::joined || cleared.contains(m.node);
+  });
   return found;
 }
 

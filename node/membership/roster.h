@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "protocol/member.h"
+#include "node/membership/keyring.h"
 
 namespace syncline {
 
@@ -17,7 +17,7 @@ struct MemberRecord {
 
 // Decides who is a member. See MEMBERSHIP.md, "Who counts as a member".
 //
-// - A new member needs the signature of the member that admitted it.
+// - A new member needs the signature of one of the cluster's keys.
 // - Only a member itself can change its name and addresses. Nobody can change its link key or who
 //   admitted it.
 // - The list stays within limits::members and limits::known_members. Known members keep their
@@ -31,19 +31,20 @@ class Roster {
 
   // Takes in all current records and departures. Returns how many records name no member. Each
   // signature is verified once, however often this is called.
-  std::size_t update(std::span<const MemberRecord> records, std::span<const Departure> departures);
+  std::size_t update(std::span<const MemberRecord> records, std::span<const Departure> departures,
+                     const Keyring& keys);
+  // Takes in a member that this node has met on a join link, if there is room.
+  void trust(const Member& member);
 
   // Returns the current and the former members, this node first.
   std::vector<Member> members() const;
-  // Returns the current members that `node` has admitted, directly or through others.
-  std::vector<Member> admitted_by(const NodeId& node) const;
+  // Returns the current members that `node` may have admitted, directly or through others.
+  std::vector<Member> admitted_by(const NodeId& node, const Keyring& keys) const;
 
  private:
   using Records = std::map<NodeId, const MemberRecord*>;
 
-  void add_own_inviters(const Records& unknown);
-  void add_admitted(const Records& unknown);
-  bool add_verified(const MemberRecord& record, bool needs_admission);
+  void add_admitted(const Records& unknown, const Keyring& keys);
   bool has_room_for(const Member& member) const;
   void add(Member member);
   MemberState state_of(const NodeId& node) const;
@@ -54,7 +55,7 @@ class Roster {
   std::set<Key32> link_keys_;  // of members_
   std::size_t joined_ = 0;     // among members_
   std::map<NodeId, MemberState> departed_;
-  // Former members without a signed admission. They are listed, but cannot vouch for anybody.
+  // Former members without a signed admission. They are only listed.
   std::vector<Member> unproven_;
   std::set<Dot> forged_;  // records with a bad signature
 };

@@ -13,11 +13,12 @@ namespace syncline {
 
 std::string_view request_name(const ControlRequest& request) {
   static constexpr std::array<std::string_view, std::variant_size_v<ControlRequest>> words{
-      "status",        "config",         "ready",         "members", "invite", "conflicts",
-      "show",          "restore",        "drop",          "wait",    "revert", "drain",
-      "resume",        "leave",          "evict",         "address", "verify", "folder_add",
-      "folder_remove", "folder_pause",   "folder_resume", "history", "rewind", "purge",
-      "approve",       "folder_preview", "events",        "ui",      "deleted"};
+      "status",        "config",         "ready",         "members", "invite",  "conflicts",
+      "show",          "restore",        "drop",          "wait",    "revert",  "drain",
+      "resume",        "leave",          "evict",         "address", "verify",  "folder_add",
+      "folder_remove", "folder_pause",   "folder_resume", "history", "rewind",  "purge",
+      "approve",       "folder_preview", "events",        "ui",      "deleted", "keys",
+      "key_issue",     "key_revoke"};
   return words[request.index()];
 }
 
@@ -179,6 +180,8 @@ template Result<ReadyReply> decode_reply(std::string_view);
 template Result<MembersReply> decode_reply(std::string_view);
 template Result<PreviewReply> decode_reply(std::string_view);
 template Result<InviteReply> decode_reply(std::string_view);
+template Result<KeysReply> decode_reply(std::string_view);
+template Result<KeyReply> decode_reply(std::string_view);
 template Result<ConflictsReply> decode_reply(std::string_view);
 template Result<ConflictShowReply> decode_reply(std::string_view);
 template Result<RestoreReply> decode_reply(std::string_view);

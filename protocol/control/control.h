@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/control/keys.h"
 #include "protocol/control/monitoring.h"
 #include "protocol/control/preview.h"
 #include "protocol/control/settings.h"
@@ -56,7 +57,7 @@ struct MemberStatus {
   bool linked = false;  // true for self
   std::vector<std::string> addresses;
   std::string http;         // the HOST:PORT of its HTTP server; empty if unknown
-  std::string admitted_by;  // the inviter's name, else its hex id; empty for the founder
+  std::string admitted_by;  // the inviter's name, or "key ID"; empty for the founder
   bool operator==(const MemberStatus&) const = default;
 };
 struct MembersReply {
@@ -211,8 +212,9 @@ struct EvictReply {
     NodeId id;
     bool operator==(const Admitted&) const = default;
   };
-  // The members that the evicted node had admitted, directly or through others. They stay.
+  // The members that the evicted node may have admitted, directly or through others. They stay.
   std::vector<Admitted> admitted{};
+  std::vector<std::string> open_keys{};  // their ids; the evicted node may come back with each
   bool operator==(const EvictReply&) const = default;
 };
 // Removes another member permanently, even one that is down. Fails with Error::not_found for an
@@ -318,12 +320,13 @@ using ControlRequest =
                  EvictRequest, AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
                  FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
                  PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
-                 DeletedRequest>;
+                 DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
-                 RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply>;
+                 RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply,
+                 KeysReply, KeyReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.
@@ -343,7 +346,8 @@ struct SetupReport {
   NodeId id;
   ClusterId cluster;
   std::string home, folder, listen, http;
-  std::string inviter{};  // its name; empty for `init`
+  std::string inviter{};  // the name of the member that answered; empty for `init`
+  bool changed = true;    // false if an earlier command had made this home
 };
 std::string json_text(const SetupReport& report);
 Result<SetupReport> parse_setup_report(std::string_view json);  // fails with Error::invalid

@@ -174,6 +174,27 @@ void fields(Io& io, T& v) {
   io("token", v.token, limits::token_bytes), io("expires", v.expires), io("uses", v.uses);
 }
 
+template <class Io, json::Is<KeyStatus> T>
+void fields(Io& io, T& v) {
+  io("id", v.id), io("kind", v.kind), io("state", v.state), io("expires", v.expires);
+  io("issuer", v.issuer), io("admitted", v.admitted);
+}
+template <class Io, json::Is<KeysReply> T>
+void fields(Io& io, T& v) {
+  io("keys", v.keys, limits::listed_keys);
+}
+template <class Io, json::Is<KeyReply> T>
+void fields(Io& io, T& v) {
+  io("id", v.id), io("key", v.key, limits::token_bytes);
+}
+template <class Io, class T>
+requires json::Is<T, KeysRequest> || json::Is<T, KeyIssueRequest>
+void fields(Io&, T&) {}
+template <class Io, json::Is<KeyRevokeRequest> T>
+void fields(Io& io, T& v) {
+  io("id", v.id, limits::name_bytes);
+}
+
 template <class Io, json::Is<ConflictSide> T>
 void fields(Io& io, T& v) {
   io("node", v.node), io("time", v.time), io("kind", v.kind), io("size", v.size),
@@ -210,6 +231,7 @@ void fields(Io& io, T& v) {
   io("node", v.node), io("id", v.id), io("cluster", v.cluster), io("home", v.home),
       io("folder", v.folder);
   io("listen", v.listen), io("http", v.http), io("inviter", v.inviter, limits::node_name_bytes);
+  io("changed", v.changed);
 }
 
 template <class Io, json::Is<WaitReply> T>
@@ -256,7 +278,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<EvictReply> T>
 void fields(Io& io, T& v) {
   io("name", v.name, limits::node_name_bytes), io("id", v.id);
-  io("admitted", v.admitted, limits::members);
+  io("admitted", v.admitted, limits::members), io("open_keys", v.open_keys, limits::listed_keys);
 }
 template <class Io, json::Is<AddressRequest> T>
 void fields(Io& io, T& v) {

@@ -70,7 +70,7 @@ std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version
     case HandshakeRefusal::not_member:
       return "this node's key is not on the other side's member list";
     case HandshakeRefusal::token:
-      return "the token is unknown there, expired, used or mistyped";
+      return "the key or token is unknown there";
     case HandshakeRefusal::stale:
       return "this node's clock is behind the time of its earlier handshakes; check the clock";
     case HandshakeRefusal::second:

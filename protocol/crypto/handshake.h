@@ -20,7 +20,7 @@ enum class HandshakeRefusal : std::uint8_t {
   version = 1,      // speaks another version
   cannot_read = 2,  // made for another cluster
   not_member = 3,   // the caller's key is not on the member list
-  token = 4,        // unknown, expired, used, or the secret is wrong
+  token = 4,        // unknown, or the secret is wrong
   stale = 5,        // not newer than an init already seen
   second = 6,       // somebody else with the caller's key is linked already
 };

@@ -12,12 +12,15 @@ int main(int argc, char** argv) {
   options.directory = home.path + "/index";
   ReplicaDriver driver;  // signs the log, as the attacker can
   if (!driver.open(home, options)) return 1;
+  Token token = new_cluster_key("uploads");
+  token.cluster = home.cluster.cluster;
+  const ClusterKey key = key_of(token);  // it names no issuer
+  driver.replica().put_value(key_path(key.admitter), encode_key(key), current_time());
   for (int number = 1; number <= std::stoi(argv[2]); ++number) {
     Member ghost = make_member(make_identity(), home.cluster.cluster,
-                               "ghost" + std::to_string(number), {}, home.identity.node);
+                               "ghost" + std::to_string(number), {}, key.admitter);
     ghost.extensions.assign(600, 'x');  // a full list is then larger than any other file of a home
-    if (std::string_view(argv[3]) == "signed")
-      sign_admission(ghost, home.cluster.cluster, home.identity.signing);
+    if (std::string_view(argv[3]) == "signed") ghost = with_admission(ghost, token);
     driver.replica().put_value(member_path(ghost.node), encode_member(ghost), current_time());
   }
   driver.post(Tick{});

@@ -1,5 +1,6 @@
 // What a member can send, and what the index stores of it.
 #include "protocol/delta/patch.h"
+#include "protocol/key.h"
 #include "protocol/packing.h"
 #include "protocol/preview.h"
 #include "storage/index/codec.h"
@@ -120,6 +121,8 @@ bool run_membership(BytesView input) {
   return round_trips(input, decode_member, encode_member) ||
          round_trips(input, decode_actor, encode_actor) ||
          round_trips(input, decode_departure, encode_departure) ||
+         round_trips(input, decode_key, encode_key) ||
+         round_trips(input, decode_revocation, encode_revocation) ||
          round_trips(input, decode_folder, encode_folder) || decode_join_reply(input) ||
          round_trips(input, decode_preview_query, encode_preview_query) ||
          round_trips(input, decode_preview_answer, encode_preview_answer) ||
@@ -136,6 +139,8 @@ Seeds membership_seeds() {
   return {encode_member(member),
           encode_actor({kSender, member.node, {}}),
           encode_departure({member.node, MemberState::left, member.node}),
+          encode_key({member.node, member.link_key, WallTime{5}, 1}),
+          encode_revocation(member.node),
           encode_folder({folder_id_of("media"), "media"}),
           encode_join_request({kProtocolVersion, member}),
           encode_preview_query({"web2", {"a/b.jpg"}}),

@@ -71,10 +71,13 @@ bool run_token(BytesView input) {
 }
 
 Seeds token_seeds() {
-  Writer body;  // see MEMBERSHIP.md, "Token"
-  body.u8(1), body.raw(Bytes(16 + 32 + 8 + 32, 'k')), body.u64(5), body.varint(1),
+  Writer body;  // see MEMBERSHIP.md, "Keys"
+  body.u8(2), body.raw(Bytes(16 + 32 + 32, 'k')), body.u64(5), body.varint(1),
       body.bytes("web1.example:7440");
-  return {body.data(), as_token(body.data()), "[2001:db8::1]:7440", "192.0.2.1:1"};
+  Writer key;
+  key.u8(2), key.raw(Bytes(16 + 32 + 32, 'k')), key.u64(0), key.raw(Bytes(64, 's')),
+      key.bytes("up");
+  return {body.data(), key.data(), as_token(body.data()), "[2001:db8::1]:7440", "192.0.2.1:1"};
 }
 
 // The input is what a client sends. It arrives in two pieces.

@@ -12,6 +12,7 @@ int __wrap_crypto_sign_seed_keypair(unsigned char* key, unsigned char* secret,
                                     const unsigned char* seed) {
   std::memcpy(key, seed, crypto_sign_PUBLICKEYBYTES);
   std::memcpy(secret, seed, crypto_sign_SEEDBYTES);
+  std::memcpy(secret + crypto_sign_SEEDBYTES, key, crypto_sign_PUBLICKEYBYTES);
   return 0;
 }
 

@@ -23,18 +23,21 @@ void Membership::found_cluster() {
 }
 
 Status Membership::join(Node& inviter, Node& newcomer) {
-  const Member door = inviter.own_record(), self = newcomer.own_record();
-  const Key32 secret = door.link_key;  // any key will do: nothing is encrypted here
+  constexpr std::uint64_t kHourMs = 3'600'000;
+  const Key32 secret = inviter.own_record().link_key;  // any will do: nothing is encrypted here
   const ClusterSecrets cluster{folder_identity().cluster, secret, secret, {{1, "uploads"}}};
-  const Token token{cluster.cluster, door.link_key, {}, secret, {}, door.addresses};
-  const WallTime now{inviter.wall_ms()};
-  Invites invites;
-  if (const auto issued = invites.issue(token, {}, now); !issued)
-    return tl::unexpected(issued.error());
-  const Admission admission =
-      admit(encode_join_request({kProtocolVersion, self}), self.link_key, token.id,
-            self.addresses.front(),
-            {cluster, signing_key(inviter.number()), inviter.members().all(), invites, now});
+  const auto context = [&] {
+    return AdmitContext{cluster, inviter.members().all(), inviter.members().keys(),
+                        WallTime{inviter.wall_ms()}};
+  };
+  // Each invitation has the same seed. So the first one counts, and admits all nodes.
+  const Token token = issue_invitation(secret, kHourMs, {}, context()).value();
+  ClusterKey key = key_of(token);
+  sign(key, cluster.cluster, signing_key(inviter.number()));
+  if (!context().keys.find(key.admitter)) inviter.feed_members(AddKey{key});
+  const Member self = with_admission(newcomer.own_record(), token);
+  const Admission admission = admit(encode_join_request({kProtocolVersion, self}), self.link_key,
+                                    key.id(), self.addresses.front(), context());
   if (admission.admitted) inviter.feed_members(Admitted{*admission.admitted});
   return accept_admission(admission.reply, token, self).map([&](std::vector<Member> trusted) {
     newcomer.set_home(std::move(trusted));

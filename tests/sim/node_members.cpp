@@ -20,7 +20,7 @@ Member Node::own_record() const {
 
 void Node::start_members() {
   process_->members.emplace(MemberOptions{folder_identity().cluster, node_id(number_),
-                                          signing_key(number_), name_, trusted_});
+                                          signing_key(number_), name_, trusted_, kept_keys_});
   process_->members->open(*process_->index, *process_->replica);
   step_members(Listening{own_record().addresses, ""});
   step_members(MembersChanged{});
@@ -30,7 +30,10 @@ void Node::step_members(const MemberEvent& event) {
   for (MemberEffect& effect : process_->members->step(event, now())) {
     if (std::holds_alternative<MembersChanged>(effect)) step_members(MembersChanged{});
     if (std::holds_alternative<Tick>(effect)) tell(Tick{});
-    if (auto* keep = std::get_if<KeepMembers>(&effect)) trusted_ = std::move(keep->members);
+    if (auto* keep = std::get_if<KeepMembers>(&effect)) {
+      trusted_ = std::move(keep->members);
+      kept_keys_ = std::move(keep->keys);
+    }
     if (const auto* line = std::get_if<LogLine>(&effect)) world_.trace(name_ + "   " + line->text);
   }
 }

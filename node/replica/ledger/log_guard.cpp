@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
+#include "protocol/key.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
 
@@ -84,6 +85,10 @@ bool LogGuard::is_allowed(const Entries::Item& item) const {
   if (record->path.starts_with("gone/")) {  // nothing may undo an eviction
     const auto departure = decode_departure(record->content.target);
     return departure && departure_path(departure->node) == record->path;
+  }
+  if (record->path.starts_with("revoked/")) {  // nor a revocation
+    const auto admitter = decode_revocation(record->content.target);
+    return admitter && revocation_path(*admitter) == record->path;
   }
   if (!record->path.starts_with("actors/")) return true;
   const ActorId& writer = record->dot.actor;

@@ -55,6 +55,7 @@ class Node:
         self.front_port = ports.free_port() if cluster.relay else self.port
         self.http_port = ports.free_port()
         self.process = None
+        self.variables = {}  # for `syncline run`
         self.folder.mkdir(parents=True)
 
     def store(self):
@@ -97,6 +98,13 @@ class Node:
     def invite(self, *arguments):
         return self.json("cluster", "invite", *arguments)["token"]
 
+    def use_key(self, key_file, discover):
+        """Makes start() run with a key, at the real port. `discover` is a list of HOST:PORT."""
+        self.variables |= {"SYNCLINE_KEY_FILE": str(key_file), "SYNCLINE_DISCOVER": ",".join(discover),
+                           "SYNCLINE_FOLDER": str(self.folder), "SYNCLINE_NAME": self.name,
+                           "SYNCLINE_LISTEN": f"{self.host.address}:{self.port}",
+                           "SYNCLINE_HTTP": f"127.0.0.1:{self.http_port}"}
+
     def _addresses(self):
         # The relay's port: what the other members are told. The relay takes it over once the
         # command has run.
@@ -120,7 +128,7 @@ class Node:
     def start(self):
         with open(self.log, "ab") as log:
             self.process = self.host.popen([self.cluster.binaries / "syncline", "run", "--home", self.home],
-                                           stdout=log, stderr=log)
+                                           stdout=log, stderr=log, env=os.environ | self.variables)
 
     def running(self):
         return self.process is not None and self.process.poll() is None

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "protocol/key.h"
 #include "protocol/limits.h"
 
 namespace syncline::token_cases {
@@ -13,7 +14,7 @@ using ::testing::Not;
 
 Token some_token() {
   Token t;
-  t.cluster.bytes.fill(1), t.inviter_key.bytes.fill(2), t.id.fill(3), t.secret.bytes.fill(0xfb),
+  t.cluster.bytes.fill(1), t.door.bytes.fill(2), t.seed.bytes.fill(0xfb),
       t.expires = {1'777'898'096'789};
   t.addresses = {"192.0.2.7:7440", "[2001:db8::7]:7440"};
   return t;
@@ -28,6 +29,15 @@ TEST(Token, survives_the_paste) {
   const auto back = parse_token(" \t" + text + "\r\n");
   ASSERT_TRUE(back) << back.error().message;
   EXPECT_EQ(*back, some_token());
+}
+
+TEST(Token, a_lasting_key_carries_the_secrets_and_members_do_not_learn_its_seed) {
+  const Token key = new_cluster_key("uploads");
+  EXPECT_EQ(parse_token(token_text(key)).value(), key);
+  const Bytes known = encode_key(key_of(key));
+  EXPECT_EQ(decode_key(known).value(), key_of(key));
+  EXPECT_EQ(known.find(key.seed.view()), Bytes::npos);
+  EXPECT_EQ(known.find(admitter_of(key.seed).view().substr(0, 32)), Bytes::npos);
 }
 
 TEST(Token, every_cut_and_every_wrong_character_is_named_as_damage) {

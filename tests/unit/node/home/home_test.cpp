@@ -11,7 +11,6 @@
 
 #include "node/home/home_folders.h"
 #include "node/home/home_setup.h"
-#include "node/home/invites_file.h"
 #include "protocol/limits.h"
 
 namespace syncline::home_cases {
@@ -311,32 +310,48 @@ TEST(OwnAddresses, say_where_others_can_call) {
   EXPECT_EQ(own_addresses(c), c.advertise);
 }
 
-class InvitesFileTest : public HomeTest {
- protected:
-  std::string file() const { return (root_ / "invites").string(); }
-};
-
-TEST_F(InvitesFileTest, a_token_is_good_once_also_after_a_restart) {
-  const WallTime now{1'000'000};
-  const Token token{{}, {}, {1}, make_identity().link.secret, {}, {"192.0.2.1:7440"}};
-  Invites invites = load_invites(root_).value();
-  ASSERT_TRUE(invites.issue(token, {}, now));
-  ASSERT_TRUE(save_invites(root_, invites));
-  EXPECT_EQ(mode(file()), 0600u);
-
-  invites = load_invites(root_).value();
-  EXPECT_EQ(invites.secret(token.id, now), token.secret);
-  EXPECT_TRUE(invites.consume(token.id, now));
-  ASSERT_TRUE(save_invites(root_, invites));
-  EXPECT_FALSE(load_invites(root_)->secret(token.id, now));
+TEST_F(HomeTest, a_damaged_file_of_keys_is_named_with_its_line) {
+  ASSERT_TRUE(init_home(options()));
+  const std::vector<ClusterKey> keys{key_of(new_cluster_key("uploads"))};
+  put(home("keys"), keys_text(keys));
+  EXPECT_EQ(load_home(home()).value().keys, keys);
+  for (const char* text : {"key 00\n", "token x\n", "key zz\n"}) {
+    put(home("keys"), std::string("# comment\n") + text);
+    const auto loaded = load_home(home());
+    ASSERT_FALSE(loaded) << text;
+    EXPECT_THAT(loaded.error().message, HasSubstr("keys:2: "));
+  }
 }
 
-TEST_F(InvitesFileTest, a_damaged_file_is_named_with_its_line) {
-  for (const char* text : {"invite 00\n", "token x\n", "invite 0000000000000000 00 1 1\n"}) {
-    put(file(), std::string("# comment\n") + text);
-    const auto loaded = load_invites(root_);
-    ASSERT_FALSE(loaded) << text;
-    EXPECT_THAT(loaded.error().message, HasSubstr("invites:2: "));
+TEST_F(HomeTest, a_key_makes_an_ephemeral_home_also_beside_a_marker_of_its_cluster) {
+  const Token key = new_cluster_key("media");
+  for (const char* name : {"home", "second"}) {
+    ASSERT_TRUE(make_keyed_home(key, options(name))) << name;
+    const Home made = load_home(options(name).home).value();
+    EXPECT_TRUE(made.config.ephemeral && made.members.at(0).ephemeral);
+    EXPECT_EQ(made.cluster.cluster, key.cluster);
+    EXPECT_EQ(made.folders.at(0).name, "media");
+    EXPECT_EQ(made.members[0].admitted_by, key_of(key).admitter);
+    EXPECT_TRUE(verify_admission(made.members[0], key.cluster));
+  }
+  const auto before = everything();
+  const Status other = make_keyed_home(new_cluster_key("media"), options("third"));
+  ASSERT_FALSE(other);
+  EXPECT_THAT(other.error().message, HasSubstr("belongs to cluster"));
+  EXPECT_EQ(everything(), before);
+}
+
+TEST_F(HomeTest, only_the_same_arguments_find_the_same_home) {
+  EXPECT_FALSE(find_same_home(options(), std::nullopt));
+  const ClusterId cluster = init_home(options()).value().cluster.cluster;
+  EXPECT_TRUE(find_same_home(options(), std::nullopt));
+  EXPECT_TRUE(find_same_home(options(), cluster));
+  EXPECT_FALSE(find_same_home(options(), ClusterId{}));
+  EXPECT_FALSE(find_same_home(options("home", "."), std::nullopt));
+  for (const auto field : {&SetupOptions::listen, &SetupOptions::http, &SetupOptions::name}) {
+    SetupOptions other = options();
+    other.*field = field == &SetupOptions::name ? "web2" : "127.0.0.1:9";
+    EXPECT_FALSE(find_same_home(other, std::nullopt));
   }
 }
 

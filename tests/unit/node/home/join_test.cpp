@@ -9,6 +9,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/messages.h"
+#include "tests/unit/node/membership/door.h"
 
 namespace syncline::join_cases {
 namespace {
@@ -51,7 +52,7 @@ class FakeTransport final : public Transport {
   Clock::time_point service(Clock::time_point at) override {
     if (target_ && !opened_) {
       opened_ = true;
-      handler_.join_opened(1, target_->inviter_public_key, target_->token_id, "192.0.2.1:7440");
+      handler_.join_opened(1, target_->door, target_->token_id, "192.0.2.1:7440");
     } else if (sent_) {
       const auto answer = answer_(options_, *target_, *std::exchange(sent_, std::nullopt));
       if (answer && answer->empty()) handler_.join_closed(1, "unknown token");
@@ -79,6 +80,7 @@ class JoinTest : public ::testing::Test {
     for (const char* folder : {"a", "b"}) fs::create_directory(root_ / folder);
     founder_ = *init_home(
         {(root_ / "home-a").string(), (root_ / "a").string(), "web1", "192.0.2.1:7440", ""});
+    door_ = {founder_.cluster, founder_.members, {{}, {}}, now()};
     invite();
   }
   ~JoinTest() override { fs::remove_all(root_); }
@@ -86,25 +88,14 @@ class JoinTest : public ::testing::Test {
   SetupOptions options() const {
     return {(root_ / "home-b").string(), (root_ / "b").string(), "web2", "", ""};
   }
-  void invite() {
-    const Token token{founder_.cluster.cluster,
-                      founder_.identity.link.public_key,
-                      {1},
-                      make_identity().link.secret,
-                      {},
-                      {"192.0.2.1:7440"}};
-    token_ = invites_.issue(token, {}, now())->token;
-  }
-  AdmitContext context() {
-    return {founder_.cluster, founder_.identity.signing, founder_.members, invites_, now()};
-  }
+  void invite() { token_ = token_text(door_.invite()); }
 
   // The inviter as the running node has it: the handshake would have checked the token's secret.
   std::optional<Bytes> inviter(const Transport::Options& o, const JoinTarget& target,
                                BytesView request) {
-    if (invites_.secret(target.token_id, now()) != target.token_secret) return Bytes{};
-    const Admission admission =
-        admit(request, o.keys.public_key, target.token_id, "198.51.100.9:40000", context());
+    const ClusterKey* key = door_.keys.find(target.token_id);
+    if (!key || key->secret != target.token_secret) return Bytes{};
+    const Admission admission = door_.answer(request, o.keys.public_key, target.token_id);
     admitted_ = admission.admitted;
     return encode_join_reply(admission.reply);
   }
@@ -126,7 +117,7 @@ class JoinTest : public ::testing::Test {
 
   fs::path root_;
   Home founder_;
-  Invites invites_;
+  Door door_;
   std::string token_;
   std::optional<Member> admitted_;
 };
@@ -144,7 +135,7 @@ TEST_F(JoinTest, a_newcomer_gets_a_home_of_the_same_cluster) {
   // It listens on every interface: the others are told where the inviter saw it.
   EXPECT_EQ(joined->members[1].addresses, std::vector<std::string>{"198.51.100.9:7440"});
   EXPECT_EQ(joined->config.advertise, joined->members[1].addresses) << "no interface has it: NAT";
-  EXPECT_EQ(joined->members[1].admitted_by, founder_.identity.node);
+  EXPECT_EQ(joined->members[1].admitted_by, key_of(*parse_token(token_)).admitter);
   EXPECT_TRUE(verify_admission(joined->members[1], founder_.cluster.cluster));
   ASSERT_TRUE(admitted_);
   EXPECT_EQ(*admitted_, joined->members[1]);
@@ -157,7 +148,7 @@ TEST_F(JoinTest, a_token_is_good_for_one_newcomer) {
   fs::remove_all(root_ / "b/.syncline");
   SetupOptions third = options();
   third.name = "web3";
-  refused(join_cluster(token_, third, factory()), "unknown token");
+  refused(join_cluster(token_, third, factory()), "used up");
 }
 
 TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
@@ -167,6 +158,7 @@ TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
   };
   refused(join_cluster("nonsense", options(), none), "this is not a join token");
   refused(join_cluster(token_.substr(0, token_.size() - 5), options(), none), "damaged or cut off");
+  refused(join_cluster(token_text(door_.issue()), options(), none), "SYNCLINE_KEY_FILE");
   auto old = *parse_token(token_);
   old.expires = {1000};
   refused(join_cluster(token_text(old), options(), none),
@@ -180,7 +172,7 @@ TEST_F(JoinTest, what_this_machine_can_refuse_does_not_use_the_token_up) {
   o = options();
   o.folder = (root_ / "a").string();  // the founder's own
   refused(join_cluster(token_, o, factory()), "already belongs to a cluster");
-  EXPECT_EQ(invites_.list.size(), 1u);
+  EXPECT_EQ(door_.members.size(), 1u);
 }
 
 TEST_F(JoinTest, nobody_answers) {
@@ -193,7 +185,7 @@ TEST_F(JoinTest, a_refusal_is_passed_on) {
   SetupOptions o = options();
   o.name = "web1";
   refused(join_cluster(token_, o, factory()), "a member named web1 is known already");
-  EXPECT_EQ(invites_.list.size(), 1u);
+  EXPECT_EQ(door_.members.size(), 1u);
 }
 
 TEST_F(JoinTest, a_port_that_cannot_be_bound_is_passed_on) {
@@ -213,7 +205,7 @@ TEST_F(JoinTest, an_answer_that_does_not_fit_is_refused) {
     const auto answer = [&](const auto& o, const auto& t,
                             BytesView request) -> std::optional<Bytes> {
       const Admission admission =
-          admit(request, o.keys.public_key, t.token_id, "198.51.100.9:1", context());
+          admit(request, o.keys.public_key, t.token_id, "198.51.100.9:1", door_.context());
       JoinReply reply = admission.reply;
       spoil(reply);
       return encode_join_reply(reply);

@@ -3,92 +3,148 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/home/home.h"
 #include "protocol/limits.h"
 #include "protocol/messages.h"
+#include "tests/unit/node/membership/door.h"
 
 namespace syncline::admission_cases {
 namespace {
 
 using ::testing::HasSubstr;
 
-constexpr TokenId kToken{1};
-
 class AdmitTest : public ::testing::Test {
  protected:
   AdmitTest() {
-    founder_.identity = make_identity();
-    founder_.cluster = make_cluster("uploads");
-    founder_.members = {request(founder_.identity, "web1").member};
-    invites_.list = {{kToken, {}, 1, WallTime{2000}}};
-  }
-  AdmitContext context() {
-    return {founder_.cluster, founder_.identity.signing, founder_.members, invites_,
-            WallTime{1000}};
+    door_.members = {make_member(founder_, door_.cluster.cluster, "web1", {"192.0.2.1:7440"}, {})};
+    token_ = door_.invite();
   }
   JoinRequest request(const Identity& identity, const std::string& name = "web2") const {
-    return {kProtocolVersion,
-            make_member(identity, founder_.cluster.cluster, name, {"0.0.0.0:7440"}, {})};
+    const Member self = make_member(identity, token_.cluster, name, {"0.0.0.0:7440"}, {});
+    return {kProtocolVersion, with_admission(self, token_)};
+  }
+  Admission ask(const JoinRequest& r, const std::string& address = "198.51.100.9:1") {
+    return door_.answer(encode_join_request(r), r.member.link_key, key_of(token_).id(), address);
+  }
+  std::string refusal(const JoinRequest& r) {
+    const Admission a = ask(r);
+    EXPECT_FALSE(a.admitted);
+    EXPECT_TRUE(a.reply.psk.is_zero() && a.knocker.is_zero());
+    return a.reply.refusal;
+  }
+  // Returns a running node that has only the key `token_`.
+  Door node_with_key(const std::string& name) const {
+    Door node{door_.cluster, {request(make_identity(), name).member}};
+    node.add(token_);
+    return node;
+  }
+  // Returns whom `node` believes to have met.
+  Result<Member> knock(const Door& node, Door& at) const {
+    const Knock k = make_knock(token_, node.context()).value();
+    return accept_knock(at.answer(k.request, node.members[0].link_key, k.id).reply, k,
+                        node.context());
   }
 
   void fill(std::size_t members) {
-    while (founder_.members.size() < members) {
-      Member m = founder_.members[0];
-      const std::size_t i = founder_.members.size();
+    while (door_.members.size() < members) {
+      Member m = door_.members[0];
+      const std::size_t i = door_.members.size();
       m.node.bytes[0] = static_cast<std::uint8_t>(i),
       m.node.bytes[1] = static_cast<std::uint8_t>(i >> 8);
       m.link_key = Key32::from(m.node.view());
       m.name = "n" + std::to_string(i);
-      founder_.members.push_back(m);
+      door_.members.push_back(m);
     }
   }
 
-  Home founder_;
-  Invites invites_;
+  const Identity founder_ = make_identity();
+  Door door_{make_cluster("uploads"), {}};
+  Token token_;
 };
 
 TEST_F(AdmitTest, admit_takes_nobody_whose_keys_do_not_fit) {
   const Identity newcomer = make_identity();
-  const auto reason = [&](const JoinRequest& r, const Key32& key) {
-    const Admission a = admit(encode_join_request(r), key, kToken, "198.51.100.9:1", context());
-    EXPECT_FALSE(a.admitted);
-    EXPECT_TRUE(a.reply.psk.is_zero());
-    return a.reply.refusal;
-  };
-  EXPECT_THAT(reason(request(newcomer), make_identity().link.public_key), HasSubstr("do not fit"));
+  const TokenId id = key_of(token_).id();
   JoinRequest r = request(newcomer);
+  EXPECT_THAT(door_.answer(encode_join_request(r), founder_.link.public_key, id).reply.refusal,
+              HasSubstr("do not fit"));
   r.member = make_member(newcomer, ClusterId{}, "web2", {}, {});
-  EXPECT_THAT(reason(r, newcomer.link.public_key), HasSubstr("do not fit"));
-  EXPECT_THAT(reason(request(founder_.identity, "web9"), founder_.identity.link.public_key),
-              HasSubstr("known already"));
+  EXPECT_THAT(refusal(r), HasSubstr("do not fit"));
+  Identity twin = newcomer;
+  twin.link = founder_.link;
+  EXPECT_THAT(refusal(request(twin, "web9")), HasSubstr("known already"));
   r = request(newcomer);
   r.version = r.oldest_version = kProtocolVersion + 1;
-  EXPECT_THAT(reason(r, newcomer.link.public_key), HasSubstr("protocol version"));
-  EXPECT_THAT(admit("abc", {}, kToken, "a:1", context()).reply.refusal, HasSubstr("malformed"));
-  EXPECT_EQ(invites_.list.size(), 1u);
+  EXPECT_THAT(refusal(r), HasSubstr("protocol version"));
+  EXPECT_THAT(door_.answer("abc", {}, id).reply.refusal, HasSubstr("malformed"));
   r.oldest_version = kProtocolVersion;  // the next release may join
-  EXPECT_TRUE(
-      admit(encode_join_request(r), newcomer.link.public_key, kToken, "198.51.100.9:1", context())
-          .admitted);
+  EXPECT_TRUE(ask(r).admitted);
 }
 
-// Two newcomers at once with a token for one: the handshake lets both in, the admission does not.
-TEST_F(AdmitTest, the_second_of_two_at_once_is_refused) {
-  const Identity one = make_identity(), two = make_identity();
-  EXPECT_TRUE(admit(encode_join_request(request(one, "web2")), one.link.public_key, kToken,
-                    "198.51.100.9:1", context())
-                  .admitted);
-  EXPECT_THAT(admit(encode_join_request(request(two, "web3")), two.link.public_key, kToken,
-                    "198.51.100.9:1", context())
-                  .reply.refusal,
-              HasSubstr("used up"));
+// Every member, and so every former one, can open a join link with the key's secret.
+TEST_F(AdmitTest, what_members_know_of_a_key_admits_nobody) {
+  JoinRequest r = request(make_identity());
+  r.member.admission.bytes[0] ^= 1;
+  EXPECT_THAT(refusal(r), HasSubstr("does not hold the key"));
+  r.member = with_admission(r.member, door_.invite());
+  EXPECT_THAT(refusal(r), HasSubstr("does not hold the key"));
+}
+
+TEST_F(AdmitTest, uses_are_counted_and_time_ends_them) {
+  token_ = door_.invite(3);
+  for (const char* name : {"a", "b", "c"})
+    EXPECT_TRUE(ask(request(make_identity(), name)).admitted);
+  door_.members.back().state = MemberState::evicted;
+  EXPECT_THAT(refusal(request(make_identity())), HasSubstr("used up"));
+  token_ = door_.invite(3);
+  door_.now.ms = token_.expires.ms - 1;
+  EXPECT_TRUE(ask(request(make_identity(), "d")).admitted);
+  door_.now = token_.expires;
+  EXPECT_THAT(refusal(request(make_identity())), HasSubstr("expired"));
+}
+
+TEST_F(AdmitTest, open_keys_are_bounded_and_expired_ones_make_room) {
+  for (std::size_t i = 1; i < limits::open_keys; ++i) door_.invite();
+  EXPECT_EQ(issue_key({}, door_.context()).error().code, Error::Code::full);
+  door_.now = token_.expires;
+  EXPECT_TRUE(issue_key({}, door_.context()));
+}
+
+TEST_F(AdmitTest, a_revoked_key_admits_nobody_but_its_members_may_knock) {
+  token_ = door_.issue();
+  const JoinRequest member = request(make_identity(), "web1");  // a name may repeat
+  EXPECT_TRUE(ask(member).admitted);
+  door_.revoke(token_);
+  EXPECT_THAT(refusal(request(make_identity())), HasSubstr("was revoked"));
+  const Admission again = ask(member);
+  EXPECT_FALSE(again.admitted);
+  EXPECT_EQ(again.knocker, member.member.node);
+}
+
+TEST_F(AdmitTest, a_forgotten_member_comes_back_and_an_evicted_one_does_not) {
+  token_ = door_.issue();
+  const JoinRequest member = request(make_identity());
+  ASSERT_TRUE(ask(member).admitted);
+  door_.members.pop_back();
+  ASSERT_TRUE(ask(member).admitted);
+  door_.members.back().state = MemberState::evicted;
+  EXPECT_THAT(refusal(member), HasSubstr("evicted"));
+}
+
+TEST_F(AdmitTest, a_knock_believes_a_stranger_only_while_the_key_is_open) {
+  token_ = door_.issue();
+  Door node = node_with_key("pod"), stranger = node_with_key("intruder");
+  node.members.push_back(knock(node, door_).value());
+  EXPECT_EQ(node.members.back().name, "web1");
+  node.revoke(token_);
+  EXPECT_TRUE(knock(node, door_)) << "it only finds a known member";
+  EXPECT_THAT(knock(node, stranger).error().message, HasSubstr("was revoked"));
+  node.members.back().state = MemberState::evicted;
+  EXPECT_THAT(knock(node, door_).error().message, HasSubstr("not a member any more"));
 }
 
 TEST_F(AdmitTest, a_cluster_of_the_greatest_size_still_answers) {
   fill(limits::members - 1);
-  const Identity newcomer = make_identity();
-  const Admission a = admit(encode_join_request(request(newcomer)), newcomer.link.public_key,
-                            kToken, "[::ffff:198.51.100.9]:1", context());
+  const Admission a = ask(request(make_identity()), "[::ffff:198.51.100.9]:1");
   ASSERT_TRUE(a.admitted) << a.reply.refusal;
   EXPECT_EQ(
       a.admitted->addresses,
@@ -99,14 +155,10 @@ TEST_F(AdmitTest, a_cluster_of_the_greatest_size_still_answers) {
 
 TEST_F(AdmitTest, who_has_left_takes_nobodys_place) {
   fill(limits::members);
-  const Identity newcomer = make_identity();
-  const auto ask = [&] {
-    return admit(encode_join_request(request(newcomer)), newcomer.link.public_key, kToken,
-                 "198.51.100.9:1", context());
-  };
-  EXPECT_THAT(ask().reply.refusal, HasSubstr("full"));
-  founder_.members.back().state = MemberState::left;
-  EXPECT_TRUE(ask().admitted);
+  const JoinRequest newcomer = request(make_identity());
+  EXPECT_THAT(refusal(newcomer), HasSubstr("full"));
+  door_.members.back().state = MemberState::left;
+  EXPECT_TRUE(ask(newcomer).admitted);
 }
 
 }  // namespace

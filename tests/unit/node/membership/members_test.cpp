@@ -23,19 +23,21 @@ class MembersTest : public ::testing::Test {
     options.actor = LogSigner(options.self, options.actor_secret).actor();
     options.actor_certificate = encode_actor({options.actor, self_.node, {}});
     replica_ = std::make_unique<Replica>(*index_, options);
-    members_.emplace(MemberOptions{{}, self_.node, self_.signing, "web1", home_});
+    members_.emplace(MemberOptions{{}, self_.node, self_.signing, "web1", home_, keys_});
     members_->open(*index_, *replica_);
     feed(Listening{{"192.0.2.1:7440"}, "192.0.2.1:7441"});
   }
   void feed(const MemberEvent& event) {
     members_->step(event, {1, 1});
     for (const MemberEffect& effect : members_->step(MembersChanged{}, {1, 1}))
-      if (const auto* keep = std::get_if<KeepMembers>(&effect)) home_ = keep->members;
+      if (const auto* keep = std::get_if<KeepMembers>(&effect))
+        home_ = keep->members, keys_ = keep->keys;
   }
 
   const Identity self_ = make_identity(), peer_ = make_identity();
   std::vector<Member> home_{make_member(self_, {}, "old name", {}, {}),
                             make_member(peer_, {}, "web2", {}, {})};
+  std::vector<ClusterKey> keys_;
   std::unique_ptr<Kv> kv_;
   std::unique_ptr<Index> index_;
   std::unique_ptr<Replica> replica_;
@@ -70,6 +72,42 @@ TEST_F(MembersTest, an_eviction_outlives_the_index) {
   start_with_empty_index();
   EXPECT_FALSE(members_->keeps_links());
   EXPECT_TRUE(replica_->values("gone").contains(departure_path(self_.node)));
+}
+
+TEST_F(MembersTest, a_revocation_outlives_the_index_and_the_key_file) {
+  const ClusterKey key = key_of(new_cluster_key("uploads"));
+  feed(AddKey{key});
+  EXPECT_EQ(members_->list_keys({1}).keys.at(0).id, to_hex(key.admitter).substr(0, 16));
+  feed(RevokeKey{key.admitter});
+  start_with_empty_index();
+  feed(AddKey{key});
+  EXPECT_EQ(members_->describe(*members_->keys().find(key.id()), {}).state, "revoked");
+  EXPECT_TRUE(replica_->values("revoked").contains(revocation_path(key.admitter)));
+}
+
+TEST_F(MembersTest, the_last_use_closes_an_invitation_for_good) {
+  const Token token{{}, {}, {}, WallTime{1000}};
+  ClusterKey key = key_of(token);
+  key.uses = 2;
+  feed(AddKey{key});
+  for (const bool is_last : {false, true}) {
+    feed(Admitted{with_admission(make_member(make_identity(), {}, "guest", {}, {}), token)});
+    EXPECT_EQ(members_->keys().find(key.admitter)->revoked, is_last);
+  }
+}
+
+TEST_F(MembersTest, a_knock_writes_a_record_only_where_it_was_deleted) {
+  const Member met = make_member(make_identity(), {}, "pod", {}, {});
+  const std::string path = member_path(met.node);
+  feed(Introduced{met});
+  EXPECT_EQ(members_->name_of(met.node), "pod");
+  EXPECT_FALSE(replica_->values("members").contains(path));
+  replica_->put_value(path, encode_member(met), {1, 1});
+  replica_->put_value(path, std::nullopt, {1, 1});
+  feed(MembersChanged{});
+  feed(Introduced{met});
+  EXPECT_TRUE(replica_->values("members").contains(path));
+  EXPECT_EQ(members_->name_of(met.node), "pod");
 }
 
 }  // namespace

@@ -17,21 +17,40 @@ Names names(const std::vector<Member>& members) {
   return out;
 }
 
-// The founder has admitted this node and the attacker. The home directory lists this node only.
+// The founder has invited this node and the attacker. The home directory lists this node only.
 class RosterTest : public ::testing::Test {
  protected:
+  // Without an inviter, the node has no admission.
   Identity admit(const std::string& name, const Identity* inviter,
                  const Identity& id = make_identity()) {
     Member member = make_member(id, {}, name, {"192.0.2.1:7440"}, {});
-    if (inviter) sign_admission(member, {}, inviter->signing);
+    if (inviter) {
+      const Token token{{}, {}, make_identity().link.secret, WallTime{1}};
+      ClusterKey key = key_of(token);
+      sign(key, {}, inviter->signing);
+      publish(key);
+      member = with_admission(member, token);
+    }
     records_.push_back({member, {{}, records_.size() + 1}, id.node});
     return id;
   }
-  Names joined() { return roster_.update(records_, departures_), names(roster_.members()); }
+  Identity found(const std::string& name) {
+    const Identity id = admit(name, nullptr);
+    publish(founder_key(id.node, id.signing));
+    return id;
+  }
+  void publish(const ClusterKey& key) {
+    keys_.update({{key_path(key.admitter), encode_key(key)}}, {});
+  }
+  Names joined() {
+    roster_.update(records_, departures_, keys_);
+    return names(roster_.members());
+  }
 
+  Keyring keys_{{}, {}};
   std::vector<MemberRecord> records_;
   std::vector<Departure> departures_;
-  Identity founder_ = admit("founder", nullptr);
+  Identity founder_ = found("founder");
   Identity self_ = admit("self", &founder_), attacker_ = admit("attacker", &founder_);
   Roster roster_{{}, self_.node, {&records_[1].member, 1}};
   const Names three_{"founder", "self", "attacker"};
@@ -43,11 +62,12 @@ TEST_F(RosterTest, AnAdmissionOutlivesItsInviter) {
   EXPECT_EQ(roster_.members().size(), 3u);
 }
 
-TEST_F(RosterTest, NobodyJoinsWithoutTheSignatureOfAMember) {
+TEST_F(RosterTest, NobodyJoinsWithoutTheSignatureOfAKey) {
   const Identity second_founder = admit("second-founder", nullptr);
-  admit("its-guest", &second_founder);
+  admit("has-an-unknown-key", nullptr);
+  sign_admission(records_.back().member, {}, attacker_.signing);
   admit("blames-the-founder", &attacker_);
-  records_.back().member.admitted_by = founder_.node;
+  records_.back().member.admitted_by = records_[1].member.admitted_by;
   EXPECT_EQ(joined(), three_);
   departures_.push_back({second_founder.node, MemberState::left, {}});
   for (int update = 0; update < 2; ++update) EXPECT_EQ(joined(), three_);
@@ -75,7 +95,21 @@ TEST_F(RosterTest, ListsWhomAMemberAdmittedHoweverTheyHide) {
   joined();
   records_.back().member.admitted_by = founder_.node;
   joined();
-  EXPECT_EQ(names(roster_.admitted_by(attacker_.node)), Names{"ghost"});
+  EXPECT_EQ(names(roster_.admitted_by(attacker_.node, keys_)), Names{"ghost"});
+  const Identity second_founder = found("second-founder");
+  admit("its-guest", &second_founder);
+  admit("honest", &self_);
+  joined();
+  EXPECT_EQ(names(roster_.admitted_by(attacker_.node, keys_)),
+            (Names{"ghost", "second-founder", "its-guest"}));
+}
+
+TEST_F(RosterTest, AKeyCannotNameAnotherIssuer) {
+  ClusterKey key = key_of(new_cluster_key("uploads"));
+  sign(key, {}, attacker_.signing);
+  key.issuer = founder_.node;
+  publish(key);
+  EXPECT_FALSE(keys_.find(key.admitter));
 }
 
 TEST_F(RosterTest, AFloodDisplacesNobody) {

@@ -48,6 +48,9 @@ TEST(ControlRequest, every_request_survives_the_wire) {
   round_trip(HistoryRequest{"media", "a"});
   round_trip(RewindRequest{
       RewindRequest::Action::restore, "media", "a", {5}, "1f", "b", true, true, 7, 9});
+  round_trip(KeysRequest{});
+  round_trip(KeyIssueRequest{});
+  round_trip(KeyRevokeRequest{"3fa2"});
   round_trip(DeletedRequest{"media", "*.jpg", WallTime{5}, Bytes("\0\xff", 2), true});
   round_trip(PurgeRequest{"media", "a"});
   round_trip(ApproveRequest{"media"});

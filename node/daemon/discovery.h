@@ -1,0 +1,41 @@
+#pragma once
+#include "node/daemon/links.h"
+#include "node/link/datagram_resolver.h"
+
+namespace syncline {
+
+// Finds the other members for as long as the node runs. Each round reads the key file, resolves the
+// names in `discover`, and knocks at every address without a link. See MEMBERSHIP.md, "Knocking".
+class Discovery {
+ public:
+  Discovery(const Home& home, Loop& loop, MemberDriver& members, Admissions& admissions,
+            Links& links);
+
+  void start();  // call when the member list is loaded
+  // Returns what is wrong with the key file or the names, or "".
+  std::string problem() const;
+
+ private:
+  void begin_round();
+  void read_key();
+  void take_answers();
+  void end_round();
+  void knock(const std::string& address);
+  Status meet(const std::string& address, const Knock& knock, BytesView reply);
+  void note(const std::string& subject, const std::string& trouble);
+
+  const Home& home_;
+  MemberDriver& members_;
+  Admissions& admissions_;
+  Links& links_;
+  Loop::Alarm &round_alarm_, &answer_alarm_;
+  Resolver resolver_;
+  std::optional<Token> key_;             // the last good one in the key file
+  std::vector<std::string> unanswered_;  // the names of this round that are being resolved
+  std::set<std::string> found_;          // in this round
+  std::set<std::string> knocking_;       // addresses; at most limits::members
+  // What was logged last about the key file, a name or an address, so that it is logged once.
+  std::map<std::string, std::string> troubles_;
+};
+
+}  // namespace syncline

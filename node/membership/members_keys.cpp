@@ -1,0 +1,60 @@
+// The part of Members that publishes and lists keys.
+#include <algorithm>
+
+#include "node/membership/members.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+
+// Every writer of a key writes the same bytes, so it does not matter whose record wins.
+void Members::on(const AddKey& event, Now now) {
+  const std::string path = key_path(event.key.admitter);
+  const auto entry = index_->get(kClusterFolder, path);
+  if (!entry || !entry->live || !decode_key(entry->live->content.target))
+    put(path, encode_key(event.key), now);
+}
+
+void Members::on(const RevokeKey& event, Now now) {
+  put(revocation_path(event.admitter), encode_revocation(event.admitter), now);
+}
+
+// The index may have been rebuilt, even on all members.
+void Members::publish_kept_keys(Now now) {
+  for (ClusterKey key : options_.keys) {
+    if (std::exchange(key.revoked, false)) on(RevokeKey{key.admitter}, now);
+    on(AddKey{key}, now);
+  }
+}
+
+std::string Members::admitter_name(const Member& member) const {
+  if (member.admitted_by.is_zero()) return "";
+  const ClusterKey* key = keys_.find(member.admitted_by);
+  return key && !key->issuer.is_zero() ? name_of(key->issuer)
+                                       : "key " + key_name(member.admitted_by);
+}
+
+KeyStatus Members::describe(const ClusterKey& key, WallTime now) const {
+  static constexpr const char* states[] = {"open", "revoked", "expired", "used"};
+  KeyStatus status;
+  status.id = key_name(key.admitter);
+  status.kind = key.is_invitation() ? "invitation" : "key";
+  status.state = states[static_cast<int>(state_of(key, members_, now))];
+  status.expires = key.expires;
+  if (!key.issuer.is_zero()) status.issuer = name_of(key.issuer);
+  for (const Member& m : members_)
+    status.admitted += m.state == MemberState::joined && m.admitted_by == key.admitter;
+  return status;
+}
+
+// The open keys come first, so that no flood of revoked ones can hide them.
+KeysReply Members::list_keys(WallTime now) const {
+  std::vector<ClusterKey> keys = keys_.open_keys(members_, now);
+  for (const auto& [admitter, key] : keys_.all())
+    if (key.revoked && !key.is_invitation()) keys.push_back(key);
+  keys.resize(std::min(keys.size(), limits::listed_keys));
+  KeysReply reply;
+  for (const ClusterKey& key : keys) reply.keys.push_back(describe(key, now));
+  return reply;
+}
+
+}  // namespace syncline

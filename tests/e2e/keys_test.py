@@ -1,0 +1,195 @@
+"""Servers that have only a key and a name, and invitations that every member honours."""
+import json
+import os
+import shutil
+
+import e2e_case
+from farm import ports
+
+
+def files_below(directory):
+    return {path: (path.stat().st_mtime_ns, path.read_bytes())
+            for path in directory.rglob("*") if path.is_file() and path.suffix != ".log"}
+
+
+class KeyTest(e2e_case.ClusterTest):
+    nodes = 0
+
+    def until(self, condition, what):
+        return e2e_case.wait_until(condition, what, self.deadline(60))
+
+    def key_file(self, name, key=None):
+        path = self.farm.directory / name
+        path.write_text(key or self.farm.syncline("key", "new").stdout)
+        return path
+
+    def start(self, node, key_file, found, **variables):
+        node.use_key(key_file, [f"localhost:{other.port}" for other in found])
+        node.variables |= {"SYNCLINE_GRACE_S": "0"} | variables
+        node.start()
+
+    def wait_log(self, node, words):
+        self.until(lambda: words in node.log.read_text(), f"{node.name} says: {words}")
+
+    def wait_together(self, *nodes):
+        def linked(node):
+            done = node.cli("members", "--json")
+            members = json.loads(done.stdout)["members"] if done.returncode == 0 else []
+            return {member["name"] for member in members if member["linked"]}
+
+        names = {node.name for node in nodes}
+        for node in nodes:
+            self.until(lambda: linked(node) == names, lambda: f"{node.name} has {linked(node)}")
+
+    def wait_files(self, node, *names):
+        self.until(lambda: all((node.folder / name).exists() for name in names),
+                   f"{node.name} has {names}")
+
+
+class OneKey(KeyTest):
+    def test_three_at_once_and_a_fourth_when_two_are_gone(self):
+        key = self.key_file("key")
+        *three, fourth = (self.farm.new_node() for _ in range(4))
+        for node in three:
+            (node.folder / node.name).write_text("x")
+            self.start(node, key, three)
+        self.wait_together(*three)
+        for node in three:
+            self.wait_files(node, "web1", "web2", "web3")
+        (listed,) = three[0].json("key", "list")["keys"]
+        self.assertEqual(("key", "open", 3), (listed["kind"], listed["state"], listed["admitted"]))
+        three[0].kill9()
+        three[1].kill9()
+        self.start(fourth, key, three)
+        self.wait_files(fourth, "web1", "web2", "web3")
+        for node in self.farm.nodes:
+            self.assertNotIn(key.read_text()[40:80], node.log.read_text())
+
+    def test_groups_merge_move_and_keep_their_copy(self):
+        key = self.key_file("key")
+        a, b, c, d = (self.farm.new_node() for _ in range(4))
+        (a.folder / "left").write_text("x")
+        (d.folder / "right").write_text("x")
+        for node, found in ((a, [a]), (b, [a]), (c, [c]), (d, [c])):
+            self.start(node, key, found)
+        self.wait_files(b, "left")
+        self.wait_files(c, "right")
+        self.say("one loses its home, and then sees both groups")
+        b.kill9()
+        shutil.rmtree(b.home)
+        inode = (b.folder / "left").stat().st_ino
+        self.start(b, key, [a, c])
+        self.wait_together(a, b, c, d)
+        self.wait_files(a, "right")
+        self.wait_files(b, "right")
+        self.assertEqual(inode, (b.folder / "left").stat().st_ino)
+        self.say("all move at once")
+        for node in self.farm.nodes:
+            node.kill9()
+            node.port = ports.free_port()
+        for node in (a, d):
+            self.start(node, key, [a, d])
+        self.wait_together(a, d)
+
+    def test_revoking_and_evicting(self):
+        (founder,) = self.farm.form(1)
+        old = founder.json("key", "issue")
+        file = self.key_file("key", old["key"])
+        pod, late = self.farm.new_node(), self.farm.new_node()
+        self.start(pod, file, [founder])
+        self.wait_together(founder, pod)
+        done = founder.cli("cluster", "evict", "web2")
+        self.assertIn(old["id"], done.stderr)
+        self.until(lambda: "evicted" in pod.status()["reason"], "it knows")
+        pod.kill9()
+        pod.start()
+        self.until(lambda: "evicted" in pod.http("/readyz")[1], "it stays out")
+
+        self.assert_refused(founder.cli("key", "revoke", "0"), 1, "key list")
+        self.assertIn("revoked", founder.command("key", "revoke", old["id"][:8]))
+        founder.kill9()
+        shutil.rmtree(founder.home / "index")
+        founder.start()
+        self.start(late, file, [founder])
+        self.wait_log(late, f"the key {old['id']} was revoked")
+        self.assertNotIn("web3", founder.command("members"))
+        self.say("a new key needs no restart")
+        file.write_text(founder.command("key", "issue"))
+        self.wait_together(founder, late)
+
+
+class BadInput(KeyTest):
+    def test_a_key_that_cannot_be_used_changes_no_file(self):
+        (founder,) = self.farm.form(1)
+        good, invitation = founder.command("key", "issue"), founder.invite()
+        founder.stop()
+        shutil.rmtree(founder.home)
+        node, file = founder, self.farm.directory / "key"
+        before = files_below(node.folder.parent)
+        self.start(node, file, [])
+        self.wait_log(node, f"key file {file}")
+        other = self.farm.syncline("key", "new").stdout
+        for text, words in ((good[:-9], "damaged"), (invitation, "that is an invitation"),
+                            (other, "belongs to cluster")):
+            self.key_file("next", text).rename(file)
+            self.wait_log(node, words)
+        self.assertEqual(0, node.stop())
+        self.assertEqual(before, files_below(node.folder.parent))
+        self.assertEqual(4, node.log.read_text().count("trying again"))
+
+    def test_strangers_and_names_that_do_not_resolve(self):
+        key, other = self.key_file("key"), self.key_file("other")
+        node, stranger, friend = (self.farm.new_node() for _ in range(3))
+        (stranger.folder / "theirs").write_text("x")
+        self.start(stranger, other, [node])
+        names = f"127.0.0.1:{stranger.port},{'x' * 63}.invalid,127.0.0.1:{friend.port}"
+        self.start(node, key, [], SYNCLINE_DISCOVER=names)
+        self.wait_log(node, "cannot discover members")
+        line = f"cannot join at 127.0.0.1:{stranger.port}: no node of this key's cluster"
+        self.wait_log(node, line)
+        self.assertIn("cannot ", str(node.status()["problems"]))
+        self.start(friend, key, [])
+        self.wait_together(node, friend)
+        os.replace(other, key)
+        self.wait_log(node, "the key is of another cluster")
+        self.wait_together(node, friend)
+        self.assertEqual(1, node.log.read_text().count(line))
+        self.assertEqual(1, len(stranger.json("members")["members"]))
+        self.assertFalse((node.folder / "theirs").exists())
+
+
+class Invitations(KeyTest):
+    nodes = 2
+
+    def join(self, node, token):
+        return node.cli("join", "-", node.folder, *node._addresses(), "--json", input=token)
+
+    def test_any_member_honours_one_and_its_limits(self):
+        first, second = self.farm.nodes
+        token, revoked = first.invite(), first.invite("--uses", "5", "--ttl", "2h")
+        self.until(lambda: len(second.json("key", "list")["keys"]) == 2, "the other member knows")
+        first.kill9()
+        longest = max(second.json("key", "list")["keys"], key=lambda key: key["expires"])
+        self.assertEqual("web1", longest["issuer"])
+        second.command("key", "revoke", longest["id"])
+        third, fourth = self.farm.new_node(), self.farm.new_node()
+        self.assert_refused(self.join(third, revoked), 1, "revoked")
+        self.assert_refused(third.cli("join", "-", third.folder, "--dry-run", input=revoked), 1,
+                            "revoked")
+        self.assertEqual("web2", json.loads(self.join(third, token).stdout)["inviter"])
+        self.assert_refused(self.join(fourth, token), 1, "used up")
+
+        self.say("the same commands again")
+        before = files_below(third.folder.parent)
+        self.assertFalse(json.loads(self.join(third, token).stdout)["changed"])
+        self.assertEqual(before, files_below(third.folder.parent))
+        self.assert_refused(third.cli("init", third.folder, *third._addresses()), 1, "already")
+        third.start()
+        first.start()
+        self.wait_together(first, second, third)
+        self.assertIn("Nothing to do", first.command("init", first.folder, *first._addresses()))
+        self.assertEqual([], first.json("key", "list")["keys"])
+
+
+if __name__ == "__main__":
+    e2e_case.main()
