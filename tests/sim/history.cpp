@@ -138,14 +138,27 @@ void History::imaged_untold(const std::string& path, const State& state) {
   for (Write& w : writes_) w.imaged_untold |= w.path == path && w.after == state;
 }
 
+bool History::may_become(const Write& write, const State& state) const {
+  State other = state;
+  other.mode = write.after->mode;
+  if (other != write.after) return false;
+  if (write.racing) return true;
+  std::uint32_t given = 0, taken = 0;
+  for (const Write& chmod : writes_) {
+    if (!chmod.only_attributes || chmod.path != write.path || chmod.before == chmod.after) continue;
+    taken |= chmod.before->mode & ~chmod.after->mode;
+    if (chmod.after->type != state.type ||
+        bytes(chmod.after->content).size() != bytes(state.content).size())
+      continue;
+    given |= chmod.after->mode;
+    taken |= ~chmod.after->mode;
+  }
+  return (state.mode & ~other.mode & ~given) == 0 && (other.mode & ~state.mode & ~taken) == 0;
+}
+
 bool History::is_let_go(const Write& write) const {
   return std::any_of(let_go_.begin(), let_go_.end(), [&](const auto& dropped) {
-    State state = dropped.second;
-    const auto is_its_chmod = [&](const Write& w) {
-      return w.only_attributes && w.path == write.path && w.before != w.after;
-    };
-    if (write.racing || std::ranges::any_of(writes_, is_its_chmod)) state.mode = write.after->mode;
-    return dropped.first == write.path && state == write.after;
+    return dropped.first == write.path && may_become(write, dropped.second);
   });
 }
 

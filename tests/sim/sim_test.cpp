@@ -164,6 +164,24 @@ TEST(ScheduleTest, TextReadsBackAsItWas) {
   }
 }
 
+TEST(CheckerTest, AChmodExcusesOnlyTheModesThatTheMergeCanMake) {
+  History history;
+  const auto file = [&](const char* bytes, std::uint32_t mode) {
+    return State{FileType::file, history.content(bytes), mode, {}};
+  };
+  history.wrote(1, 0, "a", std::nullopt, file("old", 0644));
+  history.wrote(2, 0, "a", file("old", 0644), file("newer", 0644));
+  history.wrote(3, 1, "a", file("old", 0644), file("old", 0740));
+  history.last_changed_only_attributes();
+  const Write &old = history.writes()[0], &edit = history.writes()[1];
+  EXPECT_TRUE(history.may_become(old, file("old", 0740)));
+  EXPECT_FALSE(history.may_become(old, file("old", 0666)));
+  EXPECT_TRUE(history.may_become(edit, file("newer", 0640)));
+  EXPECT_FALSE(history.may_become(edit, file("newer", 0740)));
+  EXPECT_FALSE(history.may_become(edit, file("newer", 0600)));
+  EXPECT_FALSE(history.may_become(edit, file("old", 0644)));
+}
+
 std::vector<std::filesystem::path> texts(const char* directory) {
   std::vector<std::filesystem::path> out;
   if (!std::filesystem::exists(directory)) return out;
