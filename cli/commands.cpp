@@ -207,7 +207,13 @@ int tell(const Command& command, const EvictReply& reply) {
                "! It can come back with an open key. To prevent that, run `syncline key revoke ID` "
                "for: {}\n",
                printable(fmt::format("{}", fmt::join(reply.open_keys, " "))));
-  if (command.json || reply.admitted.empty()) return kDone;
+  if (command.json) return kDone;
+  if (!reply.awaited.empty())
+    print(
+        "It wrote these files, and they have not arrived here. If no other server has them, they "
+        "are missing\nuntil it joins again with its folder:\n");
+  for (const std::string& path : reply.awaited) print("  " + printable(path) + "\n");
+  if (reply.admitted.empty()) return kDone;
   print(
       "It may have admitted these members. Remove any that you do not know: syncline cluster evict "
       "ID\n");
@@ -274,9 +280,10 @@ int tell(const Command& command, const ReadyReply& reply) {
   return is_check && !reply.ready ? kFailed : kDone;
 }
 std::string why_not_drained(const DrainReply& reply) {
-  std::string why = reply.lacking.empty() ? "no other node is linked"
-                                          : fmt::format("files are still missing on {}",
-                                                        fmt::join(reply.lacking, ", "));
+  std::string why = reply.lacking.empty()
+                        ? "no other node is linked"
+                        : fmt::format("files are still missing on {}, or it is leaving too",
+                                      fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
     why = fmt::format("{} may lack what was written last", fmt::join(reply.have, ", "));
   if (!reply.absent.empty())

@@ -108,8 +108,9 @@ CLI::App* add_command(CLI::App& above, const char* name, const char* help, Value
 
 struct Commands {
   CLI::App *init, *run, *restart, *cluster, *invite, *join, *members, *status, *conflicts, *show,
-      *diff, *restore, *leave, *evict, *address, *verify, *drop, *wait, *drain, *resume, *folder,
-      *folders, *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove, *check, *ready;
+      *diff, *restore, *leave, *evict, *address, *verify, *drop, *wait, *drain, *resume, *begin,
+      *folder, *folders, *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove,
+      *check, *ready;
 };
 
 void add_conflicts(CLI::App& app, Values& v, Commands& c) {
@@ -246,6 +247,7 @@ Commands add_commands(CLI::App& app, Values& v) {
       ->check(duration(limits::wait_timeout_ms))
       ->capture_default_str();
   c.resume = add_command(app, "resume", "put this node back into service after drain", v);
+  c.begin = add_command(app, "begin", "declare this node's folder complete, if no other one is", v);
   add_lb_commands(app, v.lb, v.json);
   for (auto* command : {c.init, c.run, c.restart, c.cluster, c.join, c.folder})
     command->fallthrough();
@@ -323,6 +325,8 @@ Command command_of(const Commands& c, const Values& v) {
     out.what = Ask(DrainRequest{parse_duration_ms(v.drain_timeout).value_or(0)});
   } else if (c.verify->parsed()) {
     out.what = RunVerify{v.repair};
+  } else if (c.begin->parsed()) {
+    out.what = Ask(BeginRequest{});
   } else if (c.resume->parsed()) {
     out.what = Ask(ResumeRequest{});
   } else {

@@ -173,7 +173,8 @@ std::string render_folders(const StatusReply& s) {
 std::string render(const StatusReply& s, bool verbose) {
   const auto servers = all_servers(s);
   std::string out = summary_of(s) + "\n" + server_table(servers, s.id);
-  if (s.peers.empty()) out += "To add a server: syncline invite\n";
+  out += name_line("absent", s.absent);
+  if (s.peers.empty() && !s.ephemeral) out += "To add a server: syncline invite\n";
   for (const std::string& part : {progress_table(servers, s.transfers), folders(s),
                                   problem_lines(servers, s.folders.size() + s.elsewhere.size() > 1),
                                   verbose ? link_table(s) : ""})
@@ -192,7 +193,7 @@ std::string render(const MembersReply& reply) {
                {"admitted by", kLeft},
                {"id", kLeft}});
   for (const MemberStatus& m : reply.members)
-    table.row({m.name, m.state,
+    table.row({m.name, m.ephemeral ? m.state + ", ephemeral" : m.state,
                m.self     ? "this node"
                : m.linked ? "up"
                           : "DOWN",

@@ -278,7 +278,7 @@ void write_lineage(Writer& w, const Record& v) {
 
 void read_lineage(Reader& r, Record& v) {
   const std::size_t flags =
-      r.count(kHasBase | kHasRevision | static_cast<unsigned>(Cause::merge) << kCauseShift);
+      r.count(kHasBase | kHasRevision | static_cast<unsigned>(Cause::loss) << kCauseShift);
   v.cause = static_cast<Cause>(flags >> kCauseShift);
   if (flags & kHasBase) v.base = r.id<Hash128>();
   if (flags & kHasRevision) v.revision = read_revision(r);

@@ -10,11 +10,23 @@
 namespace syncline {
 namespace {
 
+constexpr unsigned kIsReady = 1, kIsComplete = 2, kIsHalted = 4, kIsLeaving = 8;
+
+void put_state(Writer& w, bool ready, const Standing& s) {
+  w.u8(static_cast<std::uint8_t>((ready ? kIsReady : 0) | (s.complete ? kIsComplete : 0) |
+                                 (s.halted ? kIsHalted : 0) | (s.leaving ? kIsLeaving : 0)));
+}
+void get_state(Reader& r, bool& ready, Standing& s) {
+  const unsigned flags = r.u8();
+  ready = (flags & kIsReady) != 0;
+  s = {(flags & kIsComplete) != 0, (flags & kIsHalted) != 0, (flags & kIsLeaving) != 0};
+}
+
 // Each message has one pair of functions. Its type byte is its index in the variant plus one.
 
 void put(Writer& w, const Hello& m) {
-  w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor), w.u8(m.ready),
-      write(w, m.vector);
+  w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor),
+      put_state(w, m.ready, m.standing), write(w, m.vector);
   w.varint(m.epoch), w.varint(m.oldest_version), write(w, m.horizon);
 }
 void get(Reader& r, Hello& m) {
@@ -22,7 +34,7 @@ void get(Reader& r, Hello& m) {
   m.name = r.bytes(limits::node_name_bytes);
   m.wall_ms = r.u64();
   m.actor = r.id<ActorId>();
-  m.ready = r.u8() != 0;
+  get_state(r, m.ready, m.standing);
   m.vector = read_vector(r, limits::vector_entries);
   m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
   m.oldest_version = static_cast<std::uint32_t>(r.count(m.version));
@@ -30,11 +42,11 @@ void get(Reader& r, Hello& m) {
 }
 
 void put(Writer& w, const Announce& m) {
-  w.id(m.actor), w.u8(m.ready), write(w, m.vector), w.u8(m.behind);
+  w.id(m.actor), put_state(w, m.ready, m.standing), write(w, m.vector), w.u8(m.behind);
 }
 void get(Reader& r, Announce& m) {
   m.actor = r.id<ActorId>();
-  m.ready = r.u8() != 0;
+  get_state(r, m.ready, m.standing);
   m.vector = read_vector(r, limits::vector_entries);
   m.behind = r.u8() != 0;
 }

@@ -17,6 +17,17 @@ namespace syncline {
 // How a content is sent.
 enum class Encoding : std::uint8_t { raw = 0, delta = 1 };
 
+// What the others may expect of a node's copy of the folders. See MEMBERSHIP.md, "Complete
+// members".
+struct Standing {
+  bool complete = false;  // it has caught up with a complete member, or has begun
+  bool halted = false;    // it cannot show or send all of its copy now
+  bool leaving = false;   // it is about to go, and its copy with it
+  // True if a new node may take this copy for the whole truth.
+  bool is_source() const { return complete && !halted; }
+  bool operator==(const Standing&) const = default;
+};
+
 // The first message of each side. The sender speaks protocol `oldest_version` to `version`.
 struct Hello {
   std::uint32_t version = kProtocolVersion;
@@ -28,6 +39,7 @@ struct Hello {
   std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
   std::uint32_t oldest_version = kOldestProtocolVersion;
   VersionVector horizon{};  // tombstones up to here may have been collected
+  Standing standing{};
   bool operator==(const Hello&) const = default;
 };
 
@@ -37,6 +49,7 @@ struct Announce {
   bool ready = false;
   VersionVector vector;
   bool behind = false;  // the sender has lacked a change for half of the time that it may
+  Standing standing{};
   bool operator==(const Announce&) const = default;
 };
 

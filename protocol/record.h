@@ -42,6 +42,7 @@ enum class Cause : std::uint8_t {
   restore,  // an administrator has brought it back; the brake lets it pass
   repeat,   // a tombstone that repeats a collected one; it is no deletion by its writer
   merge,    // see merge_attributes()
+  loss,     // stands in for a version whose bytes no member had; `base` names those bytes
 };
 
 // The time and the name of the version that has written some data.

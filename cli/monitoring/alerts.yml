@@ -34,6 +34,30 @@ groups:
           summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}."
           description: "Check that server, and the UDP port between the two."
 
+      - alert: SynclineOneCopy
+        expr: max(syncline_complete_copies) < 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Fewer than two servers have all files."
+          description: "One more failure loses uploads. Start another server."
+
+      - alert: SynclineNoLastingCopy
+        expr: max(syncline_lasting_copies) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Only ephemeral servers have all files."
+          description: "If they all stop, the files are gone. Start a lasting member."
+
+      - alert: SynclineAbsentMembers
+        expr: max(syncline_absent_members) > 0
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $value }} ephemeral servers have vanished without a hand-over."
+          description: "`syncline status` names them, and lists the files that only they had."
+
       - alert: SynclineBehind
         expr: syncline_folder_behind_seconds > 60
         for: 5m

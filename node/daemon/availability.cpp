@@ -45,6 +45,7 @@ Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& memb
 // Returns a problem that needs an administrator, or an empty string.
 std::string Availability::unhealthy() const {
   if (!driver_.problem().empty()) return driver_.problem();
+  if (members_.gives_way()) return members_.rivalry();
   for (const auto& f : folders_.all()) {
     if (!f->runner || f->runner->paused()) continue;
     const std::string stopped = driver_.replica().folder_stopped(f->id());
@@ -96,16 +97,24 @@ void Availability::resume(ControlAnswer answer) {
 void Availability::leave(const LeaveRequest& request, ControlAnswer answer) {
   if (members_.is_gone())
     return answer(fail(Error::Code::refused, "this node is not a member any more"));
-  if (const Status s = driver_.replica().drain(current_time()); !s)
+  if (const Status s = driver_.replica().drain(current_time(), true); !s)
     return answer(tl::unexpected(s.error()));
   leaves_.add(std::move(answer), request.timeout_ms);
   driver_.post(Tick{});
 }
 
+void Availability::begin(ControlAnswer answer) {
+  members_.handle(Begin{});
+  resumes_.add(std::move(answer), kResumeTimeoutMs);
+}
+
 // Peers can confirm only the changes that this node has read. If it was behind, it drains again.
 bool Availability::is_drained() {
-  if (driver_.replica().drain_view().phase != DrainView::Phase::drained) return false;
-  const auto behind = [](const auto& f) { return f->runner && f->runner->overdue(); };
+  const DrainView view = driver_.replica().drain_view();
+  if (view.phase != DrainView::Phase::drained) return false;
+  const auto behind = [&](const auto& f) {
+    return f->runner && (f->runner->overdue() || (view.for_good && f->runner->is_reading()));
+  };
   const bool overdue = std::ranges::any_of(folders_.all(), behind);
   drain_was_early_ |= overdue;
   if (!drain_was_early_) return true;

@@ -5,7 +5,8 @@
 
 namespace syncline {
 
-// Tells balancers whether this node takes readers. Carries out `drain`, `resume` and `leave`.
+// Tells balancers whether this node takes readers. Carries out `drain`, `resume`, `leave`
+// and `begin`.
 class Availability {
  public:
   Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members, const Folders& folders,
@@ -17,13 +18,15 @@ class Availability {
   void drain(const DrainRequest& request, ControlAnswer answer);
   void resume(ControlAnswer answer);
   void leave(const LeaveRequest& request, ControlAnswer answer);
+  void begin(ControlAnswer answer);
+  // True once another member has all that is on this disk. May start the drain's last round anew.
+  bool is_drained();
   void poll();  // call every turn
 
  private:
   std::string unhealthy() const;
   std::string missing_folders() const;
   void refuse_drain(const std::string& why);
-  bool is_drained();
   Result<ControlReply> drain_reply(bool done, bool gone) const;
 
   ReplicaDriver& driver_;

@@ -159,7 +159,8 @@ void ClientRequests::end_find(std::uint64_t id) {
   const FindView view = driver_.replica().find_state(id);
   driver_.replica().end_find(id);
   FoundFile found;
-  found.minority_silent = !view.silent.empty() && !is_cut_off(view.silent.size());
+  found.minority_silent = !view.silent.empty() && !is_cut_off(view.silent.size()) &&
+                          driver_.replica().standing().complete;
   if (view.state == FindView::State::here) {
     found.where = FoundFile::Where::here;
   } else if (view.state == FindView::State::nowhere) {

@@ -10,6 +10,7 @@
 #include "node/daemon/disk_gauge.h"
 #include "node/daemon/farm_settings.h"
 #include "node/daemon/first_start.h"
+#include "node/daemon/handover.h"
 #include "node/daemon/history_commands.h"
 #include "node/daemon/hook.h"
 #include "node/daemon/previews.h"
@@ -52,6 +53,7 @@ class Daemon final : private ControlHandler {
   Status start_servers();
   void shut_down();
   void turn();
+  void update_members();
   void process_events();
   bool commit();
   StatusReply status(bool thorough);
@@ -79,6 +81,7 @@ class Daemon final : private ControlHandler {
   SyncRecovery recovery_{scheduler_, driver_, folders_};
   ClientRequests clients_{home_, loop_, driver_, members_, folders_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
+  Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
   ConflictCommands conflicts_{driver_, members_, folders_};
   HistoryCommands history_{driver_, members_, folders_};
   DeletedFiles deleted_{driver_, members_, folders_};
@@ -144,7 +147,7 @@ Status Daemon::run() {
   if (Status s = start_servers(); !s) return s;
   settings_.update();  // before the first Tick: config.toml may keep less of the history
   loop_.watch(links_.transport().fd(), [] {});
-  loop_.on_stop_signal([this] { loop_.stop(); });
+  loop_.on_stop_signal([this] { handover_.on_stop_signal(); });
   loop_.before_wait([this] { turn(); });
   const std::string address = links_.transport().local_address();
   addresses_.start(http_->local_address());
@@ -157,7 +160,7 @@ Status Daemon::run() {
   loop_.post(notify_ready);
   loop_.run();
   shut_down();
-  return result_;
+  return result_ ? handover_.result() : result_;
 }
 
 void Daemon::shut_down() {
@@ -181,19 +184,25 @@ void Daemon::turn() {
   jobs_.outcomes_taken();
   folders_.poll(), settings_.poll();
   history_.poll(), alarms_.poll();
-  availability_.poll();
+  availability_.poll(), handover_.poll();
   verifier_.poll();
   watch_.poll([this] { return status(false); });
   links_.flush(clients_.need_every_member());
   activity_.poll(), events_.poll(), alarm_hook_.poll(), hook_.poll();  // uploads have gone first
-  if (driver_.has_events() || driver_.has_deferred()) loop_.post([] {});
+  if (driver_.has_events() || driver_.has_deferred() || members_.dirty()) loop_.post([] {});
   const std::uint64_t now = current_time().mono_ms, due = driver_.replica().next_tick_ms();
   tick_.set(Clock::now() + std::chrono::milliseconds(due > now ? due - now : 0));
 }
 
+void Daemon::update_members() {
+  members_.update(), links_.update_peers(), events_.note_members();
+  for (const NodeId& node : members_.take_forgotten())
+    links_.forget(node), events_.forget(node), watch_.forget(node);
+}
+
 void Daemon::process_events() {
   for (links_.deliver(); driver_.has_events() || members_.dirty(); links_.deliver()) {
-    if (members_.dirty()) members_.update(), links_.update_peers(), events_.note_members();
+    if (members_.dirty()) update_members();
     driver_.step();
     if (!commit()) return;
   }
@@ -256,6 +265,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const ReadyRequest&) { answer(availability_.ready()); },
       [&](const DrainRequest& r) { availability_.drain(r, answer); },
       [&](const ResumeRequest&) { availability_.resume(answer); },
+      [&](const BeginRequest&) { availability_.begin(answer); },
       [&](const LeaveRequest& r) { availability_.leave(r, answer); },
       [&](const MembersRequest&) { answer(members_.list()); },
       [&](const EvictRequest& r) { members_.evict(r, answer); },

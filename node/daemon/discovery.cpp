@@ -43,6 +43,7 @@ void Discovery::begin_round() {
   if (!home_.config.key_file.empty()) read_key();
   unanswered_ = home_.config.discover;
   found_.clear();
+  is_whole_ = !unanswered_.empty();
   answer_alarm_.set(Clock::now());
 }
 
@@ -67,6 +68,7 @@ void Discovery::take_answers() {
     const auto answer = resolver_.ask(name);
     if (!answer) return false;
     if (!*answer) {
+      is_whole_ = false;
       note(name, fmt::format("cannot discover members: {}", answer->error().message));
       return true;
     }
@@ -81,6 +83,7 @@ void Discovery::take_answers() {
 
 void Discovery::end_round() {
   const Config& config = home_.config;
+  if (is_whole_) members_.handle(Discovered{{found_.begin(), found_.end()}});
   std::set<std::string> reached = links_.linked_addresses();
   for (const std::string& own : members_.all().front().addresses) reached.insert(own);
   std::erase_if(troubles_, [&](const auto& trouble) {

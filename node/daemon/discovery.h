@@ -33,6 +33,7 @@ class Discovery {
   std::optional<Token> key_;             // the last good one in the key file
   std::vector<std::string> unanswered_;  // the names of this round that are being resolved
   std::set<std::string> found_;          // in this round
+  bool is_whole_ = false;                // every name of this round has resolved
   std::set<std::string> knocking_;       // addresses; at most limits::members
   // What was logged last about the key file, a name or an address, so that it is logged once.
   std::map<std::string, std::string> troubles_;

@@ -31,13 +31,17 @@ void EventLog::raise(NodeEvent event) {
   driver_.post(Tick{});
 }
 
+static std::string noted_key(const NodeId& node) { return "noted/" + to_hex(node); }
+
+void EventLog::forget(const NodeId& member) { driver_.index().drop_meta(noted_key(member)); }
+
 void EventLog::note_members() {
-  const auto key = [](const NodeId& node) { return "noted/" + to_hex(node); };
   // The members that a new index begins with are no news.
-  const bool is_new_index = !driver_.index().meta(key(home_.identity.node));
+  const bool is_new_index = !driver_.index().meta(noted_key(home_.identity.node));
   for (const Member& member : members_.all()) {
-    if (member.state != MemberState::joined || driver_.index().meta(key(member.node))) continue;
-    driver_.index().put_meta(key(member.node), "1");
+    if (member.state != MemberState::joined || driver_.index().meta(noted_key(member.node)))
+      continue;
+    driver_.index().put_meta(noted_key(member.node), "1");
     if (is_new_index) continue;
     const std::string admitter = members_.admitter_name(member);
     raise({.type = "joined",

@@ -20,6 +20,7 @@ class EventLog final : private IndexListener {
   void raise(NodeEvent event);
   // Raises "joined" once for each new member. Call it after MemberDriver::update().
   void note_members();
+  void forget(const NodeId& member);
 
   std::uint64_t cursor() const { return journal_->last(); }  // of the present
   // Returns a page of the events after `since`. It begins with "lost" if some have been dropped.

@@ -76,19 +76,32 @@ const Report* Links::report_of(const NodeId& peer) const {
   return reports_.contains(peer) ? &reports_.at(peer) : nullptr;
 }
 
+// An evicted node is dialed, too: it may have evicted this one, and then neither would ever call.
 void Links::update_peers() {
+  std::set<std::string> in_use;  // an evicted node's successor often has its address
+  for (const Member& m : members_.all())
+    if (m.state == MemberState::joined) in_use.insert(m.addresses.begin(), m.addresses.end());
   std::vector<LinkPeer> peers;
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node || !members_.keeps_links()) continue;
+    std::vector<std::string> addresses = addresses_of(m);
+    if (m.state == MemberState::left) addresses.clear();
+    if (m.state == MemberState::evicted)
+      std::erase_if(addresses, [&](const std::string& a) { return in_use.contains(a); });
     // A leaving member closes the link itself, once we have acknowledged its departure.
     const bool leaving = m.state == MemberState::left && up_.contains(m.node);
     peers.push_back(
-        {m.node, m.link_key, addresses_of(m), m.state != MemberState::joined && !leaving});
+        {m.node, m.link_key, std::move(addresses), m.state != MemberState::joined && !leaving});
   }
   transport_->set_peers(peers);
 }
 
 static std::string address_key(const NodeId& peer) { return "address/" + to_hex(peer); }
+
+void Links::forget(const NodeId& peer) {
+  changed_at_.erase(peer), failures_.erase(peer), reports_.erase(peer);
+  driver_.index().drop_meta(address_key(peer));
+}
 
 std::vector<std::string> Links::addresses_of(const Member& member) const {
   std::vector<std::string> addresses = member.addresses;
@@ -202,6 +215,7 @@ void Links::link_up(const NodeId& peer) {
   const std::string address = transport_->stats(peer).address;
   spdlog::info("linked to {} ({})", members_.name_of(peer), address);
   remember_address(peer, address);
+  members_.handle(LinkUp{peer});
   driver_.post(LinkUp{peer});
 }
 
@@ -216,9 +230,12 @@ void Links::link_down(const NodeId& peer, const std::string& reason) {
     if (incoming.peer == peer) post(incoming);
   std::erase_if(inbox_, [&](const Incoming& incoming) { return incoming.peer == peer; });
   driver_.post(LinkDown{peer});
+  members_.handle(LinkDown{peer});
+  if (member && member->ephemeral) members_.mark_dirty();  // its record may have been deleted
 }
 
 void Links::dial_failed(const NodeId& peer, DialFailure how, const std::string& reason) {
+  if (std::ranges::count(members_.peers(), peer) == 0) return;  // nobody expects an answer
   const std::string name = members_.name_of(peer);
   spdlog::warn("no link to {}: {}", name, reason);
   failures_[peer] = reason;

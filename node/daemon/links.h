@@ -21,6 +21,7 @@ class Links final : private TransportHandler {
   std::string failure(const NodeId& peer) const;
   void set_bandwidth(const Bandwidth& bandwidth);  // in place of that of config.toml
   void update_peers();                             // call after MemberDriver::update()
+  void forget(const NodeId& peer);
 
   // Returns where the member is dialed: its remembered address first, then the published ones.
   std::vector<std::string> addresses_of(const Member& member) const;

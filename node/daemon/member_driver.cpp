@@ -6,7 +6,7 @@ namespace syncline {
 
 MemberDriver::MemberDriver(const Home& home, ReplicaDriver& driver)
     : Members({home.cluster.cluster, home.identity.node, home.identity.signing, home.config.name,
-               home.members, home.keys}),
+               home.members, home.keys, home.config.ephemeral}),
       home_(home),
       driver_(driver) {}
 
@@ -18,6 +18,7 @@ void MemberDriver::handle(const MemberEvent& event) {
       save("keys", keys_text(keep->keys));
       save("members", members_text(keep->members));
     }
+    if (const auto* gone = std::get_if<Forgotten>(&effect)) forgotten_.push_back(gone->node);
     if (const auto* line = std::get_if<LogLine>(&effect))
       line->warning ? spdlog::warn(line->text) : spdlog::info(line->text);
   }

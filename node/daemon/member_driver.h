@@ -16,6 +16,8 @@ class MemberDriver : public Members {
   void mark_dirty() { dirty_ = true; }
   bool dirty() const { return dirty_; }
   void update();
+  // Returns the members that update() has forgotten since the last call.
+  std::vector<NodeId> take_forgotten() { return std::exchange(forgotten_, {}); }
   void evict(const EvictRequest& request, ControlAnswer answer);
 
  private:
@@ -24,6 +26,7 @@ class MemberDriver : public Members {
   const Home& home_;
   ReplicaDriver& driver_;
   std::map<std::string, std::string> saved_;  // the texts of the files, by name
+  std::vector<NodeId> forgotten_;
   bool dirty_ = true;
 };
 

@@ -41,6 +41,9 @@ static ReplicaOptions replica_options(const Home& home) {
   for (const HomeFolder& folder : home.folders)
     if (!folder.removing) replica.folders[folder.id] = folder.settings;
   randombytes_buf(&replica.random_seed, sizeof replica.random_seed);
+  replica.founder = home.founder;
+  replica.begins = home.config.begin;
+  replica.ephemeral = home.config.ephemeral;
   replica.limits = {home.config.balancer.seconds_behind * 1000, home.config.ready_without_majority};
   return replica;
 }

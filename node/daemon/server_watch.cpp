@@ -42,20 +42,27 @@ Report ServerWatch::report_of(const StatusReply& s) const {
   return report;
 }
 
+static std::string unwell_key(const NodeId& node) { return "unwell/" + to_hex(node); }
+
+void ServerWatch::forget(const NodeId& member) {
+  verdicts_.erase(member);
+  driver_.index().drop_meta(unwell_key(member));
+}
+
 // The verdict is saved, so that "well" follows "unwell" also across a restart of this node.
 void ServerWatch::judge(const NodeId& id, const std::string& name, std::string_view state,
                         const std::string& reason) {
-  const auto key = [&id] { return "unwell/" + to_hex(id); };
-  if (!verdicts_.contains(id)) verdicts_[id].unwell = driver_.index().meta(key()).has_value();
+  if (!verdicts_.contains(id))
+    verdicts_[id].unwell = driver_.index().meta(unwell_key(id)).has_value();
   Verdict& verdict = verdicts_[id];
   if (state == "ready" || state == "draining" || state == "drained") {
     verdict.well_at = Clock::now();
     if (!std::exchange(verdict.unwell, false)) return;
-    driver_.index().drop_meta(key());
+    driver_.index().drop_meta(unwell_key(id));
     events_.raise({.type = "well", .server = name, .text = std::string(state)});
   } else if (Clock::now() - verdict.well_at > kUnwellAfter &&
              !std::exchange(verdict.unwell, true)) {
-    driver_.index().put_meta(key(), "1");
+    driver_.index().put_meta(unwell_key(id), "1");
     events_.raise({.type = "unwell", .server = name, .text = state_text(state, reason)});
   }
 }

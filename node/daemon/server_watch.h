@@ -14,6 +14,7 @@ class ServerWatch {
 
   // Call every turn. Calls `status` about once a second, and sooner after a change of state.
   void poll(const std::function<StatusReply()>& status);
+  void forget(const NodeId& member);
 
  private:
   // What is worth a report at once: the state, and the numbers of folders and of link changes.

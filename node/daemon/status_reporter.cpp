@@ -98,8 +98,15 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
   return f;
 }
 
+static bool is_complete_copy(const Standing& standing) {
+  return standing.is_source() && !standing.leaving;
+}
+
 void StatusReporter::add_peers(StatusReply& s) const {
   const auto views = driver_.replica().peers();
+  s.ephemeral = home_.config.ephemeral;
+  s.complete = is_complete_copy(driver_.replica().standing());
+  s.complete_copies = s.complete, s.lasting_copies = s.complete && !s.ephemeral;
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
     if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
@@ -112,10 +119,15 @@ void StatusReporter::add_peers(StatusReply& s) const {
     p.rtt_us = stats.rtt_us, p.sent_bytes = stats.sent_bytes,
     p.received_bytes = stats.received_bytes;
     s.totals.sent_bytes += stats.sent_bytes, s.totals.received_bytes += stats.received_bytes;
+    if (members_.is_absent(m.node) && !members_.has_stopped(m.node)) s.absent.push_back(m.name);
+    if (members_.is_absent(m.node)) continue;
     p.since_seconds = seconds_since(links_.changed_at(m.node));
     const auto view = std::ranges::find(views, m.node, &PeerView::node);
     if (view != views.end())
       p.linked = view->linked, p.ready = view->ready, p.behind = view->behind;
+    p.ephemeral = m.ephemeral;
+    p.complete = p.linked && is_complete_copy(view->standing);
+    s.complete_copies += p.complete, s.lasting_copies += p.complete && !p.ephemeral;
     describe(p);
     s.peers.push_back(std::move(p));
   }
@@ -196,13 +208,13 @@ void StatusReporter::add_problems(StatusReply& s, const std::vector<std::string>
     add(folders_.name_of(p.folder), p.path, p.text, WallTime{p.since_wall_ms});
 }
 
-// Reports nodes that share a name or keys.
+// Reports lasting nodes that share a name, nodes that share keys, and a second cluster.
 std::vector<std::string> StatusReporter::member_problems() const {
-  std::vector<std::string> out;
+  std::vector<std::string> out{members_.rivalry()};
   std::map<std::string, int> names;
   for (const Member& m : members_.all()) {
     if (m.state != MemberState::joined) continue;
-    if (++names[m.name] == 2)
+    if (!m.ephemeral && ++names[m.name] == 2)
       out.push_back("more than one member is named " + m.name + ": change `name` in config.toml");
     if (const std::string at = links_.transport().stats(m.node).second_address; !at.empty())
       out.push_back("two nodes run with " + m.name + "'s keys, one of them at " + at +

@@ -67,6 +67,8 @@ class LookQueue {
   const RunningLooks& running() const { return running_; }
   // Returns the number of looks from scans that wait or are running.
   std::size_t scan_backlog() const { return scan_looks_.size() + scan_looks_running_; }
+  // Returns whether a file is being read, or waits only because it is large.
+  bool is_reading() const { return running_.size() > 0 || intake_.slow_since(); }
   bool has_waiting() const { return intake_.waiting() > 0; }
   // Returns whether a look was wasted on a stopped folder since the last call.
   bool take_missed() { return std::exchange(missed_, false); }

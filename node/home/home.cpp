@@ -191,6 +191,7 @@ Result<Home> load_home(const std::string& path) {
   if (!secrets) return tl::unexpected(secrets.error());
   auto keys = parse_identity(*identity, path + "/identity");
   if (!keys) return tl::unexpected(keys.error());
+  home.founder = read("founder") == to_hex(keys->node) + "\n";
   auto settings = parse_config(*config, path + "/config.toml").and_then([&](Config written) {
     return with_environment(std::move(written), secrets->folders.front().name);
   });

@@ -14,6 +14,7 @@
 // - members: the verified members, so that a node that lost its index still knows its peers.
 // - keys: the keys of the cluster and their revocations, for the same reason.
 // - folders.json: the folders that are paused or being removed (home_folders.h).
+// - founder: this node's id, if `init` has made it. Its folder is then complete from the start.
 // - http-token: the bearer token for HTTP.
 // - lock, control.sock and index/.
 namespace syncline {
@@ -47,6 +48,7 @@ struct Home {
   std::vector<HomeFolder> folders;  // begins with the folder given to `init` or `join`
   std::vector<Member> members;      // includes this node; each has passed verify()
   std::vector<ClusterKey> keys;
+  bool founder = false;  // made by `init`
 };
 
 // Reads and checks a home. Fails with Error::not_found if it holds no node. Other errors name the

@@ -63,6 +63,14 @@ int sync_directory(const std::string& path) {
   return fd.get() >= 0 && ::fsync(fd.get()) == 0 ? 0 : errno;
 }
 
+// Kubernetes' fsGroup opens all files of a volume to a group, at every mount. Takes that back from
+// a file of this user. Returns the mode that the file has now.
+mode_t take_from_group(int fd, const struct stat& info) {
+  const mode_t mode = info.st_mode & 07777, tight = mode & (S_IRWXU | S_IRWXO);
+  const bool is_due = (mode & S_IRWXG) != 0 && (mode & S_IRWXO) == 0 && info.st_uid == ::geteuid();
+  return is_due && ::fchmod(fd, tight) == 0 ? tight : mode;
+}
+
 std::string pid_in(int fd) {
   std::array<char, 16> text{};
   const ssize_t n = ::pread(fd, text.data(), text.size() - 1, 0);
@@ -101,7 +109,7 @@ Result<Bytes> read_private(const std::string& path, std::size_t limit) {
   struct stat info {};
   if (::fstat(fd.get(), &info) != 0) return failed(path, "cannot be read", errno);
   if (!S_ISREG(info.st_mode)) return fail(Error::Code::invalid, path + ": is not a regular file");
-  if ((info.st_mode & 077) != 0)
+  if ((take_from_group(fd.get(), info) & 077) != 0)
     return fail(Error::Code::refused,
                 fmt::format("{}: others may read or write it (mode {:04o}); chmod 600 it", path,
                             info.st_mode & 07777));
@@ -173,6 +181,9 @@ std::string real_path(const std::string& path) {
 }
 
 Result<HomeLock> HomeLock::take(const std::string& home) {
+  const Fd directory(::open(home.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (struct stat info{}; ::fstat(directory.get(), &info) == 0)
+    take_from_group(directory.get(), info);
   const std::string path = home + "/lock";
   for (;;) {
     Fd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));

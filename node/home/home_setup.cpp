@@ -220,6 +220,8 @@ Result<Home> init_home(const SetupOptions& options) {
   const Member self = make_member(identity, cluster.cluster, setup->config().name,
                                   own_addresses(setup->config()), NodeId{});
   if (const Status good = check(self); !good) return tl::unexpected(good.error());
+  if (const Status done = setup->mark_founder(identity.node); !done)
+    return tl::unexpected(done.error());
   if (const Status done = setup->finish(identity, cluster, {self}); !done)
     return tl::unexpected(done.error());
   return load_home(options.home);

@@ -49,6 +49,8 @@ class HomeSetup {
 
   void advertise(std::vector<std::string> addresses) { config_.advertise = std::move(addresses); }
 
+  // Notes that the folder is the cluster's first copy. Call before finish().
+  Status mark_founder(const NodeId& self) { return write("/founder", to_hex(self) + "\n"); }
   // Completes the home. `members` must include this node.
   Status finish(const Identity& identity, const ClusterSecrets& cluster,
                 const std::vector<Member>& members);

@@ -68,10 +68,6 @@ LinkTransport::~LinkTransport() {
   if (options_.door) sodium_memzero(&options_.door->secret, Key32::size);
 }
 
-static std::vector<std::string> called_at(const LinkPeer& peer) {
-  return peer.gone ? std::vector<std::string>{} : peer.addresses;
-}
-
 void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
   const std::lock_guard lock(mutex_);
   const auto now = moment();
@@ -103,10 +99,10 @@ void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
     if (found != peers_.end()) {
       if (found->second.config.addresses != peer->addresses) found->second.reported.clear();
       found->second.config = *peer;
-      found->second.dialer.set_addresses(called_at(*peer), resolver_);
+      found->second.dialer.set_addresses(peer->addresses, resolver_);
       continue;
     }
-    peers_.emplace(node, Peer{*peer, Dialer(called_at(*peer)), 0, {}, 0, 0, {}, {}});
+    peers_.emplace(node, Peer{*peer, Dialer(peer->addresses), 0, {}, 0, 0, {}, {}});
     node_of_key_[peer->public_key] = node;
   }
   socket_->wake_at(now);

@@ -26,7 +26,7 @@ struct LinkPeer {
   Key32 public_key;  // X25519, certified by the member list
   // "HOST:PORT" or "[V6]:PORT", tried in turn. If there are none, the peer must dial us.
   std::vector<std::string> addresses;
-  // A former member is never dialed. If it dials us, it gets disowned() instead of a link.
+  // A former member gets disowned() instead of a link, whichever side has dialed.
   bool gone = false;
 };
 

@@ -167,8 +167,11 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
   end_unconfirmed(peer, "our own handshake finished first");
   cancel_dials(peer.dialer);
   const Id id = next_id_++;
-  if (add_link({id, Role::member, true, call.node, peer.config.public_key, {}, from}, done))
-    peer.link = id;
+  if (!add_link({id, Role::member, true, call.node, peer.config.public_key, {}, from}, done))
+    return;
+  if (!peer.config.gone) return void(peer.link = id);
+  peer.unconfirmed.push_back(id);  // on_confirmed() ends it
+  peer.call_to_gone = id;
 }
 
 // A refusal can be forged, so members are dialed again. A newcomer gives up, unless it has other

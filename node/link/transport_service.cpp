@@ -178,16 +178,17 @@ void LinkTransport::report_end(LinkConnection& link) {
     return;
   }
   const auto found = peers_.find(who.node);
+  const bool was_up = link.up() && (found == peers_.end() || found->second.call_to_gone != who.id);
   if (found != peers_.end()) {
     Peer& peer = found->second;
     peer.past.sent_bytes += link.sent_bytes();
     peer.past.received_bytes += link.received_bytes();
     std::erase(peer.unconfirmed, who.id);
     if (peer.link == who.id) peer.link = 0;
-    if (link.up()) peer.dialer.restart(now_, kReconnect);
+    if (was_up) peer.dialer.restart(now_, kReconnect);
   }
   if (link.disowned()) handler_.disowned(who.node);
-  if (link.up()) handler_.link_down(who.node, link.reason());
+  if (was_up) handler_.link_down(who.node, link.reason());
 }
 
 Clock::time_point LinkTransport::next_time(bool flushed) {

@@ -118,7 +118,7 @@ Admission rejection(std::string reason) {
 
 std::string name_objection(const std::string& name, std::span<const Member> members) {
   for (const Member& other : members)
-    if (other.state == MemberState::joined && other.name == name)
+    if (other.state == MemberState::joined && !other.ephemeral && other.name == name)
       return fmt::format(
           "a member named {0} is known already: choose another name with --name; or, if this "
           "server replaces it, run on a member: syncline cluster evict {0}",

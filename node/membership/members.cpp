@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/limits.h"
+
 namespace syncline {
 
 constexpr const char* kDepartureConfirmed = "told of leaving";  // a key in the index
@@ -28,7 +30,8 @@ const Member* Members::find(const NodeId& node) const {
 std::vector<NodeId> Members::peers() const {
   std::vector<NodeId> out;
   for (const Member& m : members_)
-    if (m.node != options_.self && m.state == MemberState::joined) out.push_back(m.node);
+    if (m.node != options_.self && m.state == MemberState::joined && !is_absent(m.node))
+      out.push_back(m.node);
   return out;
 }
 
@@ -46,10 +49,13 @@ std::vector<std::string> Members::names_of(const std::vector<NodeId>& nodes) con
 std::string Members::writer_name(const Record& record) const {
   const NodeId node = replica_->writer_of(record);
   if (node.is_zero()) return to_hex(record.dot.actor);
-  // A member chooses its own name, and may choose that of another.
+  // A member chooses its own name, and may choose that of another. Ephemeral ones share names.
   const std::string name = name_of(node);
+  const Member* writer = find(node);
+  const bool is_ephemeral = !writer || writer->ephemeral;
   const bool ambiguous = std::ranges::any_of(members_, [&](const Member& m) {
-    return m.name == name && m.node != node && m.state == MemberState::joined;
+    return m.name == name && m.node != node && m.state == MemberState::joined &&
+           !(is_ephemeral && m.ephemeral);
   });
   return ambiguous ? to_hex(node).substr(0, 16) : name;
 }
@@ -64,7 +70,7 @@ bool Members::keeps_links() const {
   return !is_gone() || (self->state == MemberState::left && !index_->meta(kDepartureConfirmed));
 }
 
-void Members::put(const std::string& path, const Bytes& value, Now now) {
+void Members::put(const std::string& path, const std::optional<Bytes>& value, Now now) {
   replica_->put_value(path, value, now);
   effects_.emplace_back(Tick{});
 }
@@ -82,6 +88,8 @@ void Members::on(const Listening& event, Now now) {
   self.addresses = event.addresses;
   self.name = options_.name;
   self.http = event.http;
+  self.ephemeral = options_.ephemeral;
+  listening_ = event;
   if (!check(self)) self.http.clear();  // many long addresses left no room
   sign(self, options_.cluster, options_.key);
   put(member_path(self.node), encode_member(self), now);
@@ -111,10 +119,9 @@ void Members::on(const Introduced& event, Now now) {
 
 static std::vector<MemberRecord> member_records(const Index& index, const Replica& replica) {
   std::vector<MemberRecord> records;
-  for (const auto& [path, entry] : index.below(kClusterFolder, "members", "", SIZE_MAX)) {
-    if (!entry.live) continue;
-    const Dot& dot = entry.live->dot;
-    auto member = decode_member(entry.live->content.target);
+  for (const auto& [path, value] : replica.values("members")) {
+    const Dot dot = index.peek(kClusterFolder, path)->live->dot;
+    auto member = decode_member(value);
     if (member && member_path(member->node) == path)
       records.push_back({*std::move(member), dot, replica.node_of(dot.actor)});
   }
@@ -141,13 +148,17 @@ void Members::on(const MembersChanged&, Now now) {
             "{} member records are ignored: no known key admitted them, or the cluster is full",
             ignored)});
   members_ = roster_.members();
-  std::vector<NodeId> joined;
+  forget_deleted();
+  members_ = roster_.members();
+  const auto notes = replica_->values("away");
+  absences_.update(members_, notes, now);
+  review_absences(now);
+  tell_replica();
+  tidy_records(notes, now);
   std::vector<Member> saved;
   for (const Member& m : members_) {
-    if (m.state == MemberState::joined) joined.push_back(m.node);
     if (m.state == MemberState::joined || m.node == options_.self) saved.push_back(m);
   }
-  replica_->set_members(std::move(joined));
   effects_.emplace_back(KeepMembers{saved, keys_.worth_keeping(saved, WallTime{now.wall_ms})});
 }
 
@@ -169,7 +180,8 @@ bool Members::is_departure_known() const {
   });
 }
 
-void Members::on(const Tick&, Now) {
+void Members::on(const Tick&, Now now) {
+  review_absences(now);
   if (is_departure_known() && keeps_links()) finish_leaving();
 }
 
@@ -183,6 +195,7 @@ void Members::finish_leaving() {
 // Peers may close their links before the departure record, or its acknowledgement, gets here.
 void Members::on(const Disowned& event, Now now) {
   const Member* by = find(event.by);
+  if (by && by->state == MemberState::evicted) return note_rival(event.by);
   if (!by || by->state != MemberState::joined) return;
   if (is_gone()) return keeps_links() ? finish_leaving() : void();
   effects_.emplace_back(
@@ -219,6 +232,7 @@ Result<EvictReply> Members::plan_eviction(const std::string& word, WallTime now)
     reply.admitted.push_back({m.name, m.node});
   for (const KeyStatus& key : list_keys(now).keys)
     if (key.state == "open") reply.open_keys.push_back(key.id);
+  reply.awaited = replica_->awaited_from(reply.id, limits::status_held);
   return reply;
 }
 
@@ -230,6 +244,8 @@ MembersReply Members::list() const {
     MemberStatus v;
     v.name = m.name, v.id = m.node, v.addresses = m.addresses, v.http = m.http;
     v.state = states[static_cast<int>(m.state)];
+    if (is_absent(m.node)) v.state = has_stopped(m.node) ? "stopped" : "absent";
+    v.ephemeral = m.ephemeral;
     v.self = m.node == options_.self;
     v.linked = v.self || std::any_of(views.begin(), views.end(), [&](const PeerView& p) {
                  return p.node == m.node && p.linked;

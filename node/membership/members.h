@@ -1,6 +1,7 @@
 #pragma once
 #include <variant>
 
+#include "node/membership/absences.h"
 #include "node/membership/roster.h"
 #include "node/replica/replica.h"
 #include "protocol/control/control.h"
@@ -31,16 +32,26 @@ struct Evict {
 struct Disowned {  // a peer's authenticated claim that this node is no member any more
   NodeId by;
 };
-// MembersChanged is the replica's effect. A Tick is due whenever peers may have acknowledged more.
-using MemberEvent = std::variant<MembersChanged, Tick, Listening, Admitted, Introduced, AddKey,
-                                 RevokeKey, Leave, Evict, Disowned>;
+struct Discovered {                    // after each successful lookup of all names in `discover`
+  std::vector<std::string> addresses;  // IP:PORT each
+};
+struct HandOver {};  // this ephemeral node is about to stop; drain it afterwards
+struct Begin {};     // an administrator says that this node's copy is the truth
+// MembersChanged is the replica's effect. A Tick is due whenever peers may have acknowledged more,
+// and at least once a second. LinkUp and LinkDown go to the replica as well.
+using MemberEvent =
+    std::variant<MembersChanged, Tick, Listening, Admitted, Introduced, AddKey, RevokeKey, Leave,
+                 Evict, Disowned, LinkUp, LinkDown, Discovered, HandOver, Begin>;
 
 struct KeepMembers {  // for MemberOptions at the next start, even if the index is lost
   std::vector<Member> members;
   std::vector<ClusterKey> keys{};
 };
+struct Forgotten {  // drop all that is kept about this node
+  NodeId node;
+};
 // A Tick goes to the replica, and commits the index. MembersChanged comes back as an event.
-using MemberEffect = std::variant<MembersChanged, Tick, KeepMembers, LogLine>;
+using MemberEffect = std::variant<MembersChanged, Tick, KeepMembers, Forgotten, LogLine>;
 
 struct MemberOptions {
   ClusterId cluster;
@@ -49,6 +60,7 @@ struct MemberOptions {
   std::string name;
   std::vector<Member> trusted;     // from the inviter, or the last KeepMembers; includes this node
   std::vector<ClusterKey> keys{};  // from the last KeepMembers
+  bool ephemeral = false;
 };
 
 // The member list as this node believes it, and its part in arrivals and departures. An event and
@@ -63,8 +75,11 @@ class Members {
 
   // Lookups, valid until the next step(). all() has this node first and includes former members.
   const std::vector<Member>& all() const { return members_; }
-  const Member* find(const NodeId& node) const;   // null if unknown
-  std::vector<NodeId> peers() const;              // the current members except this node
+  const Member* find(const NodeId& node) const;  // null if unknown
+  std::vector<NodeId> peers() const;             // the other members that count at present
+  bool is_absent(const NodeId& node) const { return absences_.is_absent(node); }
+  // True for an absent member that had announced its end.
+  bool has_stopped(const NodeId& node) const { return absences_.has_stopped(node); }
   std::string name_of(const NodeId& node) const;  // the start of the id if unknown
   std::vector<std::string> names_of(const std::vector<NodeId>& nodes) const;
   std::string writer_name(const Record& record) const;
@@ -87,6 +102,11 @@ class Members {
   // Returns false once this node is evicted, or has left and a peer knows that.
   bool keeps_links() const;
 
+  // Returns a line for `status` if an evicted node has evicted this one, too; or "".
+  std::string rivalry() const;
+  // True if this node must leave the readers to such a rival.
+  bool gives_way() const;
+
  private:
   void on(const MembersChanged&, Now now);
   void on(const Tick&, Now now);
@@ -98,10 +118,23 @@ class Members {
   void on(const Leave&, Now now);
   void on(const Evict& event, Now now);
   void on(const Disowned& event, Now now);
-  void put(const std::string& path, const Bytes& value, Now now);
+  void put(const std::string& path, const std::optional<Bytes>& value, Now now);
   void put(const Departure& departure, Now now);
   void publish_kept_keys(Now now);
   void finish_leaving();
+  // In members_absent.cpp.
+  void on(const LinkUp& event, Now now);
+  void on(const LinkDown& event, Now now);
+  void on(const Discovered& event, Now now);
+  void on(const HandOver&, Now now);
+  void review_absences(Now now);
+  void tell_replica();
+  bool is_record_deleted(const NodeId& node) const;
+  void forget_deleted();
+  void tidy_records(const std::map<std::string, Bytes>& notes, Now now);
+  // In members_rivals.cpp.
+  void on(const Begin&, Now now);
+  void note_rival(const NodeId& node);
 
   const MemberOptions options_;
   Index* index_ = nullptr;
@@ -109,6 +142,10 @@ class Members {
   Keyring keys_;
   Roster roster_;
   std::vector<Member> members_;
+  Absences absences_;
+  std::optional<Listening> listening_;  // the latest
+  bool is_handing_over_ = false;
+  std::set<NodeId> rivals_;
   std::size_t ignored_records_ = 0;
   std::vector<MemberEffect> effects_;
 };

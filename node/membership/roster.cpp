@@ -14,6 +14,7 @@ Member with_own_changes(const Member& known, const Member& changed) {
   member.name = changed.name;
   member.addresses = changed.addresses;
   member.http = changed.http;
+  member.ephemeral = changed.ephemeral;
   member.extensions = changed.extensions;
   return check(member) ? member : known;
 }
@@ -90,6 +91,14 @@ void Roster::add(Member member) {
   joined_ += member.state == MemberState::joined;
   link_keys_.insert(member.link_key);
   members_.emplace(member.node, member);
+}
+
+void Roster::forget(const NodeId& node) {
+  assert(node != self_);
+  const auto member = members_.extract(node);
+  if (!member) return;
+  joined_ -= member.mapped().state == MemberState::joined;
+  link_keys_.erase(member.mapped().link_key);
 }
 
 MemberState Roster::state_of(const NodeId& node) const {

@@ -36,6 +36,9 @@ class Roster {
   // Takes in a member that this node has met on a join link, if there is room.
   void trust(const Member& member);
 
+  // Frees the place of another member. A new record can bring it back; a departure still holds.
+  void forget(const NodeId& node);
+
   // Returns the current and the former members, this node first.
   std::vector<Member> members() const;
   // Returns the current members that `node` may have admitted, directly or through others.

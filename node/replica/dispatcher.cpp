@@ -103,7 +103,9 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       },
       [&](Announce& m) {
         if (m.ready && !peer.ready) waits.ask_again(peer.node);
+        const bool was_source = peer.standing.is_source();
         gossip.on(peer, m);
+        if (!was_source && peer.standing.is_source()) health.on_source(peer);
       },
       [&](Digest& m) { gossip.on(peer, m); },
       [&](AskVector&) { gossip.announcer.announce(peer, true); },
@@ -194,7 +196,7 @@ void Replica::Dispatcher::tick() {
   histories.tick(gossip.clock.problem().empty());
   deliver_notes();
   waits.tick();
-  drain.tick();
+  if (drain.tick()) health.become_complete("handed over by a member that goes");
   health.tick(drain.phase());
 }
 

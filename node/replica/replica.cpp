@@ -61,14 +61,27 @@ void Replica::put_value(const std::string& path, const std::optional<Bytes>& val
 
 std::map<std::string, Bytes> Replica::values(const std::string& prefix) const {
   std::map<std::string, Bytes> values;
-  for (const auto& [path, entry] : core_->env.index.below(kClusterFolder, prefix, "", SIZE_MAX)) {
-    if (core::live_kind(entry) == Kind::value) values[path] = entry.live->content.target;
-  }
+  for (const std::string& path : core_->ledger.value_paths.below(prefix))
+    values[path] = core_->ledger.value(path);
   return values;
 }
 
-void Replica::set_members(std::vector<NodeId> members) {
-  core_->ledger.members.set_verified(std::move(members));
+void Replica::set_members(std::vector<NodeId> members, std::vector<NodeId> absent) {
+  core_->ledger.members.set_verified(std::move(members), std::move(absent));
+}
+
+std::vector<std::string> Replica::awaited_from(const NodeId& writer, std::size_t limit) const {
+  constexpr std::size_t kMaxInspected = 10'000;
+  std::vector<std::string> paths;
+  for (const auto& [id, tree] : core_->trees) {
+    for (std::string& path : core_->env.index.pending(id, "", kMaxInspected)) {
+      const auto live = tree.folder().get(path).live;
+      if (paths.size() < limit && live && needs_bytes(live->content) &&
+          node_of(origin_of(*live).dot.actor) == writer)
+        paths.push_back(std::move(path));
+    }
+  }
+  return paths;
 }
 
 void Replica::refused_by(const NodeId& member, std::string why, bool mutual) {
@@ -170,9 +183,14 @@ Result<std::uint64_t> Replica::start_find(FolderId folder, const std::string& pa
 FindView Replica::find_state(std::uint64_t find) const { return core_->finds.view(find); }
 void Replica::end_find(std::uint64_t find) { core_->finds.end(find); }
 
-Status Replica::drain(Now now) { return at(now).drain.start(); }
+Status Replica::drain(Now now, bool for_good) { return at(now).drain.start(for_good); }
 void Replica::resume(Now now) { at(now).drain.resume(); }
 DrainView Replica::drain_view() const { return core_->drain.view(); }
+
+void Replica::begin(Now now) {
+  if (!at(now).gossip.peers.has_source()) core_->health.become_complete("by `syncline begin`");
+}
+const Standing& Replica::standing() const { return core_->gossip.announcer.standing; }
 
 const Readiness& Replica::readiness() const { return core_->health.readiness(); }
 std::vector<PeerView> Replica::peers() const { return core_->gossip.views(); }

@@ -58,7 +58,10 @@ class Replica {
   // Returns the values below the directory `prefix`, by path.
   std::map<std::string, Bytes> values(const std::string& prefix) const;
   // Names the verified members. From then on the records of "members/" add nobody by themselves.
-  void set_members(std::vector<NodeId> members);
+  // The `absent` ones are not among `members`: nothing waits for them, but they may come back.
+  void set_members(std::vector<NodeId> members, std::vector<NodeId> absent = {});
+  // Returns some of the paths whose bytes this node lacks, and whose version `writer` wrote.
+  std::vector<std::string> awaited_from(const NodeId& writer, std::size_t limit) const;
   // Reports that a member has refused a link; `why` is a line for `status`. While no other member
   // is linked, this node is then not ready, and its waits fail. `mutual`: the two would refuse each
   // other. A node that is in service then stays there, or both would go.
@@ -125,9 +128,15 @@ class Replica {
 
   // Takes this node out of service until resume(), across restarts. See DrainView for the phases.
   // A second call asks the members again. Error::refused: there is no other member.
-  Status drain(Now now);
+  // `for_good`: its copy is about to go, so it does not count for others' drains and for waits.
+  // On an ephemeral node such a drain ends with the process.
+  Status drain(Now now, bool for_good = false);
   void resume(Now now);
   DrainView drain_view() const;
+
+  // Makes this node complete with what it has. Does nothing while it can fill from a peer.
+  void begin(Now now);
+  const Standing& standing() const;
 
   const Readiness& readiness() const;  // as of the last step
   std::vector<PeerView> peers() const;

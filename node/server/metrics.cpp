@@ -20,7 +20,7 @@ prometheus::ClientMetric sample(Labels labels, auto value) {
   return metric;
 }
 
-// Two members can get the same name if two nodes admit at once. The id keeps their series apart.
+// Members may have the same name. The id keeps their series apart.
 Labels labels_of(const PeerStatus& peer) {
   return {{"peer", as_utf8(peer.name)}, {"id", to_hex(peer.id).substr(0, 16)}};
 }
@@ -45,6 +45,11 @@ void add_node_metrics(Families& out, const StatusReply& s) {
   add("syncline_healthy", kGauge, "1 when /healthz answers 200.", s.healthy);
   add("syncline_state", kGauge, "Always 1; the label says in which state the node is.", 1,
       {{"state", std::string(state_name(s.state))}});
+  add("syncline_complete_copies", kGauge, "Linked servers with a complete copy, this one included.",
+      s.complete_copies);
+  add("syncline_lasting_copies", kGauge, "Those of them that are not ephemeral.", s.lasting_copies);
+  add("syncline_absent_members", kGauge, "Ephemeral members that vanished within the last day.",
+      s.absent.size());
   add("syncline_uptime_seconds", kGauge, "Since this process started.", s.uptime_seconds);
   add("syncline_transfers", kGauge, "Large contents on their way here.", s.transfers.size());
   add("syncline_problems", kGauge, "Things an administrator should look at.", s.totals.problems);

@@ -52,12 +52,13 @@ struct ReadyRequest {
 struct MemberStatus {
   std::string name;
   NodeId id;
-  std::string state;  // joined, left, evicted
+  std::string state;  // joined, left, evicted; of an ephemeral one also absent, stopped
   bool self = false;
   bool linked = false;  // true for self
   std::vector<std::string> addresses;
   std::string http;         // the HOST:PORT of its HTTP server; empty if unknown
   std::string admitted_by;  // the inviter's name, or "key ID"; empty for the founder
+  bool ephemeral = false;
   bool operator==(const MemberStatus&) const = default;
 };
 struct MembersReply {
@@ -215,6 +216,8 @@ struct EvictReply {
   // The members that the evicted node may have admitted, directly or through others. They stay.
   std::vector<Admitted> admitted{};
   std::vector<std::string> open_keys{};  // their ids; the evicted node may come back with each
+  // Files that it wrote and whose bytes this node lacks; at most limits::status_held.
+  std::vector<std::string> awaited{};
   bool operator==(const EvictReply&) const = default;
 };
 // Removes another member permanently, even one that is down. Fails with Error::not_found for an
@@ -264,6 +267,11 @@ struct VerifyRequest {
 struct ResumeRequest {
   using Reply = ReadyReply;
   bool operator==(const ResumeRequest&) const = default;
+};
+// Makes the node complete with what its folders hold, unless it can fill from a complete member.
+struct BeginRequest {
+  using Reply = ReadyReply;
+  bool operator==(const BeginRequest&) const = default;
 };
 
 // A folder on this node. Its name is the same on all members, but each chooses its own path.
@@ -320,7 +328,7 @@ using ControlRequest =
                  EvictRequest, AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
                  FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
                  PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
-                 DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest>;
+                 DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BeginRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,

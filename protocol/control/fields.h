@@ -44,7 +44,7 @@ void fields(Io& io, T& v) {
   io("sent_bytes", v.sent_bytes), io("received_bytes", v.received_bytes),
       io("since_seconds", v.since_seconds);
   io("state", v.state), io("reason", v.reason), io("version", v.version), io("pending", v.pending);
-  io("disk", v.disk);
+  io("disk", v.disk), io("ephemeral", v.ephemeral), io("complete", v.complete);
   io("progress", v.progress), io("problem_count", v.problem_count);
   io("problems", v.problems, PeerStatus::kMaxProblems);
 }
@@ -138,6 +138,8 @@ void fields(Io& io, T& v) {
   io("totals", v.totals);
   io("summary", v.summary), io("address", v.address), io("progress", v.progress);
   io("minutes", v.minutes, MinuteStatus::kKept), io("median_us", v.median_us), io("disk", v.disk);
+  io("ephemeral", v.ephemeral), io("complete", v.complete), io("absent", v.absent, limits::members);
+  io("complete_copies", v.complete_copies), io("lasting_copies", v.lasting_copies);
 }
 
 template <class Io, json::Is<FolderBehind> T>
@@ -163,6 +165,7 @@ void fields(Io& io, T& v) {
       io("self", v.self);
   io("linked", v.linked), io("addresses", v.addresses, limits::addresses);
   io("http", v.http, limits::address_bytes), io("admitted_by", v.admitted_by);
+  io("ephemeral", v.ephemeral);
 }
 template <class Io, json::Is<MembersReply> T>
 void fields(Io& io, T& v) {
@@ -243,7 +246,7 @@ void fields(Io& io, T& v) {
 
 template <class Io, class T>
 requires json::Is<T, StatusRequest> || json::Is<T, ReadyRequest> || json::Is<T, MembersRequest> ||
-    json::Is<T, ResumeRequest>
+    json::Is<T, ResumeRequest> || json::Is<T, BeginRequest>
 void fields(Io&, T&) {}
 template <class Io, json::Is<InviteRequest> T>
 void fields(Io& io, T& v) {
@@ -279,6 +282,7 @@ template <class Io, json::Is<EvictReply> T>
 void fields(Io& io, T& v) {
   io("name", v.name, limits::node_name_bytes), io("id", v.id);
   io("admitted", v.admitted, limits::members), io("open_keys", v.open_keys, limits::listed_keys);
+  io("awaited", v.awaited, limits::status_held);
 }
 template <class Io, json::Is<AddressRequest> T>
 void fields(Io& io, T& v) {

@@ -58,6 +58,8 @@ struct PeerStatus {
   std::uint64_t problem_count = 0;
   std::vector<ProblemStatus> problems{};  // the first kMaxProblems
   DiskRoom disk{};
+  bool ephemeral = false;
+  bool complete = false;  // it is linked, has a complete copy that works, and is not leaving
 
   std::optional<std::uint64_t> lacks() const { return behind ? *behind + pending : behind; }
   bool operator==(const PeerStatus&) const = default;
@@ -177,10 +179,15 @@ struct StatusReply {
   std::string summary{};  // see summary_of()
   std::string address{};  // the first one that peers dial
   Progress progress{};
-  std::vector<MinuteStatus> minutes{};    // of the last hour, ascending, without the idle ones
-  std::uint64_t median_us = 0;            // of all those minutes together
-  DiskRoom disk{};                        // of the folder with the least free space
-  std::optional<UploadTotals> uploads{};  // only for /metrics: not part of the JSON
+  std::vector<MinuteStatus> minutes{};       // of the last hour, ascending, without the idle ones
+  std::uint64_t median_us = 0;               // of all those minutes together
+  DiskRoom disk{};                           // of the folder with the least free space
+  std::optional<UploadTotals> uploads{};     // only for /metrics: not part of the JSON
+  bool ephemeral = false, complete = false;  // as in PeerStatus
+  // Ephemeral members that have vanished without a hand-over. They are not among `peers`.
+  std::vector<std::string> absent{};
+  std::uint64_t complete_copies = 0;  // on this node and its peers
+  std::uint64_t lasting_copies = 0;   // those of them that are not ephemeral
   bool operator==(const StatusReply&) const = default;
 };
 

@@ -291,18 +291,30 @@ Result<LocalAttributes> PathWriter::change_directory_metadata(const FileStat& st
   return change_metadata(**directory, *opened);
 }
 
+// The marker's directory is always the node's own.
+static bool is_somebody_elses(FileSystem& fs, const FileStat& entry) {
+  if (fs.can_set_owner()) return false;
+  const auto own = fs.stat(kOwnDirectory);
+  return own && own->uid != entry.uid;
+}
+
 void PathWriter::change_attributes() {
   if (r_.content.kind == Kind::file) return change_file_attributes();
   const auto stat = f_.fs.stat(r_.path);
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
   if (!stat || !is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed);
   const bool is_directory = r_.content.kind == Kind::directory;
-  const auto local = is_directory ? change_directory_metadata(*stat) : local_attributes(*stat);
-  const Status changed = local.and_then([&](const LocalAttributes& wanted) {
+  auto local = is_directory ? change_directory_metadata(*stat) : local_attributes(*stat);
+  Status changed = local.and_then([&](const LocalAttributes& wanted) {
     if (!is_directory) return f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns);
     if (r_.content == r_.expect.content) return Status{};
     return f_.fs.set_attributes(r_.path, wanted.mode, std::nullopt);
   });
+  // The root may be somebody else's, as a container's volume is. Then it stays as it is.
+  if (!changed && r_.path == kRootPath && is_somebody_elses(f_.fs, *stat)) {
+    local = r_.expect.local.value_or(local_attributes(*stat));
+    changed = {};
+  }
   if (!changed && changed.error().code == Error::Code::not_found) return set(Outcome::changed);
   if (!changed) return fail_with(changed.error());
   const auto after = f_.fs.stat(r_.path);

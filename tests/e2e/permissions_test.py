@@ -55,6 +55,23 @@ class Permissions(e2e_case.ClusterTest):
         self.wait_for(lambda: "hard link to a private file" in second.cli("status").stdout, "it is refused")
         self.assertFalse((self.first.folder / "link").exists())
 
+    def test_a_root_of_somebody_else_holds_nothing_up(self):
+        """As a container's volume: the node may write in it, but not change its mode."""
+        second, place = self.farm.new_node(), self.farm.directory
+        programs = [shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")]
+        second.folder.chmod(0o777)
+        second.home.mkdir(0o700)
+        shutil.chown(second.home, "www-data")
+        as_site = ["setpriv", "--reuid=www-data", "--regid=www-data", "--clear-groups", "--pdeathsig=keep", programs[0]]
+        subprocess.run([*as_site, "join", "-", second.folder, "--home", second.home, *second._addresses()],
+                       input=self.first.invite(), text=True, check=True)
+        second.process = second.host.popen([*as_site, "run", "--home", second.home], stdout=sys.stderr)
+        second.wait_ready(self.deadline(60))
+        self.wait_for(lambda: second.status()["totals"]["pending"] == 0, "nothing is pending")
+        self.assertEqual([], second.status()["problems"])
+        self.assertEqual(0o777, second.folder.stat().st_mode & 0o7777)
+        self.assert_is_sites(self.first.folder)
+
     def test_a_name_cannot_forge_a_log_line(self):
         folder = self.farm.directory / "x\nforged" / "media"
         folder.mkdir(parents=True)

@@ -54,7 +54,7 @@ void Membership::perform(const Step& step) {
     return;
   if (!by.linkable() || by.paused() || (step.verb == Verb::evict && target == step.node)) return;
   if (step.verb == Verb::leave) {
-    if (!by.idle() || !by.has_folder() || by.is_written_to() || !by.replica().drain(by.now()))
+    if (!by.idle() || !by.has_folder() || by.is_written_to() || !by.replica().drain(by.now(), true))
       return;
     by.set_leaving();
   } else {
@@ -105,7 +105,7 @@ void Membership::go_on_leaving(Node& node) {
   if (node.departure()) return node.feed_members(Tick{});
   const DrainView::Phase phase = node.replica().drain_view().phase;
   if (phase == DrainView::Phase::drained && node.idle()) return node.feed_members(Leave{});
-  if (phase == DrainView::Phase::off) (void)node.replica().drain(node.now());
+  if (!node.replica().drain_view().for_good) (void)node.replica().drain(node.now(), true);
   node.feed(Tick{});
 }
 

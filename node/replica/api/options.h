@@ -34,6 +34,9 @@ struct ReplicaOptions {
   std::map<FolderId, FolderSettings> folders{};
   std::vector<NodeId> members{};  // known before their records arrive
   std::uint64_t random_seed = 0;  // for jitter and the choice among peers
+  bool founder = true;            // made by `init`, so its folder was complete from the start
+  bool begins = false;            // becomes complete by itself if it meets no complete member
+  bool ephemeral = false;         // its disk ends with it
   ReadyLimits limits{};
   GossipLimits gossip{};
   std::size_t whole_from_paths = 128;  // a renamed directory with this many paths moves as a whole

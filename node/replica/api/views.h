@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/messages.h"
 #include "storage/index/index.h"
 
 namespace syncline {
@@ -43,6 +44,7 @@ struct DrainView {
     drained,
   } phase = Phase::off;
   std::vector<NodeId> have{}, lacking{}, absent{};  // the other members; absent: not linked
+  bool for_good = false;                            // see Replica::drain()
 };
 
 struct PeerView {
@@ -52,6 +54,7 @@ struct PeerView {
   bool ready = false;
   std::uint64_t behind = 0;  // log positions that this node has and the peer has not announced
   std::uint64_t ahead = 0;   // log positions that the peer has and this node lacks
+  Standing standing{};
 };
 
 // A large file that is being fetched.

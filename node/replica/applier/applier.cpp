@@ -150,8 +150,8 @@ void Applier::on_fetched(Task& task, const FetchResult& result) {
   if (result.disk_error)
     space.on_error(target.path);
   else if (retries.failures(target.path) + 1 == kFailuresUntilStuck)
-    folder_.problems.report_stuck(target.path,
-                                  "no linked member has its content; waiting for one that does");
+    folder_.problems.report_sourceless(target.path);
+  folder_.problems.set_denied(target.path, result.denied_by_linked);
   retry(task, peers_.empty() || result.disk_error ? kMaxRetryMs : kMinRetryMs);
   if (result.denied_by_all) on_content_lost(folder_, contents_, target.path, target.content.hash);
 }

@@ -9,11 +9,13 @@ namespace {
 // An emptied file must go before its path counts as stuck, which lets readers come.
 constexpr unsigned kLiveDenials = 8, kEmptiedDenials = 5;
 
-// The writer decides. If it is no member any more, the member with the least id decides.
+// The writer decides. If it is no member any more, the member with the least id decides. An
+// absent writer is still a member.
 bool decides_for(const FolderScope& folder, const Dot& version) {
   const MemberIds& members = folder.ledger.members;
   const NodeId writer = members.node_of(version.actor), self = folder.env.options.self;
-  const bool departed = !writer.is_zero() && !std::ranges::binary_search(members.ids(), writer);
+  const bool departed = !writer.is_zero() && !std::ranges::binary_search(members.ids(), writer) &&
+                        !members.absent().contains(writer);
   return writer == self || (departed && members.ids().front() == self);
 }
 
@@ -68,6 +70,7 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
   const auto loser = newest_loser(folder, entry);
   Draft draft(folder.id, path, loser ? loser->content : disk_state(entry).content);
   draft.record.base = content;
+  draft.record.cause = Cause::loss;
   draft.follow(*entry.live);
   draft.written_ms = Draft::kEarliest;  // it is no new write, and must not beat one or a rewind
   draft.is_found = found_ms(*entry.live).has_value();  // or it would inherit a backdated time

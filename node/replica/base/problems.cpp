@@ -54,6 +54,7 @@ void Problems::tick() {
 
 void Problems::report_stuck(const std::string& path, std::string why, bool lacks_space) {
   report(path, std::move(why));
+  sourceless_.erase(path);
   if (stuck_.empty()) env_.post(folder_, {}, LagChanged{});  // only once: measuring is O(stuck)
   if (stuck_.size() < kMaxStuck || is_stuck(path)) stuck_[path] = lacks_space;
   if (lacks_space) unholdable_.erase(path);  // the backlog has to offer it again
@@ -87,7 +88,34 @@ std::vector<std::string> Problems::next_unholdable(std::size_t limit) {
   return paths;
 }
 
+void Problems::report_sourceless(const std::string& path) {
+  report_stuck(path, "no linked member has its content; waiting for one that does");
+  if (is_stuck(path)) sourceless_[path] = false;
+}
+
+void Problems::set_denied(const std::string& path, bool denied) {
+  if (const auto it = sourceless_.find(path); it != sourceless_.end()) it->second = denied;
+}
+
+bool Problems::is_denied(const std::string& path) const {
+  const auto it = sourceless_.find(path);
+  return it != sourceless_.end() && it->second;
+}
+
+bool Problems::may_find_source() const {
+  return std::ranges::any_of(sourceless_, [](const auto& path) { return !path.second; });
+}
+
+std::vector<std::string> Problems::doubt_denials() {
+  std::vector<std::string> paths;
+  for (auto& [path, denied] : sourceless_) {
+    if (std::exchange(denied, false)) paths.push_back(path);
+  }
+  return paths;
+}
+
 void Problems::clear_stuck(const std::string& path) {
+  sourceless_.erase(path);
   clear(path);
   stuck_.erase(path);
   unholdable_.erase(path);

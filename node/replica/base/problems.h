@@ -40,6 +40,15 @@ class Problems {
   std::size_t unholdable_count() const { return unholdable_.size(); }
   // Returns up to `limit` such paths. The next call goes on behind them.
   std::vector<std::string> next_unholdable(std::size_t limit);
+  // Like report_stuck(), for a version whose bytes no peer has sent.
+  void report_sourceless(const std::string& path);
+  // Says of such a path whether every linked peer has denied having the bytes. Ignores other paths.
+  void set_denied(const std::string& path, bool denied);
+  bool is_denied(const std::string& path) const;
+  // True if a linked peer may have the bytes of a path that is stuck without them.
+  bool may_find_source() const;
+  // Makes all denials count as out of date. Returns the paths that had one.
+  std::vector<std::string> doubt_denials();
   void clear_stuck(const std::string& path);
   bool is_stuck(const std::string& path) const { return stuck_.contains(path); }
   bool lacks_space(const std::string& path) const { return is_stuck(path) && stuck_.at(path); }
@@ -60,6 +69,7 @@ class Problems {
   PathTimers unreadable_;
   std::map<std::string, bool> stuck_;             // true: for lack of space
   std::map<std::string, Unholdable> unholdable_;  // some of stuck_
+  std::map<std::string, bool> sourceless_;        // some of stuck_; true: denied
   std::string prune_cursor_, unholdable_cursor_;
 };
 

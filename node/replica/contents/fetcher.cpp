@@ -241,7 +241,11 @@ void Fetcher::fail_over(Fetch& fetch) {
   if (!fetch.writing.empty() || fetch.phase == Fetch::Phase::resuming) return;  // see proceed()
   choose_peer(fetch);
   if (!fetch.peer.is_zero()) return resume(fetch);
-  finish(fetch, {.denied_by_all = folder_.ledger.members.all_others_in(fetch.denied)});
+  const auto may_have_it = [&](const Peer& peer) {
+    return peer.greeted && !fetch.denied.contains(peer.node);
+  };
+  finish(fetch, {.denied_by_all = folder_.ledger.members.all_others_in(fetch.denied),
+                 .denied_by_linked = !peers_.any(may_have_it)});
 }
 
 template <class Predicate>

@@ -17,7 +17,8 @@ struct FetchResult {
   bool is_delta = false;
   std::shared_ptr<const Signature> signature{};
   std::optional<Error> disk_error{};
-  bool denied_by_all = false;  // every member has said that it lacks the content
+  bool denied_by_all = false;     // every member has said that it lacks the content
+  bool denied_by_linked = false;  // every linked member has
 };
 
 struct FetchRequest {

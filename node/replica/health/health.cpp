@@ -5,6 +5,8 @@
 namespace syncline::core {
 
 constexpr std::string_view kWasReadyKey = "been ready";
+constexpr std::string_view kMetCompleteKey = "met complete";
+constexpr std::uint64_t kBeginMs = 10'000;  // see ReplicaOptions::begins
 // A member that is not linked does not wait for this node. So it gets this long to link.
 constexpr std::uint64_t kSearchMs = 3'000;
 constexpr std::uint64_t kRepeatOfferMs = 10'000;
@@ -17,11 +19,38 @@ Health::Health(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees)
       gossip_(gossip),
       trees_(trees),
       lag_(env, gossip, trees),
-      was_ever_ready_(!env.load(kWasReadyKey).empty()) {}
+      has_caught_up_once_(!env.load(kWasReadyKey).empty()),
+      has_met_complete_(!env.load(kMetCompleteKey).empty()) {
+  gossip.announcer.standing.complete = has_caught_up_once_ || env.options.founder;
+}
+
+void Health::become_complete(std::string_view how) {
+  if (std::exchange(has_caught_up_once_, true)) return;
+  env_.save(kWasReadyKey, "1");
+  if (!std::exchange(gossip_.announcer.standing.complete, true))
+    env_.info(fmt::format("this node has a complete copy now, {}", how));
+}
+
+// A node that has seen a complete member knows that it is not the first, even if that member dies.
+void Health::begin_if_first() {
+  if (gossip_.announcer.standing.complete || has_met_complete_) return;
+  has_met_complete_ = gossip_.peers.any([](const Peer& peer) { return peer.standing.complete; });
+  if (has_met_complete_) return env_.save(kMetCompleteKey, "1");
+  if (env_.options.begins && env_.now.mono_ms >= env_.started_ms + kBeginMs)
+    become_complete("because it may begin and has met no complete member");
+}
+
+void Health::on_source(Peer& peer) {
+  if (gossip_.announcer.standing.complete) return;
+  peer.catch_up_goal = peer.vector;
+  for (auto& [id, tree] : trees_) tree.search_again();
+  lag_.measure_soon();
+}
 
 void Health::tick(DrainView::Phase drain) {
   const bool was_ready = ready_, was_fit = gossip_.announcer.fit;
   lag_.tick(ready_);
+  begin_if_first();
   bool fit = judge_fitness(drain);
   if (was_fit && !fit && lag_.is_stale()) {
     lag_.measure(ready_);
@@ -30,6 +59,7 @@ void Health::tick(DrainView::Phase drain) {
   if (fit != was_fit) set_fit(fit);
   tell_lag();
   if (fit && !ready_) confirm();
+  tell_standing();
   if (ready_ != was_ready)
     env_.info(ready_ ? "readers may come" : "readers may not come: " + readiness_.reason);
 }
@@ -38,14 +68,16 @@ bool Health::judge_fitness(DrainView::Phase drain) {
   using Phase = DrainView::Phase;
   readiness_ = lag_.figures();
   std::optional<Verdict> verdict = find_stop();
-  if (!verdict && drain >= Phase::leaving)
-    verdict = {State::drained, "out of service until `syncline resume`"};
   // After an ordinary restart the index says what is on disk, and readers need not wait for a scan.
   const auto needs_scan = [](const Tree& tree) {
     return tree.folder().recovering ||
            (!tree.folder().scanned && tree.folder().was_never_scanned());
   };
-  if (!verdict && any_tree(trees_, needs_scan)) verdict = {State::starting, "first scan under way"};
+  const bool scans = any_tree(trees_, needs_scan);
+  gossip_.announcer.standing.halted = verdict || scans;
+  if (!verdict && drain >= Phase::leaving)
+    verdict = {State::drained, "out of service until `syncline resume`"};
+  if (!verdict && scans) verdict = {State::starting, "first scan under way"};
   if (!verdict) verdict = find_isolation();
   if (!verdict) verdict = find_lag();
   if (!verdict && drain == Phase::spreading)
@@ -80,11 +112,17 @@ std::optional<Health::Verdict> Health::find_isolation() {
   const Peers& peers = gossip_.peers;
   const std::uint64_t now_ms = env_.now.mono_ms;
   if (std::string why = gossip_.exclusion(); !why.empty()) return Verdict{State::cut_off, why};
-  if (now_ms < env_.started_ms + kSearchMs && !peers.all_members_linked())
-    return Verdict{State::starting, kSearching};
   const std::size_t members = members_.ids().size(), linked = 1 + peers.linked_members();
-  // Two members may go on without each other, but a new member may not begin alone.
-  if (linked == 1 && members >= 2 && !was_ever_ready_)
+  // Members that were absent when this node stopped may be back.
+  const bool may_find_more = !peers.all_members_linked() || (linked == 1 && members_.has_others());
+  if (now_ms < env_.started_ms + kSearchMs && may_find_more)
+    return Verdict{State::starting, kSearching};
+  if (!gossip_.announcer.standing.complete && !peers.has_source())
+    return Verdict{State::starting,
+                   "it has no complete copy yet, and no member with one is linked; if there is "
+                   "none, restore the folder or leave it empty, and run `syncline begin`"};
+  // Two members may go on without each other, but not a founder with a new index.
+  if (linked == 1 && members >= 2 && !has_caught_up_once_)
     return Verdict{State::starting,
                    "it has not caught up with the cluster yet, and no member is linked"};
   if (!env_.options.limits.without_majority && members >= 3 && linked * 2 <= members) {
@@ -147,6 +185,14 @@ void Health::tell_lag() {
   }
 }
 
+void Health::tell_standing() {
+  Announcer& announcer = gossip_.announcer;
+  if (std::exchange(told_standing_, announcer.standing) == announcer.standing) return;
+  for (auto& [node, peer] : gossip_.peers) {
+    if (peer.greeted && peer.told.standing != announcer.standing) announcer.announce(peer);
+  }
+}
+
 void Health::set_fit(bool fit) {
   gossip_.announcer.fit = fit;
   ready_ = false;
@@ -159,7 +205,8 @@ void Health::set_fit(bool fit) {
 
 void Health::on_link_up(Peer& peer) {
   if (gossip_.announcer.fit && !ready_) offer(peer);
-  if (peer.told.fit != gossip_.announcer.fit || peer.told.behind != gossip_.announcer.behind)
+  if (peer.told.fit != gossip_.announcer.fit || peer.told.behind != gossip_.announcer.behind ||
+      peer.told.standing != gossip_.announcer.standing)
     gossip_.announcer.announce(peer);
   lag_.measure_soon();
 }
@@ -190,8 +237,10 @@ void Health::confirm() {
     if (env_.now.mono_ms >= open.repeat_ms) offer(*peers.find(node));
   }
   ready_ = offers_.empty() && lag_.has_caught_up() && !peers.is_catching_up();
-  if (ready_ && !std::exchange(was_ever_ready_, true)) env_.save(kWasReadyKey, "1");
-  if (ready_) return;
+  // While its source was away, a filling node has listed all that it lacks as stuck.
+  const auto may_get_more = [](const Tree& t) { return t.folder().problems.may_find_source(); };
+  if (ready_ && !gossip_.announcer.standing.complete) ready_ = !any_tree(trees_, may_get_more);
+  if (ready_) return become_complete("like the member that it has caught up with");
   readiness_.state = State::catching_up;
   readiness_.reason = offers_.empty() ? "fetching the last changes" : "telling the other members";
 }

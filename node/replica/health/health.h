@@ -11,6 +11,9 @@ namespace syncline::core {
 // confirmed that its waits count on this node, and what those waits passed before is here. So a
 // file that `wait` has confirmed is on every ready node.
 //
+// Only a *complete* node is ready. A new node becomes complete when it first becomes ready, and
+// that needs a complete peer to catch up with. So an empty folder is never taken for the truth.
+//
 // Lag ends fitness only if the other members are better for the readers. A burst puts all its
 // receivers behind, and the writer alone could not take their readers.
 class Health {
@@ -21,6 +24,10 @@ class Health {
   const Readiness& readiness() const { return readiness_; }
 
   void on_link_up(Peer& peer);
+  // Call when a linked peer has become a source: see Standing.
+  void on_source(Peer& peer);
+  // `how` ends a line of the log.
+  void become_complete(std::string_view how);
   void on_link_down(const NodeId& peer) { offers_.erase(peer); }
   // Returns false if the answer is no confirmation of fitness.
   bool take_confirmation(Peer& peer, const LookupAnswer& answer);
@@ -43,6 +50,8 @@ class Health {
   std::uint64_t lag_ms() const;
   bool are_others_better() const;
   void tell_lag();
+  void tell_standing();
+  void begin_if_first();
   void set_fit(bool fit);
   void offer(Peer& peer);
   void confirm();
@@ -50,11 +59,14 @@ class Health {
   Env& env_;
   const MemberIds& members_;
   Gossip& gossip_;
-  const Trees& trees_;
+  Trees& trees_;
   LagMeter lag_;
   Readiness readiness_{.reason = "first scan under way"};
   std::map<NodeId, Offer> offers_;
-  bool ready_ = false, was_ever_ready_;
+  bool ready_ = false;
+  bool has_caught_up_once_;  // with this index; or it has begun
+  bool has_met_complete_;    // with this index, and while it was not complete itself
+  Standing told_standing_;
   std::uint64_t search_until_ms_ = 0;  // for all members, after the majority is back
 };
 

@@ -17,6 +17,7 @@ Ledger::Ledger(Env& env, Index& index)
       log(env, index, clock, guard),
       conflicts(env, index, log, members),
       horizon(env),
+      value_paths(index),
       env_(env),
       index_(index) {}
 
@@ -89,7 +90,10 @@ void Ledger::write(Draft draft, PathEntry entry) {
   revive_directories(record.folder, record.path);
   env_.post(record.folder, record.path, PathChanged{});
   if (wins && defers_signature) log.defer_signature(record.dot);
-  if (wins) log.append({std::move(record), std::move(draft.attachment)});
+  if (wins)
+    log.append({std::move(record), std::move(draft.attachment)});
+  else
+    undo_loss(record.folder, record.path);
   if (loser) keep_attributes(*loser);
 }
 
@@ -149,6 +153,7 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
     if (!undoes_revival) revive_directories(record.folder, record.path);
   }
   if (loser) keep_attributes(*loser);
+  if (wins && record.cause == Cause::loss) undo_loss(record.folder, record.path);
   // On nodes that have collected the tombstone, the version has won.
   if (unseen_version_meets_tombstone && has_tombstone(entry) && horizon.covers(entry.live->dot))
     repeat_deletion(*entry.live);
@@ -190,6 +195,7 @@ void Ledger::store(const Record& record, const PathEntry& entry) {
   assert(entry.live && !newer(record, *entry.live) && is_consistent(entry));
   index_.put(record.folder, record.path, entry);
   if (record.folder != kClusterFolder) return;
+  value_paths.on_stored(record.path, entry);
   if (record.path.starts_with("members/") || record.path.starts_with("gone/")) members.invalidate();
   env_.emit(MembersChanged{});
 }
@@ -209,6 +215,24 @@ void Ledger::keep_attributes(const Record& loser) {
   draft.changes_mode = merged->joins_modes;
   if (draft.record.cause != Cause::revival) draft.record.cause = Cause::merge;
   draft.keeps_hold = true;
+  write(std::move(draft), entry);
+}
+
+// Publishes a file again whose bytes were given up for lost while this node was away. The new
+// version has not seen the stand-in, so the stand-in's bytes are kept as a conflict.
+void Ledger::undo_loss(FolderId folder, const std::string& path) {
+  const PathEntry entry = get(folder, path);
+  if (!entry.live || entry.live->cause != Cause::loss || !shows_version(entry)) return;
+  const DiskState& here = entry.disk->state;
+  if (!needs_bytes(here.content) || here.content.hash != entry.live->base ||
+      policy_of(folder).receive_only())
+    return;
+  Draft draft(folder, path, here.content);
+  draft.overwrite(*entry.disk);
+  draft.date_after(entry.live->hlc);
+  draft.written_ms = Draft::kEarliest;  // it must not beat a real write since
+  draft.on_disk = here;
+  env_.info(path + ": was taken for lost, but this node has it");
   write(std::move(draft), entry);
 }
 
@@ -238,8 +262,12 @@ void Ledger::prune_context(VersionVector& context) const {
 }
 
 void Ledger::collect(const Record& live) {
-  if (live.content.kind != Kind::deleted || live.folder == kClusterFolder ||
-      !horizon.held().covers(live.dot) || get(live.folder, live.path).disk ||
+  // A forgotten member that comes back by mistake is forgotten again. Other values must stay
+  // deleted.
+  const bool may_go = live.folder != kClusterFolder || is_within(live.path, "members") ||
+                      is_within(live.path, "away");
+  if (live.content.kind != Kind::deleted || !may_go || !horizon.held().covers(live.dot) ||
+      get(live.folder, live.path).disk ||
       !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))
     return;
   index_.erase(live.folder, live.path);

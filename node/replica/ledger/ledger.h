@@ -5,6 +5,7 @@
 #include "node/replica/ledger/draft.h"
 #include "node/replica/ledger/horizon.h"
 #include "node/replica/ledger/transitions.h"
+#include "node/replica/ledger/value_paths.h"
 #include "storage/index/history_table.h"
 
 namespace syncline::core {
@@ -24,6 +25,7 @@ class Ledger {
   OwnLog log;
   Conflicts conflicts;
   Horizon horizon;
+  ValuePaths value_paths;
 
   // The policy lives until remove_policy().
   Policy& add_policy(FolderId folder, FolderMode mode);
@@ -72,6 +74,7 @@ class Ledger {
   bool merge_into(PathEntry& entry, const Record& record);
   void store(const Record& record, const PathEntry& entry);
   void repeat_deletion(Record version);
+  void undo_loss(FolderId folder, const std::string& path);
   void prune_context(VersionVector& context) const;
   void keep_attributes(const Record& loser);
   // In revivals.cpp.

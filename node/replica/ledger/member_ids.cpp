@@ -47,7 +47,8 @@ NodeId MemberIds::node_of(const ActorId& actor) const {
   return certificate && certificate->actor == actor ? certificate->node : NodeId{};
 }
 
-void MemberIds::set_verified(std::vector<NodeId> members) {
+void MemberIds::set_verified(std::vector<NodeId> members, std::vector<NodeId> absent) {
+  absent_ = {absent.begin(), absent.end()};
   given_ = std::move(members);
   verified_ = true;
   invalidate();

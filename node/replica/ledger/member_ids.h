@@ -12,8 +12,14 @@ class MemberIds {
  public:
   explicit MemberIds(const Env& env) : env_(env), given_(env.options.members) {}
 
-  // Ascending. This node is among them once its own record exists.
+  // Ascending, and without the absent. This node is among them once its own record exists.
   const std::vector<NodeId>& ids() const { return roll().ids; }
+  // The ephemeral members that do not count at present.
+  const std::set<NodeId>& absent() const { return absent_; }
+  // True if this node knows of another member, even an absent one.
+  bool has_others() const { return ids().size() + absent_.size() > 1; }
+  // True if another member may have had the folder before this node.
+  bool may_be_latecomer() const { return has_others() || !env_.options.founder; }
   // Returns why this node is no member any more, or "".
   const std::string& departure() const { return roll().departure; }
   bool all_others_in(const std::set<NodeId>& nodes) const;
@@ -26,7 +32,7 @@ class MemberIds {
   bool is_own(const Dot& dot) const { return node_of(dot.actor) == env_.options.self; }
 
   // See Replica::set_members().
-  void set_verified(std::vector<NodeId> members);
+  void set_verified(std::vector<NodeId> members, std::vector<NodeId> absent);
   // Call after a record below "members" or "gone" has changed.
   void invalidate();
 
@@ -39,6 +45,7 @@ class MemberIds {
 
   const Env& env_;
   std::vector<NodeId> given_;
+  std::set<NodeId> absent_;
   bool verified_ = false;
   std::uint64_t generation_ = 0;
   mutable std::optional<Roll> cache_;

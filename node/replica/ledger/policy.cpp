@@ -44,7 +44,8 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
     return Held::no;
   // A send-only folder does take back its own versions, which a power loss may have destroyed.
   const bool restores = members_.is_own(entry.live->dot) &&
-                        (entry.live->cause == Cause::edit || entry.live->cause == Cause::restore) &&
+                        (entry.live->cause == Cause::edit || entry.live->cause == Cause::restore ||
+                         entry.live->cause == Cause::loss) &&
                         !is_below_held_file(path, Held::unapplied);
   return restores ? Held::no : Held::unapplied;
 }

@@ -198,7 +198,7 @@ void Observer::on_present(Finding& finding) {
     return folder_.problems.report_unreadable(path, std::move(why), false);
   }
   if (replaces_directory) publisher.remove_below(path, finding.offline);
-  if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.ids().size() > 1 &&
+  if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.may_be_latecomer() &&
       !folder_.policy.receive_only()) {
     Draft root(folder_.id, path, finding.content());  // a new member's root follows the others'
     root.written_ms = Draft::kEarliest;

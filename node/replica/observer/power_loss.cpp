@@ -20,7 +20,7 @@ PowerLoss::PowerLoss(FolderScope& folder, const FirstScan& first_scan)
 // File systems store a name before its bytes, so an empty file is the usual torn one.
 bool PowerLoss::is_emptied(const Finding& finding) const {
   return finding.content().kind == Kind::file && finding.content().size == 0 &&
-         needs_bytes(disk_state(finding.entry).content) && folder_.ledger.members.ids().size() > 1;
+         needs_bytes(disk_state(finding.entry).content) && folder_.ledger.members.has_others();
 }
 
 Draft PowerLoss::draft_of(const Finding& finding) const {

@@ -80,7 +80,7 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
   if (finding.may_be_torn) return Draft::kEarliest;  // no clock is trusted across a power loss
   // The owners and modes of a copy are often those of whoever made it. The originals must win.
   const bool is_copy =
-      brought_along && !content.metadata.empty() && folder_.ledger.members.ids().size() > 1;
+      brought_along && !content.metadata.empty() && folder_.ledger.members.may_be_latecomer();
   if (is_copy && finding.is_directory()) return Draft::kEarliest;
   const Fingerprint& print = finding.seen.disk.print;
   std::uint64_t ms = folder_.env.now.wall_ms;  // a racy fingerprint is that of a write just now

@@ -15,7 +15,7 @@ Hash128 digest_of(const VersionVector& vector) {
 }
 
 void Announcer::on_link_up(Peer& peer) {
-  peer.told = {env_.index.vector(), ledger_.log.actor(), fit};
+  peer.told = {env_.index.vector(), ledger_.log.actor(), fit, false, standing};
   schedule_digest(peer);
   greet(peer);
 }
@@ -28,7 +28,8 @@ void Announcer::greet(const Peer& peer) {
                   .ready = fit,
                   .vector = env_.index.vector(),
                   .epoch = ledger_.clock.epoch(),
-                  .horizon = ledger_.horizon.held()});
+                  .horizon = ledger_.horizon.held(),
+                  .standing = standing});
 }
 
 // Everybody hears of a version from its writer. Announcements are for nodes that the writer cannot
@@ -71,7 +72,7 @@ void Announcer::schedule(Peer& peer, std::uint64_t at_ms) {
 }
 
 void Announcer::announce(Peer& peer, bool everything) {
-  Announce message{ledger_.log.actor(), fit, {}, behind};
+  Announce message{ledger_.log.actor(), fit, {}, behind, standing};
   for (const auto& [actor, seq] : env_.index.vector().entries()) {
     if (everything || peer.told.vector.get(actor) < seq) message.vector.raise(actor, seq);
   }
@@ -80,6 +81,7 @@ void Announcer::announce(Peer& peer, bool everything) {
   peer.told.actor = message.actor;
   peer.told.fit = fit;
   peer.told.behind = behind;
+  peer.told.standing = standing;
   env_.send(peer.node, Lane::control, message);
 }
 

@@ -15,7 +15,8 @@ class Announcer {
 
   // Fit for readers by our own account. The peers' waits count on a node that says so.
   bool fit = false;
-  bool behind = false;  // see Announce
+  bool behind = false;                // see Announce
+  Standing standing{.halted = true};  // `leaving` is set by Drain, the rest by Health
 
   void on_link_up(Peer& peer);
   // Call when a peer has greeted or is gone.

@@ -69,6 +69,7 @@ bool Gossip::on(Peer& peer, const Hello& hello) {
   peers.mark_greeted(peer);
   peer.protocol_version = *version;
   peer.ready = hello.ready;
+  peer.standing = hello.standing;
   peer.actor = hello.actor;
   peer.catch_up_goal = hello.vector;
   peer.push.from_seq = ledger_.log.pushed_seq();
@@ -81,6 +82,9 @@ bool Gossip::on(Peer& peer, const Hello& hello) {
 
 void Gossip::on_refusal(const NodeId& member, std::string why, bool mutual) {
   if (peers.greeted(member) || (mutual && announcer.fit)) return;
+  std::erase_if(refusals_, [&](const auto& refusal) {
+    return !std::ranges::binary_search(ledger_.members.ids(), refusal.first);
+  });
   refusals_[member] = std::move(why);
 }
 
@@ -96,6 +100,7 @@ std::string Gossip::exclusion() const {
 void Gossip::on(Peer& peer, const Announce& announce) {
   peers.set_ready(peer, announce.ready);
   peer.behind = announce.behind;
+  peer.standing = announce.standing;
   peer.actor = announce.actor;
   for (const auto& [actor, seq] : announce.vector.entries()) receiver.learn(peer, actor, seq);
   sender.on_acknowledged(peer);
@@ -158,7 +163,7 @@ std::vector<PeerView> Gossip::views() const {
   const VersionVector& own = env_.index.vector();
   for (const auto& [node, peer] : peers)
     views.push_back({node, peer.name, peer.greeted, peer.ready, surplus(own, peer.vector),
-                     surplus(peer.vector, own)});
+                     surplus(peer.vector, own), peer.standing});
   return views;
 }
 

@@ -28,6 +28,7 @@ struct Peer {
   std::uint32_t protocol_version = 0;  // negotiated by the Hellos
   bool ready = false;
   bool behind = false;  // see Announce
+  Standing standing{};
   std::uint32_t rtt_ms = kRttUnknown;
   ActorId actor{};
   VersionVector vector{};         // what the peer holds
@@ -45,6 +46,7 @@ struct Peer {
     VersionVector vector{};
     ActorId actor{};
     bool fit = false, behind = false;
+    Standing standing{};
     bool is_neighbour = false;  // hears at once of what third nodes write
     std::uint64_t announce_ms = kNever, digest_ms = 0, digest_deadline_ms = 0;
     std::size_t unacknowledged_bytes = 0;  // received since our last announcement
@@ -94,6 +96,11 @@ class Peers {
   }
   bool is_catching_up() const {
     return any([this](const Peer& peer) { return !has_caught_up_with(peer); });
+  }
+
+  // True if this node can fill from a peer, and be complete afterwards.
+  bool has_source() const {
+    return any([](const Peer& peer) { return peer.standing.is_source(); });
   }
 
   // Counts the other members that have greeted.

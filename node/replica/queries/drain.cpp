@@ -5,18 +5,20 @@ namespace syncline::core {
 constexpr std::string_view kDrainKey = "drain";
 constexpr std::uint64_t kCheckRequestsMs = 50;
 
-Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, const Trees& trees)
+Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees)
     : env_(env),
       ledger_(ledger),
       gossip_(gossip),
       trees_(trees),
       phase_(env.load(kDrainKey) == "1" ? Phase::leaving : Phase::off) {}
 
-Status Drain::start() {
+Status Drain::start(bool for_good) {
   const auto is_self = [&](const NodeId& member) { return member == env_.options.self; };
   if (std::ranges::all_of(ledger_.members.ids(), is_self))
     return fail(Error::Code::refused, "this node is the only member: nobody else has its files");
-  env_.save(kDrainKey, "1");
+  bool& leaving = gossip_.announcer.standing.leaving;
+  leaving |= for_good;
+  if (!leaving || !env_.options.ephemeral) env_.save(kDrainKey, "1");
   phase_ = std::clamp(phase_, Phase::spreading, Phase::leaving);
   asking_ = false;
   return {};
@@ -24,6 +26,7 @@ Status Drain::start() {
 
 void Drain::resume() {
   env_.save(kDrainKey, "0");
+  gossip_.announcer.standing.leaving = false;
   phase_ = Phase::off;
   asking_ = false;
   confirmed_.clear();
@@ -57,6 +60,8 @@ void Drain::on(const Peer& peer, const Settled& answer) {
 void Drain::on(const Peer& peer, Settle request) {
   requests_[peer.node] = {std::move(request), peer.vector};
   check_requests_ms_ = 0;
+  if (ledger_.members.absent().empty()) return;
+  for (auto& [id, tree] : trees_) tree.search_again();  // the peer may have got them meanwhile
 }
 
 // Requires the records, and the bytes of all live versions and open conflicts.
@@ -82,15 +87,34 @@ void Drain::on_link_down(const NodeId& peer) {
   confirmed_.erase(peer);
 }
 
-void Drain::tick() {
-  if (env_.now.mono_ms >= check_requests_ms_) {
-    check_requests_ms_ = env_.now.mono_ms + kCheckRequestsMs;
-    std::erase_if(requests_, [&](const auto& entry) {
-      const bool settled = has_everything(entry.second);
-      if (settled) env_.send(entry.first, Lane::control, Settled{entry.second.message.id});
-      return settled;
-    });
+// A node that goes for good confirms nothing. Otherwise two could each rely on the other.
+bool Drain::answer_requests() {
+  const Standing& own = gossip_.announcer.standing;
+  check_requests_ms_ = env_.now.mono_ms + kCheckRequestsMs;
+  if (own.leaving || !ledger_.members.departure().empty()) return false;
+  bool has_complete_copy = false;
+  std::erase_if(requests_, [&](const auto& entry) {
+    if (!has_everything(entry.second)) return false;
+    env_.send(entry.first, Lane::control, Settled{entry.second.message.id});
+    has_complete_copy |= gossip_.peers.find(entry.first)->standing.is_source();
+    return true;
+  });
+  return has_complete_copy && !own.complete;
+}
+
+bool Drain::tick() {
+  const bool became_complete = env_.now.mono_ms >= check_requests_ms_ && answer_requests();
+  // What was written after the last answer would go with this node.
+  if (phase_ == Phase::drained && gossip_.announcer.standing.leaving &&
+      ledger_.log.last_seq() > asked_seq_ && ledger_.members.departure().empty()) {
+    phase_ = Phase::leaving;
+    asking_ = false;
   }
+  ask_if_due();
+  return became_complete;
+}
+
+void Drain::ask_if_due() {
   const bool due = phase_ == Phase::spreading ||
                    (phase_ == Phase::leaving && env_.now.mono_ms >= unready_ms_ + kBalancerDelayMs);
   const auto has_unpublished = [](const Tree& tree) {
@@ -113,7 +137,7 @@ std::uint64_t Drain::next_tick_ms() const {
 }
 
 DrainView Drain::view() const {
-  DrainView view{.phase = phase_};
+  DrainView view{.phase = phase_, .for_good = gossip_.announcer.standing.leaving};
   for (const NodeId& member : ledger_.members.ids()) {
     if (member == env_.options.self) continue;
     (confirmed_.contains(member)     ? view.have

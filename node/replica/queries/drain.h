@@ -11,9 +11,9 @@ namespace syncline::core {
 // peer when this node has all of that peer's. See Replica::drain().
 class Drain {
  public:
-  Drain(Env& env, const Ledger& ledger, Gossip& gossip, const Trees& trees);
+  Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees);
 
-  Status start();
+  Status start(bool for_good);
   void resume();
   DrainView::Phase phase() const { return phase_; }
   DrainView view() const;
@@ -22,7 +22,8 @@ class Drain {
   void on(const Peer& peer, const Settled& answer);
   void on_link_up(Peer& peer);
   void on_link_down(const NodeId& peer);
-  void tick();
+  // Returns true if this node, not complete so far, has found that it has all of a complete peer.
+  bool tick();
   std::uint64_t next_tick_ms() const;
 
  private:
@@ -33,11 +34,13 @@ class Drain {
   };
   void ask(Peer& peer);
   bool has_everything(const Request& request) const;
+  bool answer_requests();
+  void ask_if_due();
 
   Env& env_;
   const Ledger& ledger_;
   Gossip& gossip_;
-  const Trees& trees_;
+  Trees& trees_;
 
   Phase phase_;
   bool asking_ = false;

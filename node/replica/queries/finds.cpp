@@ -62,8 +62,10 @@ void Finds::advance(Find& find, bool index_is_current) {
   }
   // If we hold every reported version and the path does not exist, it was deleted since.
   const auto is_held = [&](const Dot& dot) { return env_.index.vector().covers(dot); };
-  if (find.waiting.empty() && std::ranges::all_of(find.reported, is_held))
-    finish(find, find.silent.empty() ? State::nowhere : State::unavailable);
+  if (!find.waiting.empty() || !std::ranges::all_of(find.reported, is_held)) return;
+  // Nodes that are still empty cannot know that a path does not exist.
+  const bool has_asked_complete = gossip_.announcer.standing.complete || gossip_.peers.has_source();
+  finish(find, find.silent.empty() && has_asked_complete ? State::nowhere : State::unavailable);
 }
 
 void Finds::ask(Find& find, const NodeId& member) {

@@ -2,11 +2,20 @@
 
 namespace syncline::core {
 
+static bool stays(const Peer& peer) { return peer.greeted && !peer.standing.leaving; }
+
+// True if this node's own copy may be gone in a moment.
+bool Waits::needs_second_copy() const {
+  return env_.options.ephemeral || gossip_.announcer.standing.leaving;
+}
+
 std::string Waits::find_refusal(const FolderScope& folder, const std::string& path) const {
   if (folder.stopped()) return "the folder is stopped: " + folder.stop_reason;
   if (!members_.departure().empty()) return members_.departure();
   if (!gossip_.clock.problem().empty()) return std::string(gossip_.clock.problem());
   if (std::string why = gossip_.exclusion(); !why.empty()) return why;
+  if (needs_second_copy() && !gossip_.peers.any(stays))
+    return "this server's copy ends with it, and no server that stays is linked";
   if (folder.policy.ignores(path, Kind::file))
     return path + ": is ignored by " + std::string(kIgnoreFile);
   if (folder.peek(path).held == Held::unpublished)
@@ -78,12 +87,17 @@ void Waits::count(Wait& wait) {
                     members.size() >= 3 && !env_.options.limits.without_majority ? majority : 1);
   // Nobody has chosen to do without the path there, so readers of such a member will miss it.
   const bool is_missed = for_all && !wait.unholdable.empty();
-  wait.done = have >= goal && !is_missed;
+  const auto keeps_it = [&](const Peer& p) { return stays(p) && wait.have.contains(p.node); };
+  const auto may_keep_it = [&](const Peer& p) { return stays(p) && !wait.never.contains(p.node); };
+  const bool is_reached = have >= goal && (!needs_second_copy() || peers.any(keeps_it));
+  wait.done = is_reached && !is_missed;
   // A peer that is catching up is not waited for, unless the majority needs it.
   const auto reserve = std::ranges::count_if(wait.absent, [&](const NodeId& member) {
     return peers.greeted(member) && !wait.never.contains(member);
   });
-  if (have >= goal || possible + static_cast<std::size_t>(reserve) < goal) finish(wait);
+  if (is_reached || possible + static_cast<std::size_t>(reserve) < goal ||
+      (needs_second_copy() && !peers.any(may_keep_it)))
+    finish(wait);
 }
 
 void Waits::finish(Wait& wait) {

@@ -44,6 +44,7 @@ class Waits {
   };
   std::string find_refusal(const FolderScope& folder, const std::string& path) const;
   std::set<NodeId> everybody() const;
+  bool needs_second_copy() const;
   void advance(Wait& wait);
   void count(Wait& wait);
   void finish(Wait& wait);

@@ -111,6 +111,7 @@ void Tree::on(const KeptFound& event) {
 
 void Tree::on_link_up() {
   contents_.fetcher.on_link_up();
+  folder_.problems.doubt_denials();
   applier_.retries.expedite_all();
 }
 
@@ -181,6 +182,17 @@ void Tree::expedite(const std::string& path, bool skip_backoff) {
   if (!applier_.retries.is_backing_off(path)) scheduler_.schedule(path);
 }
 
+void Tree::search_again() {
+  for (const std::string& path : folder_.problems.doubt_denials()) applier_.retries.expedite(path);
+}
+
+bool Tree::is_with_absent_member(const std::string& path) const {
+  if (!folder_.problems.is_denied(path)) return false;
+  const MemberIds& members = folder_.ledger.members;
+  const auto live = folder_.get(path).live;
+  return live && members.absent().contains(members.node_of(origin_of(*live).dot.actor));
+}
+
 bool Tree::has_pending(const VersionVector& vector, bool count_stuck) const {
   constexpr std::size_t kMaxInspected = 256;
   const std::size_t limit = kMaxInspected + folder_.problems.stuck_count();
@@ -189,7 +201,7 @@ bool Tree::has_pending(const VersionVector& vector, bool count_stuck) const {
   const auto is_covered = [&](const auto& seen) { return vector.get(seen.actor) >= seen.seq; };
   std::size_t inspected = 0;
   for (const std::string& path : folder_.index.pending(folder_.id, "", limit)) {
-    if (!count_stuck && folder_.problems.is_stuck(path)) continue;
+    if (count_stuck ? is_with_absent_member(path) : folder_.problems.is_stuck(path)) continue;
     const auto& live = folder_.peek(path).live;
     if (++inspected > kMaxInspected ||
         (live &&

@@ -73,14 +73,18 @@ class Tree {
     return observer_.races.is_stale(observation_of(path, disk_state(folder_.peek(path))), as_of);
   }
   bool is_publishing() const { return observer_.is_publishing(); }
-  // True if a version that `vector` covers, or a successor of one, may be pending.
+  // True if a version that `vector` covers, or a successor of one, may be pending. With
+  // `count_stuck` only the files that an absent member has taken with it are left out.
   bool has_pending(const VersionVector& vector, bool count_stuck) const;
+  // Asks the peers again for the contents that all of them have denied.
+  void search_again();
   // Returns how long the oldest change has been pending. Costs O(tasks + retries).
   std::uint64_t measure_delay_ms();
   std::string disk_refusal() const { return applier_.space.refusal(); }
 
  private:
   void observe(const Observation& seen, std::uint64_t as_of);
+  bool is_with_absent_member(const std::string& path) const;
 
   FolderScope folder_;
   TransferQueue transfers_;

@@ -60,7 +60,8 @@ function serverCard(server) {
   return el(`article.card.stack.server.${mood}`,
     el("div",
       el("div.line", el("h3.grow", server.name), pill(mood, server.state)),
-      el("p.quiet", server.address, server.self && " · this one")),
+      el("p.quiet", server.address, server.ephemeral && " · ephemeral",
+         server.self && " · this one")),
     facts({
       Lacks: server.lacks === null ? "?" : server.lacks ? number(server.lacks) : "nothing",
       [server.state === "down" ? "Down" : "Up"]: duration(server.since_seconds),
@@ -183,7 +184,8 @@ function folderRow(folder) {
 function showOverview(status) {
   const servers = serversOf(status);
   $("about").textContent = `on ${status.node} · version ${status.version}`;
-  showVerdict(...judge(status, servers), status.summary);
+  const absent = status.absent.length ? `: ${status.absent.slice(0, MAX_ROWS).join(", ")}` : "";
+  showVerdict(...judge(status, servers), status.summary + absent);
   show("servers", servers.map(serverCard));
   show("problems", problemRows(servers));
   show("transfers", transferRows(status, servers));

@@ -68,7 +68,7 @@ rc::Gen<Record> record() {
     r.context = *vector();
     r.hlc.value = *rc::gen::inRange<std::uint64_t>(1, 40);
     if (*rc::gen::arbitrary<bool>()) r.base.bytes.fill(7);
-    r.cause = static_cast<Cause>(*rc::gen::inRange(0, 5));
+    r.cause = static_cast<Cause>(*rc::gen::inRange(0, 6));
     if (*rc::gen::arbitrary<bool>())
       r.revision = {{{*rc::gen::inRange<std::uint64_t>(0, r.hlc.value)}, *dot()}, 044, *dot()};
     return r;
@@ -211,8 +211,8 @@ Message example() {
   Want want{{{*rc::gen::arbitrary<std::uint64_t>(), 1, "a/b", {}, 9, {}, Encoding::raw, 3, 5}}};
   return *rc::gen::element<Message>(
       Hello{kProtocolVersion, "n", 5, r.dot.actor, true, *vector(), 1, 2, *vector()},
-      Announce{r.dot.actor, true, *vector()}, Digest{}, AskVector{}, Need{{{r.dot.actor, 4}}},
-      entries, want, Piece{1, 2, Bytes("xy")}, Unavailable{8},
+      Announce{r.dot.actor, true, *vector(), false, {true, true, true}}, Digest{}, AskVector{},
+      Need{{{r.dot.actor, 4}}}, entries, want, Piece{1, 2, Bytes("xy")}, Unavailable{8},
       Probe{1, 1, "p", r.dot, r.hlc, true, true}, ProbeAnswer{5, false}, ProbeAnswer{6, true},
       ClockRefusal{r.dot.actor, 100}, Lookup{6, 1, "a/b"},
       LookupAnswer{6, LookupAnswer::What::live, r.dot},

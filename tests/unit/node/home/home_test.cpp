@@ -206,7 +206,7 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   };
   const std::string identity = get(home("identity")), cluster = get(home("cluster")),
                     config = get(home("config.toml"));
-  broken("identity", identity, "chmod 600", 0640);
+  broken("identity", identity, "chmod 600", 0644);
   broken("cluster", cluster, "chmod 600", 0604);
   broken("identity", "", "a key is missing");
   broken("identity", identity + "link zz\n", ":4: is not a valid key");

@@ -1,8 +1,10 @@
 #include "node/membership/members.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "node/home/home.h"
+#include "protocol/limits.h"
 #include "protocol/log_head.h"
 #include "storage/kv/kv.h"
 
@@ -28,12 +30,26 @@ class MembersTest : public ::testing::Test {
     feed(Listening{{"192.0.2.1:7440"}, "192.0.2.1:7441"});
   }
   void feed(const MemberEvent& event) {
-    members_->step(event, {1, 1});
-    for (const MemberEffect& effect : members_->step(MembersChanged{}, {1, 1}))
+    members_->step(event, now_);
+    for (const MemberEffect& effect : members_->step(MembersChanged{}, now_))
       if (const auto* keep = std::get_if<KeepMembers>(&effect))
         home_ = keep->members, keys_ = keep->keys;
   }
 
+  // Returns a member as a knock introduces it. Its signatures are not checked there.
+  static Member stranger(std::size_t number, bool ephemeral) {
+    Member member{};
+    const std::string id = fmt::format("{:032}", number);
+    member.node = NodeId::from(id), member.link_key = Key32::from(id);
+    member.name = "pod", member.ephemeral = ephemeral;
+    return member;
+  }
+  void pass(std::uint64_t ms) {
+    now_.mono_ms += ms, now_.wall_ms += ms;
+    feed(Tick{});
+  }
+
+  Now now_{1, 1};
   const Identity self_ = make_identity(), peer_ = make_identity();
   std::vector<Member> home_{make_member(self_, {}, "old name", {}, {}),
                             make_member(peer_, {}, "web2", {}, {})};
@@ -108,6 +124,59 @@ TEST_F(MembersTest, a_knock_writes_a_record_only_where_it_was_deleted) {
   feed(Introduced{met});
   EXPECT_TRUE(replica_->values("members").contains(path));
   EXPECT_EQ(members_->name_of(met.node), "pod");
+}
+
+TEST_F(MembersTest, absent_members_are_forgotten_and_use_nothing_up) {
+  constexpr std::size_t kPerDay = 100;
+  for (std::size_t n = 0; n <= limits::known_members; n += kPerDay) {
+    for (std::size_t i = 0; i < kPerDay; ++i)
+      members_->step(Introduced{stranger(n + i, true)}, now_);
+    pass(0);
+    ASSERT_EQ(members_->peers().size(), 1 + kPerDay);
+    pass(Absences::kSilentMs);
+    ASSERT_EQ(members_->peers().size(), 1u);
+    pass(Absences::kForgetMs);
+    ASSERT_EQ(members_->all().size(), 2u);
+  }
+  EXPECT_TRUE(replica_->values("away").empty());
+  feed(Introduced{stranger(0, true)});
+  EXPECT_EQ(members_->peers().size(), 2u) << "a forgotten member may come back";
+}
+
+TEST_F(MembersTest, old_former_members_are_forgotten_but_stay_out) {
+  for (std::size_t n = 0; n < 300; ++n) {
+    members_->step(Introduced{stranger(n, false)}, now_);
+    members_->step(Evict{stranger(n, false).node}, now_);
+  }
+  pass(0), pass(0);
+  EXPECT_EQ(members_->all().size(), 2u + 256);
+  EXPECT_FALSE(members_->find(stranger(0, false).node));
+  feed(Introduced{stranger(0, false)});
+  EXPECT_EQ(members_->peers().size(), 1u);
+}
+
+TEST_F(MembersTest, a_deleted_record_removes_no_member_that_is_lasting_or_linked) {
+  const Member pod = stranger(0, true);
+  feed(Introduced{pod});
+  feed(LinkUp{pod.node});
+  for (const NodeId& node : {self_.node, peer_.node, pod.node})
+    replica_->put_value(member_path(node), std::nullopt, now_);
+  pass(0);
+  EXPECT_EQ(members_->peers().size(), 2u);
+  EXPECT_TRUE(replica_->values("members").contains(member_path(self_.node)));
+}
+
+TEST_F(MembersTest, rivals_stop_only_a_node_that_is_alone) {
+  for (std::size_t n = 0; n < 2; ++n) {
+    const Member rival = stranger(n, false);
+    feed(Introduced{rival}), feed(Evict{rival.node}), feed(Disowned{rival.node});
+  }
+  EXPECT_FALSE(members_->rivalry().empty() || members_->gives_way());
+  feed(Evict{peer_.node});
+  EXPECT_TRUE(members_->gives_way());
+  feed(Begin{});
+  feed(Disowned{stranger(0, false).node});
+  EXPECT_EQ(members_->rivalry(), "");
 }
 
 }  // namespace

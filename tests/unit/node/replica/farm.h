@@ -219,7 +219,8 @@ class ReplicaFarm {
   std::deque<Packet> packets;
   std::function<bool(const Packet&)> held;
   HistoryPolicy history = kNoHistory;  // for replicas that start from now on
-  std::size_t lookups = 0;             // sent so far
+  std::function<void(std::size_t n, ReplicaOptions&)> configure;  // likewise
+  std::size_t lookups = 0;                                        // sent so far
   std::uint64_t now_ms = 1'000'000, epoch_ms = 1'700'000'000'000;
 
  private:
@@ -243,6 +244,7 @@ class ReplicaFarm {
     options.actor_certificate = encode_actor(Actor{options.actor, options.self, {}});
     if (members_) options.members = all_but(machines.size());
     if (!without_.contains(n)) options.folders[1] = {.mode = modes_[n], .history = history};
+    if (configure) configure(n, options);
     machines[n].replica = std::make_unique<Replica>(*machines[n].index, options);
   }
 

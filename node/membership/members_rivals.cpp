@@ -1,0 +1,36 @@
+// The part of Members that deals with evicted nodes which have evicted this one, too.
+#include <fmt/format.h>
+
+#include "node/membership/members.h"
+
+namespace syncline {
+
+static std::string dismissal_key(const NodeId& rival) { return "dismissed/" + to_hex(rival); }
+
+void Members::note_rival(const NodeId& node) {
+  if (is_gone() || index_->meta(dismissal_key(node)) || !rivals_.insert(node).second) return;
+  effects_.emplace_back(LogLine{true, rivalry()});
+}
+
+std::string Members::rivalry() const {
+  if (rivals_.empty() || is_gone()) return {};
+  return fmt::format(
+      "this server and {} have evicted each other, so there are two clusters: let one side join "
+      "the other anew, and run `syncline begin` on the side that stays",
+      name_of(*rivals_.begin()));
+}
+
+// An evicted intruder can say anything. So its word never stops a node that has other members.
+bool Members::gives_way() const {
+  if (rivals_.empty() || is_gone() || !peers().empty()) return false;
+  return rivals_.size() > 1 || *rivals_.begin() < options_.self;
+}
+
+void Members::on(const Begin&, Now now) {
+  for (const NodeId& rival : std::exchange(rivals_, {}))
+    index_->put_meta(dismissal_key(rival), "1");
+  replica_->begin(now);
+  effects_.emplace_back(Tick{});
+}
+
+}  // namespace syncline

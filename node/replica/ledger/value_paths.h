@@ -1,0 +1,39 @@
+#pragma once
+#include <map>
+#include <set>
+#include <string>
+
+#include "node/replica/base/entries.h"
+
+namespace syncline::core {
+
+// The paths of the cluster's own folder that have a value, by directory. A farm that replaces its
+// servers leaves many tombstones there, and the index cannot list a directory without them.
+class ValuePaths {
+ public:
+  explicit ValuePaths(const Index& index) : index_(index) {}
+
+  // Reads the index at the first call for a directory.
+  const std::set<std::string>& below(const std::string& directory) const {
+    const auto [paths, is_new] = by_directory_.try_emplace(directory);
+    if (!is_new) return paths->second;
+    for (const auto& [path, entry] : index_.below(kClusterFolder, directory, "", SIZE_MAX)) {
+      if (live_kind(entry) == Kind::value) paths->second.insert(path);
+    }
+    return paths->second;
+  }
+
+  // Call for every entry of the cluster's folder that is stored.
+  void on_stored(const std::string& path, const PathEntry& entry) {
+    for (auto& [directory, paths] : by_directory_) {
+      if (!is_within(path, directory)) continue;
+      live_kind(entry) == Kind::value ? void(paths.insert(path)) : void(paths.erase(path));
+    }
+  }
+
+ private:
+  const Index& index_;
+  mutable std::map<std::string, std::set<std::string>> by_directory_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,107 @@
+"""Servers that come and go, with the volumes and signals that containers get."""
+import os
+import subprocess
+from unittest import mock
+
+import e2e_case
+
+
+def variables(**settings):
+    return mock.patch.dict(os.environ, {f"SYNCLINE_{k.upper()}": v for k, v in settings.items()})
+
+
+class Ephemeral(e2e_case.ClusterTest):
+    nodes = 0
+
+    def until(self, condition, what):
+        e2e_case.wait_until(condition, what, self.deadline(60))
+
+    def found(self):
+        """Its `discover` lists nobody but itself."""
+        node = self.farm.new_node()
+        node.found()
+        with variables(discover=f"127.0.0.1:{node.port}"):
+            node.start()
+        node.wait_ready(self.deadline(60))
+        return node
+
+    def add_pod(self, inviter, **settings):
+        node = self.farm.new_node()
+        node.name = "pod"
+        with variables(ephemeral="true", **settings):
+            node.join(inviter.invite())
+            node.start()
+        return node
+
+    def test_sigterm_hands_over_and_a_restart_comes_back(self):
+        archive = self.found()
+        pod = self.add_pod(archive)
+        pod.wait_ready(self.deadline(60))
+        self.until(lambda: "2 complete copies, 1 lasting" in archive.status()["summary"], "it counts")
+        upload = os.urandom(20_000_000)
+        (pod.folder / "last").write_bytes(upload)
+        self.assertEqual(0, pod.stop(self.deadline(60)))
+        self.assertEqual(upload, (archive.folder / "last").read_bytes())
+        self.until(lambda: archive.http("/v1/fetch/uploads/none")[0] == 204, "the pod does not count")
+        self.assertEqual(([], []), (archive.status()["peers"], archive.status()["absent"]))
+        self.assertIn("stopped, ephemeral", archive.command("members"))
+
+        self.say("it starts again, after a mount has opened its home to a group")
+        subprocess.run(["chmod", "-R", "g+rwX", pod.home], check=True)
+        with variables(ephemeral="true", grace_s="1"):
+            pod.start()
+        self.farm.wait_linked(self.deadline(60))
+        self.assertEqual([0, 0], [p.stat().st_mode & 0o77 for p in (pod.home, pod.home / "identity")])
+
+        self.say("nobody stays")
+        archive.stop()
+        (pod.folder / "alone").write_text("x")
+        self.until(lambda: pod.status()["complete_copies"] == 1, "the archive is missed")
+        self.assert_refused(pod.cli("wait", "alone"), 1, "no server that stays")
+        self.assertEqual(1, pod.stop(self.deadline(60)))
+        self.assertIn("not handed over", pod.log.read_text())
+
+    def test_killed_members_stop_counting(self):
+        archive = self.found()
+        pods = [self.add_pod(archive) for _ in range(3)]
+        self.until(lambda: archive.status()["complete_copies"] == 4, "all have filled")
+        self.assertEqual([], archive.status()["problems"])
+        for pod in pods:
+            pod.kill9()
+        self.say("killed")
+        self.until(lambda: archive.status()["absent"] == ["pod"] * 3, "they are absent")
+        archive.wait_ready(self.deadline(60))
+        self.assertEqual(204, archive.http("/v1/fetch/uploads/none")[0])
+        self.say("ready again")
+        self.assertIn("syncline_absent_members 3", archive.http("/metrics")[1])
+
+    def test_an_empty_node_waits_for_begin(self):
+        first = self.found()
+        second = self.farm.new_node()
+        second.join(first.invite())
+        first.kill9()
+        second.start()
+        self.until(lambda: "syncline begin" in second.http("/readyz")[1], "it says what to do")
+        self.assertEqual(503, second.http("/v1/fetch/uploads/none")[0])
+        second.command("begin")
+        second.wait_ready(self.deadline(60))
+        self.assertTrue(second.status()["complete"])
+
+    def test_of_two_that_evict_each_other_one_serves(self):
+        first, second = self.farm.form(2)
+        second.stop()
+        first.command("cluster", "evict", second.name)
+        first.stop()
+        second.start()
+        self.until(lambda: second.cli("cluster", "evict", first.name).returncode == 0, "it evicts")
+        first.start()
+        for node in (first, second):
+            self.until(lambda: "evicted each other" in node.cli("status").stdout, "both say so")
+        self.until(lambda: first.ready() != second.ready(), "one serves")
+        loser = second if first.ready() else first
+        loser.command("begin")
+        loser.wait_ready(self.deadline(60))
+
+
+if __name__ == "__main__":
+    e2e_case.main()

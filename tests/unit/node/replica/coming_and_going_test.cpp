@@ -1,0 +1,201 @@
+// Complete members, leavers, absent members and ephemeral disks, as the replica sees them.
+#include "tests/unit/node/replica/ready_support.h"
+
+namespace syncline::testing {
+namespace {
+
+// Node 0 is the founder. Node 2 is ephemeral.
+class ComingAndGoing : public Ready {
+ protected:
+  ComingAndGoing() : Ready(3) {
+    farm_.configure = [this](std::size_t n, ReplicaOptions& options) {
+      options.founder = n == 0;
+      options.ephemeral = n == 2;
+      options.begins = begins_;
+    };
+    for (std::size_t n = 0; n < 3; ++n) restart(n);
+  }
+  void restart(std::size_t n) {
+    farm_.restart(n);
+    farm_.feed(n, ScanFinished{1});
+  }
+  void restart_with_new_index(std::size_t n) {
+    ReplicaFarm::Machine& m = farm_.machines[n];
+    m.replica.reset(), m.index.reset();
+    m.kv = make_memory_kv();
+    m.index = *Index::open(*m.kv);
+    farm_.restart(n);
+  }
+  void pass(unsigned seconds) {
+    for (unsigned i = 0; i < seconds * 4; ++i) farm_.advance(250);
+  }
+  void link(std::size_t a, std::size_t b) {
+    farm_.link(a, b);
+    farm_.run();
+  }
+  void leave(std::size_t n) { ASSERT_TRUE(replica(n).drain(farm_.now(), true)); }
+  bool is_complete(std::size_t n) { return replica(n).standing().complete; }
+  // Node 2 writes a file and is cut off, after its record has spread and before its bytes have.
+  void lose_film_with_writer() {
+    start();
+    hold_contents();
+    farm_.upload(2, "film", film_);
+    farm_.run();
+    farm_.cut(0, 2), farm_.cut(1, 2);
+    farm_.held = nullptr;
+  }
+  void count_first_two(std::vector<NodeId> absent) {
+    for (std::size_t n = 0; n < 2; ++n) replica(n).set_members(farm_.all_but(2), absent);
+  }
+  WaitView wait(std::size_t n, const std::string& path) {
+    const auto id = replica(n).start_wait(1, path, {WaitGoal::Who::count, 1}, farm_.now());
+    pass(1);
+    return id ? replica(n).wait_state(*id) : WaitView{};
+  }
+
+  bool begins_ = false;
+  const std::string film_ = std::string(600 * 1024, 'x');
+};
+
+TEST_F(ComingAndGoing, empty_nodes_are_not_the_truth) {
+  link(1, 2);
+  pass(20);
+  EXPECT_THAT(of(1).reason, ::testing::HasSubstr("syncline begin"));
+  const auto find = replica(1).start_find(1, "a", {farm_.node(2)}, farm_.now());
+  pass(1);
+  EXPECT_EQ(farm_.state(1, *find), FindView::State::unavailable);
+
+  replica(1).begin(farm_.now());
+  pass(4);
+  EXPECT_TRUE(of(1).takes_readers() && of(2).takes_readers());
+  restart(2);
+  EXPECT_TRUE(is_complete(2));
+}
+
+TEST_F(ComingAndGoing, a_node_begins_by_itself_only_if_it_has_met_no_complete_one) {
+  begins_ = true;
+  restart(1), restart(2);
+  farm_.upload(0, "film", film_);
+  hold_contents();
+  link(0, 1);
+  replica(1).begin(farm_.now());  // it can fill
+  restart(1);
+  pass(9);
+  EXPECT_FALSE(is_complete(2));
+  pass(2);
+  EXPECT_TRUE(is_complete(2));
+  EXPECT_FALSE(is_complete(1));
+}
+
+TEST_F(ComingAndGoing, a_founder_in_its_first_scan_completes_nobody) {
+  restart_with_new_index(0);
+  farm_.link_all();
+  pass(5);
+  EXPECT_FALSE(is_complete(1));
+  farm_.feed(0, ScanFinished{1});
+  pass(1);
+  EXPECT_TRUE(is_complete(1));
+}
+
+TEST_F(ComingAndGoing, a_filling_node_is_not_complete_when_its_source_returns) {
+  farm_.upload(0, "film", film_);
+  hold_contents();
+  farm_.link_all();
+  farm_.cut(0, 1), farm_.cut(0, 2);
+  pass(20);
+  ASSERT_FALSE(replica(1).problems().empty()) << "the film is stuck";
+  link(0, 1), link(0, 2);
+  pass(5);
+  EXPECT_FALSE(is_complete(1) || of(1).takes_readers());
+  farm_.held = nullptr;
+  pass(5);
+  EXPECT_TRUE(is_complete(1) && of(1).takes_readers());
+}
+
+TEST_F(ComingAndGoing, leavers_wait_for_the_one_that_stays) {
+  farm_.upload(0, "film", film_);
+  link(0, 2);
+  pass(5);
+  hold_contents();
+  link(0, 1), link(1, 2);
+  leave(0), leave(2);
+  pass(8);
+  EXPECT_EQ(phase(0), Phase::spreading);
+  EXPECT_EQ(phase(2), Phase::spreading);
+  EXPECT_FALSE(is_complete(1));
+  farm_.held = nullptr;
+  pass(5);
+  EXPECT_EQ(phase(0), Phase::drained);
+  EXPECT_EQ(phase(2), Phase::drained);
+  EXPECT_EQ(farm_.shown(1, "film"), film_);
+  EXPECT_TRUE(is_complete(1));
+}
+
+TEST_F(ComingAndGoing, a_leaver_hands_over_what_it_finds_after_the_last_answer) {
+  start();
+  leave(2);
+  pass(5);
+  ASSERT_EQ(phase(2), Phase::drained);
+  hold_contents();
+  farm_.upload(2, "film", film_);
+  pass(1);
+  EXPECT_EQ(phase(2), Phase::leaving);
+  restart(2);
+  EXPECT_EQ(phase(2), Phase::off) << "an ephemeral node that starts again serves again";
+}
+
+TEST_F(ComingAndGoing, a_wait_needs_a_copy_that_stays) {
+  start();
+  farm_.cut(0, 2);
+  hold_contents();
+  farm_.upload(2, "film", film_);
+  EXPECT_FALSE(wait(2, "film").over);
+  farm_.held = nullptr;
+  EXPECT_TRUE(wait(2, "film").done);
+  leave(1);
+  pass(1);
+  EXPECT_FALSE(wait(2, "film").done);
+
+  farm_.cut(0, 1), farm_.cut(1, 2);
+  farm_.upload(0, "stays", "x"), farm_.upload(1, "goes", "x");
+  EXPECT_TRUE(wait(0, "stays").done);
+  EXPECT_FALSE(wait(1, "goes").done);
+}
+
+TEST_F(ComingAndGoing, an_absent_writer_keeps_its_file_and_holds_nobody_up) {
+  lose_film_with_writer();
+  count_first_two({farm_.node(2)});
+  pass(60);
+  EXPECT_THAT(replica(0).awaited_from(farm_.node(2), 10), ::testing::ElementsAre("film"));
+  EXPECT_TRUE(of(0).takes_readers() && of(1).takes_readers());
+  leave(1);
+  pass(5);
+  EXPECT_EQ(phase(1), Phase::drained);
+}
+
+TEST_F(ComingAndGoing, a_file_that_was_given_up_returns_with_its_writer) {
+  lose_film_with_writer();
+  count_first_two({});
+  pass(60);
+  ASSERT_EQ(farm_.machines[1].index->get(1, "film")->live->content.kind, Kind::deleted);
+  link(0, 2), link(1, 2);
+  pass(2);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_TRUE(farm_.shown(n, "film") == film_) << n;
+  EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
+}
+
+TEST_F(ComingAndGoing, a_file_that_was_given_up_returns_with_a_new_index) {
+  lose_film_with_writer();
+  count_first_two({});
+  pass(60);
+  restart_with_new_index(2);
+  link(0, 2), link(1, 2);
+  farm_.observe(2, "film");
+  farm_.feed(2, ScanFinished{1});
+  pass(2);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_TRUE(farm_.shown(n, "film") == film_) << n;
+  EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
+}
+
+}  // namespace
+}  // namespace syncline::testing
