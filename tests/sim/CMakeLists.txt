@@ -1,5 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
-list(FILTER sources EXCLUDE REGEX "/(sim_main|sim_test)\\.cpp$")
+list(FILTER sources EXCLUDE REGEX "/(sim_main|sim_test|elastic_test)\\.cpp$")
 add_library(syncline_sim STATIC ${sources})
 syncline_unity(syncline_sim)
 target_link_libraries(syncline_sim PUBLIC syncline_node memory_disk fmt::fmt spdlog::spdlog)
@@ -13,7 +13,7 @@ endforeach()
 add_executable(syncline-sim sim_main.cpp)
 target_link_libraries(syncline-sim PRIVATE syncline_sim CLI11::CLI11)
 
-add_executable(sim_tests sim_test.cpp)
+add_executable(sim_tests sim_test.cpp elastic_test.cpp)
 target_link_libraries(sim_tests PRIVATE syncline_sim GTest::gtest_main)
 target_compile_definitions(sim_tests PRIVATE SIM_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios"
                                              SIM_REGRESS="${CMAKE_SOURCE_DIR}/tests/regress")

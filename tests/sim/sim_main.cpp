@@ -6,11 +6,12 @@
 #include <array>
 #include <chrono>
 #include <csignal>
+#include <ctime>
 #include <fstream>
 #include <functional>
 #include <iterator>
 
-#include "tests/sim/simulator.h"
+#include "tests/sim/elastic.h"
 
 namespace {
 
@@ -34,23 +35,40 @@ struct Totals {
   }
 };
 
-int run_one(const Schedule& schedule, bool trace) {
-  if (!trace) {
-    fmt::print("{}", report(schedule));
-    return simulate(schedule).violations.empty() ? 0 : 1;
-  }
-  const Outcome o = simulate(schedule, true);
-  fmt::print("{}", to_text(schedule));
+int print_outcome(const Outcome& o) {
   for (const std::string& line : o.trace) fmt::print("{}\n", line);
   for (const Violation& v : o.violations) fmt::print("{}: {}\n", v.checker, v.text);
   return o.violations.empty() ? 0 : 1;
 }
 
+// Prints the cost of each tenth, which must not grow.
+int run_replacements(std::size_t count) {
+  const std::size_t part = std::max<std::size_t>(count / 10, 1);
+  std::clock_t last = std::clock();
+  return print_outcome(simulate_replacements(Schedule{}, count, [&](std::size_t done) {
+    if (done % part != 0) return;
+    const std::clock_t before = std::exchange(last, std::clock());
+    fmt::print("{} replacements; the last {} took {:.1f} CPU seconds\n", done, part,
+               static_cast<double>(last - before) / CLOCKS_PER_SEC);
+    std::fflush(stdout);
+  }));
+}
+
+int run_one(const Schedule& schedule, bool trace) {
+  if (!trace) {
+    fmt::print("{}", report(schedule));
+    return simulate(schedule).violations.empty() ? 0 : 1;
+  }
+  fmt::print("{}", to_text(schedule));
+  return print_outcome(simulate(schedule, true));
+}
+
 volatile std::sig_atomic_t interrupted = 0;  // the totals are still printed
 
 using Make = std::function<Schedule(std::uint64_t seed)>;
+using Run = std::function<Outcome(std::uint64_t seed)>;
 
-int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double minutes,
+int run_many(const Run& run, std::uint64_t first, std::uint64_t count, double minutes,
              std::uint64_t failures_max) {
   using clock = std::chrono::steady_clock;
   const auto begin = clock::now();
@@ -58,7 +76,7 @@ int run_many(const Make& make, std::uint64_t first, std::uint64_t count, double 
   for (std::uint64_t seed = first;; ++seed) {
     const double seconds = std::chrono::duration<double>(clock::now() - begin).count();
     if (interrupted != 0 || (minutes > 0 ? seconds >= minutes * 60 : seed >= first + count)) break;
-    const Outcome o = simulate(make(seed));
+    const Outcome o = run(seed);
     totals.add(o);
     if (o.violations.empty()) continue;
     fmt::print("seed {}: {}: {}\n", seed, o.violations.front().checker, o.violations.front().text);
@@ -112,7 +130,8 @@ int main(int argc, char** argv) {
   std::uint64_t seed = 0, first = 1, count = 2000, failures = 10, rewinds = 0;
   double minutes = 0;
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
-  bool bursts = false, hostile = false;
+  bool bursts = false, hostile = false, elastic = false;
+  std::size_t events = 1000, replacements = 0;
   std::string file;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
   app.add_option("--file", file, "run this schedule; with --count, under so many other seeds");
@@ -127,6 +146,9 @@ int main(int argc, char** argv) {
   app.add_flag("--bursts", bursts,
                "instead of a profile: no faults, but more than any queue holds");
   app.add_flag("--hostile", hostile, "only this: small disks, and one hostile application");
+  app.add_flag("--elastic", elastic, "only this: ephemeral servers that come and go");
+  app.add_option("--events", events, "with --elastic: how many scale events each seed has");
+  app.add_option("--replacements", replacements, "only this: the cost of so many new servers");
   app.add_flag("--windows", windows, "with any profile: some nodes have Windows disks");
   app.add_flag("--history", history, "keep past versions, and rewind; --mixed does so too");
   app.add_option("--rewinds", rewinds,
@@ -142,7 +164,7 @@ int main(int argc, char** argv) {
     if (schedule) schedule->strict = strict;
     const auto with_seed = [&](std::uint64_t number) {
       schedule->seed = number;
-      return *schedule;
+      return simulate(*schedule);
     };
     if (schedule && many->count() > 0) return run_many(with_seed, first, count, minutes, failures);
     if (schedule) return run_one(*schedule, trace);
@@ -164,6 +186,11 @@ int main(int argc, char** argv) {
     return fair ? make_fair(std::move(schedule)) : schedule;
   };
   for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { interrupted = 1; });
-  if (one->count() > 0) return run_one(make(seed), trace);
-  return run_many(make, first, count, minutes, failures);
+  if (replacements > 0) return run_replacements(replacements);
+  const Run run = [&](std::uint64_t number) {
+    return elastic ? simulate_scaling(make_elastic_schedule(number), events, trace)
+                   : simulate(make(number));
+  };
+  if (one->count() > 0) return elastic ? print_outcome(run(seed)) : run_one(make(seed), trace);
+  return run_many(run, first, count, minutes, failures);
 }

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "tests/sim/elastic.h"
 #include "tests/sim/faults/planted_fault.h"
-#include "tests/sim/simulator.h"
 
 namespace syncline::sim {
 namespace {
@@ -18,6 +18,7 @@ struct Planted {
   const char* checker;
   std::uint64_t seeds;  // the fault must be found within this many seeds
   Schedule (*make)(std::uint64_t seed) = fair;
+  Outcome (*run)(const Schedule& schedule) = [](const Schedule& s) { return simulate(s); };
 };
 
 void PrintTo(const Planted& p, std::ostream* out) { *out << p.name; }
@@ -35,6 +36,8 @@ Schedule without_leases(std::uint64_t seed) {
 }
 
 Schedule rare(std::uint64_t seed) { return make_fair(make_rare_schedule(seed)); }
+
+Outcome scaling(const Schedule& schedule) { return simulate_scaling(schedule, 20); }
 
 Schedule keeping(std::uint64_t seed) { return with_history(fair(seed)); }
 
@@ -237,6 +240,14 @@ constexpr Planted kPlanted[] = {
     {"admission_ignored", Fault::admission_ignored, "same roster", 10},
     {"departed_is_ready", Fault::departed_is_ready, "who has gone is out of service", 5,
      one_of_three_evicted},
+    {"empty_is_ready", Fault::empty_is_ready, "no empty folder is served", 5, make_elastic_schedule,
+     scaling},
+    {"leavers_confirm_each_other", Fault::leavers_confirm_each_other, "a hand-over is whole", 100,
+     make_elastic_schedule, scaling},
+    {"own_copy_is_enough", Fault::own_copy_is_enough, "a second copy", 50, make_elastic_schedule,
+     scaling},
+    {"absent_still_count", Fault::absent_still_count, "one cluster", 10, make_elastic_schedule,
+     scaling},
     {"rot_published", Fault::rot_published, "rot is not published", 20, rot_then_read},
     {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
@@ -270,13 +281,13 @@ TEST_P(FaultTest, IsFoundByItsChecker) {
   for (std::uint64_t seed = 1; seed <= p.seeds; ++seed) {
     const Schedule schedule = p.make(seed);
     planted_fault = p.fault;
-    const Outcome with = simulate(schedule);
+    const Outcome with = p.run(schedule);
     planted_fault = Fault::none;
     const bool found = std::any_of(with.violations.begin(), with.violations.end(),
                                    [&](const Violation& v) { return v.checker == p.checker; });
     if (!found && !with.violations.empty())
       others += "\n  " + std::to_string(seed) + ": " + with.violations.front().checker;
-    if (!found || !simulate(schedule).violations.empty()) continue;
+    if (!found || !p.run(schedule).violations.empty()) continue;
     std::printf("found by \"%s\" under seed %lu\n", p.checker, static_cast<unsigned long>(seed));
     return;
   }

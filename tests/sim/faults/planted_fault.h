@@ -37,6 +37,11 @@ enum class Fault : std::uint8_t {
   members_miscounted,  // linked members are not recounted when the membership changes
   admission_ignored,   // a node believes only the members that its inviter has named
   departed_is_ready,   // a node that has left takes readers
+  // servers that come and go
+  empty_is_ready,              // a new node is ready without having met a complete one
+  leavers_confirm_each_other,  // a node that goes for good answers a Settle
+  own_copy_is_enough,          // a wait on an ephemeral node needs no second copy
+  absent_still_count,          // a silent ephemeral member never stops counting
   // power loss
   replaced_unsynced,  // an apply replaces a file before the new bytes are synced
   torn_file_is_news,  // what a power loss has left is published like an edit

@@ -1,0 +1,282 @@
+#include "tests/sim/elastic_server.h"
+
+#include <fmt/format.h>
+
+#include "node/folder/file_jobs.h"
+#include "protocol/log_head.h"
+#include "storage/folder/marker.h"
+#include "tests/sim/node.h"
+
+namespace syncline::sim {
+
+constexpr std::uint64_t kElasticEpochMs = 1'700'000'000'000;
+constexpr std::uint64_t kGraceUs = 25 * kSecondUs;
+
+Now ElasticWorld::now() const {
+  const std::uint64_t ms = world.queue.now_us() / 1000;
+  return {ms, kElasticEpochMs + skipped_ms + ms};
+}
+
+ClusterSecrets ElasticWorld::secrets() const {
+  return {key.cluster, key.secrets->hash_key, key.secrets->psk, {{kFirstFolder, "uploads"}}};
+}
+
+ElasticServer::ElasticServer(ElasticWorld& shared, std::size_t its_number, std::size_t its_slot,
+                             Role its_role)
+    : number(its_number),
+      slot(its_slot),
+      role(its_role),
+      name(fmt::format("s{}", number)),
+      address(fmt::format("192.0.2.{}:7440", slot + 1)),
+      id(node_id(number)),
+      shared_(shared),
+      world_(shared.world),
+      random_(world_.schedule.seed, 100 + number),
+      disk_([&shared] { return static_cast<std::int64_t>(shared.now().wall_ms) * 1'000'000; }) {
+  (void)create_marker(disk_, folder_identity());
+  Member self;
+  self.node = id;
+  self.link_key = Key32::from(id.view());
+  self.name = role.ephemeral ? "web" : "archive";
+  self.addresses = {address};
+  self.ephemeral = role.ephemeral;
+  sign(self, shared.key.cluster, signing_key(number));
+  home_.members = {with_admission(self, shared.key)};
+}
+
+ElasticServer::~ElasticServer() = default;
+
+ReplicaOptions ElasticServer::replica_options() {
+  ReplicaOptions options;
+  options.self = id;
+  options.name = name;
+  for (const Member& member : home_.members) options.members.push_back(member.node);
+  for (auto& byte : options.actor_secret.bytes) byte = static_cast<std::uint8_t>(random_.next());
+  options.actor = LogSigner(id, options.actor_secret).actor();
+  options.actor_certificate = encode_actor({options.actor, id, {}});
+  options.random_seed = random_.next();
+  options.folders[kFirstFolder] = {.history = kNoHistory};
+  options.founder = false;
+  options.begins = role.begins;
+  options.ephemeral = role.ephemeral;
+  return options;
+}
+
+void ElasticServer::start() {
+  world_.trace(fmt::format("{} starts at {}", name, address));
+  process_ = std::make_unique<Process>();
+  Process& p = *process_;
+  p.index = Index::open(*kv_).value();
+  p.folder = Folder::open(disk_, world_.hash_key, folder_identity()).value();
+  p.replica = std::make_unique<Replica>(*p.index, replica_options());
+  p.members.emplace(MemberOptions{.cluster = shared_.key.cluster,
+                                  .self = id,
+                                  .key = signing_key(number),
+                                  .name = home_.members.front().name,
+                                  .trusted = home_.members,
+                                  .keys = home_.keys,
+                                  .ephemeral = role.ephemeral});
+  p.members->open(*p.index, *p.replica);
+  step_members(Listening{{address}, ""});
+  step_members(AddKey{key_of(shared_.key)});
+  tell(MembersChanged{});
+  for (const DirectoryItem& item : disk_.app_list(""))
+    if (!is_own_path(item.name)) look(item.name);
+  feed(ScanFinished{kFirstFolder});
+  shared_.network.node_up(slot);
+}
+
+void ElasticServer::terminate() {
+  world_.trace(name + " gets SIGTERM");
+  process_->leaving = true;
+  later(kGraceUs, [this] { end(End::gave_up); });
+  tell(HandOver{});
+}
+
+// As Handover::poll() of the daemon.
+void ElasticServer::go_on_leaving() {
+  Replica& replica = *process_->replica;
+  const DrainView view = replica.drain_view();
+  if (!view.for_good && replica.drain(shared_.now(), true)) plan_tick(0);
+  if (view.phase == DrainView::Phase::drained) later(0, [this] { end(End::handed_over); });
+}
+
+void ElasticServer::end(End how) {
+  static constexpr const char* words[] = {"is killed", "has handed over", "gives up"};
+  world_.trace(fmt::format("{} {}", name, words[static_cast<int>(how)]));
+  world_.stats.crashes += how == End::killed;
+  if (how != End::killed)
+    for (const auto& [peer, node] : process_->links) shared_.network.reset(slot, peer);
+  process_.reset();
+  disk_.restart();
+  kv_->crash(false);
+  shared_.network.node_down(slot);
+  const auto ended = on_end;  // may destroy this server
+  ended(how);
+}
+
+// ---- links
+
+void ElasticServer::link_up(std::size_t peer, const NodeId& node) {
+  process_->links[peer] = node;
+  step_members(LinkUp{node});
+  feed(LinkUp{node});
+}
+
+void ElasticServer::link_down(std::size_t peer) {
+  const auto link = process_->links.extract(peer);
+  if (!link) return;
+  step_members(LinkDown{link.mapped()});
+  process_->members_changed = true;
+  feed(LinkDown{link.mapped()});
+}
+
+void ElasticServer::received(std::size_t peer, Bytes message) {
+  ++world_.stats.messages;
+  feed(Received{process_->links.at(peer), std::move(message)});
+}
+
+void ElasticServer::writable(std::size_t peer, Lane lane) {
+  feed(LaneWritable{process_->links.at(peer), lane});
+}
+
+AdmitContext ElasticServer::context(const ClusterSecrets& secrets) const {
+  return {secrets, members().all(), members().keys(), WallTime{shared_.now().wall_ms}};
+}
+
+// As Discovery and Admissions of the daemon, without the handshake.
+void ElasticServer::knock_at(ElasticServer& door) {
+  const ClusterSecrets secrets = shared_.secrets();
+  const Knock knock = make_knock(shared_.key, context(secrets)).value();
+  const Admission admission = admit(knock.request, members().all().front().link_key, knock.id,
+                                    address, door.context(secrets));
+  if (admission.admitted) door.tell(Introduced{*admission.admitted});
+  const auto met = accept_knock(admission.reply, knock, context(secrets));
+  if (!met) return world_.violation("joins work", fmt::format("{}: {}", name, met.error().message));
+  if (!members().find(met->node)) tell(Introduced{*met});
+}
+
+// ---- the application
+
+void ElasticServer::write(const std::string& path, std::string bytes) {
+  ++world_.stats.writes;
+  disk_.app_write(path, std::move(bytes));
+  look(path);
+}
+
+void ElasticServer::remove(const std::string& path) {
+  disk_.app_remove(path);
+  look(path);
+}
+
+void ElasticServer::wait(const std::string& path, std::function<void(bool)> over) {
+  const auto wait = process_->replica->start_wait(kFirstFolder, path, {}, shared_.now());
+  if (!wait) return over(false);
+  process_->waits[*wait] = std::move(over);
+  feed(Tick{});
+}
+
+void ElasticServer::find(const std::string& path, std::function<void(FindView::State)> over) {
+  const auto find =
+      process_->replica->start_find(kFirstFolder, path, members().peers(), shared_.now());
+  process_->finds[find.value()] = std::move(over);
+  feed(Tick{});
+}
+
+std::optional<std::uint64_t> ElasticServer::ready_for_us() const {
+  if (!process_ || !process_->ready_since_us) return std::nullopt;
+  return world_.queue.now_us() - *process_->ready_since_us;
+}
+
+// ---- events in, effects out
+
+void ElasticServer::later(std::uint64_t us, std::function<void()> what) {
+  world_.queue.after(us, [alive = std::weak_ptr(process_->alive), what = std::move(what)] {
+    if (!alive.expired()) what();
+  });
+}
+
+void ElasticServer::step_members(const MemberEvent& event) {
+  for (MemberEffect& effect : process_->members->step(event, shared_.now())) {
+    if (std::holds_alternative<MembersChanged>(effect)) process_->members_changed = true;
+    if (std::holds_alternative<Tick>(effect)) plan_tick(0);
+    if (auto* keep = std::get_if<KeepMembers>(&effect)) home_ = std::move(*keep);
+    if (const auto* line = std::get_if<LogLine>(&effect)) world_.trace(name + "   " + line->text);
+  }
+}
+
+void ElasticServer::tell(const MemberEvent& event) {
+  step_members(event);
+  feed(Tick{});
+}
+
+void ElasticServer::feed(const Event& event) {
+  Process& p = *process_;
+  ++world_.stats.steps;
+  std::vector<Effect> effects = p.replica->step(event, shared_.now());
+  p.replica->committed(p.index->commit().value());
+  for (Effect& effect : effects) carry_out(effect);
+  if (std::exchange(p.members_changed, false)) step_members(MembersChanged{});
+  step_members(Tick{});
+  if (p.leaving) go_on_leaving();
+  plan_tick(p.replica->next_tick_ms() * 1000);
+  if (!p.replica->readiness().takes_readers()) return p.ready_since_us.reset();
+  if (p.ready_since_us) return;
+  p.ready_since_us = world_.queue.now_us();
+  on_ready();
+}
+
+void ElasticServer::carry_out(Effect& effect) {
+  Process& p = *process_;
+  if (auto* send = std::get_if<Send>(&effect)) {
+    for (const auto& [peer, node] : p.links) {
+      if (node == send->peer && !shared_.network.send(slot, peer, send->lane, join(send->message)))
+        later(0, [this, refused = SendRefused{node, send->lane}] { feed(refused); });
+    }
+  } else if (auto* start = std::get_if<StartJob>(&effect)) {
+    // One delay for all keeps the order of each strand.
+    later(world_.conditions.job_us_max, [this, job = std::move(start->job)] {
+      feed(FileDone{job.id, run_job(*process_->folder, job)});
+    });
+  } else if (auto* at = std::get_if<LookAt>(&effect); at && !at->subtree) {
+    later(world_.conditions.job_us_max, [this, at = *at] { look(at.path, at.asked); });
+  } else if (std::holds_alternative<FlushIndex>(effect)) {
+    later(1000, [this] {
+      (void)process_->folder->sync();
+      kv_->make_durable();
+      feed(Durable{kv_->durable()});
+    });
+  } else if (std::holds_alternative<MembersChanged>(effect)) {
+    p.members_changed = true;
+  } else if (const auto* waited = std::get_if<WaitOver>(&effect)) {
+    const bool done = p.replica->wait_state(waited->wait).done;
+    p.replica->end_wait(waited->wait);
+    p.waits.extract(waited->wait).mapped()(done);
+  } else if (const auto* found = std::get_if<FindOver>(&effect)) {
+    const FindView::State state = p.replica->find_state(found->find).state;
+    p.replica->end_find(found->find);
+    p.finds.extract(found->find).mapped()(state);
+  } else if (const auto* line = std::get_if<LogLine>(&effect)) {
+    world_.trace(name + "   " + line->text);
+  }
+}
+
+void ElasticServer::look(const std::string& path, bool asked) {
+  const auto entry = index().get(kFirstFolder, path);
+  const DiskState known = entry && entry->disk ? entry->disk->state : DiskState{};
+  feed(Observed{kFirstFolder, process_->folder->observe(path, known, Reading::if_changed),
+                UINT64_MAX, asked});
+}
+
+void ElasticServer::plan_tick(std::uint64_t due_us) {
+  due_us = std::max(due_us, world_.queue.now_us() + 1000);
+  if (due_us >= process_->tick_at_us) return;
+  process_->tick_at_us = due_us;
+  later(due_us - world_.queue.now_us(), [this, due_us] {
+    if (process_->tick_at_us != due_us) return;
+    process_->tick_at_us = UINT64_MAX;
+    feed(Tick{});
+  });
+}
+
+}  // namespace syncline::sim

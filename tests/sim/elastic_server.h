@@ -1,0 +1,112 @@
+#pragma once
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "node/membership/admission.h"
+#include "node/membership/members.h"
+#include "storage/kv/kv.h"
+#include "tests/memory_disk/file_system_memory.h"
+#include "tests/sim/network.h"
+
+namespace syncline::sim {
+
+// What the servers of an elastic farm share.
+struct ElasticWorld {
+  World& world;
+  Network& network;
+  Token key;
+  std::uint64_t skipped_ms = 0;  // by which all wall clocks have jumped
+
+  Now now() const;
+  ClusterSecrets secrets() const;
+};
+
+// One container: a disk in memory and, while it runs, the real replica and membership code. It is
+// wired as the daemon wires them. It has no change detector: who writes a file calls look().
+class ElasticServer {
+ public:
+  struct Role {
+    bool ephemeral = true, begins = false;
+  };
+  enum class End : std::uint8_t { killed, handed_over, gave_up };
+
+  // `number` is never used twice. `slot` is its place in the Network, and gives it its address.
+  ElasticServer(ElasticWorld& shared, std::size_t number, std::size_t slot, Role role);
+  ~ElasticServer();
+
+  void start();
+  void kill() { end(End::killed); }
+  void terminate();  // SIGTERM; only for an ephemeral server
+
+  // The transport's calls. `peer` is a slot.
+  void link_up(std::size_t peer, const NodeId& node);
+  void link_down(std::size_t peer);
+  void received(std::size_t peer, Bytes message);
+  void writable(std::size_t peer, Lane lane);
+  bool has_link(std::size_t peer) const { return process_->links.contains(peer); }
+  void knock_at(ElasticServer& door);
+  void tell(const MemberEvent& event);
+
+  void write(const std::string& path, std::string bytes);
+  void remove(const std::string& path);
+  // Calls `over` with the result, unless the process ends first.
+  void wait(const std::string& path, std::function<void(bool done)> over);
+  // Calls `over` likewise.
+  void find(const std::string& path, std::function<void(FindView::State)> over);
+
+  bool running() const { return process_ != nullptr; }
+  bool is_leaving() const { return process_ && process_->leaving; }
+  // Returns for how long it has been ready without a break, or nullopt.
+  std::optional<std::uint64_t> ready_for_us() const;
+  std::shared_ptr<const std::string> bytes(const std::string& path) {
+    return disk_.app_bytes(path);
+  }
+  const Members& members() const { return *process_->members; }
+  const Replica& replica() const { return *process_->replica; }
+  const Index& index() const { return *process_->index; }
+
+  const std::size_t number, slot;
+  const Role role;
+  const std::string name, address;
+  const NodeId id;
+  std::function<void()> on_ready;
+  std::function<void(End)> on_end;  // after the process has gone
+
+ private:
+  struct Process {
+    std::unique_ptr<Index> index;
+    std::unique_ptr<Folder> folder;
+    std::unique_ptr<Replica> replica;
+    std::optional<Members> members;
+    std::map<std::size_t, NodeId> links;  // by slot
+    std::map<std::uint64_t, std::function<void(bool)>> waits;
+    std::map<std::uint64_t, std::function<void(FindView::State)>> finds;
+    std::uint64_t tick_at_us = UINT64_MAX;
+    std::optional<std::uint64_t> ready_since_us;
+    bool members_changed = false, leaving = false;
+    const std::shared_ptr<void> alive = std::make_shared<char>();
+  };
+
+  ReplicaOptions replica_options();
+  AdmitContext context(const ClusterSecrets& secrets) const;
+  // Runs `what` later, unless the process has ended by then.
+  void later(std::uint64_t us, std::function<void()> what);
+  void step_members(const MemberEvent& event);
+  void feed(const Event& event);
+  void carry_out(Effect& effect);
+  void look(const std::string& path, bool asked = false);
+  void plan_tick(std::uint64_t due_us);
+  void go_on_leaving();
+  void end(End how);
+
+  ElasticWorld& shared_;
+  World& world_;
+  Random random_;
+  MemoryFileSystem disk_;
+  std::unique_ptr<MemoryKv> kv_ = make_memory_kv();
+  KeepMembers home_;
+  std::unique_ptr<Process> process_;
+};
+
+}  // namespace syncline::sim

@@ -1,0 +1,64 @@
+#include "tests/sim/elastic.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/sim/elastic_farm.h"
+
+namespace syncline::sim {
+namespace {
+
+void expect_no_violation(const Outcome& outcome) {
+  for (const Violation& v : outcome.violations) ADD_FAILURE() << v.checker << ": " << v.text;
+}
+
+class ElasticTest : public testing::Test {
+ protected:
+  bool all_become_ready() {
+    const auto is_ready = [](const ElasticServer* s) { return s->ready_for_us().has_value(); };
+    return farm_.run_until([&] { return std::ranges::all_of(farm_.running(), is_ready); },
+                           60 * kSecondUs);
+  }
+
+  const Schedule schedule_{.seed = 1, .conditions = {.rate_bytes_ms = 100}, .steps = {}};
+  ElasticFarm farm_{schedule_, false};
+};
+
+TEST_F(ElasticTest, TheLastingOneServesWithin15SecondsOfTenKills) {
+  ElasticServer& archive = farm_.found(false);
+  for (int i = 0; i < 10; ++i) farm_.add();
+  ASSERT_TRUE(all_become_ready());
+  for (ElasticServer* server : farm_.running())
+    if (server != &archive) server->kill();
+  farm_.run_for(15 * kSecondUs);
+  EXPECT_TRUE(archive.ready_for_us());
+  auto found = FindView::State::under_way;
+  archive.find("unknown", [&](FindView::State state) { found = state; });
+  farm_.run_for(kSecondUs / 100);
+  EXPECT_EQ(found, FindView::State::nowhere);
+  expect_no_violation(farm_.judge());
+}
+
+TEST_F(ElasticTest, AllButOneLeaveWhileThatOneFills) {
+  ElasticServer& first = farm_.found(true);
+  farm_.add(), farm_.add();
+  ASSERT_TRUE(all_become_ready());
+  farm_.upload(first, 1'200'000);  // takes 12 s
+  farm_.run_for(30 * kSecondUs);
+  const ElasticFarm::Servers leavers = farm_.running();
+  ElasticServer& last = *farm_.add();
+  for (ElasticServer* server : leavers) server->terminate();
+  ASSERT_TRUE(farm_.run_until([&] { return farm_.running().size() < 4; }, 24 * kSecondUs));
+  EXPECT_TRUE(last.bytes("u000000"));
+  expect_no_violation(farm_.judge());
+}
+
+// .ci/run has the 1,000 events.
+TEST(Elastic, ScaleEventsLoseNothing) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE("scripts/sim --elastic --events 40 --trace --seed " + std::to_string(seed));
+    expect_no_violation(simulate_scaling(make_elastic_schedule(seed), 40));
+  }
+}
+
+}  // namespace
+}  // namespace syncline::sim
