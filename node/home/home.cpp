@@ -238,10 +238,13 @@ Member make_member(const Identity& identity, const ClusterId& cluster, const std
 
 Result<std::string> http_token(const std::string& home) {
   const std::string path = home + "/http-token";
-  if (const auto text = read_private(path, limits::home_file_bytes)) {
+  constexpr const char* kVariable = "SYNCLINE_HTTP_TOKEN";
+  const std::string given = process_variable(kVariable);
+  if (const auto text = given.empty() ? read_private(path, limits::home_file_bytes) : given) {
     const auto lines = home_lines(*text);
     if (lines.size() != 1 || lines[0].key.size() < 16 || !lines[0].value.empty())
-      return bad_line(path, 1, "must be one word of at least 16 characters");
+      return bad_line(given.empty() ? path : kVariable, 1,
+                      "must be one word of at least 16 characters");
     return std::string(lines[0].key);
   } else if (text.error().code != Error::Code::not_found) {
     return tl::unexpected(text.error());

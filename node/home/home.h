@@ -71,7 +71,7 @@ std::vector<std::string> own_addresses(const Config& config,
 Member make_member(const Identity& identity, const ClusterId& cluster, const std::string& name,
                    std::vector<std::string> addresses, const NodeId& admitted_by);
 
-// Returns the content of HOME/http-token. Creates the file with 64 hex digits if it is missing.
+// Returns $SYNCLINE_HTTP_TOKEN, else HOME/http-token, which gets 64 hex digits if it is missing.
 Result<std::string> http_token(const std::string& home);
 
 // Returns the absolute path of the home: `option` (--home), else $SYNCLINE_HOME, else

@@ -45,6 +45,15 @@ class Events(WatchingTest):
         second.start()
         self.until_event(first, type="well", server="web2")
 
+    def test_a_variable_replaces_the_token(self):
+        node, token = self.farm.nodes[0], "one-word-for-all-servers"
+        node.stop()
+        node.variables["SYNCLINE_HTTP_TOKEN"] = token + "\n"  # as from a file in a Secret
+        node.start()
+        node.wait_ready(self.deadline(30))
+        self.assertEqual(200, request(node, "/v1/events", token)[0])
+        self.assertEqual(401, request(node, "/v1/events", http_token(node))[0])
+
     def test_a_follower_gets_every_file_once_across_kill9_and_a_rename(self):
         first, second = self.farm.nodes
         output = self.farm.directory / "followed"
