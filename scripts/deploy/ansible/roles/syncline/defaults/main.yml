@@ -1,0 +1,22 @@
+# Required: the .deb of scripts/package on the control machine, and the output of `syncline key new`.
+syncline_package: ""
+syncline_key: ""
+
+syncline_folder: /srv/uploads
+# The owner and group of the folder, if the role has to create it.
+syncline_folder_owner: www-data
+syncline_folder_group: www-data
+
+# Up to 16 names or addresses at which a node looks for the others: by default, those of Ansible.
+syncline_discover: >-
+  [{% for host in groups['syncline'][:16] %}"{{ hostvars[host].ansible_host | default(host) }}",{% endfor %}]
+
+# The host whose folder is the truth for a new cluster. Give it once, with -e. In an inventory it
+# would one day make an empty replacement of that host serve its folder.
+syncline_begin_on: ""
+
+# Further variables for the node, such as {SYNCLINE_HTTP: "[::]:7441"}.
+syncline_environment: {}
+
+# How long a server may take to get all files.
+syncline_ready_seconds: 600

@@ -1,0 +1,73 @@
+- name: Check the variables
+  ansible.builtin.assert:
+    that:
+      - syncline_package | length > 0
+      - syncline_key | length > 0
+      - syncline_begin_on in [''] + groups['all']
+    fail_msg: Set syncline_package and syncline_key. syncline_begin_on must be a host's name.
+    quiet: true
+
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ syncline_package }}"
+    dest: /var/cache/syncline.deb
+    mode: "644"
+
+- name: Install the package
+  ansible.builtin.apt:
+    deb: /var/cache/syncline.deb
+
+- name: Make the directories for the settings
+  ansible.builtin.file:
+    path: "{{ item }}"
+    state: directory
+    mode: "755"
+  loop: [/etc/syncline, /etc/systemd/system/synclined.service.d]
+
+# The rights of a folder that exists are synced, so the role leaves them alone.
+- name: Make the folder
+  ansible.builtin.command:
+    argv: [install, -d, -o, "{{ syncline_folder_owner }}", -g, "{{ syncline_folder_group }}",
+           "{{ syncline_folder }}"]
+    creates: "{{ syncline_folder }}"
+
+- name: Write the key
+  ansible.builtin.copy:
+    content: "{{ syncline_key | trim }}\n"
+    dest: /etc/syncline/key
+    mode: "600"
+  no_log: true
+  notify: Restart the node
+
+- name: Write the service's settings
+  ansible.builtin.template:
+    src: farm.conf.j2
+    dest: /etc/systemd/system/synclined.service.d/farm.conf
+    mode: "644"
+  notify: Restart the node
+
+- name: Apply new settings
+  ansible.builtin.meta: flush_handlers
+
+- name: Start the node
+  ansible.builtin.systemd:
+    name: synclined
+    enabled: true
+    state: started
+  # A dry run on a new server has installed no service.
+  when: not ansible_check_mode
+
+- name: Begin a new cluster
+  ansible.builtin.shell: syncline ready || { syncline begin && echo has begun; }
+  register: syncline_begin
+  changed_when: "'has begun' in syncline_begin.stdout"
+  when: inventory_hostname == syncline_begin_on
+
+- name: Wait until the node is ready
+  ansible.builtin.command: syncline ready
+  register: syncline_ready
+  until: syncline_ready.rc == 0
+  retries: "{{ syncline_ready_seconds | int // 2 }}"
+  delay: 2
+  changed_when: false
+  when: not ansible_check_mode
