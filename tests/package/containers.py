@@ -31,7 +31,7 @@ def _sh(script):
 
 
 @functools.cache
-def _enter_test_network():
+def enter_test_network():
     """Gives this process the address 10.23.0.254. Returns the path of the former namespace."""
     outside = os.open("/proc/self/ns/net", os.O_RDONLY)
     if ctypes.CDLL(None).unshare(_CLONE_NEWNS | _CLONE_NEWNET) != 0:
@@ -48,7 +48,7 @@ class Server:
     """One container. Its disk is an overlay of the image; /root holds our packages."""
 
     def __init__(self, image, name, number):
-        self._outside = _enter_test_network()
+        self._outside = enter_test_network()
         self.name, self.address = name, f"10.23.0.{number}"
         self._directory = pathlib.Path(tempfile.mkdtemp(prefix="syncline-server-"))
         self._disk = self._directory / "disk"
@@ -110,6 +110,9 @@ class Server:
             os.rmdir(directory)
 
     def close(self):
+        """Destroys the server with its disk. May be called again."""
+        if not self._directory.exists():
+            return
         self.halt(orderly=False)
         _sh(f"umount --lazy {self._disk}")
         shutil.rmtree(self._directory)
@@ -142,12 +145,17 @@ class Server:
         return self.run(command)
 
 
+def clean_up_on_signals(test):
+    """No container may stay behind when somebody ends the test."""
+    for stop in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(stop, lambda *_: (test.doCleanups(), os._exit(1)))
+
+
 class ServerTest(unittest.TestCase):
     maxDiff = None
 
     def servers(self, image, *names, prepare=lambda server: None):
-        for stop in (signal.SIGINT, signal.SIGTERM):  # no container may stay behind
-            signal.signal(stop, lambda *_: (self.doCleanups(), os._exit(1)))
+        clean_up_on_signals(self)
         servers = []
         for number, name in enumerate(names, 1):
             servers.append(Server(image, name, number))

@@ -61,6 +61,21 @@ def web_server():
         "bash-completion zsh fish")
 
 
+def managed_server():
+    """Returns the root of a Debian 12 that Ansible can manage, with a site's servers and restic."""
+    return _cached(
+        "managed", lambda root: _run_quietly("cp", "-a", minimal(DEBIAN_12), root),
+        "openssh-server python3-apt xz-utils restic nginx-light php8.2-fpm")
+
+
+def kubernetes_node():
+    """Returns the root of a Debian 12 with a kernel, and with what a kubelet needs."""
+    return _cached(
+        "kubernetes", lambda root: _run_quietly("cp", "-a", minimal(DEBIAN_12), root),
+        "linux-image-cloud-amd64 tiny-initramfs kmod iproute2 iptables containerd "
+        "containernetworking-plugins")
+
+
 if __name__ == "__main__":  # before the tests, which have no way out of their network
     minimal(DEBIAN_13)
     web_server()

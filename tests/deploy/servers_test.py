@@ -1,0 +1,117 @@
+"""The Ansible role, the user data and the manual's backups, on servers that boot systemd."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import tempfile
+
+import project
+import containers
+import images
+import pages
+
+FILES = ("mkdir -p /srv/uploads/2026; cd /srv/uploads; "
+         "for i in $(seq 50); do head -c ${i}K /dev/urandom > 2026/$i.jpg; done; "
+         "chmod 640 2026/7.jpg; ln -s 2026/7.jpg logo.jpg; chown -hR www-data: .")
+LISTING = ("cd /srv/uploads; find . -name .syncline -prune -o -printf '%p %u %m %l\\n' "
+           "-type f -printf '%p %T@\\n' -exec sha256sum {} + | sort")
+# Stands in for the cloud's two services.
+AWS = """#!/bin/sh
+case $1 in secretsmanager) cat /root/key ;; s3) cat /root/syncline_*.deb ;; *) exit 1 ;; esac
+"""
+BACKUPS = "cli/manual/backups.md"
+HOSTS = {"archive": 1, "web1": 2, "web2": 3}  # the last number of each address
+
+
+class Servers(containers.ServerTest):
+    def setUp(self):
+        containers.clean_up_on_signals(self)
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="syncline-deploy-"))
+        self.addCleanup(shutil.rmtree, self.directory)
+        project.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.directory / "ssh")
+        (self.package,) = containers.PACKAGES.glob("*.deb")
+        project.run("dpkg-deb", "--extract", self.package, self.directory / "package")
+        self.key = project.run(self.directory / "package/usr/bin/syncline", "key", "new")
+
+    def boot(self, name):
+        """Returns a server without Syncline. Its libraries are downloaded, but not installed."""
+        server = containers.Server(images.managed_server(), name, HOSTS[name])
+        self.addCleanup(server.close)
+        server.write(".ssh/authorized_keys", (self.directory / "ssh.pub").read_text())
+        server.write("/etc/hosts", "127.0.0.1 localhost\n10.23.0.1 archive.internal\n")
+        server.boot()
+        server.install("apt install --download-only ./syncline_*.deb")
+        return server
+
+    def play(self, servers, *options):
+        """Returns the number of changed tasks on each server."""
+        inventory = self.directory / "inventory.json"
+        inventory.write_text(json.dumps({"syncline": {
+            "hosts": {server.name: {"ansible_host": server.address} for server in servers},
+            "vars": {"syncline_package": str(self.package), "syncline_key": self.key,
+                     "syncline_ready_seconds": containers.PATIENCE,
+                     "ansible_user": "root", "ansible_python_interpreter": "/usr/bin/python3"}}}))
+        output = project.run(
+            "ansible-playbook", "-i", inventory, "--private-key", self.directory / "ssh", *options,
+            project.DEPLOY / "ansible/farm.yml",
+            env={**os.environ, "LC_ALL": "C.UTF-8", "ANSIBLE_HOME": str(self.directory),
+                 "ANSIBLE_PIPELINING": "1", "ANSIBLE_HOST_KEY_CHECKING": "0",
+                 "ANSIBLE_TIMEOUT": "60", "ANSIBLE_SSH_CONTROL_PATH_DIR": str(self.directory),
+                 "ANSIBLE_SSH_COMMON_ARGS": "-o UserKnownHostsFile=/dev/null"})
+        self.assertNotIn(self.key.strip(), output)
+        return [int(count) for count in re.findall(r" changed=(\d+) ", output)]
+
+    def start_from_user_data(self, name):
+        """Returns at once. The script goes on in the unit user-data."""
+        server = self.boot(name)
+        server.write("key", self.key)
+        server.write("/usr/local/bin/aws", AWS)
+        server.write("user-data", (project.DEPLOY / "user-data.sh").read_text())
+        # Its `apt-get update` finds no network, and must not try for long.
+        server.write("/etc/apt/apt.conf.d/no-retries", 'Acquire::Retries "0";\n')
+        server.run("chmod +x user-data /usr/local/bin/aws")
+        server.run("systemd-run --unit user-data /root/user-data")
+        return server
+
+    def assert_serves(self, server, listing):
+        server.wait_for("syncline ready && systemctl is-active nginx")
+        self.assertEqual(listing, server.run(LISTING))
+
+    def test_the_role_twice_and_a_server_that_comes_and_goes(self):
+        archive, web1 = servers = [self.boot("archive"), self.boot("web1")]
+        archive.run(FILES)
+        listing = archive.run(LISTING)
+        self.assertNotIn(0, self.play(servers, "-e", "syncline_begin_on=archive", "--diff"))
+        self.assert_serves(web1, listing)
+        self.assertEqual([0, 0], self.play(servers, "-e", "syncline_begin_on=archive"))
+
+        web2 = self.start_from_user_data("web2")
+        self.assert_serves(web2, listing)
+        last = web2.run("cd /srv/uploads; head -c 30M /dev/urandom | tee last.mp4 | sha256sum")
+        web2.halt(orderly=True)
+        archive.wait_for(f"test \"$(sha256sum < /srv/uploads/last.mp4)\" = '{last.strip()}'")
+        archive.wait_for("syncline status | grep '^2 of 2 servers ready'")
+
+    def test_the_way_back_after_the_loss_of_all_disks(self):
+        archive = self.boot("archive")
+        archive.run(FILES)
+        listing = archive.run(LISTING)
+        self.play([archive], "-e", "syncline_begin_on=archive")
+        pages.Reader([archive]).follow(pages.steps(BACKUPS, "Back up"))
+        for kept in ("/mnt/backup", "/root/restic-password"):
+            project.run("cp", "-a", archive.path(kept), self.directory)
+        archive.close()
+
+        web1 = self.start_from_user_data("web1")
+        web1.wait_for("syncline ready | grep 'NOT READY'")
+        archive = self.boot("archive")
+        project.run("cp", "-a", self.directory / "backup", archive.path("/mnt"))
+        project.run("cp", "-a", self.directory / "restic-password", archive.path("/root"))
+        reader = pages.Reader([archive])
+        *restore, begin = pages.steps(BACKUPS, "After the loss of all disks")
+        reader.follow(restore)
+        web1.run("! syncline ready && ! systemctl is-active nginx")
+        options = begin[1].removeprefix("ansible-playbook -i inventory farm.yml")
+        self.play([archive], *options.split())
+        self.assert_serves(web1, listing)
