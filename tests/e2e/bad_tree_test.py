@@ -2,9 +2,9 @@
 `status`.
 """
 import os
+import shutil
 import socket
 import stat
-import subprocess
 
 import e2e_case
 import needs
@@ -40,8 +40,7 @@ class BadTree(e2e_case.ClusterTest):
     def test_a_tree_is_synced_down_to_the_limit_of_depth(self):
         first, second = self.farm.nodes
         deepest = "/".join(["d"] * MAX_DEPTH)
-        self.addCleanup(subprocess.run, ["rm", "-rf", first.folder / "d"])  # too deep for Python
-        subprocess.run(["mkdir", "-p", "/".join(["d"] * 2300)], cwd=first.folder, check=True)
+        os.makedirs(first.folder / deepest / "d/d/d")
 
         def problems():
             return [problem["path"] for problem in first.status()["problems"]]
@@ -49,7 +48,7 @@ class BadTree(e2e_case.ClusterTest):
         e2e_case.wait_until((second.folder / deepest).exists, "the rest is synced", self.deadline(60))
         e2e_case.wait_until(lambda: problems() == [deepest + "/d"], "status names the first one beyond", self.deadline(60))
         self.assertEqual([], os.listdir(second.folder / deepest))
-        subprocess.run(["rm", "-rf", "d"], cwd=first.folder, check=True)
+        shutil.rmtree(first.folder / "d")
         e2e_case.wait_until(lambda: not (second.folder / "d").exists(), "it is removed", self.deadline(60))
 
     def test_attributes(self):
