@@ -210,7 +210,10 @@ static std::shared_ptr<const Signature> wanted_signature(SignatureBuilder& build
 
 Status Staging::finish(const Hash128& hash, std::uint64_t size) {
   const auto whole = fs_.stat(names::staged(hash));
-  if (whole && whole->print.size == size) return {};  // already staged for another path
+  if (whole && whole->print.size == size) {  // staged for another path, or by an earlier attempt
+    drop_part(hash);
+    return {};
+  }
   auto found = part(hash);
   if (!found) return tl::unexpected(found.error());
   const bool gaps = (*found)->have < size;
@@ -256,11 +259,14 @@ Status Staging::accept(const std::string& at, const Hash128& hash,
                        std::shared_ptr<const Signature> signature) {
   if (auto moved = fs_.replace(at, names::staged(hash)); !moved) return moved;
   remember(hash, std::move(signature));
-  if (forget(hash)) {  // a fetch of the same content had begun
-    fs_.remove_file(names::part(hash));
-    fs_.remove_file(names::progress(hash));
-  }
+  drop_part(hash);  // a fetch of the same content may have begun
   return {};
+}
+
+void Staging::drop_part(const Hash128& hash) {
+  if (!forget(hash)) return;
+  fs_.remove_file(names::part(hash));
+  fs_.remove_file(names::progress(hash));
 }
 
 Status Staging::copy(const Hash128& hash, std::uint64_t size, std::string_view from) {

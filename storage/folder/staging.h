@@ -66,7 +66,8 @@ class Staging {
   Part load(const Hash128& hash);
   void start_hasher(Part& part, File& file, std::uint64_t size);
   Status note(const Hash128& hash, Part& part);
-  bool forget(const Hash128& hash);  // false if there was no such part
+  bool forget(const Hash128& hash);     // false if there was no such part
+  void drop_part(const Hash128& hash);  // if this process has written to one
   // Moves the file `at` to its staged name if its hash is right. Otherwise removes it and fails
   // with Error::invalid.
   Status verify(const std::string& at, const Hash128& hash, std::optional<std::uint64_t> size);

@@ -78,6 +78,7 @@ TEST(WayBackTest, AnApprovalReleasesNoFileThatIsNotBackYet) { expect_exact_rewin
 TEST(WayBackTest, ARewindOnFullDisksFinishes) { expect_exact_rewind(20122); }
 TEST(WayBackTest, ADryRunCountsTheFilesThatWerePendingBefore) { expect_exact_rewind(10364); }
 TEST(WayBackTest, NoFileWaitsForTheRoomOfItsOwnStagingFile) { expect_exact_rewind(11079); }
+TEST(WayBackTest, ASecondAttemptLeavesNoStagingFile) { expect_exact_rewind(32212); }
 TEST(WayBackTest, WhatStandsInForABackdatedFileIsNew) { expect_exact_rewind(10248); }
 
 // Disks that are going bad.

@@ -5,6 +5,7 @@
 #include "protocol/delta/delta.h"
 #include "protocol/limits.h"
 #include "storage/folder/marker.h"
+#include "storage/folder/names.h"
 #include "storage/folder/staging.h"
 #include "storage/folder/version_files.h"
 #include "tests/unit/storage/folder/folder_support.h"
@@ -115,6 +116,17 @@ TEST_P(FolderLeaseTest, ObserveWaitsForWriters) {
   EXPECT_EQ(BytesView(*folder->observe("a", {}).content), "halfwhole");
   EXPECT_EQ(folder->observe("a", {}, Reading::small_file).content,
             folder->observe("a", {}).content);
+}
+
+TEST_P(FolderTest, AContentThatIsStagedTwiceLeavesNoSecondFile) {
+  const Hash128 hash = key.hash("bytes");
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    ASSERT_TRUE(folder->staging().write(hash, 0, "bytes"));
+    ASSERT_TRUE(folder->staging().finish(hash, 5));
+  }
+  EXPECT_TRUE(folder->file_system().stat(folder_names::staged(hash)));
+  EXPECT_FALSE(folder->file_system().stat(folder_names::part(hash)));
+  folder->staging().drop(hash);
 }
 
 TEST_P(FolderTest, WhatIsTooDeepIsRefusedUntilItIsGone) {
