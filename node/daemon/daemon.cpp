@@ -155,8 +155,8 @@ Status Daemon::run() {
     if (f->runner) f->runner->start();
   spdlog::info("node {} serves {}; links on {}, HTTP on {}", home_.config.name,
                folders_.all().front()->path(), address, http_->local_address());
-  process_events();  // loads the member list, or the first handshakes would be refused
   discovery_.start();
+  process_events();  // loads members and keys, or the first handshakes would be refused
   loop_.post(notify_ready);
   loop_.run();
   shut_down();

@@ -121,6 +121,10 @@ Status Discovery::meet(const std::string& address, const Knock& knock, BytesView
   if (!members_.find(member->node)) {
     spdlog::info("found {} at {}", member->name, address);
     members_.handle(Introduced{*member});
+    // That member is dialing already. A refusal would take it out of service if it is alone.
+    members_.update();
+    links_.update_peers();
+    members_.mark_dirty();
   }
   links_.found_at(member->node, address);
   return {};

@@ -11,7 +11,7 @@ class Discovery {
   Discovery(const Home& home, Loop& loop, MemberDriver& members, Admissions& admissions,
             Links& links);
 
-  void start();  // call when the member list is loaded
+  void start();  // reads the key file at once; the first knocks follow when the loop runs
   // Returns what is wrong with the key file or the names, or "".
   std::string problem() const;
 

@@ -142,8 +142,8 @@ class BadInput(KeyTest):
         node, stranger, friend = (self.farm.new_node() for _ in range(3))
         (stranger.folder / "theirs").write_text("x")
         self.start(stranger, other, [node])
-        names = f"127.0.0.1:{stranger.port},{'x' * 63}.invalid,127.0.0.1:{friend.port}"
-        self.start(node, key, [], SYNCLINE_DISCOVER=names)
+        names = f"127.0.0.1:{stranger.port},nowhere.invalid,127.0.0.1:{friend.port}"
+        self.start(node, key, [], SYNCLINE_DISCOVER=names, RES_OPTIONS="attempts:0")  # no query
         self.wait_log(node, "cannot discover members")
         line = f"cannot join at 127.0.0.1:{stranger.port}: no node of this key's cluster"
         self.wait_log(node, line)

@@ -2,6 +2,7 @@
 #include "node/replica/ledger/log_guard.h"
 
 #include "node/home/home.h"
+#include "protocol/key.h"
 #include "protocol/limits.h"
 #include "tests/sim/next_release.h"
 #include "tests/unit/node/replica/farm.h"
@@ -185,6 +186,15 @@ TEST_F(HostileMember, CannotUndoAnEviction) {
   attack(encode(value(path, {})));
   attack(encode(value(path, {.kind = Kind::value, .target = "garbage"})));
   EXPECT_EQ(victim().values("gone")[path], encode_departure(gone));
+}
+
+TEST_F(HostileMember, CannotUndoARevocation) {
+  const NodeId admitter = Farm::node(7);
+  const std::string path = revocation_path(admitter);
+  victim().put_value(path, encode_revocation(admitter), farm_.now());
+  attack(encode(value(path, {})));
+  attack(encode(value(path, {.kind = Kind::value, .target = encode_revocation(Farm::node(8))})));
+  EXPECT_EQ(victim().values("revoked")[path], encode_revocation(admitter));
 }
 
 TEST_F(HostileMember, AFloodOfActorsLeavesRoomForHonestOnes) {
