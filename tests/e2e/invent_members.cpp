@@ -12,9 +12,9 @@ int main(int argc, char** argv) {
   options.directory = home.path + "/index";
   ReplicaDriver driver;  // signs the log, as the attacker can
   if (!driver.open(home, options)) return 1;
-  Token token = new_cluster_key("uploads");
-  token.cluster = home.cluster.cluster;
-  const ClusterKey key = key_of(token);  // it names no issuer
+  const Token token{home.cluster.cluster, {}, home.identity.link.secret, WallTime{1}};
+  ClusterKey key = key_of(token);  // an invitation: only a door heeds its end
+  sign(key, home.cluster.cluster, home.identity.signing);
   driver.replica().put_value(key_path(key.admitter), encode_key(key), current_time());
   for (int number = 1; number <= std::stoi(argv[2]); ++number) {
     Member ghost = make_member(make_identity(), home.cluster.cluster,
