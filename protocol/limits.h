@@ -18,13 +18,14 @@ inline constexpr std::size_t ignore_pattern_bytes = 1024;
 inline constexpr std::size_t ignore_states = 4096;  // characters of all rules with wildcards
 
 // Records and logs.
-inline constexpr std::size_t value_bytes = 4096;      // a payload in the cluster's own folder
-inline constexpr std::size_t extension_bytes = 4096;  // fields of later releases in one value
-inline constexpr std::size_t metadata_bytes = 3800;   // owner, ACLs and xattrs; one such field
-inline constexpr std::size_t vector_entries = 65536;  // actors in a version vector
-inline constexpr std::size_t context_entries = 1024;  // actors in a record's context
-inline constexpr std::size_t actors = 16384;          // accepted from any peer
-inline constexpr std::size_t reserved_actors = 2048;  // further ones, each from its own node
+inline constexpr std::size_t value_bytes = 4096;        // a payload in the cluster's own folder
+inline constexpr std::size_t extension_bytes = 4096;    // fields of later releases in one value
+inline constexpr std::size_t metadata_bytes = 3800;     // owner, ACLs and xattrs; one such field
+inline constexpr std::size_t vector_entries = 600'000;  // actors in a version vector
+inline constexpr std::size_t page_entries = 8192;       // of a vector, sent in one message
+inline constexpr std::size_t context_entries = 1024;    // actors in a record's context
+inline constexpr std::size_t actors = 500'000;          // accepted from any peer
+inline constexpr std::size_t reserved_actors = 50'000;  // further ones, each from its own node
 inline constexpr std::size_t reserved_actors_per_peer = 64;  // in one run of the receiver
 inline constexpr std::uint64_t clock_ahead_ms = 60'000;      // later records are refused
 
@@ -58,7 +59,7 @@ inline constexpr std::size_t error_text_bytes = 1024;
 
 // Links. A full control queue closes the link. Undelivered bytes wait behind a lost datagram, and
 // ENet stalls at 32 MiB of them.
-inline constexpr std::size_t link_control_queue_bytes = 16 * 1024 * 1024;
+inline constexpr std::size_t link_control_queue_bytes = 64 * 1024 * 1024;  // four vectors
 inline constexpr std::size_t link_small_queue_bytes = 4 * 1024 * 1024;
 inline constexpr std::size_t link_bulk_queue_bytes = 4 * 1024 * 1024;
 inline constexpr std::size_t link_window_bytes = 8 * 1024 * 1024;  // in flight

@@ -184,7 +184,7 @@ Result<Member> decode_member(BytesView bytes) {
 
 Bytes encode_actor(const Actor& actor) {
   Writer w;
-  w.u8(kFormat), w.id(actor.actor), w.id(actor.node), w.id(actor.signature);
+  w.u8(kFormat), w.id(actor.actor), w.id(actor.node), w.id(actor.signature), w.bytes(actor.name);
   return w.take();
 }
 
@@ -193,6 +193,8 @@ Result<Actor> decode_actor(BytesView bytes) {
   if (r.u8() != kFormat) r.fail();
   Actor a;
   a.actor = r.id<ActorId>(), a.node = r.id<NodeId>(), a.signature = r.id<Signature64>();
+  a.name = r.bytes(limits::node_name_bytes);
+  if (!a.name.empty() && !valid_node_name(a.name)) r.fail();
   read_trailing_extensions(r);
   if (!r.done() || a.actor.is_zero()) return tl::unexpected(malformed("actor").error());
   return a;

@@ -58,6 +58,7 @@ struct Actor {
   ActorId actor;
   NodeId node;
   Signature64 signature;  // by `node` over ("syncline actor", cluster id, actor)
+  std::string name{};     // the node's, or empty; it outlasts the node's member record
   bool operator==(const Actor&) const = default;
 };
 

@@ -28,6 +28,7 @@ void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor),
       put_state(w, m.ready, m.standing), write(w, m.vector);
   w.varint(m.epoch), w.varint(m.oldest_version), write(w, m.horizon);
+  write(w, m.snapshot), w.varint(m.snapshot_due_ms);
 }
 void get(Reader& r, Hello& m) {
   m.version = static_cast<std::uint32_t>(r.count(UINT32_MAX));
@@ -39,6 +40,8 @@ void get(Reader& r, Hello& m) {
   m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
   m.oldest_version = static_cast<std::uint32_t>(r.count(m.version));
   m.horizon = read_vector(r, limits::vector_entries);
+  m.snapshot = read_vector(r, limits::vector_entries);
+  m.snapshot_due_ms = r.varint();
 }
 
 void put(Writer& w, const Announce& m) {
@@ -49,6 +52,14 @@ void get(Reader& r, Announce& m) {
   get_state(r, m.ready, m.standing);
   m.vector = read_vector(r, limits::vector_entries);
   m.behind = r.u8() != 0;
+}
+
+void put(Writer& w, const VectorPage& m) {
+  w.u8(static_cast<std::uint8_t>(m.of)), write(w, m.entries);
+}
+void get(Reader& r, VectorPage& m) {
+  m.of = static_cast<VectorPage::Of>(r.count(static_cast<std::size_t>(VectorPage::Of::snapshot)));
+  m.entries = read_vector(r, limits::page_entries);
 }
 
 void put(Writer& w, const Digest& m) { w.id(m.vector_hash); }
@@ -102,6 +113,7 @@ const Dot& dot_of(const Entries::Item& i) {
 
 // The smallest Entries::Item: a dot, an HLC and the lengths of the other fields.
 constexpr std::size_t kItemBytesMin = 32;
+constexpr unsigned kHasHead = 1, kNeedsAnnounced = 2;  // the flags of Entries
 
 void put(Writer& w, const Entries& m) {
   constexpr std::size_t roughly = 256;  // a record
@@ -113,8 +125,10 @@ void put(Writer& w, const Entries& m) {
   w.reserve(size);
   w.id(m.actor), w.varint(m.after), w.varint(m.upto), w.varint(m.items.size());
   for (const auto& i : m.items) put(w, i);
-  write(w, m.needs), w.u8(m.head.has_value());
+  write(w, m.needs);
+  w.varint((m.head ? kHasHead : 0) | (m.needs_announced ? kNeedsAnnounced : 0));
   if (m.head) write(w, *m.head);
+  if (m.needs_announced) w.varint(*m.needs_announced);
 }
 void get(Reader& r, Entries& m) {
   m.actor = r.id<ActorId>();
@@ -130,7 +144,9 @@ void get(Reader& r, Entries& m) {
     last = dot.seq;
   }
   m.needs = read_vector(r, limits::vector_entries);
-  if (r.u8() != 0) m.head = read_log_head(r);
+  const std::size_t flags = r.count(kHasHead | kNeedsAnnounced);
+  if (flags & kHasHead) m.head = read_log_head(r);
+  if (flags & kNeedsAnnounced) m.needs_announced = r.varint();
   if (m.upto < m.after) r.fail();
 }
 
@@ -263,10 +279,11 @@ void get(Reader& r, HistoryPage& m) {
   m.pending_bytes = r.varint();
 }
 
-constexpr const char* kNames[] = {
-    "Hello",  "Announce",     "Digest",      "AskVector", "Need",         "Entries",
-    "Want",   "Piece",        "Unavailable", "Probe",     "ProbeAnswer",  "ClockRefusal",
-    "Lookup", "LookupAnswer", "Settle",      "Settled",   "HistoryQuery", "HistoryPage"};
+constexpr const char* kNames[] = {"Hello",        "Announce",     "Digest",      "AskVector",
+                                  "Need",         "Entries",      "Want",        "Piece",
+                                  "Unavailable",  "Probe",        "ProbeAnswer", "ClockRefusal",
+                                  "Lookup",       "LookupAnswer", "Settle",      "Settled",
+                                  "HistoryQuery", "HistoryPage",  "VectorPage"};
 static_assert(std::size(kNames) == std::variant_size_v<Message>);
 
 template <std::size_t... I>

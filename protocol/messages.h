@@ -39,6 +39,9 @@ struct Hello {
   std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
   std::uint32_t oldest_version = kOldestProtocolVersion;
   VersionVector horizon{};  // tombstones up to here may have been collected
+  // What the sender will add to its horizon next, after this much running time.
+  VersionVector snapshot{};
+  std::uint64_t snapshot_due_ms = 0;
   Standing standing{};
   bool operator==(const Hello&) const = default;
 };
@@ -51,6 +54,14 @@ struct Announce {
   bool behind = false;  // the sender has lacked a change for half of the time that it may
   Standing standing{};
   bool operator==(const Announce&) const = default;
+};
+
+// A part of a large vector. It precedes the Hello or Announce that carries the rest.
+struct VectorPage {
+  enum class Of : std::uint8_t { vector = 0, horizon = 1, snapshot = 2 };
+  Of of = Of::vector;
+  VersionVector entries{};
+  bool operator==(const VectorPage&) const = default;
 };
 
 // A periodic hash of the sender's version vector. A receiver that cannot match it sends AskVector.
@@ -96,6 +107,8 @@ struct Entries {
   // holds `needs`, because the sender might lose those versions. Empty if nothing was omitted.
   VersionVector needs;
   std::optional<LogHead> head{};  // proves that the actor has reached `upto`
+  // Stands for a long `needs`: all that the sender's Hello and this many Announces have said.
+  std::optional<std::uint64_t> needs_announced{};
   bool operator==(const Entries&) const = default;
 };
 
@@ -208,7 +221,7 @@ struct HistoryPage {
 
 using Message = std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece,
                              Unavailable, Probe, ProbeAnswer, ClockRefusal, Lookup, LookupAnswer,
-                             Settle, Settled, HistoryQuery, HistoryPage>;
+                             Settle, Settled, HistoryQuery, HistoryPage, VectorPage>;
 
 Bytes encode(const Message& message);
 // Like encode(), but shares large contents instead of copying them.

@@ -33,7 +33,7 @@ static ReplicaOptions replica_options(const Home& home) {
   replica.cluster = home.cluster.cluster;
   randombytes_buf(replica.actor_secret.bytes.data(), Key32::size);
   replica.actor = LogSigner(replica.self, replica.actor_secret).actor();
-  Actor actor{replica.actor, home.identity.node, {}};
+  Actor actor{replica.actor, home.identity.node, {}, home.config.name};
   sign(actor, home.cluster.cluster, home.identity.signing);
   replica.actor_certificate = encode_actor(actor);
   for (const Member& member : home.members)

@@ -36,8 +36,13 @@ std::vector<NodeId> Members::peers() const {
 }
 
 std::string Members::name_of(const NodeId& node) const {
-  const Member* m = find(node);
-  return m ? m->name : to_hex(node).substr(0, 12);
+  if (const Member* m = find(node)) return m->name;
+  const std::string name = replica_ ? replica_->name_of(node) : std::string();
+  if (name.empty()) return to_hex(node).substr(0, 12);
+  // A forgotten member must not be taken for a lasting one.
+  const bool is_taken = std::ranges::any_of(
+      members_, [&](const Member& m) { return m.name == name && !m.ephemeral; });
+  return is_taken ? fmt::format("{} ({:.8})", name, to_hex(node)) : name;
 }
 
 std::vector<std::string> Members::names_of(const std::vector<NodeId>& nodes) const {

@@ -107,6 +107,7 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
         gossip.on(peer, m);
         if (!was_source && peer.standing.is_source()) health.on_source(peer);
       },
+      [&](VectorPage& m) { gossip.on(peer, m); },
       [&](Digest& m) { gossip.on(peer, m); },
       [&](AskVector&) { gossip.announcer.announce(peer, true); },
       [&](Need& m) {

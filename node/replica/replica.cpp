@@ -198,6 +198,9 @@ std::optional<std::uint64_t> Replica::behind_of_absent(const NodeId& node) const
   return core_->gossip.behind_of_absent(node);
 }
 NodeId Replica::node_of(const ActorId& actor) const { return core_->ledger.members.node_of(actor); }
+std::string Replica::name_of(const NodeId& node) const {
+  return core_->ledger.members.name_of(node);
+}
 NodeId Replica::writer_of(const Record& record) const {
   return core_->ledger.guard.is_authentic(record) ? node_of(record.dot.actor) : NodeId{};
 }
@@ -213,6 +216,8 @@ std::vector<ProblemView> Replica::problems() const {
   const std::uint64_t now_ms = core_->env.now.wall_ms;
   if (const auto clock = core_->gossip.clock.problem(); !clock.empty())
     views.push_back({kClusterFolder, "", std::string(clock), now_ms});
+  if (std::string wear = core_->gossip.wear(); !wear.empty())
+    views.push_back({kClusterFolder, "", std::move(wear), now_ms});
   core_->gossip.problems.append_to(views);
   for (const auto& [id, tree] : core_->trees) {
     if (const auto& rules = tree.folder().policy.rules) {

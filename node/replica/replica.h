@@ -150,6 +150,8 @@ class Replica {
   bool idle() const;
   // Returns zero for an unknown actor.
   NodeId node_of(const ActorId& actor) const;
+  // Returns the name under which the node has written, or "". It outlasts the member's record.
+  std::string name_of(const NodeId& node) const;
   // Returns the node that wrote the record, or zero if no signature proves it. Use this before
   // showing a name: members can invent records that are not live.
   NodeId writer_of(const Record& record) const;

@@ -31,6 +31,12 @@ struct Index::Impl {
     is ? set(key, Bytes(path_in_value(path)), true) : drop(key);
   }
 
+  void store_position(const ActorId& actor, std::uint64_t seq) {
+    Writer w;
+    w.varint(seq);
+    set(id_key(Table::vector, actor), w.take());
+  }
+
   void load();
   void move_log(const Dot& was, const Dot& is, const LogTarget& target);
   void move_content(FolderId folder, std::string_view path, const PathEntry& was,
@@ -321,9 +327,13 @@ const VersionVector& Index::vector() const { return impl_->vector; }
 void Index::advance(const ActorId& actor, std::uint64_t seq) {
   if (seq <= impl_->vector.get(actor)) return;
   impl_->vector.raise(actor, seq);
-  Writer w;
-  w.varint(seq);
-  impl_->set(id_key(Table::vector, actor), w.take());
+  impl_->store_position(actor, seq);
+}
+
+void Index::advance(const VersionVector& positions) {
+  const VersionVector higher = positions.beyond(impl_->vector);
+  impl_->vector.merge(higher);
+  for (const auto& [actor, seq] : higher.entries()) impl_->store_position(actor, seq);
 }
 
 std::vector<LogEntry> Index::log(const ActorId& actor, std::uint64_t after, std::size_t max_entries,

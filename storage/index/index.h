@@ -118,6 +118,7 @@ class Index {
   // Says up to which seq each actor's log is held without gaps.
   const VersionVector& vector() const;
   void advance(const ActorId& actor, std::uint64_t seq);
+  void advance(const VersionVector& positions);  // of many logs, in linear time
   // Returns the current log entries of `actor` with seq > after, ascending. `max_bytes` is
   // approximate.
   std::vector<LogEntry> log(const ActorId& actor, std::uint64_t after, std::size_t max_entries,

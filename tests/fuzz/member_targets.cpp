@@ -51,11 +51,12 @@ Seeds message_seeds() {
   const std::vector<Message> messages{
       Hello{kProtocolVersion, "web1", kNowMs, kSender, true, vector},
       Announce{kSender, true, vector},
+      VectorPage{VectorPage::Of::horizon, vector},
       Digest{old},
       AskVector{},
       Need{{{kSender, 1}}},
       sample_entries(),
-      Entries{signer.actor(), 0, 3, {}, vector, signer.head_at(3)},
+      Entries{signer.actor(), 0, 3, {}, vector, signer.head_at(3), 0},
       Want{{{1, 1, "d/f", old, 3, {}, Encoding::raw, 0, 3},
             {2, 1, "f", old, 3, old, Encoding::delta, 0, 3}}},
       Piece{1, 3, Bytes("new")},

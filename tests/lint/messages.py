@@ -15,6 +15,7 @@ SOURCES = {
     "node/replica/": r"\breport(_stuck|_unreadable)?\(|on_obstacle\(|"
                      r"Verdict|verdict|reason =|departure|char\* k|_view k",
     "node/replica/peers/clock_guard": r"return|constexpr",
+    "node/replica/peers/gossip": r"\breport\(|reason =|return fmt",
     "node/folder/change_detector": r"\bstop\(|return|constexpr",
     "node/daemon/": r"problem_? =",
     "node/daemon/alarms": r"return",

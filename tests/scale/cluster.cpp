@@ -31,7 +31,7 @@ std::uint64_t Cluster::wall_ms() const { return kEpochMs + queue_.now_us() / 100
 void Cluster::start(std::size_t n) {
   Machine& m = machines_[n];
   ReplicaOptions options;
-  options.self = node_id(n);
+  options.self = members_[n];
   options.name = fmt::format("node{}", n);
   options.actor_secret = actor_secret(n, m.starts++);
   options.actor = LogSigner(options.self, options.actor_secret).actor();
@@ -51,6 +51,24 @@ void Cluster::restart(std::size_t n) {
   start(n);
 }
 
+void Cluster::replace(std::size_t n, const NodeId& id) {
+  cut_node(n);
+  Machine& m = machines_[n];
+  m.replica.reset();
+  m.index.reset();
+  m.kv = std::make_unique<SharedKv>(std::make_shared<const Image>());
+  m.index = *Index::open(*m.kv);
+  numbers_.erase(std::exchange(members_[n], id));
+  numbers_[id] = n;
+  start(n);
+  for (Machine& each : machines_) each.replica->set_members(members_);
+}
+
+void Cluster::forget_member(std::size_t n, const NodeId& member) {
+  machines_[n].replica->put_value(member_path(member), std::nullopt, now());
+  feed(n, Tick{});
+}
+
 // ---- links
 
 void Cluster::link(std::size_t a, std::size_t b) {
@@ -59,15 +77,15 @@ void Cluster::link(std::size_t a, std::size_t b) {
     ++way(from, to).session;
     way(from, to).arrives_us = {};
   }
-  feed(a, LinkUp{node_id(b)});
-  feed(b, LinkUp{node_id(a)});
+  feed(a, LinkUp{members_[b]});
+  feed(b, LinkUp{members_[a]});
 }
 
 void Cluster::cut(std::size_t a, std::size_t b) {
   if (a == b || way(a, b).session % 2 == 0) return;
   ++way(a, b).session, ++way(b, a).session;
-  feed(a, LinkDown{node_id(b)});
-  feed(b, LinkDown{node_id(a)});
+  feed(a, LinkDown{members_[b]});
+  feed(b, LinkDown{members_[a]});
 }
 
 void Cluster::link_node(std::size_t node) {
@@ -121,6 +139,7 @@ void Cluster::carry_out(std::size_t n, std::vector<Effect> effects) {
 }
 
 void Cluster::send(std::size_t from, Send& effect) {
+  if (!numbers_.contains(effect.peer)) return;
   const std::size_t to = numbers_.at(effect.peer);
   Way& w = way(from, to);
   if (w.session % 2 == 0) return;
@@ -130,7 +149,7 @@ void Cluster::send(std::size_t from, Send& effect) {
   std::uint64_t& arrives_us = w.arrives_us[static_cast<std::size_t>(effect.lane)];
   arrives_us = std::max(arrives_us, queue_.now_us() + kOneWayUs + random_.below(kJitterUs));
   queue_.at(arrives_us, [this, from, to, session = w.session, message = std::move(message)] {
-    if (way(from, to).session == session) feed(to, Received{node_id(from), message});
+    if (way(from, to).session == session) feed(to, Received{members_[from], message});
   });
 }
 

@@ -30,6 +30,11 @@ class Cluster {
   void cut(std::size_t a, std::size_t b);
   void cut_node(std::size_t node);
   void restart(std::size_t node);  // its links are down
+  // Puts an empty node with a new id in the node's place. Its links are down.
+  void replace(std::size_t node, const NodeId& id);
+  void forget_member(std::size_t node, const NodeId& member);
+  // Messages to a peer that is none of the nodes are dropped.
+  void feed(std::size_t node, const Event& event);
 
   void run_ms(std::uint64_t ms) { queue_.run_until(queue_.now_us() + ms * 1000); }
   // Returns false on a timeout. Ignores the node `silent`; pass size() to ignore none.
@@ -40,6 +45,7 @@ class Cluster {
   void remove(std::size_t node, const std::string& path);
 
   std::uint64_t now_us() const { return queue_.now_us(); }
+  std::uint64_t wall_ms() const;
   std::uint64_t last_apply_us() const { return last_apply_us_; }
   std::size_t vector_entries(std::size_t node) const {
     return machines_[node].index->vector().entries().size();
@@ -64,10 +70,8 @@ class Cluster {
 
   Way& way(std::size_t from, std::size_t to) { return ways_[from * machines_.size() + to]; }
   Now now() const { return {queue_.now_us() / 1000, wall_ms()}; }
-  std::uint64_t wall_ms() const;
   void start(std::size_t node);
   void later(std::size_t node, std::uint64_t us, std::function<void()> what);
-  void feed(std::size_t node, const Event& event);
   void carry_out(std::size_t node, std::vector<Effect> effects);
   void send(std::size_t from, Send& effect);
   void start_job(std::size_t node, const FileJob& job);

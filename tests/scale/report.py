@@ -70,6 +70,12 @@ def start_table(points):
                  ["nodes", "actors", "ms until ready", "messages", "other bytes", "per peer"], rows)
 
 
+def replacements_table(points):
+    rows = [[p["servers"], *(p["joining"][key] for key in ("messages", "bytes", "lookups"))] for p in points]
+    return table("Two nodes join after many servers have come and gone",
+                 ["servers", "messages", "bytes", "lookups in vectors"], rows)
+
+
 def charts(by):
     spread, idle, catch_up = by("spread"), [p for p in by("idle") if p["records"] == 1000 and p["vector"] == p["nodes"]], by("catch-up")
     missed = [p for p in catch_up if p["missed"] == 100]
@@ -97,7 +103,8 @@ def main():
     def by(what):
         return [p for p in points if p["what"] == what]
 
-    tables = [("spread", spread_table), ("death", death_table), ("idle", idle_table), ("catch-up", catch_up_table), ("start", start_table)]
+    tables = [("spread", spread_table), ("death", death_table), ("idle", idle_table), ("catch-up", catch_up_table), ("start", start_table),
+              ("replacements", replacements_table)]
     print("\n".join(show(by(what)) for what, show in tables if by(what)))
     if options.plot:
         options.plot.write_text(picture(charts(by)))

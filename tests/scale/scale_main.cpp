@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 
+#include "tests/scale/old_farm.h"
 #include "tests/scale/points.h"
 
 namespace {
@@ -16,9 +17,11 @@ constexpr std::size_t kSmallTree = 1'000;
 
 std::string kinds(const Traffic& traffic) {
   static constexpr const char* names[] = {
-      "hello",  "announce",      "digest",      "ask",    "need",         "entries",
-      "want",   "piece",         "unavailable", "probe",  "probe_answer", "refusal",
-      "lookup", "lookup_answer", "settle",      "settled"};
+      "hello",        "announce",      "digest",       "ask",           "need",
+      "entries",      "want",          "piece",        "unavailable",   "probe",
+      "probe_answer", "refusal",       "lookup",       "lookup_answer", "settle",
+      "settled",      "history_query", "history_page", "vector_page"};
+  static_assert(std::size(names) == std::variant_size_v<Message>);
   std::string out;
   for (std::size_t kind = 0; kind < traffic.kinds.size(); ++kind) {
     if (traffic.kinds[kind].messages == 0) continue;
@@ -91,11 +94,25 @@ void starts_point(std::size_t nodes, std::size_t starts) {
   print(measure_start(*cluster));
 }
 
+std::string text(const Work& work) {
+  return fmt::format(R"({{"messages": {}, "bytes": {}, "lookups": {}, "cpu_ms": {:.0f}}})",
+                     work.messages, work.bytes, work.lookups, work.cpu_ms);
+}
+
+void replacements_points(const std::vector<std::size_t>& totals) {
+  OldFarm farm;
+  for (const std::size_t total : totals) {
+    const Work replacing = farm.replace_up_to(total), joining = farm.join_two();
+    line(R"({{"what": "replacements", "servers": {}, "replacing": {}, "joining": {}}})", total,
+         text(replacing), text(joining));
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   CLI::App app("Cost in simulated clusters, as lines of JSON");
-  std::vector<std::size_t> nodes, records, starts;
+  std::vector<std::size_t> nodes, records, starts, replacements;
   std::size_t among = 3;
   app.add_option("--nodes", nodes,
                  "idle traffic, one change and a writer's death among that many nodes")
@@ -105,10 +122,14 @@ int main(int argc, char** argv) {
   app.add_option("--starts", starts,
                  "idle traffic and a restart after that many starts of each of ten nodes")
       ->delimiter(',');
+  app.add_option("--replacements", replacements,
+                 "two joins after that many servers have come and gone; ascending")
+      ->delimiter(',');
   app.add_option("--among", among, "nodes that have the trees of --records");
   CLI11_PARSE(app, argc, argv);
   for (const std::size_t n : nodes) nodes_point(n);
   for (const std::size_t n : records) records_point(among, n);
   for (const std::size_t n : starts) starts_point(10, n);
+  if (!replacements.empty()) replacements_points(replacements);
   return 0;
 }

@@ -4,6 +4,7 @@
 
 #include <cmath>
 
+#include "tests/scale/old_farm.h"
 #include "tests/scale/points.h"
 
 namespace syncline::scale {
@@ -69,6 +70,20 @@ TEST_P(ScaleTest, WhatADeadWriterToldAFewReachesAll) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Nodes, ScaleTest, testing::Values(3, 10, 20));
+
+TEST(OldFarmTest, AReplacementCostsTheSameAtAnyAgeAndAJoinGrowsLinearly) {
+  constexpr std::size_t kYoung = 500, kTimes = 4;
+  OldFarm farm;
+  const Work first = farm.replace_up_to(kYoung), young = farm.join_two();
+  farm.replace_up_to((kTimes - 1) * kYoung);
+  const Work last = farm.replace_up_to(kTimes * kYoung), old = farm.join_two();
+  EXPECT_GT(first.lookups, kYoung);
+  EXPECT_LT(last.lookups, first.lookups * 3 / 2);
+  EXPECT_LT(old.messages, young.messages * (kTimes + 1));
+  EXPECT_LT(old.bytes, young.bytes * (kTimes + 1));
+  EXPECT_LT(old.lookups, young.lookups * (kTimes + 1));
+  EXPECT_LT(old.bytes, 2 * kTimes * kYoung * 1000);  // for each newcomer and former server
+}
 
 TEST(ScaleDeterminismTest, TheSameAgain) {
   const CatchUp one = catch_up_of(5, kTree, 50), other = catch_up_of(5, kTree, 50);

@@ -53,7 +53,7 @@ ReplicaOptions ElasticServer::replica_options() {
   for (const Member& member : home_.members) options.members.push_back(member.node);
   for (auto& byte : options.actor_secret.bytes) byte = static_cast<std::uint8_t>(random_.next());
   options.actor = LogSigner(id, options.actor_secret).actor();
-  options.actor_certificate = encode_actor({options.actor, id, {}});
+  options.actor_certificate = encode_actor({options.actor, id, {}, options.name});
   options.random_seed = random_.next();
   options.folders[kFirstFolder] = {.history = kNoHistory};
   options.founder = false;

@@ -61,11 +61,12 @@ void Node::start() {
   if (runs_next_release()) world_.next_release_actors.insert_or_assign(options.actor, signer);
   own_actors_.insert(options.actor);
   if (is_windows()) world_.windows_actors.insert(options.actor);
-  options.actor_certificate = encode_actor({options.actor, options.self, {}});
+  options.actor_certificate = encode_actor({options.actor, options.self, {}, name_});
   options.random_seed = actor.next();
   options.whole_from_paths = 1;
   if (!given_up_) options.folders[1] = folder_settings();
   if (world_.conditions.one_near != 0) options.gossip = {.all_up_to = 0, .factor = limits::members};
+  if (world_.conditions.many_logs != 0) options.gossip.few_logs = 1;
   p->replica = std::make_unique<Replica>(*p->index, options);
   process_ = std::move(p);
   sleeping_.reset();

@@ -118,8 +118,9 @@ struct Conditions {
   std::uint64_t owners = 0;
   // If 1, a node announces others' writes at once to only one neighbour, as in a large cluster.
   std::uint64_t one_near = 0;
-  std::uint64_t history = 0;  // 1: the nodes keep past versions
-  std::uint64_t rewinds = 0;  // rounds of damage and rewind at the end
+  std::uint64_t many_logs = 0;  // 1: two logs count as many, as if the cluster were old
+  std::uint64_t history = 0;    // 1: the nodes keep past versions
+  std::uint64_t rewinds = 0;    // rounds of damage and rewind at the end
   // The node whose application is hostile, counted from 1. Only a Siege judges such a schedule.
   std::uint64_t hostile = 0;
   std::uint64_t disk_bytes = 0;  // 0: endless. Applications may write beyond it

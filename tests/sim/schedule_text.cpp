@@ -150,6 +150,7 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "no_exchange") return &w.no_exchange;
   if (name == "late_nodes") return &w.late_nodes;
   if (name == "next_release") return &w.next_release;
+  if (name == "many_logs") return &w.many_logs;
   if (name == "one_near") return &w.one_near;
   if (name == "faultless") return &w.faultless;
   if (name == "history") return &w.history;
@@ -229,7 +230,7 @@ std::string to_text(const Schedule& schedule) {
         "no_leases",      "no_exchange",    "late_nodes",    "next_release",     "one_near",
         "faultless",      "owners",         "windows",       "receive_only",     "send_only",
         "modes_end",      "history",        "rewinds",       "hostile",          "disk_bytes",
-        "brake"}) {
+        "brake",          "many_logs"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

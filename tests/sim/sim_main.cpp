@@ -130,7 +130,7 @@ int main(int argc, char** argv) {
   std::uint64_t seed = 0, first = 1, count = 2000, failures = 10, rewinds = 0;
   double minutes = 0;
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
-  bool bursts = false, hostile = false, elastic = false;
+  bool bursts = false, hostile = false, elastic = false, many_logs = false;
   std::size_t events = 1000, replacements = 0;
   std::string file;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
@@ -150,6 +150,7 @@ int main(int argc, char** argv) {
   app.add_option("--events", events, "with --elastic: how many scale events each seed has");
   app.add_option("--replacements", replacements, "only this: the cost of so many new servers");
   app.add_flag("--windows", windows, "with any profile: some nodes have Windows disks");
+  app.add_flag("--many-logs", many_logs, "with any profile: nodes catch up as in an old cluster");
   app.add_flag("--history", history, "keep past versions, and rewind; --mixed does so too");
   app.add_option("--rewinds", rewinds,
                  "end every schedule with so many rounds of damage and rewind");
@@ -182,6 +183,7 @@ int main(int argc, char** argv) {
     if (mixed || history) schedule = with_history(std::move(schedule));
     if (rewinds > 0) schedule.conditions.history = 1, schedule.conditions.rewinds = rewinds;
     schedule.strict = strict;
+    schedule.conditions.many_logs = many_logs;
     if (windows) schedule = with_windows(std::move(schedule));
     return fair ? make_fair(std::move(schedule)) : schedule;
   };

@@ -142,6 +142,14 @@ TEST(MixedReleasesTest, NewFieldsSurviveOlderNodes) {
   EXPECT_GT(relayed, 100u);
 }
 
+TEST(ManyLogsTest, EveryInvariantHolds) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    Schedule schedule = make_fair(make_wide_schedule(seed));
+    schedule.conditions.many_logs = 1;
+    ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
+  }
+}
+
 TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const Outcome a = simulate(make_schedule(seed)), b = simulate(make_schedule(seed), true);

@@ -7,6 +7,7 @@
 #include "node/replica/api/folder_settings.h"
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
+#include "protocol/limits.h"
 
 namespace syncline {
 
@@ -16,10 +17,13 @@ struct ReadyLimits {
   bool without_majority = false;     // stay ready when cut off from the majority
 };
 
-// Which peers are told at once that another node's version has arrived here.
 struct GossipLimits {
+  // Which peers are told at once that another node's version has arrived here.
   std::size_t all_up_to = 8;  // with up to this many links: all peers
   std::size_t factor = 2;     // with more: the peers at distance 1, factor, factor², ... by id
+  // Work on up to this many logs is done at once, and messages list them. See Pace and Claims.
+  std::size_t few_logs = 64;
+  std::size_t actors = limits::actors;  // lower only in tests
 };
 
 // The settings of a Replica at its start.

@@ -65,6 +65,7 @@ class Env {
 
   // Keeps a part's own state across restarts. load() returns "" for an unknown name.
   void save(std::string_view name, BytesView value) { store_.put_meta(name, value); }
+  void discard(std::string_view name) { store_.drop_meta(name); }
   Bytes load(std::string_view name) const { return index.meta(name).value_or(Bytes{}); }
 
   JobId new_job_id() { return ++last_job_id_; }

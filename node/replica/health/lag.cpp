@@ -28,21 +28,27 @@ void LagMeter::measure(bool ready) {
 bool LagMeter::has_pending_goal() const {
   if (!any_tree(trees_, [](const Tree& tree) { return tree.folder().counts().pending > 0; }))
     return false;
-  VersionVector goal = start_vector_;
-  for (const auto& [node, peer] : gossip_.peers) goal.merge(peer.catch_up_goal);
-  return any_tree(trees_, [&](const Tree& tree) { return tree.has_pending(goal, false); });
+  return any_tree(trees_, [&](const Tree& tree) {
+    return tree.has_pending(start_vector_, false) || gossip_.peers.any([&](const Peer& peer) {
+      return tree.has_pending(peer.catch_up_goal.vector(), false);
+    });
+  });
 }
 
 void LagMeter::measure_missing() {
+  std::size_t leads = 0;
+  for (const auto& [node, peer] : gossip_.peers) leads += peer.leads.size();
+  if (!pace_.allows(env_, leads)) return;
   const VersionVector& own = env_.index.vector();
   VersionVector missing;
   for (const auto& [node, peer] : gossip_.peers) {
+    VersionVector of_peer;
     for (const ActorId& actor : peer.leads) {
       // One member's wrong clock must not take all others out of service.
-      if (peer.vector.get(actor) > own.get(actor) &&
-          !gossip_.clock.refuses(actor, ClockGuard::kRefusalMs))
-        missing.raise(actor, peer.vector.get(actor));
+      if (!gossip_.clock.refuses(actor, ClockGuard::kRefusalMs))
+        of_peer.raise(actor, peer.vector.get(actor));
     }
+    missing.merge(of_peer.beyond(own));
   }
   missing_ = 0;
   for (const auto& [actor, seq] : missing.entries()) missing_ += seq - own.get(actor);

@@ -1,5 +1,5 @@
 #pragma once
-#include "node/replica/base/env.h"
+#include "node/replica/base/pace.h"
 #include "protocol/limits.h"
 
 namespace syncline::core {
@@ -14,37 +14,31 @@ class Horizon {
  public:
   explicit Horizon(Env& env) : env_(env), held_(load(kName)), own_(load(kOwnName)) {
     claimed_ = held_;
+    rises_ = held_.empty() ? 0 : 1;
   }
 
   const VersionVector& held() const { return held_; }
   bool covers(const Dot& dot) const { return claimed_.covers(dot); }
+  bool covers(const VersionVector& vector) const { return claimed_.covers(vector); }
+  // Changes whenever held() rises. Zero while that is empty.
+  std::uint64_t rises() const { return rises_; }
 
-  // True if this node has had the version, or a successor, for as long as it keeps tombstones. If
-  // the index lacks that version's path, the path was deleted. A peer's claim proves no such thing:
-  // this node may be new, and the successor still on its way.
+  // True if the version is below a horizon that this node has confirmed. If the index lacks that
+  // version's path, the path was deleted. A peer's claim alone proves no such thing: this node may
+  // be new, and the successor still on its way.
   bool has_outlived(const Dot& dot) const { return own_.covers(dot); }
 
-  // Raises the horizon to a vector that this node itself has held for that long.
-  void raise_own(const VersionVector& snapshot) {
-    own_ = snapshot;
-    save(kOwnName, own_);
-    raise(snapshot);
+  // Call while every member holds held(), and this node lacks nothing of theirs.
+  void confirm() {
+    if (std::exchange(own_, held_) != held_) save(kOwnName, own_);
   }
   void raise(const VersionVector& claim) {
-    for (const auto& [actor, seq] : claim.entries()) {
-      if (claimed_.entries().size() < limits::actors || env_.index.vector().get(actor) > 0)
-        claimed_.raise(actor, seq);
-    }
-    update();
+    claimed_.merge(claimed_.size() < limits::actors ? claim : claim.within(env_.index.vector()));
+    take_held();
   }
   // Call now and then, while logs arrive.
   void update() {
-    if (held_ == claimed_) return;
-    const VersionVector before = held_;
-    for (const auto& [actor, seq] : env_.index.vector().entries()) {
-      if (const auto both = std::min(seq, claimed_.get(actor))) held_.raise(actor, both);
-    }
-    if (held_ != before) save(kName, held_);
+    if (lacks_logs_ && pace_.allows(env_, claimed_.size())) take_held();
   }
 
  private:
@@ -61,8 +55,20 @@ class Horizon {
     env_.save(name, out.data());
   }
 
+  void take_held() {
+    const VersionVector risen = claimed_.within(env_.index.vector()).beyond(held_);
+    held_.merge(risen);
+    lacks_logs_ = held_ != claimed_;
+    if (risen.empty()) return;
+    ++rises_;
+    save(kName, held_);
+  }
+
   Env& env_;
   VersionVector claimed_, held_, own_;
+  bool lacks_logs_ = false;  // of the claims
+  std::uint64_t rises_ = 0;
+  Pace pace_;
 };
 
 }  // namespace syncline::core

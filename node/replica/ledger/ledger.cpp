@@ -197,6 +197,7 @@ void Ledger::store(const Record& record, const PathEntry& entry) {
   if (record.folder != kClusterFolder) return;
   value_paths.on_stored(record.path, entry);
   if (record.path.starts_with("members/") || record.path.starts_with("gone/")) members.invalidate();
+  if (record.path.starts_with("actors/")) members.keep_name(record.content.target);
   env_.emit(MembersChanged{});
 }
 
@@ -261,13 +262,18 @@ void Ledger::prune_context(VersionVector& context) const {
   for (const Run& run : runs) context.raise(run.seen.actor, run.seen.seq);
 }
 
+// True if a version of this time may be as old as the horizon's. A member can claim any horizon.
+bool Ledger::is_old(Hlc time) const {
+  return time.epoch() < clock.epoch() || time.ms() + kTombstoneMs < env_.now.wall_ms;
+}
+
 void Ledger::collect(const Record& live) {
   // A forgotten member that comes back by mistake is forgotten again. Other values must stay
   // deleted.
   const bool may_go = live.folder != kClusterFolder || is_within(live.path, "members") ||
                       is_within(live.path, "away");
-  if (live.content.kind != Kind::deleted || !may_go || !horizon.held().covers(live.dot) ||
-      get(live.folder, live.path).disk ||
+  if (live.content.kind != Kind::deleted || !may_go || !is_old(live.hlc) ||
+      !horizon.held().covers(live.dot) || get(live.folder, live.path).disk ||
       !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))
     return;
   index_.erase(live.folder, live.path);

@@ -49,8 +49,8 @@ class Ledger {
   Hlc time_of(const Draft& draft);
   // Merges an entry of a peer's log.
   void accept(Entries::Item item, const NodeId& sender);
-  // Notes that this node holds the actor's log up to `seq`.
-  void advance(const ActorId& actor, std::uint64_t seq) { index_.advance(actor, seq); }
+  // Notes that this node holds the logs up to these positions.
+  void advance(const VersionVector& positions) { index_.advance(positions); }
   // Writes directory versions where live paths at or below `path` lack their directory.
   void revive_directories(FolderId folder, const std::string& path);
 
@@ -73,6 +73,7 @@ class Ledger {
               const NodeId& sender);
   bool merge_into(PathEntry& entry, const Record& record);
   void store(const Record& record, const PathEntry& entry);
+  bool is_old(Hlc time) const;
   void repeat_deletion(Record version);
   void undo_loss(FolderId folder, const std::string& path);
   void prune_context(VersionVector& context) const;

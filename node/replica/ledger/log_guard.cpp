@@ -20,6 +20,7 @@ LogGuard::LogGuard(Index& index, const ReplicaOptions& options)
     : index_(index),
       self_(options.self),
       cluster_(options.cluster),
+      max_actors_(options.gossip.actors),
       signer_(self_, options.actor_secret) {
   assert(options.actor == own_actor_);
   for (const auto& entry : index.vector().entries()) logs_.try_emplace(entry.actor);
@@ -68,11 +69,11 @@ Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
   });
 }
 
-// A version vector must fit into a Hello, or no link would come up again. After a flood of actors
-// the reserve still lets each peer introduce its own.
+// The version vector must stay within its limit, or no link would come up again. After a flood of
+// actors the reserve still lets each peer introduce its own.
 bool LogGuard::make_room(const NodeId& sender, const Entries& entries) {
-  if (logs_.size() < limits::actors) return true;
-  return logs_.size() < limits::actors + limits::reserved_actors && entries.head &&
+  if (logs_.size() < max_actors_) return true;
+  return logs_.size() < max_actors_ + limits::reserved_actors && entries.head &&
          entries.head->node == sender && reserve_used_[sender]++ < limits::reserved_actors_per_peer;
 }
 
@@ -129,25 +130,23 @@ std::optional<Need> LogGuard::next_need(const Unconfirmed& logs, const VersionVe
   return std::nullopt;
 }
 
-std::vector<LogGuard::Request> LogGuard::take_due(std::uint64_t mono_ms,
-                                                  const PeerVectors& vectors) {
-  std::vector<Request> requests;
-  for (auto& [node, logs] : unconfirmed_) {
-    if (!logs.due_ms) logs.due_ms = mono_ms + kConfirmDelayMs;
-    if (mono_ms < *logs.due_ms) continue;
-    auto need = next_need(logs, vectors(node));
-    logs.due_ms = mono_ms + (need ? kConfirmRetryMs : kConfirmDelayMs);
-    if (need) requests.push_back({node, *std::move(need)});
-  }
-  return requests;
+std::optional<Need> LogGuard::take_due(const NodeId& node, const VersionVector* peer,
+                                       std::uint64_t mono_ms) {
+  const auto found = unconfirmed_.find(node);
+  if (found == unconfirmed_.end()) return std::nullopt;
+  Unconfirmed& logs = found->second;
+  if (!logs.due_ms) logs.due_ms = mono_ms + kConfirmDelayMs;
+  if (mono_ms < *logs.due_ms) return std::nullopt;
+  auto need = next_need(logs, peer);
+  logs.due_ms = mono_ms + (need ? kConfirmRetryMs : kConfirmDelayMs);
+  return need;
 }
 
-bool LogGuard::idle(const PeerVectors& vectors) const {
-  return std::ranges::none_of(unconfirmed_, [&](const auto& of_node) {
-    // The peer's vector may be stale. Once it has caught up with ours, a request follows.
-    const VersionVector* peer = vectors(of_node.first);
-    return peer && (next_need(of_node.second, peer) || next_need(of_node.second, &index_.vector()));
-  });
+// The peer's vector may be stale. Once it has caught up with ours, a request follows.
+bool LogGuard::is_confirmed(const NodeId& node, const VersionVector& peer) const {
+  const auto logs = unconfirmed_.find(node);
+  return logs == unconfirmed_.end() ||
+         !(next_need(logs->second, &peer) || next_need(logs->second, &index_.vector()));
 }
 
 void LogGuard::track(const ActorId& actor, const Log& log) {

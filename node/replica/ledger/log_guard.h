@@ -1,5 +1,4 @@
 #pragma once
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -22,13 +21,6 @@ namespace syncline {
 // Keeps one meta value per actor in the index, which must outlive it. Runs on the replica's thread.
 class LogGuard {
  public:
-  // Returns the version vector of a peer, or null if the peer is not linked.
-  using PeerVectors = std::function<const VersionVector*(const NodeId&)>;
-  struct Request {
-    NodeId peer;
-    Need need;
-  };
-
   LogGuard(Index& index, const ReplicaOptions& options);
 
   // Notes that this node's actor has written entry `seq`. Call it before the index commits.
@@ -51,10 +43,12 @@ class LogGuard {
   // Notes that the items have been merged. `held` is the position from before the merge.
   void merged(const NodeId& sender, const Entries& entries, std::uint64_t held);
 
-  // Returns the requests to send now, at most one per peer. Call it at least once a second.
-  std::vector<Request> take_due(std::uint64_t mono_ms, const PeerVectors& vectors);
-  // True if no linked peer has anything to repeat.
-  bool idle(const PeerVectors& vectors) const;
+  // Returns the request to send to this node now, if any. `peer` is its version vector, or null if
+  // it is not linked. Call it at least once a second for each member.
+  std::optional<Need> take_due(const NodeId& node, const VersionVector* peer,
+                               std::uint64_t mono_ms);
+  // True if the linked node, which holds `peer`, has nothing to repeat.
+  bool is_confirmed(const NodeId& node, const VersionVector& peer) const;
 
  private:
   struct Log {
@@ -77,6 +71,7 @@ class LogGuard {
   Index& index_;
   NodeId self_;
   std::optional<ClusterId> cluster_;
+  std::size_t max_actors_;
   LogSigner signer_;
   ActorId own_actor_ = signer_.actor();
   std::map<ActorId, Log> logs_;  // of every known actor

@@ -47,6 +47,19 @@ NodeId MemberIds::node_of(const ActorId& actor) const {
   return certificate && certificate->actor == actor ? certificate->node : NodeId{};
 }
 
+static std::string writer_name_key(const NodeId& node) {
+  return Bytes("name/").append(node.view());
+}
+
+std::string MemberIds::name_of(const NodeId& node) const {
+  return env_.load(writer_name_key(node));
+}
+
+void MemberIds::keep_name(BytesView certificate) {
+  if (const auto actor = decode_actor(certificate); actor && !actor->name.empty())
+    env_.save(writer_name_key(actor->node), actor->name);
+}
+
 void MemberIds::set_verified(std::vector<NodeId> members, std::vector<NodeId> absent) {
   absent_ = {absent.begin(), absent.end()};
   given_ = std::move(members);

@@ -10,7 +10,7 @@ namespace syncline::core {
 // The members of the cluster, and which member is behind which actor.
 class MemberIds {
  public:
-  explicit MemberIds(const Env& env) : env_(env), given_(env.options.members) {}
+  explicit MemberIds(Env& env) : env_(env), given_(env.options.members) {}
 
   // Ascending, and without the absent. This node is among them once its own record exists.
   const std::vector<NodeId>& ids() const { return roll().ids; }
@@ -30,6 +30,10 @@ class MemberIds {
   NodeId node_of(const ActorId& actor) const;
   // True if this node wrote the version, in this run or an earlier one.
   bool is_own(const Dot& dot) const { return node_of(dot.actor) == env_.options.self; }
+  // See Replica::name_of().
+  std::string name_of(const NodeId& node) const;
+  // Call with each certificate of an actor that is stored.
+  void keep_name(BytesView certificate);
 
   // See Replica::set_members().
   void set_verified(std::vector<NodeId> members, std::vector<NodeId> absent);
@@ -43,7 +47,7 @@ class MemberIds {
   };
   const Roll& roll() const;
 
-  const Env& env_;
+  Env& env_;
   std::vector<NodeId> given_;
   std::set<NodeId> absent_;
   bool verified_ = false;

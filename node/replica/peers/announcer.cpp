@@ -8,6 +8,11 @@ constexpr std::uint64_t kDigestMs = 15'000;
 constexpr std::uint64_t kQuietMs = 1'000;  // after this long without news most vectors are equal
 constexpr std::uint64_t kMaxDigestDelayMs = 5'000;
 
+// A Hello has three vectors, and an Announce of a fourth may follow before the Hello has left.
+constexpr std::size_t kMaxEntryBytes = ActorId::size + 10;
+static_assert(4 * limits::page_entries * kMaxEntryBytes < limits::message_bytes);
+static_assert(4 * limits::vector_entries * kMaxEntryBytes < limits::link_control_queue_bytes);
+
 Hash128 digest_of(const VersionVector& vector) {
   Writer out;
   write(out, vector);
@@ -15,20 +20,38 @@ Hash128 digest_of(const VersionVector& vector) {
 }
 
 void Announcer::on_link_up(Peer& peer) {
-  peer.told = {env_.index.vector(), ledger_.log.actor(), fit, false, standing};
+  peer.told = {.own_seq = ledger_.log.last_seq(),
+               .actor = ledger_.log.actor(),
+               .fit = fit,
+               .standing = standing};
   schedule_digest(peer);
   greet(peer);
 }
 
+// Sends all pages of the vector but the last one, which it returns.
+VersionVector Announcer::send_pages(const Peer& peer, VectorPage::Of of,
+                                    const VersionVector& vector) {
+  VersionVector page;
+  for (const auto& [actor, seq] : vector.entries()) {
+    if (page.size() == limits::page_entries)
+      env_.send(peer.node, Lane::control, VectorPage{of, std::exchange(page, {})});
+    page.raise(actor, seq);
+  }
+  return page;
+}
+
 void Announcer::greet(const Peer& peer) {
+  using Of = VectorPage::Of;
   env_.send(peer.node, Lane::control,
             Hello{.name = env_.options.name,
                   .wall_ms = env_.now.wall_ms,
                   .actor = ledger_.log.actor(),
                   .ready = fit,
-                  .vector = env_.index.vector(),
+                  .vector = send_pages(peer, Of::vector, env_.index.vector()),
                   .epoch = ledger_.clock.epoch(),
-                  .horizon = ledger_.horizon.held(),
+                  .horizon = send_pages(peer, Of::horizon, ledger_.horizon.held()),
+                  .snapshot = send_pages(peer, Of::snapshot, collector_.next_snapshot()),
+                  .snapshot_due_ms = collector_.next_due_ms(),
                   .standing = standing});
 }
 
@@ -53,6 +76,7 @@ void Announcer::on_peers_changed() {
 void Announcer::on_advance(const ActorId& actor) {
   advanced_ms_ = env_.now.mono_ms;
   for (auto& [node, peer] : peers_) {
+    if (actor != env_.options.actor) peer.told.news.insert(actor);
     const bool concerned = actor == env_.options.actor
                                ? !peer.push.on || peer.told.actor != actor
                                : peer.told.is_neighbour || peer.actor == actor;
@@ -71,13 +95,28 @@ void Announcer::schedule(Peer& peer, std::uint64_t at_ms) {
   due_ms_ = std::min(due_ms_, at_ms);
 }
 
+VersionVector Announcer::untold(const Peer& peer, bool everything) const {
+  const auto entries_of = [this](const std::set<ActorId>& actors) {
+    VersionVector entries;
+    for (const ActorId& actor : actors) entries.raise(actor, env_.index.vector().get(actor));
+    return entries;
+  };
+  VersionVector entries = entries_of(peer.told.news);
+  if (everything) entries.merge(entries_of(peer.told.digested));
+  if (everything || peer.told.own_seq < ledger_.log.last_seq())
+    entries.raise(env_.options.actor, ledger_.log.last_seq());
+  return entries;
+}
+
 void Announcer::announce(Peer& peer, bool everything) {
-  Announce message{ledger_.log.actor(), fit, {}, behind, standing};
-  for (const auto& [actor, seq] : env_.index.vector().entries()) {
-    if (everything || peer.told.vector.get(actor) < seq) message.vector.raise(actor, seq);
-  }
+  const Announce message{ledger_.log.actor(), fit,
+                         send_pages(peer, VectorPage::Of::vector, untold(peer, everything)), behind,
+                         standing};
+  ++peer.told.announces;
   peer.told.announce_ms = kNever;
-  peer.told.vector = env_.index.vector();
+  peer.told.news.clear();
+  if (everything) peer.told.digested.clear();
+  peer.told.own_seq = ledger_.log.last_seq();
   peer.told.actor = message.actor;
   peer.told.fit = fit;
   peer.told.behind = behind;
@@ -89,8 +128,8 @@ void Announcer::announce_news(Peer& peer) {
   Peer::Told& told = peer.told;
   told.announce_ms = kNever;
   told.unacknowledged_bytes = 0;
-  if (told.actor != ledger_.log.actor() || told.fit != fit ||
-      !told.vector.covers(env_.index.vector()))
+  if (told.actor != ledger_.log.actor() || told.fit != fit || !told.news.empty() ||
+      told.own_seq < ledger_.log.last_seq())
     announce(peer);
 }
 
@@ -108,7 +147,8 @@ void Announcer::send_digest(Peer& peer) {
   if (env_.now.mono_ms < quiet_ms) announce_news(peer);
   schedule_digest(peer);
   env_.send(peer.node, Lane::control, Digest{digest_of(env_.index.vector())});
-  peer.told.vector = env_.index.vector();
+  peer.told.digested.merge(std::exchange(peer.told.news, {}));
+  peer.told.own_seq = ledger_.log.last_seq();
 }
 
 void Announcer::tick() {

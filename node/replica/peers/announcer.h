@@ -1,6 +1,6 @@
 #pragma once
 #include "node/replica/ledger/ledger.h"
-#include "node/replica/peers/peers.h"
+#include "node/replica/peers/tombstone_collector.h"
 
 namespace syncline::core {
 
@@ -10,8 +10,8 @@ Hash128 digest_of(const VersionVector& vector);
 // Tells the peers what this node holds and whether it is fit for readers: Hello, Announce, Digest.
 class Announcer {
  public:
-  Announcer(Env& env, const Ledger& ledger, Peers& peers)
-      : env_(env), ledger_(ledger), peers_(peers) {}
+  Announcer(Env& env, const Ledger& ledger, Peers& peers, const TombstoneCollector& collector)
+      : env_(env), ledger_(ledger), peers_(peers), collector_(collector) {}
 
   // Fit for readers by our own account. The peers' waits count on a node that says so.
   bool fit = false;
@@ -27,13 +27,17 @@ class Announcer {
   void on_received(Peer& peer, std::size_t bytes);
 
   void greet(const Peer& peer);
-  // Sends the entries of our vector that the peer has not been told, or all of them.
+  // Sends the entries of our vector that the peer has not been told. With `everything` the peer
+  // then knows the whole vector for sure: neither pushes nor digests count as having told it.
   void announce(Peer& peer, bool everything = false);
+  // Returns the entries that announce() would send.
+  VersionVector untold(const Peer& peer, bool everything) const;
 
   void tick();
   std::uint64_t next_tick_ms() const { return due_ms_; }
 
  private:
+  VersionVector send_pages(const Peer& peer, VectorPage::Of of, const VersionVector& vector);
   void schedule(Peer& peer, std::uint64_t at_ms);
   void announce_news(Peer& peer);
   void schedule_digest(Peer& peer);
@@ -42,6 +46,7 @@ class Announcer {
   Env& env_;
   const Ledger& ledger_;
   Peers& peers_;
+  const TombstoneCollector& collector_;
   std::uint64_t due_ms_ = kNever;
   std::uint64_t advanced_ms_ = 0;  // when our vector last rose
 };

@@ -2,23 +2,30 @@
 
 namespace syncline::core {
 
-constexpr std::string_view kClaimsKey = "claims";
+constexpr std::string_view kClaimPrefix = "claim/";
 constexpr std::uint64_t kMinClaimMs = 2'000, kMaxClaimMs = 60'000;
 
+static Bytes claim_key(const ActorId& actor) { return Bytes(kClaimPrefix).append(actor.view()); }
+
 Claims::Claims(Env& env, const Peers& peers) : env_(env), peers_(peers) {
-  const Bytes saved = env.load(kClaimsKey);
-  for (Reader in(saved); in.ok() && in.left() > 0;) {
-    const auto actor = in.id<ActorId>();
-    const std::uint64_t merged = in.u64();
-    if (in.ok() && env.index.vector().get(actor) < merged)
-      claims_[actor] = {.merged = merged, .until_ms = kMinClaimMs};
+  for (const auto& [name, value] : env.index.metas(kClaimPrefix)) {
+    Reader key(BytesView(name).substr(kClaimPrefix.size())), in(value);
+    const auto actor = key.id<ActorId>();
+    const std::uint64_t merged = in.varint();
+    if (key.done() && env.index.vector().get(actor) < merged)
+      claims_[actor] = {.merged = merged, .until_ms = kMinClaimMs, .is_saved = true};
   }
 }
 
-void Claims::save() {
-  Writer out;
-  for (const auto& [actor, claim] : claims_) out.id(actor), out.u64(claim.merged);
-  if (env_.load(kClaimsKey) != out.data()) env_.save(kClaimsKey, out.data());
+void Claims::Claim::withdraw() {
+  upto = 0;
+  needs = {};
+  sources.clear();
+}
+
+void Claims::erase(const ActorId& actor) {
+  if (claims_.at(actor).is_saved) env_.discard(claim_key(actor));
+  claims_.erase(actor);
 }
 
 std::uint64_t Claims::taken_upto(const ActorId& actor) const {
@@ -29,55 +36,114 @@ std::uint64_t Claims::taken_upto(const ActorId& actor) const {
 bool Claims::keep_waiting(const ActorId& actor, std::uint64_t seq) {
   const auto it = claims_.find(actor);
   if (it == claims_.end() || it->second.upto < seq) return false;
-  if (env_.now.mono_ms < it->second.until_ms) return true;
-  it->second.upto = 0;
-  it->second.needs = {};
+  if (env_.now.mono_ms < it->second.until_ms || !it->second.sources.empty()) return true;
+  it->second.withdraw();
   return false;
 }
 
-std::vector<Dot> Claims::add(const Entries& merged) {
-  if (claims_.empty() && env_.index.vector().covers(merged.needs))
-    return {{merged.actor, merged.upto}};
-  Claim& added = claims_[merged.actor];
-  added.upto = merged.upto;
-  added.merged = std::max(added.merged, merged.upto);
-  added.needs.merge(merged.needs);
-  added.backoff_ms = std::clamp(2 * added.backoff_ms, kMinClaimMs, kMaxClaimMs);
-  added.until_ms = env_.now.mono_ms + added.backoff_ms;
+void Claims::on_link_down(const NodeId& node) {
+  if (sources_.erase(node) == 0) return;
+  for (auto& [actor, claim] : claims_) {
+    if (claim.sources.contains(node)) claim.withdraw();
+  }
+}
 
-  // Claims may need each other. Finds the largest set whose needs are met if all of it counts.
-  std::vector<Dot> met;
-  for (const auto& [actor, claim] : claims_) {
-    if (claim.upto > 0) met.push_back({actor, claim.upto});
+void Claims::add_source(const Peer& sender, const VersionVector& listed) {
+  Source& source = sources_[sender.node];
+  source.listed.merge(listed);
+  if (std::exchange(source.announces, sender.announces) == sender.announces) return;
+  source.announced = sender.vector.beyond(env_.index.vector());
+  source.listed = source.listed.beyond(sender.vector);
+}
+
+// Returns the number of logs that find_met() looks at.
+std::size_t Claims::size() const {
+  std::size_t logs = claims_.size();
+  for (const auto& [node, source] : sources_)
+    logs = std::max(logs, source.announced.size() + source.listed.size());
+  return logs;
+}
+
+VersionVector Claims::add(const Peer& sender, const Entries& merged) {
+  Claim& claim = claims_[merged.actor];
+  claim.upto = merged.upto;
+  claim.merged = std::max(claim.merged, merged.upto);
+  claim.backoff_ms = std::clamp(2 * claim.backoff_ms, kMinClaimMs, kMaxClaimMs);
+  claim.until_ms = env_.now.mono_ms + claim.backoff_ms;
+  if (merged.needs_announced) {
+    claim.sources.insert(sender.node);
+    add_source(sender, merged.needs);
+  } else {
+    claim.needs.merge(merged.needs);
   }
-  VersionVector held;
-  do {
-    held = env_.index.vector();
-    for (const Dot& position : met) held.raise(position);
-  } while (std::erase_if(met, [&](const Dot& d) { return !held.covers(claims_[d.actor].needs); }) >
-           0);
-  for (const Dot& position : met) {
-    Claim& claim = claims_[position.actor];
-    claim.upto = 0;
-    claim.needs = {};
-    if (claim.merged <= held.get(position.actor)) claims_.erase(position.actor);
+
+  VersionVector met;
+  if (size() <= env_.options.gossip.few_logs)
+    met = find_met();
+  else if (claim.sources.empty() && env_.index.vector().covers(claim.needs))
+    met.raise(merged.actor, merged.upto);  // tick() looks at the others
+  count(met);
+  if (const auto rest = claims_.find(merged.actor); rest != claims_.end()) {
+    Writer out;
+    out.varint(rest->second.merged);
+    env_.save(claim_key(merged.actor), out.data());
+    rest->second.is_saved = true;
   }
-  save();
   return met;
+}
+
+// Claims may need each other. Finds the largest set whose needs are met if all of it counts.
+VersionVector Claims::find_met() const {
+  VersionVector met;
+  for (const auto& [actor, claim] : claims_) met.raise(actor, claim.upto);
+  const auto is_met = [&](const VersionVector& needs) {
+    return met.covers(needs.beyond(env_.index.vector()));
+  };
+  for (std::size_t before = 0; before != met.size();) {
+    before = met.size();
+    std::set<NodeId> met_sources;
+    for (const auto& [node, source] : sources_) {
+      if (is_met(source.announced) && is_met(source.listed)) met_sources.insert(node);
+    }
+    VersionVector rest;
+    for (const auto& [actor, upto] : met.entries()) {
+      const Claim& claim = claims_.at(actor);
+      if (std::ranges::includes(met_sources, claim.sources) && is_met(claim.needs))
+        rest.raise(actor, upto);
+    }
+    met = std::move(rest);
+  }
+  return met;
+}
+
+// Ends the claims of positions that count as held.
+void Claims::count(const VersionVector& positions) {
+  for (const auto& [actor, seq] : positions.entries()) {
+    Claim& claim = claims_.at(actor);
+    claim.withdraw();
+    if (claim.merged <= seq) erase(actor);
+  }
+  if (claims_.empty()) sources_.clear();
+}
+
+VersionVector Claims::tick() {
+  if (claims_.empty() || !pace_.allows(env_, size())) return {};
+  VersionVector positions = find_met();
+  if (positions.empty()) positions = expire();
+  count(positions);
+  return positions;
 }
 
 // If no peer has more of a log, its holders have lost the rest. Then our part has to count, or they
 // would never ask for it.
-std::vector<Dot> Claims::expire() {
-  std::vector<Dot> expired;
-  if (claims_.empty() || peers_.empty()) return expired;
+VersionVector Claims::expire() const {
+  VersionVector expired;
+  if (peers_.empty()) return expired;
   const bool all_linked = peers_.all_members_linked();
   for (const auto& [actor, claim] : claims_) {
     const bool due = all_linked || env_.now.mono_ms >= claim.until_ms + kMaxClaimMs;
-    if (due && !peers_.has_more_of(actor)) expired.push_back({actor, claim.merged});
+    if (due && !peers_.has_more_of(actor)) expired.raise(actor, claim.merged);
   }
-  for (const Dot& position : expired) claims_.erase(position.actor);
-  if (!expired.empty()) save();
   return expired;
 }
 

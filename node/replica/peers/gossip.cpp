@@ -10,8 +10,9 @@ Gossip::Gossip(Env& env, Ledger& ledger)
     : peers(env, ledger.members),
       problems(env, kClusterFolder),
       clock(env, ledger, peers, problems),
-      announcer(env, ledger, peers),
-      sender(env, ledger, peers, clock),
+      collector(env, ledger, peers),
+      announcer(env, ledger, peers, collector),
+      sender(env, ledger, peers, clock, announcer),
       receiver(env, ledger, peers, clock, announcer, problems),
       env_(env),
       ledger_(ledger) {}
@@ -21,7 +22,7 @@ void Gossip::on(const LinkPath& event) {
 }
 
 void Gossip::on(const LinkDown& event) {
-  if (const Peer* peer = peers.greeted(event.peer)) last_vectors_[event.peer] = peer->vector;
+  if (const Peer* peer = peers.greeted(event.peer)) remember(*peer);
   peers.remove(event.peer);
   announcer.on_peers_changed();
   receiver.on_link_down(event.peer);
@@ -44,13 +45,26 @@ std::optional<Message> Gossip::decode(Peer& peer, const SharedBytes& bytes) {
   if (!message && message.error().code != Error::Code::unsupported)  // of a later release
     problems.report(
         "", fmt::format("{} sent a {}; it was ignored", peer.name, message.error().message));
-  if (!message || (!peer.greeted && !std::holds_alternative<Hello>(*message))) return std::nullopt;
+  if (!message) return std::nullopt;
+  const bool greets =
+      std::holds_alternative<Hello>(*message) || std::holds_alternative<VectorPage>(*message);
+  if (!peer.greeted && !greets) return std::nullopt;
   if (std::holds_alternative<Entries>(*message)) announcer.on_received(peer, bytes.size());
   return *std::move(message);
 }
 
-bool Gossip::on(Peer& peer, const Hello& hello) {
+void Gossip::on(Peer& peer, const VectorPage& page) {
+  VersionVector& pages = peer.pages[page.of];
+  if (pages.size() < limits::vector_entries) pages.merge(page.entries);
+}
+
+bool Gossip::on(Peer& peer, Hello& hello) {
+  auto pages = std::exchange(peer.pages, {});
+  hello.vector.merge(pages[VectorPage::Of::vector]);
+  hello.horizon.merge(pages[VectorPage::Of::horizon]);
+  hello.snapshot.merge(pages[VectorPage::Of::snapshot]);
   ledger_.horizon.raise(hello.horizon);
+  collector.adopt(hello.snapshot, hello.snapshot_due_ms);
   if (peer.greeted) {
     clock.on_hello(peer, hello, false);
     return false;
@@ -73,7 +87,7 @@ bool Gossip::on(Peer& peer, const Hello& hello) {
   peer.actor = hello.actor;
   peer.catch_up_goal = hello.vector;
   peer.push.from_seq = ledger_.log.pushed_seq();
-  for (const auto& [actor, seq] : hello.vector.entries()) receiver.learn(peer, actor, seq);
+  receiver.learn(peer, hello.vector);
   announcer.on_peers_changed();
   clock.on_hello(peer, hello, true);
   receiver.on_greeted(peer);
@@ -97,12 +111,22 @@ std::string Gossip::exclusion() const {
   return {};
 }
 
-void Gossip::on(Peer& peer, const Announce& announce) {
+std::string Gossip::wear() const {
+  const std::size_t used = env_.index.vector().size(), limit = env_.options.gossip.actors;
+  if (used < limit / 4 * 3) return {};
+  return fmt::format(
+      "{} runs of nodes have written to this cluster, which can hold {}; plan a new cluster", used,
+      limit);
+}
+
+void Gossip::on(Peer& peer, Announce& announce) {
+  announce.vector.merge(std::exchange(peer.pages, {})[VectorPage::Of::vector]);
+  ++peer.announces;
   peers.set_ready(peer, announce.ready);
   peer.behind = announce.behind;
   peer.standing = announce.standing;
   peer.actor = announce.actor;
-  for (const auto& [actor, seq] : announce.vector.entries()) receiver.learn(peer, actor, seq);
+  receiver.learn(peer, announce.vector);
   sender.on_acknowledged(peer);
   receiver.fill_gaps(peer, false);
   if (is_in_agreement()) problems.clear("");
@@ -127,7 +151,7 @@ bool Gossip::is_in_agreement() const {
 }
 
 void Gossip::tick() {
-  const bool horizon_rose = collector_.tick();
+  const bool horizon_rose = collector.tick();
   if (clock.tick() || horizon_rose) {
     for (const auto& [node, peer] : peers) announcer.greet(peer);
   }
@@ -149,13 +173,31 @@ void Gossip::flush() {
 // Counts the log positions that `a` has and `b` lacks.
 static std::uint64_t surplus(const VersionVector& a, const VersionVector& b) {
   std::uint64_t count = 0;
-  for (const auto& [actor, seq] : a.entries()) count += seq - std::min(seq, b.get(actor));
+  const VersionVector above = a.beyond(b);
+  for (const auto& [actor, seq] : above.entries()) count += seq - b.get(actor);
   return count;
 }
 
+static std::uint64_t sum_of(const VersionVector& vector) {
+  std::uint64_t sum = 0;
+  for (const auto& entry : vector.entries()) sum += entry.seq;
+  return sum;
+}
+
+void Gossip::remember(const Peer& peer) {
+  last_held_[peer.node] = {env_.now.mono_ms, sum_of(peer.vector),
+                           peer.vector.beyond(env_.index.vector(), limits::page_entries)};
+  if (last_held_.size() > limits::members)
+    last_held_.erase(std::ranges::min_element(
+        last_held_, {}, [](const auto& last) { return last.second.down_ms; }));
+}
+
 std::optional<std::uint64_t> Gossip::behind_of_absent(const NodeId& node) const {
-  if (!last_vectors_.contains(node)) return std::nullopt;
-  return surplus(env_.index.vector(), last_vectors_.at(node));
+  const auto last = last_held_.find(node);
+  if (last == last_held_.end()) return std::nullopt;
+  const VersionVector& own = env_.index.vector();
+  const std::uint64_t shared = last->second.positions - surplus(last->second.leads, own);
+  return sum_of(own) - std::min(sum_of(own), shared);
 }
 
 std::vector<PeerView> Gossip::views() const {

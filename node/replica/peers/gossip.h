@@ -13,6 +13,7 @@ class Gossip {
   Peers peers;
   Problems problems;  // of the whole node
   ClockGuard clock;
+  TombstoneCollector collector;
   Announcer announcer;
   LogSender sender;
   LogReceiver receiver;
@@ -26,8 +27,9 @@ class Gossip {
   // Returns nullopt for a message that is to be ignored.
   std::optional<Message> decode(Peer& peer, const SharedBytes& bytes);
   // Returns true for the Hello that completes the link.
-  bool on(Peer& peer, const Hello& hello);
-  void on(Peer& peer, const Announce& announce);
+  bool on(Peer& peer, Hello& hello);
+  void on(Peer& peer, Announce& announce);
+  void on(Peer& peer, const VectorPage& page);
   void on(Peer& peer, const Digest& digest);
 
   // See Replica::refused_by(). A refusal holds until that member has greeted: a copy does not
@@ -35,6 +37,8 @@ class Gossip {
   void on_refusal(const NodeId& member, std::string why, bool mutual);
   // Returns why this node knows that it cannot sync with anybody, or "".
   std::string exclusion() const;
+  // Returns a warning if the cluster nears its limit of actors, or "".
+  std::string wear() const;
 
   void tick();
   std::uint64_t next_tick_ms() const;
@@ -45,12 +49,18 @@ class Gossip {
   std::optional<std::uint64_t> behind_of_absent(const NodeId& node) const;
 
  private:
+  // What a peer held when its link went down. A copy of each vector would take too much memory.
+  struct LastHeld {
+    std::uint64_t down_ms = 0;
+    std::uint64_t positions = 0;  // the sum of its vector
+    VersionVector leads;          // its entries that were above ours
+  };
+  void remember(const Peer& peer);
   bool is_in_agreement() const;
 
   Env& env_;
   Ledger& ledger_;
-  TombstoneCollector collector_{env_, ledger_, peers};
-  std::map<NodeId, VersionVector> last_vectors_;  // of peers, when their links went down
+  std::map<NodeId, LastHeld> last_held_;  // of the latest limits::members peers
   std::map<NodeId, std::string> refusals_;
 };
 

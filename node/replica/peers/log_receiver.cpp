@@ -6,16 +6,18 @@ namespace syncline::core {
 
 constexpr std::uint64_t kGapMs = 250;
 constexpr std::uint64_t kSecondHandGapMs = 2'000;  // while the writer itself is linked
+constexpr std::size_t kRequestsPerFewLogs = 4;
 
 static bool claims_nothing(const Entries& entries) {
   return entries.items.empty() && entries.upto == entries.after;
 }
 
-void LogReceiver::learn(Peer& peer, const ActorId& actor, std::uint64_t seq) {
-  peer.vector.raise(actor, seq);
-  if (env_.index.vector().get(actor) >= seq) return;
-  peer.leads.insert(actor);
-  any_leads_ = true;
+void LogReceiver::learn(Peer& peer, const VersionVector& positions) {
+  const bool is_full = peer.vector.size() > limits::vector_entries;  // no honest peer's is
+  if (!is_full) peer.vector.merge(positions);
+  const VersionVector leads = positions.within(peer.vector).beyond(env_.index.vector());
+  for (const auto& lead : leads.entries()) peer.leads.insert(peer.leads.end(), lead.actor);
+  any_leads_ |= !leads.empty();
 }
 
 void LogReceiver::on_greeted(Peer& peer) {
@@ -24,6 +26,12 @@ void LogReceiver::on_greeted(Peer& peer) {
 }
 
 void LogReceiver::fill_gaps(Peer& peer, bool at_once) {
+  Peer::Pull& pull = peer.pull;
+  if (!pull.pace.allows(env_, peer.leads.size())) return;
+  std::erase_if(pull.asked, [&](const auto& asked) {
+    return env_.now.mono_ms >= asked.second + kRequestTimeoutMs;
+  });
+  const bool queues = pull.waiting.empty();  // each lead gets its turn before any gets a second
   std::erase_if(peer.leads, [&](const ActorId& actor) {
     return env_.index.vector().get(actor) >= peer.vector.get(actor);
   });
@@ -31,10 +39,26 @@ void LogReceiver::fill_gaps(Peer& peer, bool at_once) {
     if (clock_.refuses(actor)) continue;
     const std::uint64_t since_ms = gap_since_ms_.try_emplace(actor, env_.now.mono_ms).first->second;
     if (claims_.keep_waiting(actor, peer.vector.get(actor))) continue;
-    const bool lost = peer.lost_pushes == actor;
-    if (lost) peer.lost_pushes = {};
-    if (at_once || lost || env_.now.mono_ms >= since_ms + patience_ms(peer, actor))
+    const bool lost = pull.lost_pushes == actor;
+    if (lost) pull.lost_pushes = {};
+    if (!at_once && !lost && env_.now.mono_ms < since_ms + patience_ms(peer, actor)) continue;
+    if (actor == peer.actor || (queues && has_room(peer)))
       request(peer.node, actor);
+    else if (queues)
+      pull.waiting.push_back(actor);
+  }
+  ask_waiting(peer);
+}
+
+// A peer drops the answers that its link has no room for.
+bool LogReceiver::has_room(const Peer& peer) const {
+  return peer.pull.asked.size() < kRequestsPerFewLogs * env_.options.gossip.few_logs;
+}
+
+void LogReceiver::ask_waiting(Peer& peer) {
+  for (auto& waiting = peer.pull.waiting; !waiting.empty() && has_room(peer); waiting.pop_front()) {
+    const ActorId& actor = waiting.front();
+    if (claims_.taken_upto(actor) < peer.vector.get(actor)) request(peer.node, actor);
   }
 }
 
@@ -48,6 +72,7 @@ void LogReceiver::request(const NodeId& peer, const ActorId& actor) {
   if (it != requests_.end() && env_.now.mono_ms < it->second.sent_ms + kRequestTimeoutMs) return;
   const std::uint64_t after = claims_.taken_upto(actor);
   requests_[actor] = {peer, after, env_.now.mono_ms};
+  if (Peer* asked = peers_.find(peer)) asked->pull.asked[actor] = env_.now.mono_ms;
   env_.send(peer, Lane::control, Need{{{actor, after}}});
 }
 
@@ -62,6 +87,12 @@ bool LogReceiver::take_request(const NodeId& peer, const Entries& reply) {
 }
 
 void LogReceiver::on_entries(Peer& peer, Entries& entries) {
+  peer.pull.asked.erase(entries.actor);
+  take_entries(peer, entries);
+  ask_waiting(peer);
+}
+
+void LogReceiver::take_entries(Peer& peer, Entries& entries) {
   LogGuard& guard = ledger_.guard;
   const auto forged = guard.check(peer.node, entries);
   if (!forged || *forged > 0)
@@ -76,11 +107,16 @@ void LogReceiver::on_entries(Peer& peer, Entries& entries) {
     stale_.on_entries(peer, entries);
   if (actor == env_.options.actor) return;
   if (claims_nothing(entries)) {
-    if (!is_reply) peer.lost_pushes = actor;
+    if (!is_reply) peer.pull.lost_pushes = actor;
     if (is_reply && gap_since_ms_.contains(actor)) gap_since_ms_[actor] = env_.now.mono_ms;
     return;
   }
-  learn(peer, actor, entries.upto);
+  // The reply has overtaken the Announce that says what it needs.
+  if (entries.needs_announced > peer.announces)
+    return is_reply ? request(peer.node, actor) : void();
+  VersionVector position;
+  position.raise(actor, entries.upto);
+  learn(peer, position);
   const std::uint64_t taken = claims_.taken_upto(actor);
   const std::uint64_t above = guard.merge_above(peer.node, entries, taken);
   if (entries.upto <= above) return;
@@ -100,29 +136,33 @@ void LogReceiver::on_entries(Peer& peer, Entries& entries) {
   }
   guard.merged(peer.node, entries, taken);
   if (entries.upto <= taken) return;
-  advance(claims_.add(entries));
+  advance(claims_.add(peer, entries));
   if (is_reply && peer.vector.get(actor) > entries.upto) request(peer.node, actor);
 }
 
-void LogReceiver::advance(const std::vector<Dot>& positions) {
-  for (const Dot& position : positions) {
-    ledger_.advance(position.actor, position.seq);
-    gap_since_ms_.erase(position.actor);
-    announcer_.on_advance(position.actor);
+void LogReceiver::advance(const VersionVector& positions) {
+  ledger_.advance(positions);
+  for (const auto& [actor, seq] : positions.entries()) {
+    gap_since_ms_.erase(actor);
+    announcer_.on_advance(actor);
+    for (auto& [node, peer] : peers_) {
+      if (peer.vector.get(actor) <= seq) peer.leads.erase(actor);
+    }
   }
 }
 
 // What only this peer had may never arrive: it may have lost power, and the entries with it.
 void LogReceiver::on_link_down(const NodeId& node) {
+  claims_.on_link_down(node);
   std::erase_if(requests_, [&](const auto& request) { return request.second.peer == node; });
   std::erase_if(gap_since_ms_, [&](const auto& gap) { return !peers_.has_more_of(gap.first); });
 }
 
-LogGuard::PeerVectors LogReceiver::peer_vectors() const {
-  return [this](const NodeId& node) {
-    const Peer* peer = peers_.greeted(node);
-    return peer ? &peer->vector : nullptr;
-  };
+void LogReceiver::confirm_logs_of(const NodeId& node) {
+  const Peer* peer = peers_.greeted(node);
+  if (const auto need =
+          ledger_.guard.take_due(node, peer ? &peer->vector : nullptr, env_.now.mono_ms))
+    env_.send(node, Lane::control, *need);
 }
 
 void LogReceiver::tick() {
@@ -132,10 +172,10 @@ void LogReceiver::tick() {
       any_leads_ |= !peer.leads.empty();
     }
   }
-  advance(claims_.expire());
+  advance(claims_.tick());
   if (!stale_.empty() && peers_.all_members_linked()) stale_.tick();
-  for (const auto& [peer, need] : ledger_.guard.take_due(env_.now.mono_ms, peer_vectors()))
-    env_.send(peer, Lane::control, need);
+  for (const NodeId& member : ledger_.members.ids()) confirm_logs_of(member);
+  for (const auto& [node, peer] : peers_) confirm_logs_of(node);  // its record may be on the way
 }
 
 std::uint64_t LogReceiver::next_tick_ms() const {
@@ -143,7 +183,9 @@ std::uint64_t LogReceiver::next_tick_ms() const {
 }
 
 bool LogReceiver::idle() const {
-  return requests_.empty() && gap_since_ms_.empty() && ledger_.guard.idle(peer_vectors());
+  return requests_.empty() && gap_since_ms_.empty() && !peers_.any([&](const Peer& peer) {
+    return peer.greeted && !ledger_.guard.is_confirmed(peer.node, peer.vector);
+  });
 }
 
 }  // namespace syncline::core

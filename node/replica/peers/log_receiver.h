@@ -22,8 +22,8 @@ class LogReceiver {
         claims_(env, peers),
         stale_(env, ledger, peers) {}
 
-  // Notes that the peer holds the actor's log up to `seq`.
-  void learn(Peer& peer, const ActorId& actor, std::uint64_t seq);
+  // Notes that the peer holds the logs up to these positions.
+  void learn(Peer& peer, const VersionVector& positions);
   // Requests what the peer has more of. Without `at_once`, gives pushes time to arrive first.
   void fill_gaps(Peer& peer, bool at_once);
   // Sends a Need, unless one for this actor is under way.
@@ -44,8 +44,11 @@ class LogReceiver {
   };
   bool take_request(const NodeId& peer, const Entries& reply);
   std::uint64_t patience_ms(const Peer& peer, const ActorId& actor) const;
-  void advance(const std::vector<Dot>& positions);
-  LogGuard::PeerVectors peer_vectors() const;
+  void ask_waiting(Peer& peer);
+  void take_entries(Peer& peer, Entries& entries);
+  bool has_room(const Peer& peer) const;
+  void advance(const VersionVector& positions);
+  void confirm_logs_of(const NodeId& node);
 
   Env& env_;
   Ledger& ledger_;

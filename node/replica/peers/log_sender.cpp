@@ -44,7 +44,7 @@ void LogSender::broadcast(Entries entries) {
   for (auto& [node, peer] : peers_) {
     if (!takes_pushes(peer)) continue;
     env_.emit(Send{node, Lane::small, encoded, false});
-    peer.told.vector.raise(env_.options.actor, upto);
+    peer.told.own_seq = std::max(peer.told.own_seq, upto);
     auto& flights = peer.push.flights;
     if (flights.empty()) peer.push.progress_ms = env_.now.mono_ms;
     if (flights.empty() || (flights.back().bytes >= kFlightBytes && flights.size() < kMaxFlights))
@@ -86,6 +86,21 @@ bool LogSender::is_being_pushed(Peer& peer, const Need::Item& need) {
   return env_.now.mono_ms < push.deferred_until_ms;
 }
 
+// Any log that the peer lacks may have overwritten what the reply leaves out. A newcomer lacks them
+// all, and a list in each reply would cost their square. So a long list is told once, in Announces.
+void LogSender::add_needs(Peer& peer, Entries& reply) {
+  const std::size_t few = env_.options.gossip.few_logs;
+  VersionVector lacking = env_.index.vector().beyond(peer.vector, few + 1);
+  if (lacking.size() > few) {
+    if (peer.told.news.size() + peer.told.digested.size() > few) announcer_.announce(peer, true);
+    reply.needs_announced = peer.told.announces;
+    lacking = announcer_.untold(peer, true).beyond(peer.vector);
+  }
+  for (const auto& [actor, seq] : lacking.entries()) {
+    if (actor != reply.actor) reply.needs.raise(actor, seq);
+  }
+}
+
 void LogSender::answer(Peer& peer, const Need::Item& need) {
   const std::uint64_t held = env_.index.vector().get(need.actor);
   if (is_being_pushed(peer, need) || held <= need.after || clock_.is_restamping(need.actor))
@@ -100,11 +115,8 @@ void LogSender::answer(Peer& peer, const Need::Item& need) {
     reply.upto = entry.seq;
     bytes += wire_bytes(reply.items.back());
   }
-  if (reply.items.size() < reply.upto - reply.after) {
-    for (const auto& [actor, seq] : env_.index.vector().entries()) {
-      if (actor != need.actor && peer.vector.get(actor) < seq) reply.needs.raise(actor, seq);
-    }
-  }
+  if (reply.items.size() < reply.upto - reply.after && peer.vector.get(need.actor) < reply.upto)
+    add_needs(peer, reply);
   // The lane keeps the order, so pushes may follow the last reply. Earlier they would meet a gap.
   if (need.actor == env_.options.actor) {
     peer.push.on = reply.upto == held;

@@ -1,4 +1,5 @@
 #pragma once
+#include "node/replica/peers/announcer.h"
 #include "node/replica/peers/clock_guard.h"
 
 namespace syncline::core {
@@ -6,8 +7,8 @@ namespace syncline::core {
 // Sends log entries: pushes our own as they are written, and answers Need for any actor.
 class LogSender {
  public:
-  LogSender(Env& env, Ledger& ledger, Peers& peers, const ClockGuard& clock)
-      : env_(env), ledger_(ledger), peers_(peers), clock_(clock) {}
+  LogSender(Env& env, Ledger& ledger, Peers& peers, const ClockGuard& clock, Announcer& announcer)
+      : env_(env), ledger_(ledger), peers_(peers), clock_(clock), announcer_(announcer) {}
 
   // Sends what this step has written, small contents included: an upload needs no round trip.
   void push();
@@ -20,11 +21,13 @@ class LogSender {
  private:
   void broadcast(Entries entries);
   bool is_being_pushed(Peer& peer, const Need::Item& need);
+  void add_needs(Peer& peer, Entries& reply);
 
   Env& env_;
   Ledger& ledger_;
   Peers& peers_;
   const ClockGuard& clock_;
+  Announcer& announcer_;
 };
 
 }  // namespace syncline::core

@@ -55,6 +55,7 @@ Peer& Peers::add(const NodeId& node) {
 void Peers::remove(const NodeId& node) {
   // A member without a link cannot confirm anything. Waits allow only for a link being replaced.
   constexpr std::uint64_t kRelinkMs = 200;
+  std::erase_if(readers_until_ms_, [&](const auto& r) { return r.second <= env_.now.mono_ms; });
   if (may_have_readers(node)) readers_until_ms_[node] = env_.now.mono_ms + kRelinkMs;
   links_.erase(node);
   linked_members_.reset();

@@ -4,8 +4,10 @@
 #include <map>
 #include <set>
 
+#include "node/replica/base/pace.h"
 #include "node/replica/base/problems.h"
 #include "node/replica/ledger/member_ids.h"
+#include "node/replica/peers/goal.h"
 
 namespace syncline::core {
 
@@ -31,9 +33,11 @@ struct Peer {
   Standing standing{};
   std::uint32_t rtt_ms = kRttUnknown;
   ActorId actor{};
-  VersionVector vector{};         // what the peer holds
-  VersionVector catch_up_goal{};  // what we must hold to have caught up with the peer
-  std::set<ActorId> leads{};      // includes every actor of which the peer holds more than we do
+  VersionVector vector{};       // what the peer holds
+  Goal catch_up_goal{};         // what we must hold to have caught up with the peer
+  std::set<ActorId> leads{};    // includes every actor of which the peer holds more than we do
+  std::uint64_t announces = 0;  // received on this link
+  std::map<VectorPage::Of, VersionVector> pages{};  // of the next Hello or Announce
 
   // Owned by ClockGuard.
   struct Clock {
@@ -43,7 +47,10 @@ struct Peer {
 
   // Owned by Announcer.
   struct Told {
-    VersionVector vector{};
+    std::set<ActorId> news{};      // other actors, whose entries of our vector are still to be told
+    std::set<ActorId> digested{};  // the same, but a Digest has stood for them
+    std::uint64_t own_seq = 0;     // of our actor; told or pushed
+    std::uint64_t announces = 0;   // sent on this link
     ActorId actor{};
     bool fit = false, behind = false;
     Standing standing{};
@@ -67,7 +74,13 @@ struct Peer {
     std::uint64_t deferred_seq = UINT64_MAX, deferred_until_ms = 0;
   } push{};
 
-  ActorId lost_pushes{};  // owned by LogReceiver: the peer has dropped pushes of this actor
+  // Owned by LogReceiver.
+  struct Pull {
+    ActorId lost_pushes{};                     // the peer has dropped pushes of this actor
+    std::map<ActorId, std::uint64_t> asked{};  // the unanswered requests, and their times
+    std::deque<ActorId> waiting{};             // leads to ask for when answers have come
+    Pace pace{};                               // of the passes over the leads
+  } pull{};
 };
 
 // The linked peers, by ascending id.
@@ -92,7 +105,7 @@ class Peers {
   // True if some peer holds more of the actor's log than this node.
   bool has_more_of(const ActorId& actor) const;
   bool has_caught_up_with(const Peer& peer) const {
-    return env_.index.vector().covers(peer.catch_up_goal);
+    return peer.catch_up_goal.is_reached_by(env_.index.vector());
   }
   bool is_catching_up() const {
     return any([this](const Peer& peer) { return !has_caught_up_with(peer); });

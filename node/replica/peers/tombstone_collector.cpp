@@ -2,26 +2,54 @@
 
 namespace syncline::core {
 
-constexpr std::string_view kSnapshotsKey = "snapshots";
-constexpr std::uint64_t kHourMs = 3'600'000;
-constexpr std::uint64_t kSnapshotHours = 5 * 24;
-constexpr std::size_t kMaxSnapshots = kTombstoneHours / kSnapshotHours + 2;
+constexpr std::string_view kSnapshotsKey = "snapshots", kRunningKey = "running";
+constexpr std::uint64_t kRoundMs = 600'000;
+constexpr std::uint64_t kSnapshotDayMs = 24 * 3'600'000, kSnapshotMs = 5 * kSnapshotDayMs;
+constexpr std::size_t kMaxSnapshots = kTombstoneMs / kSnapshotMs + 2;
 constexpr std::uint64_t kSweepDelayMs = 60'000;  // the peers hear of the new horizon first
 constexpr std::uint64_t kSweepPauseMs = 500;
 
 TombstoneCollector::TombstoneCollector(Env& env, Ledger& ledger, const Peers& peers)
     : env_(env), ledger_(ledger), peers_(peers) {
-  const Bytes saved = env.load(kSnapshotsKey);
-  Reader in(saved);
-  for (hours_ = in.varint(); in.ok() && in.left() > 0;)
+  const Bytes running = env.load(kRunningKey), saved = env.load(kSnapshotsKey);
+  round_ms_ = earlier_runs_ms_ = Reader(running).varint();
+  for (Reader in(saved); in.ok() && in.left() > 0;)
     snapshots_.push_back({in.varint(), read_vector(in, limits::vector_entries)});
 }
 
 void TombstoneCollector::save() {
-  Writer out;
-  out.varint(hours_);
-  for (const auto& [hour, vector] : snapshots_) out.varint(hour), write(out, vector);
+  Writer running, out;
+  running.varint(running_ms());
+  env_.save(kRunningKey, running.data());
+  if (!std::exchange(snapshots_changed_, false)) return;
+  for (const auto& [due_ms, vector] : snapshots_) out.varint(due_ms), write(out, vector);
   env_.save(kSnapshotsKey, out.data());
+}
+
+const VersionVector& TombstoneCollector::next_snapshot() const {
+  static const VersionVector none;
+  return snapshots_.empty() ? none : snapshots_.front().vector;
+}
+
+std::uint64_t TombstoneCollector::next_due_ms() const {
+  return snapshots_.empty() ? 0 : std::max(snapshots_.front().due_ms, running_ms()) - running_ms();
+}
+
+// A snapshot that is less than a day older is most likely our own, or as good.
+void TombstoneCollector::adopt(const VersionVector& snapshot, std::uint64_t due_ms) {
+  drop_covered();
+  due_ms = std::min(due_ms, kTombstoneMs);
+  if (ledger_.horizon.covers(snapshot) || snapshot.size() > limits::actors ||
+      (!snapshots_.empty() && due_ms + kSnapshotDayMs > next_due_ms()))
+    return;
+  snapshots_.push_front({running_ms() + due_ms, snapshot});
+  if (snapshots_.size() > kMaxSnapshots) snapshots_.pop_back();
+  snapshots_changed_ = true;
+}
+
+void TombstoneCollector::drop_covered() {
+  for (; !snapshots_.empty() && ledger_.horizon.covers(next_snapshot()); snapshots_.pop_front())
+    snapshots_changed_ = true;
 }
 
 // True if every member holds `vector`, and no version that one of its tombstones beats is still on
@@ -32,41 +60,64 @@ bool TombstoneCollector::is_settled_everywhere(const VersionVector& vector) cons
   });
 }
 
+void TombstoneCollector::take_snapshot() {
+  const std::uint64_t due_ms = running_ms() + kTombstoneMs;
+  if (!snapshots_.empty() && due_ms < snapshots_.back().due_ms + kSnapshotMs) return;
+  VersionVector news = env_.index.vector().beyond(ledger_.horizon.held());
+  if (news.empty()) return;
+  snapshots_.push_back({due_ms, std::move(news)});
+  if (snapshots_.size() > kMaxSnapshots) snapshots_.pop_front();
+  snapshots_changed_ = true;
+}
+
+// A peer's snapshot may name logs that were lost since, or that never existed.
+bool TombstoneCollector::raise_horizon() {
+  if (snapshots_.empty() || next_due_ms() > 0) return false;
+  const VersionVector held = next_snapshot().within(env_.index.vector());
+  if (!is_settled_everywhere(held)) return false;
+  ledger_.horizon.raise(held);
+  snapshots_.pop_front();
+  snapshots_changed_ = true;
+  return true;
+}
+
 bool TombstoneCollector::tick() {
   if (!unswept_.empty() && env_.now.mono_ms >= next_slice_ms_) sweep_slice();
-  ledger_.horizon.update();
-  const std::uint64_t running_hours = (env_.now.mono_ms - env_.started_ms) / kHourMs;
-  if (running_hours == counted_hours_) return false;
-  hours_ += running_hours - std::exchange(counted_hours_, running_hours);
-  if (snapshots_.empty() || hours_ >= snapshots_.back().hour + kSnapshotHours)
-    snapshots_.push_back({hours_, env_.index.vector()});
-  if (snapshots_.size() > kMaxSnapshots) snapshots_.pop_front();
-
-  const Snapshot& oldest = snapshots_.front();
-  const bool due = unswept_.empty() && hours_ >= oldest.hour + kTombstoneHours &&
-                   is_settled_everywhere(oldest.vector);
-  if (due) {
-    ledger_.horizon.raise_own(oldest.vector);
-    for (const auto& [actor, seq] : oldest.vector.entries()) unswept_.push_back({actor, seq});
-    next_slice_ms_ = env_.now.mono_ms + kSweepDelayMs;
-    snapshots_.pop_front();
-  }
+  Horizon& horizon = ledger_.horizon;
+  horizon.update();
+  if (running_ms() < round_ms_ + kRoundMs) return false;
+  round_ms_ = running_ms();
+  drop_covered();
+  const bool raised = raise_horizon();
+  take_snapshot();
   save();
-  return due;
+  // A node also sweeps below a horizon that it has adopted, or newcomers would copy from it what
+  // the others have collected.
+  if (unswept_.empty() && swept_rises_ != horizon.rises() &&
+      is_settled_everywhere(horizon.held())) {
+    swept_rises_ = horizon.rises();
+    horizon.confirm();
+    for (const auto& [actor, seq] : horizon.held().entries()) unswept_.push_back({actor, seq});
+    next_slice_ms_ = env_.now.mono_ms + kSweepDelayMs;
+  }
+  return raised;
 }
 
 // Every sweep starts at the beginning of the logs. So it also takes what an earlier sweep had to
 // leave, or did not reach before a restart.
 void TombstoneCollector::sweep_slice() {
   next_slice_ms_ = env_.now.mono_ms + kSweepPauseMs;
-  const Dot end = unswept_.back();
-  const auto slice = env_.index.log(end.actor, swept_seq_, kPageEntries, kBatchBytes);
-  for (const LogEntry& logged : slice) {
-    const Record* record = std::get_if<Record>(&logged.item);
-    if (record && logged.seq <= end.seq) ledger_.collect(*record);
+  for (std::size_t read = 0; read < kPageEntries && !unswept_.empty();) {
+    const Dot end = unswept_.back();
+    const auto slice = env_.index.log(end.actor, swept_seq_, kPageEntries - read, kBatchBytes);
+    for (const LogEntry& logged : slice) {
+      const Record* record = std::get_if<Record>(&logged.item);
+      if (record && logged.seq <= end.seq) ledger_.collect(*record);
+    }
+    read += std::max<std::size_t>(slice.size(), 1);
+    swept_seq_ = slice.empty() || slice.back().seq >= end.seq ? 0 : slice.back().seq;
+    if (swept_seq_ == 0) unswept_.pop_back();
   }
-  swept_seq_ = slice.empty() || slice.back().seq >= end.seq ? 0 : slice.back().seq;
-  if (swept_seq_ == 0) unswept_.pop_back();
 }
 
 }  // namespace syncline::core

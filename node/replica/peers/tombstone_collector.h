@@ -10,7 +10,8 @@ namespace syncline::core {
 //
 // A record's own time says nothing of its age here: an offline deletion is dated just after the
 // file's creation, and clocks jump. So the collector takes a snapshot of the version vector every
-// few days, and collects what an old enough snapshot covers.
+// few days, and collects what an old enough snapshot covers. A Hello passes the oldest snapshot
+// on, so its age adds up over nodes that live only for hours.
 class TombstoneCollector {
  public:
   TombstoneCollector(Env& env, Ledger& ledger, const Peers& peers);
@@ -18,23 +19,35 @@ class TombstoneCollector {
   // Returns true if the Horizon has risen, which the peers must be told.
   bool tick();
 
+  // Return what the horizon gains next, and after how much running time.
+  const VersionVector& next_snapshot() const;
+  std::uint64_t next_due_ms() const;
+  // Takes over these two from a peer, if that snapshot is older than our own.
+  void adopt(const VersionVector& snapshot, std::uint64_t due_ms);
+
  private:
   struct Snapshot {
-    std::uint64_t hour = 0;
-    VersionVector vector;
+    std::uint64_t due_ms = 0;  // as running_ms()
+    VersionVector vector;      // only what was beyond the horizon
   };
+  std::uint64_t running_ms() const { return earlier_runs_ms_ + env_.now.mono_ms - env_.started_ms; }
   bool is_settled_everywhere(const VersionVector& vector) const;
+  void take_snapshot();
+  bool raise_horizon();
+  void drop_covered();
   void sweep_slice();
   void save();
 
   Env& env_;
   Ledger& ledger_;
   const Peers& peers_;
-  std::uint64_t hours_ = 0;          // of all runs together
-  std::uint64_t counted_hours_ = 0;  // of this run
-  std::deque<Snapshot> snapshots_;   // the oldest first
-  std::vector<Dot> unswept_;         // the logs to sweep, each up to this position
-  std::uint64_t swept_seq_ = 0;      // in the last of these logs
+  std::uint64_t earlier_runs_ms_ = 0;
+  std::uint64_t round_ms_ = 0;      // of the last round, as running_ms()
+  std::deque<Snapshot> snapshots_;  // the oldest first
+  bool snapshots_changed_ = false;  // since they were saved
+  std::uint64_t swept_rises_ = 0;   // Horizon::rises() when the last sweep began
+  std::vector<Dot> unswept_;        // the logs to sweep, each up to this position
+  std::uint64_t swept_seq_ = 0;     // in the last of these logs
   std::uint64_t next_slice_ms_ = 0;
 };
 

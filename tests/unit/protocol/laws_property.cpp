@@ -210,7 +210,8 @@ Message example() {
                   *vector()};
   Want want{{{*rc::gen::arbitrary<std::uint64_t>(), 1, "a/b", {}, 9, {}, Encoding::raw, 3, 5}}};
   return *rc::gen::element<Message>(
-      Hello{kProtocolVersion, "n", 5, r.dot.actor, true, *vector(), 1, 2, *vector()},
+      Hello{kProtocolVersion, "n", 5, r.dot.actor, true, *vector(), 1, 2, *vector(), *vector(), 9},
+      VectorPage{VectorPage::Of::snapshot, *vector()}, Entries{r.dot.actor, 0, 1, {}, {}, {}, 7},
       Announce{r.dot.actor, true, *vector(), false, {true, true, true}}, Digest{}, AskVector{},
       Need{{{r.dot.actor, 4}}}, entries, want, Piece{1, 2, Bytes("xy")}, Unavailable{8},
       Probe{1, 1, "p", r.dot, r.hlc, true, true}, ProbeAnswer{5, false}, ProbeAnswer{6, true},
@@ -220,6 +221,31 @@ Message example() {
       LookupAnswer{6, LookupAnswer::What::unsure, {}}, Settle{7, {1, folder_id_of("media")}},
       Settled{7}, HistoryQuery{8, 1, "a", true, {3, 4}, "b"},
       HistoryPage{8, 2, {{r, 3, 5, r.dot.actor, Kind::file, true}}, "c", 6, 7});
+}
+
+// The operations on two vectors skip ahead, so the vectors here are long and of unequal density.
+RC_GTEST_PROP(LongVectorLaws, AgreeWithTheirDefinitionsForEachActor, ()) {
+  constexpr std::size_t kActors = 200;
+  const auto actor = [](std::size_t number) {
+    return ActorId{{static_cast<std::uint8_t>(number % 3), static_cast<std::uint8_t>(number)}};
+  };
+  VersionVector a, b, greater, lesser, beyond;
+  for (VersionVector* v : {&a, &b}) {
+    for (std::size_t n = *rc::gen::inRange<std::size_t>(0, kActors); n > 0; --n)
+      v->raise(actor(*rc::gen::resize(100, rc::gen::inRange<std::size_t>(0, kActors))), 1 + n % 3);
+  }
+  for (std::size_t n = 0; n < kActors; ++n) {
+    const std::uint64_t in_a = a.get(actor(n)), in_b = b.get(actor(n));
+    greater.raise(actor(n), std::max(in_a, in_b));
+    lesser.raise(actor(n), std::min(in_a, in_b));
+    beyond.raise(actor(n), in_a > in_b ? in_a : 0);
+  }
+  RC_ASSERT(a.within(b) == lesser);
+  RC_ASSERT(a.beyond(b) == beyond);
+  RC_ASSERT(a.beyond(b, 2).size() == std::min<std::size_t>(2, beyond.size()));
+  RC_ASSERT(b.covers(a) == beyond.empty());
+  a.merge(b);
+  RC_ASSERT(a == greater);
 }
 
 RC_GTEST_PROP(MessageLaws, DecodesWhatItEncodes, ()) {

@@ -153,6 +153,7 @@ TEST(Actor, survives_the_record_and_verifies) {
   Actor a;
   a.actor.bytes.fill(9);
   a.node = Keys(1).node;
+  a.name = "web1";
   sign(a, cluster(1), Keys(1).secret);
   const auto back = decode_actor(encode_actor(a));
   ASSERT_TRUE(back);
@@ -163,6 +164,8 @@ TEST(Actor, survives_the_record_and_verifies) {
   const Bytes good = encode_actor(a);
   for (std::size_t size = 0; size < good.size(); ++size)
     EXPECT_FALSE(decode_actor(BytesView(good).substr(0, size)));
+  a.name = "web\n1";
+  EXPECT_FALSE(decode_actor(encode_actor(a)));
 }
 
 TEST(JoinMessages, survive_the_wire_and_refuse_every_cut) {

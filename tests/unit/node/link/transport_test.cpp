@@ -319,7 +319,8 @@ TEST_F(TransportTest, AnOverflowOfControlClosesTheLinkAndSaysSo) {
   link_through_relay(a_, b_);
   relay_->cut = true;
   const Bytes piece(limits::message_bytes, 'x');
-  for (int i = 0; i < 40; ++i) a_.transport->send(b_.id(), Lane::control, piece);
+  for (std::size_t sent = 0; sent < 2 * limits::link_control_queue_bytes; sent += piece.size())
+    a_.transport->send(b_.id(), Lane::control, piece);
   ASSERT_TRUE(until([&] { return !a_.linked[b_.id()]; }, seconds(2)));
   EXPECT_THAT(a_.down_reason, HasSubstr("control"));
 }

@@ -57,15 +57,7 @@ class ReplicaFarm {
                        const std::map<std::size_t, FolderMode>& modes = {},
                        const std::set<std::size_t>& without = {})
       : machines(count), key_(Key32{}), members_(members), modes_(modes), without_(without) {
-    for (std::size_t n = 0; n < count; ++n) {
-      Machine& m = machines[n];
-      m.disk = std::make_unique<MemoryFileSystem>(
-          [this, n] { return static_cast<std::int64_t>(now(n).wall_ms) * 1'000'000; });
-      EXPECT_TRUE(create_marker(*m.disk, {}));
-      m.folder = *Folder::open(*m.disk, key_, {});
-      m.index = *Index::open(*m.kv);
-      make_replica(n);
-    }
+    for (std::size_t n = 0; n < count; ++n) install(n);
   }
 
   static NodeId node(std::size_t n) {
@@ -142,6 +134,16 @@ class ReplicaFarm {
     m.kv->crash(true);
     m.index = *Index::open(*m.kv);
     make_replica(n);
+  }
+
+  // Restarts a node with an empty disk and an empty index, and without links.
+  void replace(std::size_t n) {
+    for (std::size_t other = 0; other < machines.size(); ++other)
+      if (linked_.contains({n, other})) cut(n, other);
+    Machine& m = machines[n];
+    m.looks.clear(), m.done.clear(), m.replica.reset(), m.index.reset(), m.folder.reset();
+    m.kv = make_memory_kv();
+    install(n);
   }
 
   // Runs until only `held` messages and the looks of `blind` nodes remain.
@@ -234,6 +236,16 @@ class ReplicaFarm {
     return secret;
   }
 
+  void install(std::size_t n) {
+    Machine& m = machines[n];
+    m.disk = std::make_unique<MemoryFileSystem>(
+        [this, n] { return static_cast<std::int64_t>(now(n).wall_ms) * 1'000'000; });
+    EXPECT_TRUE(create_marker(*m.disk, {}));
+    m.folder = *Folder::open(*m.disk, key_, {});
+    m.index = *Index::open(*m.kv);
+    make_replica(n);
+  }
+
   void make_replica(std::size_t n) {
     ReplicaOptions options;
     options.self = node(n);
@@ -241,7 +253,7 @@ class ReplicaFarm {
     options.actor_secret = secret_of(n, ++actors_);
     options.actor = LogSigner(options.self, options.actor_secret).actor();
     options.whole_from_paths = 1;
-    options.actor_certificate = encode_actor(Actor{options.actor, options.self, {}});
+    options.actor_certificate = encode_actor(Actor{options.actor, options.self, {}, options.name});
     if (members_) options.members = all_but(machines.size());
     if (!without_.contains(n)) options.folders[1] = {.mode = modes_[n], .history = history};
     if (configure) configure(n, options);

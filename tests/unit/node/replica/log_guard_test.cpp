@@ -199,12 +199,9 @@ TEST_F(HostileMember, CannotUndoARevocation) {
 
 TEST_F(HostileMember, AFloodOfActorsLeavesRoomForHonestOnes) {
   constexpr std::size_t kRoom = 10;
-  for (std::size_t i = 0; index().vector().entries().size() < limits::actors - kRoom; ++i) {
-    ActorId earlier;
-    std::memcpy(earlier.bytes.data(), &i, sizeof i);
-    index().advance(earlier, 1);
-  }
-  LogGuard guard(index(), guard_options());
+  ReplicaOptions options = guard_options();
+  options.gossip.actors = index().vector().size() + kRoom;
+  LogGuard guard(index(), options);
   std::size_t taken = 0;
   for (std::uint8_t i = 1; i < 200; ++i) {
     Entries entries = Farm::log_of(kAttacker, {{.path = "any"}}, i);

@@ -129,10 +129,11 @@ TEST_F(Tombstones, OneThatIsLeftStillBeatsAnOldCopyEverywhere) {
   farm_.cut(2, 0), farm_.cut(2, 1);
   remove_directory();
   pass_days(31);
-  restart(2);
+  farm_.link(2, 0);  // without the other link it does not sweep
   pass_days(1);
   ASSERT_EQ(tombstones(0), 0u);
   ASSERT_EQ(tombstones(2), 2u);
+  farm_.link(2, 1);
   copy.content = {.kind = Kind::symlink, .target = "old"};
   farm_.feed(0, Received{farm_.node(1), encode(farm_.log_of(1, {copy}))});
   pass_seconds(30);
@@ -145,6 +146,45 @@ TEST_F(Tombstones, AFalseHorizonIsNotPassedOn) {
   farm_.feed(0, Received{farm_.node(1), encode(hello)});
   farm_.cut(0, 2), farm_.packets.clear(), farm_.link(0, 2);
   EXPECT_EQ(std::get<Hello>(*decode(farm_.packets.front().message)).horizon, VersionVector{});
+}
+
+TEST_F(Tombstones, AFalseHorizonCollectsNoYoungOne) {
+  remove_directory();
+  Hello hello{.name = "n1", .wall_ms = farm_.now().wall_ms, .actor = {}, .vector = {}};
+  hello.horizon = farm_.machines[0].index->vector();
+  farm_.feed(0, Received{farm_.node(1), encode(hello)});
+  pass_days(1);
+  EXPECT_EQ(tombstones(0), 2u);
+}
+
+TEST_F(Tombstones, GoThoughNoNodeLivesForAWeek) {
+  auto pass = [this, next = std::size_t{0}](int days) mutable {
+    for (; days > 0; days -= 2, next = (next + 1) % 3) {
+      farm_.replace(next), farm_.feed(next, ScanFinished{1});
+      farm_.link(next, (next + 1) % 3), farm_.link(next, (next + 2) % 3);
+      pass_seconds(5), pass_days(2);
+    }
+  };
+  remove_directory();
+  pass(28);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 2u) << n;
+  pass(4);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 0u) << n;
+  expect_deleted_everywhere();
+  disk(1).app_remove("stays"), farm_.observe(1, "stays");
+  pass_seconds(2), pass(62);  // only one snapshot is passed on, so there may be two in a row
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 0u) << n;
+}
+
+TEST_F(Tombstones, OfForgottenMembersGoButNoOtherValues) {
+  const std::string member = member_path(farm_.node(7));
+  for (const std::string& path : {member, std::string("later/value")}) {
+    farm_.machines[0].replica->put_value(path, "value", farm_.now());
+    farm_.machines[0].replica->put_value(path, std::nullopt, farm_.now());
+  }
+  pass_seconds(2), pass_days(31);
+  EXPECT_FALSE(farm_.machines[1].index->get(kClusterFolder, member));
+  EXPECT_TRUE(farm_.machines[1].index->get(kClusterFolder, "later/value"));
 }
 
 struct SendOnlyTombstones : Tombstones {
