@@ -13,8 +13,10 @@ from kubernetes import BUSYBOX, PATIENCE, Kubernetes, kubectl
 
 LOGS = project.ROOT / "build" / "kubernetes-check"  # stays after a failure
 TOKEN = "a-token-for-the-metrics"
-VALUES = {"image": project.IMAGE, "imagePullPolicy": "Never", "probeSeconds": 15,
-          "sidecar": {"mountPath": "/uploads"}, "metrics": {"enabled": True}}
+VALUES = {"image": project.IMAGE, "imagePullPolicy": "Never", "metrics": {"enabled": True},
+          "sidecar": {"mountPath": "/uploads"},
+          # An emulated node can take more than 10 s to start a probe's process.
+          "probeSeconds": 20, "probeTimeoutSeconds": 60, "handOverSeconds": 120}
 DISK = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "archive"}, "spec": {
     "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"],
     "local": {"path": "/srv/archive"},

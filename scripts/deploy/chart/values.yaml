@@ -16,8 +16,10 @@ group: 33
 applicationGraceSeconds: 30
 handOverSeconds: 25
 
-# Seconds between two readiness probes, and how long a new pod may take to get all files.
+# Seconds between two readiness probes, and for one of them.
 probeSeconds: 5
+probeTimeoutSeconds: 10
+# How long a new pod may take to get all files.
 fillSeconds: 3600
 
 # The lasting members. They keep the files while no other pod runs.

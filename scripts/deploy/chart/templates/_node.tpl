@@ -38,13 +38,13 @@ volumeMounts:
 readinessProbe:
   exec: {command: [syncline, ready]}
   periodSeconds: {{ .Values.probeSeconds }}
-  timeoutSeconds: 10
+  timeoutSeconds: {{ .Values.probeTimeoutSeconds }}
   failureThreshold: 2
 {{- /* Only a node that does not answer is restarted. A restart would not mend a full disk. */}}
 livenessProbe:
   exec: {command: [syncline, status]}
   periodSeconds: 60
-  timeoutSeconds: 30
+  timeoutSeconds: {{ mul 3 .Values.probeTimeoutSeconds }}
 env:
   - {name: SYNCLINE_KEY_FILE, value: /etc/syncline/key}
   - {name: SYNCLINE_DISCOVER, value: {{ include "syncline.name" . }}-members}
@@ -53,6 +53,6 @@ env:
 {{/* A startup probe's timing. */}}
 {{- define "syncline.patience" -}}
 periodSeconds: {{ .Values.probeSeconds }}
-timeoutSeconds: 10
+timeoutSeconds: {{ .Values.probeTimeoutSeconds }}
 failureThreshold: {{ div .Values.fillSeconds .Values.probeSeconds | add1 }}
 {{- end }}
