@@ -149,7 +149,7 @@ bool ElasticFarm::has(ElasticServer& server, const std::string& path) const {
 
 bool ElasticFarm::is_kept_beyond(const ElasticServer& server, const std::string& path) const {
   return std::ranges::any_of(slots_, [&](const auto& other) {
-    return other && other.get() != &server && has(*other, path);
+    return other && other.get() != &server && other->has_stayed() && has(*other, path);
   });
 }
 

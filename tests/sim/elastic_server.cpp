@@ -88,9 +88,13 @@ void ElasticServer::start() {
 
 void ElasticServer::terminate() {
   world_.trace(name + " gets SIGTERM");
-  process_->leaving = true;
+  process_->sigterm_us = world_.queue.now_us();
   later(kGraceUs, [this] { end(End::gave_up); });
   tell(HandOver{});
+}
+
+bool ElasticServer::has_stayed() const {
+  return !is_leaving() || world_.queue.now_us() < *process_->sigterm_us + 3 * kSecondUs;
 }
 
 // As Handover::poll() of the daemon.
@@ -218,7 +222,7 @@ void ElasticServer::feed(const Event& event) {
   for (Effect& effect : effects) carry_out(effect);
   if (std::exchange(p.members_changed, false)) step_members(MembersChanged{});
   step_members(Tick{});
-  if (p.leaving) go_on_leaving();
+  if (is_leaving()) go_on_leaving();
   plan_tick(p.replica->next_tick_ms() * 1000);
   if (!p.replica->readiness().takes_readers()) return p.ready_since_us.reset();
   if (p.ready_since_us) return;

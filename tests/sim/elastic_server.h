@@ -56,7 +56,9 @@ class ElasticServer {
   void find(const std::string& path, std::function<void(FindView::State)> over);
 
   bool running() const { return process_ != nullptr; }
-  bool is_leaving() const { return process_ && process_->leaving; }
+  bool is_leaving() const { return process_ && process_->sigterm_us; }
+  // True if it had no SIGTERM a moment ago, when it may have confirmed something.
+  bool has_stayed() const;
   // Returns for how long it has been ready without a break, or nullopt.
   std::optional<std::uint64_t> ready_for_us() const;
   std::shared_ptr<const std::string> bytes(const std::string& path) {
@@ -83,8 +85,8 @@ class ElasticServer {
     std::map<std::uint64_t, std::function<void(bool)>> waits;
     std::map<std::uint64_t, std::function<void(FindView::State)>> finds;
     std::uint64_t tick_at_us = UINT64_MAX;
-    std::optional<std::uint64_t> ready_since_us;
-    bool members_changed = false, leaving = false;
+    std::optional<std::uint64_t> ready_since_us, sigterm_us;
+    bool members_changed = false;
     const std::shared_ptr<void> alive = std::make_shared<char>();
   };
 

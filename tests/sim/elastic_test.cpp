@@ -52,9 +52,9 @@ TEST_F(ElasticTest, AllButOneLeaveWhileThatOneFills) {
   expect_no_violation(farm_.judge());
 }
 
-// .ci/run has the 1,000 events.
+// .ci/run has 1,000 events.
 TEST(Elastic, ScaleEventsLoseNothing) {
-  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 2; ++seed) {
     SCOPED_TRACE("scripts/sim --elastic --events 40 --trace --seed " + std::to_string(seed));
     expect_no_violation(simulate_scaling(make_elastic_schedule(seed), 40));
   }

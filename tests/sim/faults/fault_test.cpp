@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tests/sim/elastic.h"
+#include "tests/sim/elastic_farm.h"
 #include "tests/sim/faults/planted_fault.h"
 
 namespace syncline::sim {
@@ -37,7 +38,23 @@ Schedule without_leases(std::uint64_t seed) {
 
 Schedule rare(std::uint64_t seed) { return make_fair(make_rare_schedule(seed)); }
 
-Outcome scaling(const Schedule& schedule) { return simulate_scaling(schedule, 20); }
+// One server uploads alone. Then two leave before their replacement starts, and a newcomer dies.
+Outcome scaling(const Schedule& schedule) {
+  ElasticFarm farm(schedule, false);
+  ElasticServer& first = farm.found(true);
+  farm.run_for(15 * kSecondUs);
+  farm.upload(first, 100);
+  ElasticServer& second = *farm.add();
+  farm.run_for(10 * kSecondUs);
+  first.terminate(), second.terminate();
+  farm.run_for(10 * kSecondUs);
+  farm.add();
+  farm.run_for(20 * kSecondUs);
+  ElasticServer& last = *farm.add();
+  farm.run_for(10 * kSecondUs);
+  last.kill();
+  return farm.judge();
+}
 
 Schedule keeping(std::uint64_t seed) { return with_history(fair(seed)); }
 
@@ -240,13 +257,13 @@ constexpr Planted kPlanted[] = {
     {"admission_ignored", Fault::admission_ignored, "same roster", 10},
     {"departed_is_ready", Fault::departed_is_ready, "who has gone is out of service", 5,
      one_of_three_evicted},
-    {"empty_is_ready", Fault::empty_is_ready, "no empty folder is served", 5, make_elastic_schedule,
+    {"empty_is_ready", Fault::empty_is_ready, "no empty folder is served", 1, make_elastic_schedule,
      scaling},
-    {"leavers_confirm_each_other", Fault::leavers_confirm_each_other, "a hand-over is whole", 100,
+    {"leavers_confirm_each_other", Fault::leavers_confirm_each_other, "a hand-over is whole", 1,
      make_elastic_schedule, scaling},
-    {"own_copy_is_enough", Fault::own_copy_is_enough, "a second copy", 50, make_elastic_schedule,
+    {"own_copy_is_enough", Fault::own_copy_is_enough, "a second copy", 1, make_elastic_schedule,
      scaling},
-    {"absent_still_count", Fault::absent_still_count, "one cluster", 10, make_elastic_schedule,
+    {"absent_still_count", Fault::absent_still_count, "one cluster", 1, make_elastic_schedule,
      scaling},
     {"rot_published", Fault::rot_published, "rot is not published", 20, rot_then_read},
     {"rot_passed_over", Fault::rot_passed_over, "verify tells the truth", 50, bad_disk},
