@@ -160,14 +160,17 @@ int run(const Command& command, const CheckLb& check) {
 }
 
 int run(const Command& command, const ImportRsync& import) {
-  const auto text = read_import_file(import.file);
+  const auto text = import.file.empty() ? Result<std::string>("") : read_import_file(import.file);
   if (!text) return failed(text.error());
   const auto clients = expand_batch_files(import.clients);
   if (!clients) return failed(clients.error());
   const ImportResult result =
       import_rsync(*text, import.file == "-" ? "standard input" : import.file, *clients);
   print(command.json ? import_json(result) + "\n" : render(result));
-  return kDone;
+  if (result.doubts.empty()) return kDone;
+  return failed({Error::Code::unsupported,
+                 "no commands, because they might sync other files than the job does; see what is "
+                 "not understood"});
 }
 
 // Prints a reply and returns the exit status.

@@ -64,7 +64,7 @@ struct CheckLb {
   std::string folder;  // name; empty: the node's first
 };
 struct ImportRsync {
-  std::string file;  // - is standard input
+  std::string file;  // - is standard input; empty for none
   std::vector<std::string> clients;
 };
 using Ask = ControlRequest;  // everything else is one request and its answer

@@ -108,8 +108,12 @@ void add_lb_commands(CLI::App& app, LbCommands& lb, bool& json) {
       group->add_subcommand("check", "upload through a balancer, read back through every server");
   add_check_options(lb.check, lb);
   lb.import = app.add_subcommand("import", "translate an rsyncd.conf and rsync command lines");
-  lb.import->add_option("FILE", lb.imported.file, "an rsyncd.conf; - reads it from standard input")
-      ->required();
+  lb.import->add_option("FILE", lb.imported.file,
+                        "the rsyncd.conf, if there is one; - reads standard input");
+  lb.import->callback([&lb] {
+    if (lb.imported.file.empty() && lb.imported.clients.empty())
+      throw CLI::RequiredError("FILE or --client");
+  });
   lb.import
       ->add_option("--client", lb.imported.clients,
                    "an rsync command line, quoted, or a .bat or .cmd file; may be repeated")

@@ -103,15 +103,14 @@ std::string cmd_word(std::string_view path) {
   return '"' + word + '"';
 }
 
-void cmd_write_lines(const std::string& file, const std::vector<std::string>& lines,
-                     std::vector<std::string>& commands) {
+void cmd_append_lines(const std::string& file, const std::vector<std::string>& lines,
+                      std::vector<std::string>& commands) {
   const auto is_ascii = [](const std::string& line) {
     return std::ranges::all_of(line, [](unsigned char c) { return c < 0x80; });
   };
   if (!std::ranges::all_of(lines, is_ascii)) commands.push_back("chcp 65001");  // UTF-8
-  const char* redirection = ">";
   for (const std::string& line : lines) {
-    std::string command = std::exchange(redirection, ">>") + cmd_word(file) + " echo ";
+    std::string command = ">>" + cmd_word(file) + " echo ";
     for (const char c : printable(line)) {
       if (std::string_view("^&|<>\"").find(c) != std::string_view::npos) command += '^';
       command += c;

@@ -15,8 +15,8 @@ Result<std::vector<std::string>> expand_batch_files(const std::vector<std::strin
 
 // Returns a path as one quoted argument.
 std::string cmd_word(std::string_view path);
-// Appends to `commands` what writes `lines` to `file`.
-void cmd_write_lines(const std::string& file, const std::vector<std::string>& lines,
-                     std::vector<std::string>& commands);
+// Appends to `commands` what appends `lines` to `file`.
+void cmd_append_lines(const std::string& file, const std::vector<std::string>& lines,
+                      std::vector<std::string>& commands);
 
 }  // namespace syncline

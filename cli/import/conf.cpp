@@ -1,11 +1,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
+#include <map>
 
 #include "cli/import/tables.h"
 #include "protocol/control/text.h"
-#include "protocol/limits.h"
 
 namespace syncline {
 namespace {
@@ -39,6 +38,35 @@ std::vector<std::string> items(std::string_view text) {
   return out;
 }
 
+// The parameters of one section, by their names in conf_parameters().
+struct ConfSection {
+  std::string name;
+  std::map<std::string_view, std::string> values{};
+};
+
+// Takes the parameters that are not set from the global section. See rsyncd.conf(5).
+ImportModule module_of(ConfSection section, const ConfSection& global, const ImportFiles& files) {
+  auto& values = section.values;
+  values.insert(global.values.begin(), global.values.end());
+  ImportModule module{section.name, place_of(values["path"]).path, items(values["hosts allow"])};
+  const auto doubt = [&](std::string_view parameter, std::string_view why) {
+    module.doubts.push_back(printable(fmt::format("[{}]: {}: {}", module.name, parameter, why)));
+  };
+  if (module.path.find('%') != std::string::npos) doubt("path", "has a variable; write its value");
+  for (const auto& [name, value] : values) {
+    const ConfParameter& parameter = *conf_parameter(name);
+    if (parameter.verdict == Verdict::unsupported && !value.empty()) doubt(name, parameter.text);
+  }
+  // The daemon takes them in this order, wherever they stand.
+  for (const char* name : {"filter", "include from", "include", "exclude from", "exclude"}) {
+    if (values[name].empty()) continue;
+    if (const Status added = add_rules_of_parameter(name, values[name], files, module.rules);
+        !added)
+      doubt(name, added.error().message);
+  }
+  return module;
+}
+
 class ConfReader {
  public:
   explicit ConfReader(const std::string& file) : file_(file) {}
@@ -47,9 +75,7 @@ class ConfReader {
     number_ = number;
     text = trimmed(text);
     if (text.empty() || text.front() == '#' || text.front() == ';') return;
-    if (text.front() == '&')
-      return say("&include", "", Verdict::unsupported,
-                 "not followed: give that file to syncline import as well");
+    if (text.front() == '&') return directive(text);
     if (text.front() == '[') return section(text);
     const std::size_t equals = text.find('=');
     if (equals == text.npos)
@@ -58,17 +84,29 @@ class ConfReader {
     parameter(trimmed(text.substr(0, equals)), trimmed(text.substr(equals + 1)));
   }
 
-  ImportConf take() {
-    for (ImportFolder& folder : out_.folders) inherit(folder);
+  ImportConf take(const ImportFiles& files) {
+    for (ConfSection& section : sections_) {
+      ImportModule& module =
+          out_.modules.emplace_back(module_of(std::move(section), global_, files));
+      if (merges_)
+        module.doubts.push_back(printable(file_) +
+                                ": &merge is not followed; put those lines in its place");
+    }
     return std::move(out_);
   }
 
  private:
   void say(std::string option, std::string value, Verdict verdict, std::string text) {
     std::string where = fmt::format("{}:{}", printable(file_), number_);
-    if (in_module_) where += fmt::format(" [{}]", printable(out_.folders.back().name));
+    if (in_module_) where += fmt::format(" [{}]", printable(sections_.back().name));
     out_.answers.push_back(
         {std::move(where), std::move(option), std::move(value), verdict, std::move(text)});
+  }
+
+  // An included file only adds modules. A merged one may change these.
+  void directive(std::string_view text) {
+    merges_ |= text.starts_with("&merge");
+    say("&include", "", Verdict::unknown, "not followed: append that file to this one");
   }
 
   void section(std::string_view text) {
@@ -77,7 +115,7 @@ class ConfReader {
     in_module_ = end != text.npos && !name.empty() && name != "global";
     if (name == "global") return;
     if (!in_module_) return say("[", "", Verdict::unknown, "a section without a name");
-    out_.folders.push_back({std::string(name), "", {}, "", false, ""});
+    sections_.push_back({std::string(name)});
     say("[" + printable(name) + "]", "", Verdict::taken, "a folder that every member holds");
   }
 
@@ -85,54 +123,25 @@ class ConfReader {
     const ConfParameter* known = conf_parameter(name);
     if (!known)
       return say(could_be_a_name(name) ? std::string(name) : "(a line)", "", Verdict::unknown,
-                 "no parameter that this version of Syncline knows: look it up in rsyncd.conf(5) "
-                 "and judge "
-                 "for yourself");
+                 "not known here; look it up in rsyncd.conf(5)");
     const bool off = known->shows_value && (value == "no" || value == "false" || value == "0");
-    if (off && known->verdict == Verdict::unsupported)
-      say(known->name, std::string(value), Verdict::not_needed, "off, and so it stays");
-    else
-      say(known->name, known->shows_value ? printable(value) : "", known->verdict, known->text);
-    ImportFolder& folder = in_module_ ? out_.folders.back() : global_;
-    ImportRules said = rules_of_parameter(known->name, value);
-    std::ranges::move(said.rules, std::back_inserter(folder.rules));
-    if (!said.problem.empty())
-      say(known->name, printable(value), Verdict::unsupported, printable(said.problem));
-    switch (known->effect) {
-      case ConfEffect::path: {
-        const ImportPlace place = place_of(value);
-        folder.path = place.path, folder.windows = place.windows;
-        break;
-      }
-      case ConfEffect::allow:
-        folder.allow = items(value);
-        break;
-      case ConfEffect::address:
-        folder.listen_host = value;
-        break;
-      case ConfEffect::none:
-        break;
-    }
-  }
-
-  // Uses the global section as the module's defaults.
-  void inherit(ImportFolder& folder) const {
-    if (folder.path.empty()) folder.path = global_.path, folder.windows = global_.windows;
-    if (folder.allow.empty()) folder.allow = global_.allow;
-    if (folder.listen_host.empty()) folder.listen_host = global_.listen_host;
-    if (folder.rules.empty()) folder.rules = global_.rules;
+    if (off && known->verdict == Verdict::differs)
+      return say(known->name, std::string(value), Verdict::not_needed, "off, and so it stays");
+    say(known->name, known->shows_value ? printable(value) : "", known->verdict, known->text);
+    (in_module_ ? sections_.back() : global_).values[known->name] = value;
   }
 
   const std::string& file_;
   std::size_t number_ = 0;
-  bool in_module_ = false;
-  ImportFolder global_;
+  bool in_module_ = false, merges_ = false;
+  ConfSection global_;
+  std::vector<ConfSection> sections_;
   ImportConf out_;
 };
 
 }  // namespace
 
-ImportConf read_conf(std::string_view text, const std::string& file) {
+ImportConf read_conf(std::string_view text, const std::string& file, const ImportFiles& files) {
   ConfReader reader(file);
   std::size_t number = 0;
   std::string joined;  // of lines that end with a backslash
@@ -151,7 +160,7 @@ ImportConf read_conf(std::string_view text, const std::string& file) {
     joined.clear();
   }
   if (!joined.empty()) reader.line(joined, number);
-  return reader.take();
+  return reader.take(files);
 }
 
 }  // namespace syncline

@@ -29,6 +29,8 @@ std::string text_of(const fs::path& file) {
   return fs::is_regular_file(file, error) ? read_import_file(file).value_or("") : "";
 }
 
+Result<std::string> read_no_list(const std::string&) { return ""; }
+
 std::vector<std::string> split_at(const std::string& text, char separator) {
   std::vector<std::string> pieces;
   std::istringstream stream(text);
@@ -105,7 +107,7 @@ std::vector<std::string> find_rsync_jobs(const std::string& folder, const fs::pa
       configs.insert(fs::read_symlink(process / "cwd", error) / rsync_daemon_config(arguments));
   }
   for (const fs::path& config : configs)
-    for (const ImportFolder& module : read_conf(text_of(config), config).folders)
+    for (const ImportModule& module : read_conf(text_of(config), config, read_no_list).modules)
       if (overlaps(module.path, folder))
         jobs.push_back(fmt::format("an rsync daemon offers this folder: {} [{}]", config.string(),
                                    module.name));

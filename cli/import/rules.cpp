@@ -1,75 +1,100 @@
 #include <array>
+#include <sstream>
 #include <utility>
 
 #include "cli/import/tables.h"
+#include "protocol/control/native_path.h"
+#include "protocol/control/text.h"
+#include "protocol/ignore.h"
 #include "protocol/ignore_pattern.h"
 
 namespace syncline {
 namespace {
 
-// What -C leaves out, as rsync(1) lists it.
-constexpr std::array kCvs = std::to_array<std::string_view>(
-    {"RCS",         "SCCS",         "CVS",   "CVS.adm", "RCSLOG", "cvslog.*", "tags", "TAGS",
-     ".make.state", ".nse_depinfo", "*~",    "#*",      ".#*",    ",*",       "_$*",  "*$",
-     "*.old",       "*.bak",        "*.BAK", "*.orig",  "*.rej",  ".del-*",   "*.a",  "*.olb",
-     "*.o",         "*.obj",        "*.so",  "*.exe",   "*.Z",    "*.elc",    "*.ln", "core",
-     ".svn/",       ".git/",        ".hg/",  ".bzr/"});
-
-void add(ImportRules& out, std::string_view sign, std::string_view pattern) {
-  if (pattern == "!") return out.rules.push_back("!");
+Status add_rule(std::string_view sign, std::string_view pattern, Rules& rules) {
+  if (pattern.empty()) return {};
   if (const auto parsed = IgnorePattern::parse(pattern); !parsed)
-    out.problem = "the pattern " + parsed.error().message + ": it matches nothing";
-  else
-    out.rules.push_back(std::string(sign) + std::string(pattern));
+    return fail(Error::Code::invalid, "the pattern " + parsed.error().message);
+  if (printable(pattern) != pattern)
+    return fail(Error::Code::invalid, "a pattern has characters that cannot be printed");
+  rules.push_back(std::string(sign) + std::string(pattern));
+  return {};
 }
 
 // Adds a rule of --exclude or --include. `sign` applies if the rule has no prefix.
-void add_prefixed(ImportRules& out, std::string_view sign, std::string_view rule) {
-  if (rule.starts_with("- ") || rule.starts_with("+ "))
-    sign = rule.substr(0, 2), rule.remove_prefix(2);
-  add(out, sign, rule);
+Status add_prefixed(std::string_view sign, std::string_view rule, Rules& rules) {
+  if (rule == "!") rules.clear();
+  if (rule == "!") return {};
+  const bool has_sign = rule.starts_with("- ") || rule.starts_with("+ ");
+  return has_sign ? add_rule(rule.substr(0, 2), rule.substr(2), rules)
+                  : add_rule(sign, rule, rules);
 }
 
-// Adds a rule of --filter, if Syncline supports its kind.
-void add_filter(ImportRules& out, std::string_view rule) {
+Status add_filter(std::string_view rule, Rules& rules) {
   for (const auto& [word, sign] : std::to_array<std::pair<std::string_view, std::string_view>>(
            {{"exclude ", "- "}, {"include ", "+ "}, {"- ", "- "}, {"+ ", "+ "}})) {
-    if (rule.starts_with(word)) return add(out, sign, rule.substr(word.size()));
+    if (rule.starts_with(word)) return add_rule(sign, rule.substr(word.size()), rules);
   }
-  if (rule == "!" || rule == "clear") return out.rules.push_back("!");
-  out.problem =
-      "of filter rules only \"- PATTERN\", \"+ PATTERN\" and \"!\", without modifiers, are rules "
-      "of .synclineignore, too";
+  if (rule == "!" || rule == "clear") return add_prefixed("", "!", rules);
+  return fail(Error::Code::unsupported,
+              "of filter rules only \"- PATTERN\", \"+ PATTERN\" and \"!\", without modifiers, are "
+              "rules of .synclineignore, too");
+}
+
+Status add_file(std::string_view sign, const std::string& name, const ImportFiles& files,
+                Rules& rules) {
+  const std::string path = place_of(name).path;
+  if (!path.starts_with('/') && !has_drive(path))
+    return fail(Error::Code::invalid, "write the list's absolute path");
+  const auto text = files(path);
+  if (!text) return fail(Error::Code::io, text.error().message + "; copy that list to this server");
+  std::istringstream lines(*text);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    if (line.starts_with('#') || line.starts_with(';')) continue;
+    if (const Status added = add_prefixed(sign, line, rules); !added) return added;
+  }
+  return {};
 }
 
 }  // namespace
 
-ImportRules rules_of_option(std::string_view name, std::string_view value) {
-  ImportRules out;
-  if (name == "exclude") add_prefixed(out, "- ", value);
-  if (name == "include") add_prefixed(out, "+ ", value);
-  if (name == "filter") add_filter(out, value);
-  if (name == "cvs-exclude")
-    for (const std::string_view pattern : kCvs) add(out, "- ", pattern);
-  return out;
+Status add_rules_of_option(std::string_view name, const std::string& value,
+                           const ImportFiles& files, Rules& rules) {
+  const char* sign = name.starts_with("include") ? "+ " : "- ";
+  if (name == "exclude" || name == "include") return add_prefixed(sign, value, rules);
+  if (name == "exclude-from" || name == "include-from") return add_file(sign, value, files, rules);
+  return name == "filter" ? add_filter(value, rules) : Status{};
 }
 
 // White space separates the rules of a parameter; a lone sign belongs to the next word.
-ImportRules rules_of_parameter(std::string_view name, std::string_view value) {
-  ImportRules out;
-  if (name != "exclude" && name != "include" && name != "filter") return out;
-  std::string sign;
-  for (const std::string& word : split_words(value)) {
-    if (word == "-" || word == "+") {
-      sign = word + " ";
-      continue;
-    }
-    const std::string rule = sign + word;
-    name == "filter" ? add_filter(out, rule)
-                     : add_prefixed(out, name == "include" ? "+ " : "- ", rule);
-    sign.clear();
+Status add_rules_of_parameter(std::string_view name, const std::string& value,
+                              const ImportFiles& files, Rules& rules) {
+  if (name == "exclude from") return add_rules_of_option("exclude-from", value, files, rules);
+  if (name == "include from") return add_rules_of_option("include-from", value, files, rules);
+  std::istringstream words(value);
+  for (std::string rule, pattern; words >> rule;) {
+    if ((rule == "-" || rule == "+") && words >> pattern) rule += ' ' + pattern;
+    if (const Status added = add_rules_of_option(name, rule, files, rules); !added) return added;
   }
-  return out;
+  return {};
+}
+
+Result<Rules> rules_below(const Rules& rules, const std::string& name) {
+  Rules below;
+  for (const std::string& rule : rules) {
+    const bool is_anchored = rule[2] == '/';
+    const std::string pattern = rule.substr(is_anchored ? 3 : 2);
+    const std::string first = pattern.substr(0, pattern.find('/'));
+    const std::string rest = pattern.substr(first.size());
+    const bool matches = IgnoreRules::parse("- /" + first).ignores(name, true);
+    if (first.find("**") != first.npos || (matches && rest.size() <= 1))
+      return fail(Error::Code::unsupported,
+                  "the rule \"" + rule + "\" counts from above the directory " + name);
+    if (matches) below.push_back(rule.substr(0, 2) + rest);
+    if (!is_anchored) below.push_back(rule);
+  }
+  return below;
 }
 
 }  // namespace syncline

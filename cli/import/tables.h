@@ -1,9 +1,11 @@
 #pragma once
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "cli/import/import.h"
+#include "cli/import/shell.h"
 
 // Private to cli/import/: the tables of rsync's options and parameters, and the two parsers.
 // Lookups return a row of a static table, or null for an unknown name.
@@ -21,59 +23,61 @@ std::span<const RsyncOption> rsync_options();
 const RsyncOption* rsync_option(std::string_view name);
 const RsyncOption* rsync_option(char letter);
 
-// The field of ImportFolder that a parameter of rsyncd.conf sets.
-enum class ConfEffect : std::uint8_t { none, path, allow, address };
-
 struct ConfParameter {
   const char* name;  // in lower case, single blanks
   bool shows_value;
   Verdict verdict;
-  ConfEffect effect;
   const char* text;
 };
 std::span<const ConfParameter> conf_parameters();
 const ConfParameter* conf_parameter(std::string_view name);  // case and white space do not count
 
-// The lines of .synclineignore that an option or a parameter translates to; often none.
-struct ImportRules {
-  std::vector<std::string> rules;
-  std::string problem;  // why a rule cannot be translated; empty if all can
-};
-ImportRules rules_of_option(std::string_view name, std::string_view value);
-ImportRules rules_of_parameter(std::string_view name, std::string_view value);
+using Rules = std::vector<std::string>;  // lines of .synclineignore: "- PATTERN" or "+ PATTERN"
 
-// One parsed rsync command line.
+// Appends what an option ("exclude-from") or a parameter ("exclude from") translates to; for most
+// that is nothing. Fails with the reason if there is no exact translation.
+Status add_rules_of_option(std::string_view name, const std::string& value,
+                           const ImportFiles& files, Rules& rules);
+Status add_rules_of_parameter(std::string_view name, const std::string& value,
+                              const ImportFiles& files, Rules& rules);
+// Returns the rules that have the same effect inside the subdirectory `name`. Fails if a rule may
+// match that directory itself.
+Result<Rules> rules_below(const Rules& rules, const std::string& name);
+
+// One rsync command.
 struct ImportClient {
   std::vector<ImportAnswer> answers;
-  std::vector<std::string> sources;  // positional, without user names and passwords
-  std::string destination;
-  std::vector<std::string> rules;  // of .synclineignore
-  ImportSettings settings;
-  bool fsync = false;
+  std::vector<std::string> doubts;
+  std::string source, destination;  // without user names and passwords; set if there is no doubt
+  Rules rules;
+  bool deletes = false, keeps_all_attributes = false;
 };
-ImportClient read_client(std::string_view line, const std::string& where);
-
-// Splits a line into words much as a shell or cmd.exe does. A backslash escapes only a space or a
-// quote, so that Windows paths stay whole.
-std::vector<std::string> split_words(std::string_view line);
+ImportClient read_client(const ShellCommand& arguments, const std::string& where,
+                         const ImportFiles& files);
 
 // One side of a client's copy.
 struct ImportPlace {
-  bool remote = false;
-  std::string module;  // host::module or rsync://host/module
-  std::string path;    // local or over ssh; a Windows one as C:\...
-  bool windows = false;
+  std::string host{};                   // empty: the client's own server
+  std::optional<std::string> module{};  // of host::module or rsync://host/module
+  std::string path{};                   // below the module, if there is one; Windows: C:/...
+  bool means_contents = false;          // as a source it is copied without its own name
 };
 ImportPlace place_of(std::string_view text);
 
+struct ImportModule {
+  std::string name, path;
+  std::vector<std::string> allow{};
+  Rules rules{};
+  std::vector<std::string> doubts{};
+};
 struct ImportConf {
   std::vector<ImportAnswer> answers;
-  std::vector<ImportFolder> folders;  // one per module
+  std::vector<ImportModule> modules;
 };
-ImportConf read_conf(std::string_view text, const std::string& file);
+ImportConf read_conf(std::string_view text, const std::string& file, const ImportFiles& files);
 
 // Short names for the rows of both tables.
 inline constexpr auto kTaken = Verdict::taken, kNot = Verdict::not_needed,
-                      kNo = Verdict::unsupported;
+                      kDiffers = Verdict::differs, kNo = Verdict::unsupported;
 
 }  // namespace syncline

@@ -61,14 +61,12 @@ class Install(unittest.TestCase):
         for line in json.loads(printed)["commands"]:
             print(line)
             if line.startswith("rem "):
-                servers = ([self.app1, self.app2] if "every Windows server" in line
-                           else [self.app1] if "has the files" in line else [self.app2])
+                server = self.app1 if "has the files" in line else self.app2
                 continue
             if " init " in line or " join " in line:  # both servers have one address and host name
                 line = line.replace(' "', f' --name app{2 if token else 1} --http 127.0.0.1:0'
                                           f' --listen 127.0.0.1:{free_port()} "', 1)
-            for server in servers:
-                answer = self.typed(server, line, input=token + "\r\n")
+            answer = self.typed(server, line, input=token + "\r\n")
             if " init " in line:
                 token = answer.split("  echo ")[1].split()[0]
 

@@ -15,12 +15,12 @@ TEST(Batch, yields_only_rsync_commands_with_their_variables) {
 
 TEST(Batch, a_mixed_farm_gets_the_commands_of_each_system) {
   const auto result = import_rsync("hosts allow = 192.0.2.0/24\n[up]\npath = /srv/up\n", "f",
-                                   {"rsync -a --exclude=a&b app1::up/ /cygdrive/d/up/"});
+                                   {"rsync -a --exclude=a^&b app1::up/ /cygdrive/d/up/"});
   EXPECT_THAT(import_commands(result),
               testing::IsSupersetOf(
                   {"syncline init /srv/up",
                    "netsh advfirewall firewall set rule name=Syncline new remoteip=192.0.2.0/24",
-                   R"(>"D:\up\.synclineignore" echo - a^&b)",
+                   R"(>>"D:\up\.synclineignore" echo - a^&b)",
                    R"(syncline cluster join - "D:\up"   & rem paste the token)"}));
 }
 

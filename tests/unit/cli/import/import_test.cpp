@@ -4,11 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "cli/import/tables.h"
-#include "node/home/config.h"
-#include "protocol/ignore.h"
 
 namespace syncline::import_cases {
 namespace {
@@ -22,7 +21,13 @@ const ImportAnswer* answer(const ImportResult& result, const std::string& option
   return at == result.answers.end() ? nullptr : &*at;
 }
 
-ImportResult client(const std::string& line) { return import_rsync("", "rsyncd.conf", {line}); }
+ImportResult client(const std::string& line, const std::string& conf = "") {
+  return import_rsync(conf, "rsyncd.conf", {line},
+                      [](const std::string& name) -> Result<std::string> {
+                        if (name == "/v") return "v";
+                        return fail(Error::Code::io, name + ": no such file");
+                      });
+}
 
 Verdict verdict(const ImportResult& result, const std::string& option) {
   const ImportAnswer* found = answer(result, option);
@@ -40,10 +45,10 @@ TEST(Import, netmasks_become_prefix_lengths_for_nft) {
 }
 
 TEST(Import, a_line_with_typographic_quotes_is_named_and_not_read) {
-  const ImportResult result = client("rsync -a “/srv/my uploads/” web2::up");
+  const ImportResult result = client("rsync -a “/srv/my uploads/” web2:/up");
   EXPECT_TRUE(result.folders.empty());
   EXPECT_THAT(render(result), HasSubstr("copied from a web page?"));
-  EXPECT_EQ(client("rsync -a /srv/ann’s/ web2::up").folders.size(), 1u);
+  EXPECT_EQ(client("rsync -a /srv/ann’s/ web2:/up").folders.size(), 1u);
 }
 
 // The common set, as the manual page of a cwRsync of old lists it.
@@ -134,7 +139,7 @@ TEST(Import, every_row_of_the_tables_is_reached_and_says_something) {
     }
     EXPECT_GT(std::string(option.text).size(), 10u) << name;
     EXPECT_NE(option.verdict, Verdict::unknown) << name;
-    const std::string value = name == "filter" ? "- v" : "v";
+    const std::string value = name == "filter" ? "- v" : "/v";
     const ImportResult result =
         client("rsync --" + name + (option.takes_value ? "='" + value + "'" : "") + " a b");
     ASSERT_TRUE(answer(result, "--" + name)) << name;
@@ -173,38 +178,91 @@ TEST(Import, what_is_not_known_gets_an_honest_line) {
   EXPECT_EQ(verdict(import_rsync("[m]\nfrobnicate = 7\n", "f", {}), "frobnicate"),
             Verdict::unknown);
   EXPECT_EQ(verdict(import_rsync("[m]\nnonsense\n", "f", {}), "(a line)"), Verdict::unknown);
-  EXPECT_EQ(verdict(client("scp a b"), "(no rsync)"), Verdict::unknown);
 }
 
-TEST(Import, what_is_taken_cannot_be_turned_off_and_the_rest_need_not_be) {
-  EXPECT_EQ(verdict(client("rsync -a --no-perms a b"), "--no-perms"), Verdict::unsupported);
-  EXPECT_EQ(verdict(client("rsync -a --no-owner a b"), "--no-owner"), Verdict::taken);
+TEST(Import, an_option_is_taken_over_only_if_syncline_does_the_same) {
+  for (const std::string option : {"--no-perms", "--no-owner", "--numeric-ids", "--backup",
+                                   "--hard-links", "--xattrs", "--fsync", "--delete"})
+    EXPECT_EQ(verdict(client("rsync -a " + option + " a b"), option), Verdict::differs);
+  EXPECT_EQ(verdict(client("rsync -a --max-delete=5 a b"), "--max-delete"), Verdict::differs);
   EXPECT_EQ(verdict(client("rsync -a --no-D a b"), "--no-D"), Verdict::not_needed);
   EXPECT_EQ(verdict(import_rsync("[m]\nread only = no\n", "f", {}), "read only"),
             Verdict::not_needed);
   EXPECT_EQ(verdict(import_rsync("[m]\nread only = yes\n", "f", {}), "read only"),
-            Verdict::unsupported);
+            Verdict::differs);
 }
 
-TEST(Import, options_about_attributes_become_settings_of_their_folder) {
-  const ImportResult result =
-      import_rsync("", "f",
-                   {"rsync -aHx --numeric-ids --safe-links --no-X /srv/up/ h::one",
-                    "rsync -a --no-o /srv/media/ h::two"});
-  for (const ImportAnswer& a : result.answers) EXPECT_EQ(a.verdict, Verdict::taken) << a.option;
-  const auto config = parse_config(import_config(result), "f");
-  ASSERT_TRUE(config) << config.error().message;
-  EXPECT_EQ(config->folders.at("up").attributes,
-            (AttributeOptions{.owners = Owners::number, .xattrs = false, .safe_links = true}));
-  EXPECT_EQ(config->folders.at("two").attributes, AttributeOptions{.owners = Owners::off});
-  EXPECT_EQ(parse_config(config_text(*config), "f").value(), *config);
-  EXPECT_THAT(import_config(client("rsync --max-delete=50 /a/ h::m")),
-              HasSubstr("brake = \"hold\"\nbrake_files = 50\n"));
+void expect_no_commands(const ImportResult& result, const std::string& why) {
+  EXPECT_THAT(result.doubts, ::testing::Contains(HasSubstr(why)));
+  EXPECT_THAT(import_commands(result), ElementsAre()) << why;
+}
+
+TEST(Import, a_job_that_is_not_understood_gets_a_reason_and_no_command) {
+  for (const auto& [line, why] : std::map<std::string, std::string>{
+           {"* * * * * rsync -a /srv/up/* web2:/srv/up/", "leaves out hidden files"},
+           {"rsync -a 'web1:/srv/up/*' /srv/up/", "leaves out hidden files"},
+           {"rsync -a --exclude={cache,tmp} /a/ w1:/a/", "braces"},
+           {"rsync -a --exclude *.tmp /a/ w1:/a/", "quote it"},
+           {"rsync -a $OPTIONS /a/ w1:/a/", "write its value"},
+           {"rsync -a /a/ \"w1:/a/$(date +\"%F %T\")\"", "write its value"},
+           {"rsync -a ~/a/ w1:/a/", "write its value"},
+           {"cd /srv && rsync -a up/ w1:/srv/up/", "not an absolute path"},
+           {"rsync -a /a/ h:up/", "not an absolute path"},
+           {"rsync -a /a/b/.. w1:/a/", "without .."},
+           {"rsync -a / w1:/", "whole disk"},
+           {"rsync -a /a/ /mnt/a/", "exactly one side"},
+           {"rsync -a /a /b w1:/", "one source"},
+           {"rsync -t /a/ w1:/a/", "copies no tree"},
+           {"rsync -a --no-r /a/ w1:/a/", "copies no tree"},
+           {"rsync -aR /a/ w1:/", "-R"},
+           {"rsync -an /a/ w1:/a/", "copies nothing"},
+           {"rsync -aC /a/ w1:/a/", ".cvsignore"},
+           {"rsync -a --max-size=1m /a/ w1:/a/", "--max-size"},
+           {"rsync -a --frobnicate /a/ w1:/a/", "--frobnicate"},
+           {"rsync -a -f 'P y' /a/ w1:/a/", "without modifiers"},
+           {"rsync -a --exclude='[a' /a/ w1:/a/", "has a [ without its ]"},
+           {"rsync -a --exclude-from=/etc/list /a/ w1:/a/", "copy that list"},
+           {"rsync -a --include='*/' --exclude='*' /a w1:/", "counts from above"},
+           {"rsync -a h::up/ /a/", "rsyncd.conf of h"},
+           {"rsync -a '/a/ w1:/a/", "quote is not closed"},
+           {"* * * * * root docker exec web rsync -a /a/ w1:/a/", "another program"},
+           {"ssh web1 'rsync -a /a/ w1:/a/'", "another program"},
+           {"/usr/local/bin/sync-uploads", "runs no rsync"},
+           {"rsync -a /a/ w1:/a/; rsync -a /a/b/ w1:/a/b/", "share files"},
+           {"rsync -a w1:/a/ /b/; rsync -a w2:/a/ /c/", "share files"},
+           {"rsync -a /a/ w1:/a/; rsync -a --exclude=x /a/ w2:/a/", "share files"}}) {
+    SCOPED_TRACE(line);
+    expect_no_commands(client(line), why);
+  }
+}
+
+TEST(Import, a_module_that_is_not_understood_gets_a_reason_and_no_command) {
+  expect_no_commands(import_rsync("[w]\npath = /w\n[up]\npath = /w/up\n", "f", {}), "share files");
+  expect_no_commands(import_rsync("[m]\npath = /home/%RSYNC_USER_NAME%\n", "f", {}), "variable");
+  expect_no_commands(import_rsync("&merge /etc/more\n[m]\npath = /m\n", "f", {}), "&merge");
+  expect_no_commands(client("rsync -a --exclude=x h::m /m", "[m]\npath = /m\ninclude = y\n"),
+                     "one place");
+  EXPECT_THAT(client("rsync -a h::m /m", "[m]\npath = /m\n[other]\ncharset = latin1\n").doubts,
+              ElementsAre());
+}
+
+TEST(Import, rsync_is_found_behind_what_starts_it) {
+  for (const std::string start :
+       {"*/5 8-18 * jan mon-fri", "@hourly www-data", "* * * * * root A=1 nice -n 5 ionice -c 3",
+        "sudo -u www-data timeout -s KILL 50", "flock -w 9 /run/lock/rsync", "pgrep rsync ||",
+        "# nightly\nMAILTO=\n0 3 * * *"}) {
+    const ImportResult result =
+        client(start + " /usr/bin/rsync -a /a/ w1:/b/ 2>&1 | logger rsync ran");
+    EXPECT_THAT(import_commands(result), ::testing::Contains("syncline init /a")) << start;
+  }
+  for (const std::string start : {"su - www-data -c", "bash -lc", "flock -n /run/up.lock -c"})
+    EXPECT_THAT(import_commands(client(start + " 'rsync -a /a/ w1:/b/'")),
+                ::testing::Contains("syncline init /a"))
+        << start;
 }
 
 TEST(Import, a_refusal_gives_its_reason) {
-  for (const std::string option :
-       {"-D", "-L", "--copy-unsafe-links", "--existing", "--delete-excluded"}) {
+  for (const std::string option : {"-L", "--copy-unsafe-links", "--existing"}) {
     const ImportResult result = client("rsync " + option + " a b");
     ASSERT_EQ(verdict(result, option), Verdict::unsupported);
     EXPECT_THAT(answer(result, option)->text, HasSubstr("refused: "));
@@ -228,106 +286,63 @@ TEST(Import, no_secret_is_printed) {
   const ImportResult result = import_rsync(conf, "f", clients);
   EXPECT_THAT(render(result), Not(HasSubstr("hunter2")));
   EXPECT_THAT(import_json(result), Not(HasSubstr("hunter2")));
-  EXPECT_EQ(verdict(result, "RSYNC_PASSWORD"), Verdict::not_needed);
+  EXPECT_TRUE(answer(result, "--rsync-path") && answer(result, "DEST")) << "both lines were read";
 }
 
-TEST(Import, modules_become_folders_and_the_configuration_is_one_that_the_node_reads) {
+TEST(Import, modules_become_folders) {
   const ImportResult result = import_rsync(
-      "# global\nhosts allow = 192.0.2.0/24\naddress = 192.0.2.7\n\n[uploads]\n  PATH = /srv/up "
+      "# global\nhosts allow = 192.0.2.0/24\nexclude = *.bak\n\n[uploads]\n  PATH = /srv/up "
       "\\\nloads\n"
-      "[media]\n path=/srv/media\"x\n hostsallow = 198.51.100.7, *.example.org 2001:db8::/32\n",
+      "[media]\n path=/srv/media\"x\n hostsallow = *.example.org 2001:db8::/32\n exclude = - a + "
+      "b\n",
       "f", {});
-  ASSERT_EQ(result.folders.size(), 2u);
-  EXPECT_EQ(result.folders[0].path, "/srv/up loads");
-  EXPECT_THAT(result.folders[0].allow, ElementsAre("192.0.2.0/24"));
-  EXPECT_THAT(result.folders[1].allow,
-              ElementsAre("198.51.100.7", "*.example.org", "2001:db8::/32"));
-  const auto config = parse_config(import_config(result), "config.toml");
-  ASSERT_TRUE(config) << config.error().message;
-  EXPECT_EQ(config->folders.at("up loads").path, "/srv/up loads");
-  EXPECT_EQ(config->listen, "192.0.2.7:7440");
-  EXPECT_THAT(
+  const std::string
+      nft4 = "nft add rule inet filter input ip saddr '{ 192.0.2.0/24 }' udp dport 7440 accept",
+      nft6 = "nft add rule inet filter input ip6 saddr '{ 2001:db8::/32 }' udp dport 7440 accept",
+      by_name = "# hosts allow *.example.org: put its address into a rule like these",
+      first_rules = "printf '%s\\n' '- *.bak' >> '/srv/up loads/.synclineignore'",
+      second_rules = "printf '%s\\n' '- a' '+ b' >> '/srv/media\"x/.synclineignore'",
+      add = "syncline folder add '/srv/media\"x' --name 'media\"x'";
+  EXPECT_EQ(
       import_commands(result),
-      ElementsAre(
-          "# uploads: on every server",
-          "nft add rule inet filter input ip saddr '{ 192.0.2.0/24, 198.51.100.7 }' udp dport 7440 "
-          "accept",
-          "nft add rule inet filter input ip6 saddr '{ 2001:db8::/32 }' udp dport 7440 accept",
-          "# hosts allow *.example.org: put its address into a rule like these",
-          "# uploads: on the server that has the files",
-          "syncline init '/srv/up loads' --listen 192.0.2.7:7440",
-          "# uploads: on each of the others; its folder may hold the copy that rsync made",
-          "syncline cluster join - '/srv/up loads' --listen 192.0.2.7:7440   # paste the token",
-          "# media: on the server that has the files",
-          "syncline folder add '/srv/media\"x' --name media",
-          "# media: on each of the others; its folder may hold the copy that rsync made",
-          "syncline folder add '/srv/media\"x' --name media"));
+      (std::vector<std::string>{
+          "# up loads: on the server that has the files", nft4, nft6, by_name, first_rules,
+          "syncline init '/srv/up loads'",
+          "# up loads: on each server that has its copy in /srv/up loads", nft4, nft6, by_name,
+          first_rules, "syncline cluster join - '/srv/up loads'   # paste the token",
+          "# media\"x: on the server that has the files", second_rules, add,
+          "# media\"x: on each server that has its copy in /srv/media\"x", second_rules, add}));
   EXPECT_THAT(result.notes, ::testing::Contains(HasSubstr("--exclude=/.syncline/")));
 }
 
-TEST(Import, excludes_become_rules) {
-  const ImportResult result = import_rsync(
-      "exclude = *.bak\n[m]\npath = /srv/m\nexclude = /cache/ - b + c*\ninclude = d\n[n]\npath = "
-      "/srv/n\n",
-      "f",
-      {"rsync -a --exclude='*.tmp' --exclude '+ keep.tmp' --include=*/ -f '- x' --filter='P y' "
-       "--exclude='[a' h::m/ /srv/copy/"});
+TEST(Import, jobs_that_copy_one_tree_make_one_folder) {
+  const ImportResult result =
+      import_rsync("", "f",
+                   {"rsync -a /a/up/ web2:/b/up/", "rsync -a /a/up joe@[2001:db8::3]:/c",
+                    "rsync -a web2:/b/up/ /a/up/", "rsync -a /d/up/ web2:/d/up/"});
   ASSERT_EQ(result.folders.size(), 2u);
-  EXPECT_EQ(import_ignore(result, 0),
-            "- /cache/\n- b\n+ c*\n+ d\n- *.tmp\n+ keep.tmp\n+ */\n- x\n");
-  EXPECT_EQ(import_ignore(result, 1), "- *.bak\n")
-      << "the global part's, where a module says nothing";
-  EXPECT_TRUE(IgnoreRules::parse(import_ignore(result, 0)).problems().empty());
-  EXPECT_THAT(
-      import_commands(result),
-      ::testing::Contains(HasSubstr("printf '%s\\n' '- /cache/' '- b' '+ c*' '+ d' '- *.tmp' '+ "
-                                    "keep.tmp' '+ */' '- x' > /srv/m/.synclineignore")));
-  EXPECT_EQ(verdict(result, "--filter"), Verdict::unsupported);
-  EXPECT_EQ(verdict(result, "--include"), Verdict::taken);
-  EXPECT_THAT(render(result), HasSubstr("has a [ without its ]"));
-  EXPECT_THAT(result.notes, Not(::testing::Contains(HasSubstr("counts from the folder"))));
-  EXPECT_THAT(client("rsync -a --exclude=/a/b /srv/a h:/srv/").notes,
-              ::testing::Contains(HasSubstr("counts from the folder")));
-  const ImportResult cvs = client("rsync -aC /srv/a/ h:/srv/a/");
-  const IgnoreRules rules = IgnoreRules::parse(import_ignore(cvs, 0));
-  EXPECT_TRUE(rules.problems().empty());
-  EXPECT_TRUE(rules.ignores("x/#file", false) && rules.ignores(".git", true) &&
-              !rules.ignores(".git", false));
-}
-
-TEST(Import, who_has_the_files_founds_the_cluster) {
-  const char* const conf = "[uploads]\npath = /srv/app1\n";
-  const auto found = [](const ImportResult& r) {
-    return r.folders.at(0).path + " " + r.folders.at(0).other;
-  };
-  EXPECT_EQ(found(import_rsync(conf, "f", {"rsync -a app1::uploads/ /var/www/uploads/"})),
-            "/srv/app1 /var/www/uploads");
-  EXPECT_EQ(found(import_rsync(conf, "f", {"rsync -a /var/www/uploads/ rsync://app1/uploads"})),
-            "/var/www/uploads /srv/app1");
-  EXPECT_EQ(found(client("rsync -a /srv/uploads/ joe@app2:/srv/copy/")), "/srv/uploads /srv/copy");
-  EXPECT_EQ(client("rsync -a --fsync a b:/c").strict, true);
-  EXPECT_THAT(import_config(client("rsync -a --fsync /a b:/c")),
-              HasSubstr("durability = \"strict\""));
+  EXPECT_EQ(result.folders[0].path, "/a/up");
+  EXPECT_THAT(result.folders[0].copies, ElementsAre("/b/up", "/c/up"));
+  EXPECT_EQ(result.folders[1].name, "up-2");
 }
 
 TEST(Import, windows_paths_get_windows_commands) {
   for (const char* path : {"/cygdrive/c/inetpub/uploads/", "\"/cygdrive/C/inetpub/uploads\"",
-                           "C:\\inetpub\\uploads", "c:/inetpub/uploads"}) {
-    const ImportResult result = client(std::string("rsync.exe -a ") + path + " app2::uploads");
-    ASSERT_EQ(result.folders.size(), 1u) << path;
-    EXPECT_EQ(result.folders[0].path, "C:\\inetpub\\uploads") << path;
-    EXPECT_TRUE(result.folders[0].windows);
-    EXPECT_THAT(render(result), HasSubstr("syncline init \"C:\\inetpub\\uploads\"\n"));
-    EXPECT_THAT(import_config(result), HasSubstr(R"(path = "C:\\inetpub\\uploads")"));
-  }
-  EXPECT_EQ(place_of("/cygdrive/cd/x").windows, false);
-  EXPECT_EQ(place_of("host:/x").remote, true);
-  EXPECT_EQ(place_of("./a:b").remote, false);
+                           "C:\\inetpub\\uploads", "c:/inetpub/uploads"})
+    EXPECT_THAT(
+        render(client(std::string("rsync.exe -a ") + path + " app2::up", "[up]\npath = /up\n")),
+        HasSubstr("syncline init \"C:\\inetpub\\uploads\"\n"))
+        << path;
+  EXPECT_EQ(place_of("/cygdrive/cd/x").path, "/cygdrive/cd/x");
+  EXPECT_EQ(place_of("host:/cygdrive/d/x").path, "D:/x");
+  EXPECT_EQ(place_of("./a:b").host, "");
 }
 
 TEST(Import, words_are_split_as_a_shell_or_cmd_would) {
   EXPECT_THAT(split_words(R"(a "b c" 'd e' f\ g C:\x\y "" "say \"hi\"")"),
               ElementsAre("a", "b c", "d e", "f g", "C:\\x\\y", "", "say \"hi\""));
+  EXPECT_THAT(split_words(R"(a\b 'c\d' "e\f\$" >out g # h)"),
+              ElementsAre("ab", "c\\d", "e\\f$", "g"));
   EXPECT_THAT(split_words(" \t"), ElementsAre());
 }
 
