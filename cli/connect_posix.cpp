@@ -53,6 +53,7 @@ tl::unexpected<Error> not_running(const std::string& home, const std::string& pa
       ::access(root_home.c_str(), F_OK) == 0)
     return fail(Error::Code::refused,
                 fmt::format("this server's node belongs to root ({}): use sudo", root_home));
+  if (::access((home + "/cluster").c_str(), F_OK) != 0 && errno == ENOENT) return no_node(home);
   return fail(Error::Code::refused,
               fmt::format("node is not running (no answer at {}); start it with: {}", path,
                           home == root_home ? "systemctl start synclined"

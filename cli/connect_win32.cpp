@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 
 #include "cli/service.h"
 #include "cli/system.h"
@@ -20,6 +21,8 @@ DWORD ms_until(Deadline until) {
 }
 
 tl::unexpected<Error> not_running(const std::string& home) {
+  std::error_code error;
+  if (!std::filesystem::exists(home + "/cluster", error) && !error) return no_node(home);
   return fail(Error::Code::refused,
               fmt::format("node is not running (no answer in {}); start it with: {}", home,
                           service_manages(home) ? "net start Syncline"

@@ -26,6 +26,12 @@ bool create_public_file(const std::string& path, std::string_view content);
 // Executes synclined: the one beside this program, else the one in PATH. Returns only on failure.
 Error become_synclined(const std::vector<std::string>& arguments);
 
+inline tl::unexpected<Error> no_node(const std::string& home) {
+  return fail(Error::Code::refused, "no node in " + home +
+                                        " yet; on the first server run `syncline init FOLDER`, and "
+                                        "on the others the `join` line that it prints");
+}
+
 // Sends one line to the node of this home and returns its one-line answer. Error::refused when no
 // node answers there; Error::timed_out when it takes longer than timeout_ms.
 Result<std::string> ask_node(const std::string& home, std::string line, std::uint64_t timeout_ms);

@@ -35,6 +35,9 @@ class FirstSteps(e2e_case.ClusterTest):
         self.assertEqual(0, process.wait(self.deadline(5)), screen)
         return screen
 
+    def test_before_init_status_names_init_and_join(self):
+        self.assert_refused(self.farm.new_node().cli("status"), 1, "syncline init", "join")
+
     def test_mistyped_and_short_commands(self):
         node = self.farm.nodes[0]
         self.assert_refused(node.cli("satus"), 2, "Did you mean `status`?", "conflicts")
