@@ -16,6 +16,7 @@
 #include "cli/render.h"
 #include "cli/setup.h"
 #include "cli/system.h"
+#include "protocol/address.h"
 #include "protocol/control/text.h"
 #include "protocol/key.h"
 
@@ -143,7 +144,9 @@ int run(const Command& command, const CheckLb& check) {
                             ? status->folders.begin()
                             : std::ranges::find(status->folders, check.folder, &FolderStatus::name);
     if (folder != status->folders.end()) options.local_folder = folder->path;
-    if (status->ready) options.local_node = status->http;
+    if (const auto http = parse_address(status->http); http && status->ready)
+      options.local_node =
+          Address{http->is_loopback() ? http->host : "127.0.0.1", http->port}.text();
   }
   if (!check.folder.empty() && options.local_folder.empty())
     return failed(

@@ -206,10 +206,10 @@ void place_node(LbServer& server, const std::string& told, std::uint16_t port) {
   if (port != 0) at.port = port;
   if (at.is_wildcard()) {
     server.node_outside = Address{server.host, at.port}.text();
-    at.host = "127.0.0.1";
   } else if (!at.is_loopback()) {
     server.node_outside = at.text();
   }
+  if (!at.is_loopback()) at.host = "127.0.0.1";
   server.node = at.text();
 }
 

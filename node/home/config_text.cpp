@@ -132,8 +132,8 @@ listen = {}
 
 {}
 
-# The address for health checks, metrics and waits. Unless it is a loopback address, requests
-# other than /healthz and /readyz need "Authorization: Bearer TOKEN", from the file http-token.
+# The address for health checks, metrics and waits. 127.0.0.1 always answers at its port, too. Other
+# machines need "Authorization: Bearer TOKEN", from the file http-token, but not for health checks.
 http = {}
 
 # debug, info, warning, error

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sodium.h>
+#include <spdlog/spdlog.h>
 
 #include <atomic>
 #include <charconv>
@@ -93,22 +94,27 @@ struct HttpServer::Impl {
     return fetch && request.path().starts_with(HttpFetch::kPrefix);
   }
 
-  // A web server passes the health checks on for any visitor.
-  bool gets_details(Request request) const {
-    return open && !request.headers.contains("x-forwarded-for");
+  static std::string client_of(Request request) {
+    constexpr std::string_view mapped = "::ffff:";
+    return request.client.substr(request.client.starts_with(mapped) ? mapped.size() : 0);
   }
 
-  bool is_from_this_machine(Request request) const {
-    std::string host = request.client;
-    if (constexpr std::string_view mapped = "::ffff:"; host.starts_with(mapped))
-      host.erase(0, mapped.size());
-    return host == local.host || Address{host, 0}.is_loopback();
+  // True for a caller that needs no token. A service mesh hands strangers in from 127.0.0.6.
+  bool is_local(Request request) const {
+    const std::string host = client_of(request);
+    return local.is_loopback() || host == "127.0.0.1" || host == "::1";
+  }
+
+  // A web server passes the health checks on for any visitor.
+  bool gets_details(Request request) const {
+    return is_local(request) && !request.headers.contains("x-forwarded-for");
   }
 
   // Returns whether the request may be answered. Otherwise the response says why not.
   bool admit(Request request, std::string_view path, Response response) const {
     if (path == "/healthz" || path == "/readyz") return true;
-    if (is_fetch(request) && (open || is_from_this_machine(request))) return true;
+    const bool open = is_local(request);
+    if (is_fetch(request) && (open || client_of(request) == local.host)) return true;
     const std::string header = request.header("authorization");
     constexpr std::string_view scheme = "Bearer ";
     const std::string token = header.starts_with(scheme) ? header.substr(scheme.size()) : "";
@@ -215,21 +221,34 @@ struct HttpServer::Impl {
     response.set_content(json_text(**reply) + "\n", kJson);
   }
 
-  Status bind() {
+  Status listen() {
     const auto address = parse_address(options.listen);
     if (!address) return fail(Error::Code::invalid, "http: " + address.error().message);
-    open = address->is_loopback();
-    return server.bind(*address).map([this](Address bound) { local = std::move(bound); });
+    const auto bound = server.bind(*address);
+    if (!bound) return tl::unexpected(bound.error());
+    local = *bound;
+    server.begin();
+    if (!local.is_wildcard() && local.host != "127.0.0.1" && local.host != "localhost")
+      add_loopback();
+    return {};
+  }
+
+  // The web server and the application ask there, whatever other address is set.
+  void add_loopback() {
+    loopback.emplace([this](Request request, Response response) { answer(request, response); });
+    if (const auto bound = loopback->bind({"127.0.0.1", local.port}); !bound)
+      return spdlog::warn("HTTP is only at {}: {}", local.text(), bound.error().message);
+    loopback->begin();
   }
 
   Options options;
-  bool open = false;  // bound to loopback: no token wanted
   Address local;
   std::shared_ptr<HttpBridge> bridge;
   WebPage page;
   std::optional<HttpFetch> fetch;
   std::atomic<std::size_t> waits{0}, event_clients{0};
   HttpListener server{[this](Request request, Response response) { answer(request, response); }};
+  std::optional<HttpListener> loopback;
 };
 
 HttpServer::HttpServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -238,14 +257,14 @@ Result<std::unique_ptr<HttpServer>> HttpServer::start(const Options& options,
                                                       ControlHandler& handler, Post post,
                                                       FileSource* files) {
   auto impl = std::make_unique<Impl>(options, handler, std::move(post), files);
-  if (const Status bound = impl->bind(); !bound) return tl::unexpected(bound.error());
-  impl->server.begin();
+  if (const Status bound = impl->listen(); !bound) return tl::unexpected(bound.error());
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(impl)));
 }
 
 HttpServer::~HttpServer() {
   impl_->bridge->close();
   impl_->server.end();
+  impl_->loopback.reset();
 }
 
 UiReply HttpServer::open_page() { return impl_->page.open(impl_->local); }

@@ -16,8 +16,9 @@ class FileSource;
 class HttpServer {
  public:
   struct Options {
-    std::string listen;  // HOST:PORT, port 0 = any
-    // The bearer token. Required unless `listen` is loopback; /healthz and /readyz never need it.
+    std::string listen;  // HOST:PORT, port 0 = any; 127.0.0.1 answers at that port as well
+    // The bearer token. Required of callers from other machines; /healthz and /readyz never need
+    // it.
     std::string token;
   };
   // Runs a function on the loop's thread soon. Called from any thread.

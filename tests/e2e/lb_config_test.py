@@ -304,9 +304,7 @@ class Printed(e2e_case.ClusterTest):
 
 
 class WithToken(e2e_case.ClusterTest):
-    """A node that listens on every interface wants its token for files. Its own web server only
-    fetches, and needs none.
-    """
+    """A node that listens on every interface wants its token of strangers, but not on loopback."""
 
     nodes = 0
 
@@ -317,11 +315,15 @@ class WithToken(e2e_case.ClusterTest):
         config.write_text(config.read_text().replace(f'http = "127.0.0.1:{node.http_port}"', f'http = "0.0.0.0:{node.http_port}"'))
         node.start()
         node.wait_ready()
-        self.assertEqual(401, node.http("/v1/status")[0])
         self.assertEqual([f"0.0.0.0:{node.http_port}"], [member["http"] for member in node.json("cluster", "members")["members"]])
         for kind in filter(installed, ("nginx", "apache", "caddy")):
             self.assertEqual(404, self.status_of_a_miss(node, kind), f"{kind}: the node says that it has no such file")
-        self.assertEqual((401, 204), (node.http("/metrics")[0], node.http("/v1/fetch/uploads/a")[0]))
+        for path, status in (("/metrics", 200), ("/v1/status", 200), ("/v1/fetch/uploads/a", 204)):
+            self.assertEqual(status, node.http(path)[0])
+            stranger = http.client.HTTPConnection("127.0.0.1", node.http_port, 10, ("127.9.9.9", 0))
+            self.addCleanup(stranger.close)
+            stranger.request("GET", path)
+            self.assertEqual(401, stranger.getresponse().status, path)
 
     def status_of_a_miss(self, node, kind):
         port = free_port()

@@ -75,7 +75,7 @@ TEST(Lb, options_say_what_the_node_cannot_know) {
   EXPECT_EQ(p.servers[0].node, "127.0.0.1:7000");
 }
 
-TEST(Lb, the_node_is_asked_where_it_listens) {
+TEST(Lb, the_node_is_asked_on_loopback_at_its_port) {
   const MembersReply members{{member("a", {"10.0.0.1:7440"}, ""),
                               member("b", {"10.0.0.2:7440"}, "0.0.0.0:7555"),
                               member("c", {"10.0.0.3:7440"}, "10.1.0.3:7441")}};
@@ -83,10 +83,11 @@ TEST(Lb, the_node_is_asked_where_it_listens) {
   EXPECT_EQ(p.servers[0].node, "127.0.0.1:7441");
   EXPECT_EQ(p.servers[1].node, "127.0.0.1:7555");
   EXPECT_EQ(p.servers[1].node_outside, "10.0.0.2:7555");
-  EXPECT_EQ(p.servers[2].node, "10.1.0.3:7441");
+  EXPECT_EQ(p.servers[2].node, "127.0.0.1:7441");
+  EXPECT_EQ(p.servers[2].node_outside, "10.1.0.3:7441");
   const std::string all = render(make_lb_parts(p, false));
-  EXPECT_THAT(all, HasSubstr("For app server: a (nginx)"));
-  EXPECT_THAT(all, HasSubstr("proxy_pass http://10.1.0.3:7441$syncline_fetch;"));
+  EXPECT_THAT(all, HasSubstr("For app server: a, c (nginx)"));
+  EXPECT_THAT(all, HasSubstr("proxy_pass http://127.0.0.1:7555$syncline_fetch;"));
 }
 
 TEST(Lb, app_servers_that_are_alike_share_a_part) {

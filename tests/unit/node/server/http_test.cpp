@@ -93,6 +93,7 @@ class HttpServerTest : public ::testing::Test {
     const auto address = parse_address(server_->local_address());
     httplib::Client c("127.0.0.1", address->port);
     c.set_read_timeout(30, 0);
+    c.set_interface(caller_);
     return c;
   }
   static nlohmann::json json(const httplib::Result& r) { return nlohmann::json::parse(r->body); }
@@ -100,6 +101,7 @@ class HttpServerTest : public ::testing::Test {
     return client().Post("/v1/wait", body, "application/json");
   }
 
+  std::string caller_ = "127.0.0.1";
   std::atomic<bool> ready_{false}, healthy_{true};
   FakeNode node_{[this](const ControlRequest& request) -> std::optional<Result<ControlReply>> {
     if (std::holds_alternative<ReadyRequest>(request))
@@ -240,8 +242,20 @@ TEST_F(HttpServerTest, stopping_answers_those_who_wait) {
   loop_.run([&] { node_.answer_kept(ControlReply(WaitReply{})); });  // harmless
 }
 
+TEST_F(HttpServerTest, another_address_is_an_addition_to_loopback) {
+  for (const char* listen : {"0.0.0.0:0", "127.0.0.2:0"}) {
+    start(listen);
+    const auto waited = wait(R"({"path":"have"})");
+    ASSERT_TRUE(waited) << listen;
+    EXPECT_EQ(waited->status, 200) << listen;
+    EXPECT_EQ(client().Get("/v1/conflicts")->status, 401) << listen;
+    stop();
+  }
+}
+
 TEST_F(HttpServerTest, strangers_get_health_only) {
   start("0.0.0.0:0");
+  caller_ = "127.0.0.6";
   EXPECT_EQ(client().Get("/healthz")->status, 200);
   const auto ready = client().Get("/readyz");
   EXPECT_EQ(ready->status, 503);
