@@ -156,7 +156,7 @@ class Folder {
                                               const Identity& identity);
 
   // Says what to sync besides modes and times; at first nothing. With `strict`, syncs each file
-  // before it becomes visible. Call before the first look or apply.
+  // before it becomes visible. Call it only while no look or apply runs.
   void configure(const AttributeOptions& attributes, bool strict = false);
   const DiskTraits& traits() const;
 
