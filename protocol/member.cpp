@@ -139,7 +139,13 @@ void sign(Member& member, const ClusterId& cluster, const SigningKey& key) {
 void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key) {
   sign_it(actor, cluster, key);
 }
-bool verify(const Member& member, const ClusterId& cluster) { return verify_it(member, cluster); }
+// Callers are recognised by their link key. Nobody may claim that of another, even if a newcomer
+// reads the false record first.
+bool verify(const Member& member, const ClusterId& cluster) {
+  Key32 own;
+  return crypto_sign_ed25519_pk_to_curve25519(own.bytes.data(), member.node.bytes.data()) == 0 &&
+         own == member.link_key && verify_it(member, cluster);
+}
 bool verify(const Actor& actor, const ClusterId& cluster) { return verify_it(actor, cluster); }
 
 void sign_admission(Member& member, const ClusterId& cluster, const SigningKey& admitter) {

@@ -15,7 +15,7 @@ enum class MemberState : std::uint8_t { joined = 0, left = 1, evicted = 2 };
 
 struct Member {
   NodeId node;                         // Ed25519 public key: the identity
-  Key32 link_key;                      // X25519 public key of its links
+  Key32 link_key;                      // of its links: `node` as an X25519 key
   Signature64 signature;               // by `node` over ("syncline member", cluster id, link_key)
   std::string name;                    // valid_node_name()
   std::vector<std::string> addresses;  // HOST:PORT each; if empty, the member must dial us
@@ -79,7 +79,7 @@ bool valid_node_name(std::string_view name);
 
 void sign(Member& member, const ClusterId& cluster, const SigningKey& key);
 void sign(Actor& actor, const ClusterId& cluster, const SigningKey& key);
-// True if `signature` is valid for this cluster. Costs about 0.1 ms.
+// True if `signature` is valid for this cluster, and a member's link key its own. About 0.2 ms.
 bool verify(const Member& member, const ClusterId& cluster);
 bool verify(const Actor& actor, const ClusterId& cluster);
 // Sets `admitted_by` and `admission` from admitter_of() a key's seed.

@@ -110,7 +110,8 @@ Result<std::vector<ClusterKey>> load_keys(const std::string& file) {
 Identity make_identity() {
   Identity identity;
   crypto_sign_keypair(identity.node.bytes.data(), identity.signing.bytes.data());
-  identity.link.secret = random_id<Key32>();
+  crypto_sign_ed25519_sk_to_curve25519(identity.link.secret.bytes.data(),
+                                       identity.signing.bytes.data());
   crypto_scalarmult_base(identity.link.public_key.bytes.data(), identity.link.secret.bytes.data());
   return identity;
 }

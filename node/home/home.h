@@ -22,7 +22,7 @@ namespace syncline {
 struct Identity {
   NodeId node;         // Ed25519 public key
   SigningKey signing;  // the secret key for `node`
-  LinkKeys link;       // X25519, independent of the signing key
+  LinkKeys link;       // the same key pair, converted to X25519
 };
 // Returns new keys from the system's random generator.
 Identity make_identity();

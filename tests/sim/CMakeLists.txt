@@ -6,7 +6,8 @@ target_link_libraries(syncline_sim PUBLIC syncline_node memory_disk fmt::fmt spd
 target_include_directories(syncline_sim PUBLIC ${CMAKE_SOURCE_DIR})
 
 # See cheap_signatures.cpp.
-foreach(call crypto_sign_seed_keypair crypto_sign_detached crypto_sign_verify_detached)
+foreach(call crypto_sign_seed_keypair crypto_sign_detached crypto_sign_verify_detached
+             crypto_sign_ed25519_pk_to_curve25519)
   target_link_options(syncline_sim INTERFACE LINKER:--wrap=${call},--undefined=__wrap_${call})
 endforeach()
 

@@ -16,6 +16,11 @@ int __wrap_crypto_sign_seed_keypair(unsigned char* key, unsigned char* secret,
   return 0;
 }
 
+int __wrap_crypto_sign_ed25519_pk_to_curve25519(unsigned char* link_key, const unsigned char* key) {
+  std::memcpy(link_key, key, crypto_sign_PUBLICKEYBYTES);
+  return 0;
+}
+
 int __wrap_crypto_sign_detached(unsigned char* signature, unsigned long long*,
                                 const unsigned char* text, unsigned long long size,
                                 const unsigned char* secret) {

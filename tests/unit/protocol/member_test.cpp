@@ -27,7 +27,7 @@ ClusterId cluster(unsigned char n) {
 Member some_member(const Keys& keys = Keys(1)) {
   Member m;
   m.node = keys.node;
-  m.link_key.bytes.fill(7);
+  EXPECT_EQ(crypto_sign_ed25519_pk_to_curve25519(m.link_key.bytes.data(), m.node.bytes.data()), 0);
   m.name = "web1";
   m.addresses = {"192.0.2.7:7440", "[2001:db8::7]:7440"};
   m.admitted_by = Keys(2).node;
@@ -48,8 +48,10 @@ TEST(Member, survives_the_record_and_verifies) {
 TEST(Member, a_signature_is_good_for_one_key_one_cluster_one_node) {
   EXPECT_FALSE(verify(some_member(), cluster(2)));
   Member m = some_member();
-  m.link_key.bytes[5] ^= 1;
+  m.link_key = some_member(Keys(3)).link_key;
   EXPECT_FALSE(verify(m, cluster(1)));
+  sign(m, cluster(1), Keys(1).secret);
+  EXPECT_FALSE(verify(m, cluster(1))) << "the link key is another's";
   m = some_member();
   m.node = Keys(3).node;
   EXPECT_FALSE(verify(m, cluster(1)));

@@ -71,7 +71,7 @@ TEST_F(AdmitTest, admit_takes_nobody_whose_keys_do_not_fit) {
   EXPECT_THAT(refusal(r), HasSubstr("do not fit"));
   Identity twin = newcomer;
   twin.link = founder_.link;
-  EXPECT_THAT(refusal(request(twin, "web9")), HasSubstr("known already"));
+  EXPECT_THAT(refusal(request(twin, "web9")), HasSubstr("do not fit"));
   r = request(newcomer);
   r.version = r.oldest_version = kProtocolVersion + 1;
   EXPECT_THAT(refusal(r), HasSubstr("protocol version"));

@@ -77,6 +77,8 @@ TEST_F(RosterTest, NobodyTakesTheLinkKeyOfAnother) {
   Identity twin = make_identity();
   twin.link = founder_.link;
   admit("twin", &attacker_, twin);
+  roster_.update(std::span(records_).subspan(1), {},
+                 keys_);  // before the founder's record has come
   EXPECT_EQ(joined(), three_);
 }
 
