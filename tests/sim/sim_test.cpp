@@ -239,6 +239,15 @@ TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }
 
+TEST(ExpectedFailure, ARewindOnAFullDiskMayNeedHelp) {
+  expect_failure("hostile_dry_run_promises_room", "the way back is exact");
+  expect_failure("hostile_server_holds_a_change", "the way back is exact");
+}
+
+TEST(ExpectedFailure, WindowsKeepsATornFileThatASymlinkHasReplaced) {
+  expect_failure("windows_torn_file_under_a_symlink", "no torn file wins");
+}
+
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }
