@@ -248,6 +248,14 @@ TEST(ExpectedFailure, WindowsKeepsATornFileThatASymlinkHasReplaced) {
   expect_failure("windows_torn_file_under_a_symlink", "no torn file wins");
 }
 
+TEST(ExpectedFailure, ATornFileMayWinIfBothWritersLosePower) {
+  expect_failure("power_loss_of_both_writers", "no torn file wins");
+}
+
+TEST(ExpectedFailure, ARewindMayLeaveAnEmptyDirectory) {
+  expect_failure("rewind_leaves_an_empty_directory", "rewind restores the tree");
+}
+
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }
