@@ -99,7 +99,7 @@ class Servers(containers.ServerTest):
         listing = archive.run(LISTING)
         self.play([archive], "-e", "syncline_begin_on=archive")
         pages.Reader([archive]).follow(pages.steps(BACKUPS, "Back up"))
-        for kept in ("/mnt/backup", "/root/restic-password"):
+        for kept in ("/mnt/backup", "/etc/restic-password"):
             project.run("cp", "-a", archive.path(kept), self.directory)
         archive.close()
 
@@ -107,7 +107,7 @@ class Servers(containers.ServerTest):
         web1.wait_for("syncline ready | grep 'NOT READY'")
         archive = self.boot("archive")
         project.run("cp", "-a", self.directory / "backup", archive.path("/mnt"))
-        project.run("cp", "-a", self.directory / "restic-password", archive.path("/root"))
+        project.run("cp", "-a", self.directory / "restic-password", archive.path("/etc"))
         reader = pages.Reader([archive])
         *restore, begin = pages.steps(BACKUPS, "After the loss of all disks")
         reader.follow(restore)
