@@ -54,6 +54,7 @@ class LinkConnection final : private EnetWire {
     Key32 peer_key;
     TokenId token_id{};  // joins only
     Endpoint remote;
+    bool calls_gone = false;  // this node has dialed a former member; never reported as a link
   };
   struct Tuning {
     SecureChannel::Limits keys;

@@ -70,7 +70,6 @@ class LinkTransport final : public Transport, private LinkOwner {
     std::string reported;          // the last reason given to dial_failed()
     LinkStats past;                // totals of closed links
     CloneDetector clones{};
-    Id call_to_gone = 0;  // a connection that only tells a former member; it is never reported
   };
   struct Joining {  // a newcomer's dial in progress
     JoinTarget target;

@@ -167,11 +167,13 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
   end_unconfirmed(peer, "our own handshake finished first");
   cancel_dials(peer.dialer);
   const Id id = next_id_++;
-  if (!add_link({id, Role::member, true, call.node, peer.config.public_key, {}, from}, done))
+  const bool gone = peer.config.gone;
+  if (!add_link({id, Role::member, true, call.node, peer.config.public_key, {}, from, gone}, done))
     return;
-  if (!peer.config.gone) return void(peer.link = id);
-  peer.unconfirmed.push_back(id);  // on_confirmed() ends it
-  peer.call_to_gone = id;
+  if (gone)
+    peer.unconfirmed.push_back(id);  // its first message ends it, or else check_timeouts()
+  else
+    peer.link = id;
 }
 
 // A refusal can be forged, so members are dialed again. A newcomer gives up, unless it has other

@@ -143,6 +143,8 @@ void LinkTransport::check_timeouts(LinkConnection& link) {
   if (!link.confirmed() && age >= kUnconfirmed)
     return link.end(LinkEnd::none, "the peer did not finish the handshake", now_);
   if (!link.up() && age >= kConnecting) return link.end(LinkEnd::none, "no answer", now_);
+  if (link.identity().calls_gone && age >= kConnecting)
+    return link.end(LinkEnd::not_member, "no longer a member", now_);
   if (now_ - link.last_heard() >= kSilence)
     return link.end(LinkEnd::none, "no answer for 9 seconds", now_);
   if (link.up() && link.unanswered_since() <= now_ - kUnanswered)
@@ -178,7 +180,7 @@ void LinkTransport::report_end(LinkConnection& link) {
     return;
   }
   const auto found = peers_.find(who.node);
-  const bool was_up = link.up() && (found == peers_.end() || found->second.call_to_gone != who.id);
+  const bool was_up = link.up() && !who.calls_gone;
   if (found != peers_.end()) {
     Peer& peer = found->second;
     peer.past.sent_bytes += link.sent_bytes();
@@ -259,6 +261,8 @@ void LinkTransport::redial_others(const NodeId& but) {
 
 void LinkTransport::link_message(LinkConnection& link, Lane lane, SharedBytes message) {
   const LinkConnection::Identity& who = link.identity();
+  // Not sooner: a former member that has evicted this node must get the chance to say so.
+  if (who.calls_gone) return link.end(LinkEnd::not_member, "no longer a member", now_);
   if (who.role == LinkConnection::Role::member)
     handler_.received(who.node, lane, std::move(message));
   else

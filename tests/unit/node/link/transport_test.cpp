@@ -346,6 +346,31 @@ TEST_F(TransportTest, OneThatIsGoneIsToldByALinkThatProvesIt) {
   EXPECT_TRUE(b_.disowned_by.empty());
 }
 
+TEST_F(TransportTest, OneThatIsGoneIsToldWhenItIsDialedAndIsNotHeard) {
+  start({&a_, &b_});
+  LinkPeer gone = a_.as_peer({a_.address()});
+  gone.gone = true;
+  a_.transport->set_peers({b_.as_peer({})});
+  b_.transport->set_peers({gone});
+  ASSERT_TRUE(until([&] { return a_.linked[b_.id()]; }));
+  a_.transport->send(b_.id(), Lane::control, Bytes("hello"));
+  EXPECT_TRUE(until([&] { return a_.disowned_by[b_.id()] > 0; }, seconds(2)));
+  EXPECT_TRUE(b_.inbox.empty());
+  EXPECT_EQ(b_.ups[a_.id()], 0);
+}
+
+TEST_F(TransportTest, OneThatIsGoneAndSilentIsToldWhenItIsDialed) {
+  start({&a_, &b_});
+  LinkPeer gone = a_.as_peer({a_.address()});
+  gone.gone = true;
+  a_.transport->set_peers({b_.as_peer({})});
+  b_.transport->set_peers({gone});
+  ASSERT_TRUE(until([&] { return a_.linked[b_.id()]; }));
+  skip(seconds(6));
+  EXPECT_GT(a_.disowned_by[b_.id()], 0);
+  EXPECT_EQ(b_.ups[a_.id()], 0);
+}
+
 TEST_F(TransportTest, OneThatGoesWhileLinkedIsToldToo) {
   link(a_, b_);
   LinkPeer gone = a_.as_peer({a_.address()});
