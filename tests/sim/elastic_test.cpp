@@ -52,6 +52,31 @@ TEST_F(ElasticTest, AllButOneLeaveWhileThatOneFills) {
   expect_no_violation(farm_.judge());
 }
 
+// The record of a large file travels ahead of its bytes. Then its writer is cut off, and it loses.
+TEST_F(ElasticTest, ALoserWhoseWriterIsAbsentStaysListed) {
+  ElasticServer& archive = farm_.found(false);
+  ElasticServer &writer = *farm_.add(), &leaver = *farm_.add();
+  ASSERT_TRUE(all_become_ready());
+  writer.write("photo", std::string(1'200'000, 'a'));  // takes 12 s
+  farm_.run_for(kSecondUs);
+  farm_.split(std::uint64_t{1} << writer.slot);
+  archive.write("photo", "a later one");
+  farm_.run_for(600 * kSecondUs);
+  ASSERT_TRUE(archive.members().is_absent(writer.id));
+  EXPECT_EQ(archive.index().counts(kFirstFolder).open_conflicts, 1U);
+
+  leaver.terminate();  // must not wait for bytes that neither of the two has
+  EXPECT_TRUE(farm_.run_until([&] { return farm_.running().size() == 2; }, 15 * kSecondUs));
+
+  farm_.split(0);
+  farm_.run_for(60 * kSecondUs);
+  archive.tell(Evict{writer.id});  // would close a conflict without bytes
+  writer.kill();
+  farm_.run_for(600 * kSecondUs);
+  EXPECT_EQ(archive.index().counts(kFirstFolder).open_conflicts, 1U);
+  expect_no_violation(farm_.judge());
+}
+
 // .ci/run has 1,000 events.
 TEST(Elastic, ScaleEventsLoseNothing) {
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {

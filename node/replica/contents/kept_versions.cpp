@@ -4,6 +4,7 @@ namespace syncline::core {
 
 constexpr std::size_t kMaxKeepJobs = 4;
 constexpr unsigned kLoserDenials = 3;
+constexpr std::uint64_t kAskAbsentMs = 300'000;  // by then the writer may be forgotten
 constexpr std::string_view kCannotKeep = "what lost here cannot be kept: ";
 constexpr const char* kOverBudget = "conflicts have used up their budget; see: syncline conflicts";
 
@@ -43,9 +44,15 @@ void KeptVersions::recheck(const std::optional<Hash128>& content) {
   }
 }
 
+void KeptVersions::search_again() {
+  for (auto& [due_ms, loser] : std::exchange(absent_, {})) queue_.push_back(std::move(loser));
+}
+
 void KeptVersions::tick(bool verify) {
-  while (!retries_.empty() && retries_.begin()->first <= folder_.now_ms())
-    queue_.push_back(std::move(retries_.extract(retries_.begin()).mapped()));
+  for (auto* later : {&retries_, &absent_}) {
+    while (!later->empty() && later->begin()->first <= folder_.now_ms())
+      queue_.push_back(std::move(later->extract(later->begin()).mapped()));
+  }
   for (; !queue_.empty() && running_ < kMaxKeepJobs; queue_.pop_front()) {
     const Record& loser = queue_.front();
     const Hash128& hash = loser.content.hash;
@@ -101,6 +108,11 @@ void KeptVersions::on_fetched(const Record& loser, const FetchResult& result) {
     return start_job(conflict->loser, false,
                      StageBytesJob{hash, loser.content.size, *result.bytes, true},
                      &KeptVersions::on_stored);
+  if (result.denied_by_all && folder_.ledger.members.has_absent_writer(conflict->loser)) {
+    fetcher_.forget_denials(hash);
+    absent_.emplace(folder_.now_ms() + kAskAbsentMs, conflict->loser);
+    return;
+  }
   const unsigned denials = fetcher_.denials(hash);
   if (!result.denied_by_all || denials < kLoserDenials) {
     retries_.emplace(folder_.now_ms() + (kMaxRetryMs << std::min(denials, 2U)), conflict->loser);

@@ -36,12 +36,14 @@ class KeptVersions {
   void on(const LoserArrived& note);
   // Checks that the bytes of the open conflicts are there: all, or those with one content.
   void recheck(const std::optional<Hash128>& content = std::nullopt);
+  // Asks at once for the bytes that only an absent member had.
+  void search_again();
 
   // `verify`: hash the files that are found, because a power loss may have torn them.
   void tick(bool verify);
   bool has_jobs() const { return running_ > 0; }
   bool idle() const { return queue_.empty() && !has_jobs(); }
-  // True if the bytes of every open conflict are here.
+  // True if the bytes of every open conflict are here, or with an absent member.
   bool is_complete() const {
     return idle() && retries_.empty() && !fetcher_.is_fetching_for_conflicts();
   }
@@ -66,6 +68,7 @@ class KeptVersions {
   std::set<Hash128> pinned_;
   std::deque<Record> queue_;                      // losers to check
   std::multimap<std::uint64_t, Record> retries_;  // by when to check them again
+  std::multimap<std::uint64_t, Record> absent_;   // likewise; their bytes are with an absent member
   std::size_t running_ = 0;
   std::map<Hash128, std::uint64_t> drop_at_ms_;  // kNever: the job is running
 };

@@ -47,6 +47,10 @@ NodeId MemberIds::node_of(const ActorId& actor) const {
   return certificate && certificate->actor == actor ? certificate->node : NodeId{};
 }
 
+bool MemberIds::has_absent_writer(const Record& version) const {
+  return absent_.contains(node_of(origin_of(version).dot.actor));
+}
+
 static std::string writer_name_key(const NodeId& node) {
   return Bytes("name/").append(node.view());
 }

@@ -30,6 +30,8 @@ class MemberIds {
   NodeId node_of(const ActorId& actor) const;
   // True if this node wrote the version, in this run or an earlier one.
   bool is_own(const Dot& dot) const { return node_of(dot.actor) == env_.options.self; }
+  // True if an absent member wrote the version's bytes. It may be the only one that has them.
+  bool has_absent_writer(const Record& version) const;
   // See Replica::name_of().
   std::string name_of(const NodeId& node) const;
   // Call with each certificate of an actor that is stored.

@@ -111,6 +111,7 @@ void Tree::on(const KeptFound& event) {
 
 void Tree::on_link_up() {
   contents_.fetcher.on_link_up();
+  contents_.kept.search_again();
   folder_.problems.doubt_denials();
   applier_.retries.expedite_all();
 }
@@ -184,13 +185,13 @@ void Tree::expedite(const std::string& path, bool skip_backoff) {
 
 void Tree::search_again() {
   for (const std::string& path : folder_.problems.doubt_denials()) applier_.retries.expedite(path);
+  contents_.kept.search_again();
 }
 
 bool Tree::is_with_absent_member(const std::string& path) const {
   if (!folder_.problems.is_denied(path)) return false;
-  const MemberIds& members = folder_.ledger.members;
   const auto live = folder_.get(path).live;
-  return live && members.absent().contains(members.node_of(origin_of(*live).dot.actor));
+  return live && folder_.ledger.members.has_absent_writer(*live);
 }
 
 bool Tree::has_pending(const VersionVector& vector, bool count_stuck) const {
