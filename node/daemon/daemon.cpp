@@ -20,6 +20,7 @@
 #include "node/daemon/sync_recovery.h"
 #include "node/daemon/verifier.h"
 #include "node/folder/job_runner.h"
+#include "node/home/home_setup.h"
 #include "node/loop/allocator.h"
 #include "node/loop/log.h"
 #include "node/loop/service_manager.h"
@@ -45,14 +46,17 @@ Handlers(Handler...) -> Handlers<Handler...>;
 class Daemon final : private ControlHandler {
  public:
   explicit Daemon(Home home) : home_(std::move(home)) {}
-  // Runs until SIGTERM or SIGINT. An error is one line for the administrator.
-  Status run();
+  enum class End : std::uint8_t { stopped, other_key };
+  // Runs until SIGTERM or SIGINT, or until the key of a first try is replaced by that of another
+  // cluster. An error is one line for the administrator.
+  Result<End> run();
 
  private:
   KvOptions kv_options();
   Status start_servers();
   void shut_down();
   void turn();
+  bool must_start_anew();
   void update_members();
   void process_events();
   bool commit();
@@ -97,6 +101,7 @@ class Daemon final : private ControlHandler {
   Loop::Alarm& tick_ = loop_.alarm([this] { links_.report_round_trips(), driver_.post(Tick{}); });
   Loop::Alarm& retry_commit_ = loop_.alarm([] {});  // only causes a turn
   Status result_;
+  End end_ = End::stopped;
 };
 
 // The callbacks run on the index's commit thread, even after folders_ is destroyed.
@@ -138,13 +143,13 @@ Status Daemon::start_servers() {
   return {};
 }
 
-Status Daemon::run() {
-  if (Status s = driver_.open(home_, kv_options()); !s) return s;
+Result<Daemon::End> Daemon::run() {
+  if (Status s = driver_.open(home_, kv_options()); !s) return tl::unexpected(s.error());
   members_.open(driver_.index(), driver_.replica());
   events_.open(), hook_.open(), alarm_hook_.open(), activity_.open(), owners_.open();
   folders_.load();
-  if (Status s = links_.listen(); !s) return s;
-  if (Status s = start_servers(); !s) return s;
+  if (Status s = links_.listen().and_then([this] { return start_servers(); }); !s)
+    return tl::unexpected(s.error());
   settings_.update();  // before the first Tick: config.toml may keep less of the history
   loop_.watch(links_.transport().fd(), [] {});
   loop_.on_stop_signal([this] { handover_.on_stop_signal(); });
@@ -160,7 +165,15 @@ Status Daemon::run() {
   loop_.post(notify_ready);
   loop_.run();
   shut_down();
-  return result_ ? handover_.result() : result_;
+  return (result_ ? handover_.result() : result_).map([this] { return end_; });
+}
+
+// Nobody founds a cluster, so a new node cannot tell that its key is the wrong one. Until it has
+// met a member or has begun, nothing binds it to that cluster.
+bool Daemon::must_start_anew() {
+  return discovery_.has_foreign_key() && members_.all().size() == 1 &&
+         !handover_.has_had_signal() && !driver_.replica().standing().complete &&
+         is_first_try(home_);
 }
 
 void Daemon::shut_down() {
@@ -186,6 +199,10 @@ void Daemon::turn() {
   history_.poll(), alarms_.poll();
   availability_.poll(), handover_.poll();
   verifier_.poll();
+  if (must_start_anew()) {
+    end_ = End::other_key;
+    loop_.stop();
+  }
   watch_.poll([this] { return status(false); });
   links_.flush(clients_.need_every_member());
   activity_.poll(), events_.poll(), alarm_hook_.poll(), hook_.poll();  // uploads have gone first
@@ -299,26 +316,31 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
   std::visit(handlers, request);
 }
 
-}  // namespace
-
-int run_node(const RunOptions& options) {
-  const auto refuse = [](const Error& e) {
-    notify_failure(e.message);
-    return 1;
-  };
-  const auto goes_on = await_home(options.home);
-  if (!goes_on) return refuse(goes_on.error());
-  if (!*goes_on) return 0;
-  auto home = load_home(options.home);
-  if (!home) return refuse(home.error());
-  auto lock = HomeLock::take(home->path);
-  if (!lock) return refuse(lock.error());
+Result<Daemon::End> run_daemon(const std::string& path) {
+  const auto goes_on = await_home(path);
+  if (!goes_on) return tl::unexpected(goes_on.error());
+  if (!*goes_on) return Daemon::End::stopped;
+  const auto home = load_home(path);
+  if (!home) return tl::unexpected(home.error());
+  const auto lock = HomeLock::take(home->path);
+  if (!lock) return tl::unexpected(lock.error());
   static constexpr spdlog::level::level_enum levels[] = {spdlog::level::debug, spdlog::level::info,
                                                          spdlog::level::warn, spdlog::level::err};
   spdlog::set_level(levels[static_cast<int>(home->config.log)]);
   set_log_format();
-  const Status ended = Daemon(std::move(*home)).run();
-  return ended ? 0 : refuse(ended.error());
+  const auto end = Daemon(*home).run();
+  if (end != Daemon::End::other_key) return end;
+  spdlog::info("this node has met no member of its cluster, so it starts anew with the new key");
+  return discard_keyed_home(*home).map([&] { return *end; });
+}
+
+}  // namespace
+
+int run_node(const RunOptions& options) {
+  Result<Daemon::End> end = run_daemon(options.home);
+  while (end == Daemon::End::other_key) end = run_daemon(options.home);
+  if (!end) notify_failure(end.error().message);
+  return end ? 0 : 1;
 }
 
 }  // namespace syncline

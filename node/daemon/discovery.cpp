@@ -51,8 +51,10 @@ void Discovery::begin_round() {
 void Discovery::read_key() {
   const std::string& file = home_.config.key_file;
   const auto key = read_key_file(file);
+  has_foreign_key_ =
+      key && (key->cluster != home_.cluster.cluster || key->secrets->psk != home_.cluster.psk);
   if (!key) return note(file, key.error().message);
-  if (key->cluster != home_.cluster.cluster || key->secrets->psk != home_.cluster.psk)
+  if (has_foreign_key_)
     return note(file, fmt::format("key file {}: the key is of another cluster than the node in {}; "
                                   "give it the right key, or a new home and folder",
                                   printable(file), printable(home_.path)));

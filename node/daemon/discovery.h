@@ -14,6 +14,8 @@ class Discovery {
   void start();  // reads the key file at once; the first knocks follow when the loop runs
   // Returns what is wrong with the key file or the names, or "".
   std::string problem() const;
+  // True if the key file holds a good key, but of another cluster.
+  bool has_foreign_key() const { return has_foreign_key_; }
 
  private:
   void begin_round();
@@ -30,7 +32,8 @@ class Discovery {
   Links& links_;
   Loop::Alarm &round_alarm_, &answer_alarm_;
   Resolver resolver_;
-  std::optional<Token> key_;             // the last good one in the key file
+  std::optional<Token> key_;  // the last good one in the key file
+  bool has_foreign_key_ = false;
   std::vector<std::string> unanswered_;  // the names of this round that are being resolved
   std::set<std::string> found_;          // in this round
   bool is_whole_ = false;                // every name of this round has resolved

@@ -10,11 +10,21 @@ namespace syncline {
 
 constexpr std::chrono::seconds kRetrySetup{1};
 
-Result<bool> await_home(const std::string& path) {
-  if (has_home(path)) return true;
+static Result<Config> config_of_variables() {
   Config defaults;
   defaults.folders["first"];
-  const auto config = with_environment(defaults, "first");
+  return with_environment(defaults, "first");
+}
+
+bool is_first_try(const Home& home) {
+  const auto config = config_of_variables();
+  return config && !config->key_file.empty() && !config->folders.at("first").path.empty() &&
+         home.members.size() == 1 && home.folders.size() == 1 && !home.founder;
+}
+
+Result<bool> await_home(const std::string& path) {
+  if (has_home(path)) return true;
+  const auto config = config_of_variables();
   if (!config) return tl::unexpected(config.error());
   if (config->key_file.empty()) return true;  // load_home() says what to do
   const SetupOptions options{path, config->folders.at("first").path, "", "", ""};

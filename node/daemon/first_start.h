@@ -1,7 +1,7 @@
 #pragma once
 #include <string>
 
-#include "protocol/error.h"
+#include "node/home/home.h"
 
 namespace syncline {
 
@@ -9,5 +9,8 @@ namespace syncline {
 // folder is unusable, logs why and tries again: a secret or a volume may be mounted late. Returns
 // false if the process was told to stop meanwhile. Fails for a bad or missing variable.
 Result<bool> await_home(const std::string& path);
+
+// Returns whether await_home() would make this home again, and it knows no other member.
+bool is_first_try(const Home& home);
 
 }  // namespace syncline

@@ -12,6 +12,7 @@ class Handover {
 
   // A second signal ends the node at once.
   void on_stop_signal();
+  bool has_had_signal() const { return phase_ != Phase::running; }
   void poll();  // call every turn
   // An error if the node has ended although no other member may have all its files.
   const Status& result() const { return result_; }

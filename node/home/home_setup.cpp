@@ -260,4 +260,20 @@ Status make_keyed_home(const Token& key, const SetupOptions& options) {
   return check(self).and_then([&] { return setup->finish(identity, cluster, {self}); });
 }
 
+Status discard_keyed_home(const Home& home) {
+  const HomeFolder& folder = home.folders.front();
+  // A marker that stays is reported by the next set-up.
+  if (const auto files = open_file_system(folder.settings.path))
+    (void)remove_marker(**files, {home.cluster.cluster, folder.id});
+  std::error_code error;
+  for (const char* name : {"/index", "/keys", "/folders.json", "/cluster"}) {
+    fs::remove_all(home.path + name, error);
+    if (error)
+      return fail(Error::Code::io,
+                  fmt::format("cannot remove {}{}: {}", home.path, name, error.message()));
+  }
+  fs::rename(home.path + "/config.toml", home.path + "/config.toml.old", error);
+  return {};
+}
+
 }  // namespace syncline

@@ -81,5 +81,9 @@ Result<Token> read_key_file(const std::string& path);
 // Makes the home of a node that has admitted itself with the lasting `key`, and a missing folder.
 // Asks nobody: the node finds the other members when it runs.
 Status make_keyed_home(const Token& key, const SetupOptions& options);
+// Undoes that, for a node that has no part in its cluster yet. Keeps config.toml under the name
+// config.toml.old. Call it with the home's lock, while no node runs. After a failure or a kill, the
+// call can be repeated.
+Status discard_keyed_home(const Home& home);
 
 }  // namespace syncline

@@ -137,6 +137,27 @@ class BadInput(KeyTest):
         self.assertEqual(before, files_below(node.folder.parent))
         self.assertEqual(4, node.log.read_text().count("trying again"))
 
+    def test_a_wrong_first_key_can_be_corrected(self):
+        key = self.key_file("key")
+        member, running, stopped, begun = (self.farm.new_node() for _ in range(4))
+        self.start(member, key, [])
+        self.wait_together(member)
+        member.command("begin")
+        for node in (running, stopped, begun):
+            (node.folder / node.name).write_text("x")
+            self.start(node, self.key_file(f"{node.name}.key"), [member])
+            self.wait_together(node)
+        begun.command("begin")
+        stopped.stop()
+        for node in (running, stopped, begun):
+            self.key_file("next", key.read_text()).rename(self.farm.directory / f"{node.name}.key")
+        stopped.start()
+        self.wait_log(begun, "the key is of another cluster")
+        self.wait_together(member, running, stopped)
+        self.wait_files(member, running.name, stopped.name)
+        self.assertEqual([], running.status()["problems"])
+        self.assertFalse((member.folder / begun.name).exists())
+
     def test_strangers_and_names_that_do_not_resolve(self):
         key, other = self.key_file("key"), self.key_file("other")
         node, stranger, friend = (self.farm.new_node() for _ in range(3))
