@@ -174,7 +174,8 @@ std::string render(const StatusReply& s, bool verbose) {
   const auto servers = all_servers(s);
   std::string out = summary_of(s) + "\n" + server_table(servers, s.id);
   out += name_line("absent", s.absent);
-  if (s.peers.empty() && !s.ephemeral) out += "To add a server: syncline invite\n";
+  if (s.peers.empty() && !s.ephemeral && s.state != NodeState::stopped)
+    out += "To add a server: syncline invite\n";
   for (const std::string& part : {progress_table(servers, s.transfers), folders(s),
                                   problem_lines(servers, s.folders.size() + s.elsewhere.size() > 1),
                                   verbose ? link_table(s) : ""})

@@ -52,7 +52,8 @@ void Admissions::issue(ControlAnswer answer) {
 
 void Admissions::revoke(const KeyRevokeRequest& request, ControlAnswer answer) {
   if (members_.is_gone())
-    return answer(fail(Error::Code::refused, "this node is not a member any more"));
+    return answer(
+        fail(Error::Code::refused, "this node is not a member any more; use one that is"));
   const auto named = members_.keys().named(request.id);
   if (!named) return answer(tl::unexpected(named.error()));
   KeysReply reply;

@@ -117,7 +117,7 @@ Result<std::unique_ptr<File>> ClientRequests::open(const std::string& name, std:
   if (!known) return fail(Error::Code::refused, "no folder of this name");
   const FolderId id = *known;
   const auto folder = folders_.slots()->get(id);
-  if (!folder) return fail(Error::Code::busy, "the folder is not available");
+  if (!folder) return fail(Error::Code::busy, "the folder is not available; see: syncline status");
   const IndexReader index(driver_.kv());
   const FileOpener opener{folder->folder->file_system(),
                           [&index, id](const std::string& p) { return index.get(id, p); }};
@@ -128,7 +128,7 @@ Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& 
                                         std::size_t size) {
   const auto id = folders_.id_of(name);
   const auto folder = id ? folders_.slots()->get(*id) : nullptr;
-  if (!folder) return fail(Error::Code::busy, "the folder is not available");
+  if (!folder) return fail(Error::Code::busy, "the folder is not available; see: syncline status");
   Bytes bytes;
   for (std::size_t at = 0; at < size; at += limits::range_bytes) {
     const auto piece =

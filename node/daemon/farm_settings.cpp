@@ -93,7 +93,8 @@ Result<std::vector<const LocalFolder*>> FarmSettings::folders_of(
 
 // The request's folder must exist.
 Status FarmSettings::change(const ConfigRequest& request, const FarmKey& key) {
-  if (members_.is_gone()) return fail(Error::Code::refused, "this node is not a member any more");
+  if (members_.is_gone())
+    return fail(Error::Code::refused, "this node is not a member any more; use one that is");
   const FolderId scope = request.folder.empty() ? kClusterFolder : *folders_.id_of(request.folder);
   const std::string path = setting_path(scope, key);
   Texts next = texts_;

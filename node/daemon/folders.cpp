@@ -177,7 +177,8 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   if (taken != others.end())
     return fail(Error::Code::refused,
                 add.name + " has the same id as " + taken->name + "; use --name");
-  if (others.size() >= limits::folders) return fail(Error::Code::full, "too many folders");
+  if (others.size() >= limits::folders)
+    return fail(Error::Code::full, "too many folders; make room with: syncline folder remove NAME");
   const auto settings = read_folder_settings(home_.path, add.name);
   if (!settings) return tl::unexpected(settings.error());
   const auto mode = request.mode.empty() ? settings->mode : mode_named(request.mode);

@@ -17,7 +17,7 @@ static std::string held_text(const FolderStatus& f) {
   if (f.unpublished > 0)
     return fmt::format(
         "receive-only, and differs from the other servers in paths that were changed here: {}; "
-        "see `syncline folder list` and `revert` on this server",
+        "see `syncline folder list` and `syncline folder revert` on this server",
         f.unpublished);
   if (f.unapplied == 0 || f.mode != mode_name(FolderMode::send_only)) return "";
   return fmt::format(
@@ -46,7 +46,7 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
       if (behind.name == f->home.name) s.folders.back().behind_seconds = behind.seconds;
   }
   for (const ClusterFolder& f : folders_.cluster_folders())
-    if (!folders_.id_of(f.name)) s.elsewhere.push_back(f.name);
+    if (!folders_.id_of(f.name) && is_offered(f.id)) s.elsewhere.push_back(f.name);
   for (const FolderStatus& f : s.folders) {
     s.totals.files += f.files, s.totals.bytes += f.bytes, s.totals.conflicts += f.conflicts,
         s.totals.pending += f.pending;
@@ -65,6 +65,14 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   add_problems(s, problems, thorough);
   s.summary = summary_of(s);
   return s;
+}
+
+// A folder's record outlasts its removal. A peer that has not reported yet may have the folder.
+bool StatusReporter::is_offered(FolderId folder) const {
+  return std::ranges::any_of(members_.peers(), [&](const NodeId& peer) {
+    const Report* report = links_.report_of(peer);
+    return !report || std::ranges::count(report->folders, folder) > 0;
+  });
 }
 
 FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorough) const {

@@ -62,7 +62,7 @@ std::string Members::writer_name(const Record& record) const {
     return m.name == name && m.node != node && m.state == MemberState::joined &&
            !(is_ephemeral && m.ephemeral);
   });
-  return ambiguous ? to_hex(node).substr(0, 16) : name;
+  return ambiguous ? fmt::format("{} ({:.16})", name, to_hex(node)) : name;
 }
 
 bool Members::is_gone() const {
@@ -209,7 +209,8 @@ void Members::on(const Disowned& event, Now now) {
 }
 
 Result<const Member*> Members::find_peer(const std::string& word, std::string_view if_self) const {
-  if (is_gone()) return fail(Error::Code::refused, "this node is not a member any more");
+  if (is_gone())
+    return fail(Error::Code::refused, "this node is not a member any more; use one that is");
   const Member* found = nullptr;
   for (const Member& m : members_) {
     const bool by_id = word.size() >= kIdDigits && to_hex(m.node).starts_with(word);

@@ -87,6 +87,20 @@ class Folders(e2e_case.ClusterTest):
         self.assertIn("m5", tree.contents(media))
         e2e_case.wait_until((self.media(second) / "m5").exists, "m5 is back", self.deadline(30))
 
+    def test_a_folder_that_all_have_removed_is_not_offered(self):
+        first, second, third = self.farm.nodes
+        self.add(first)
+        self.wait_state(second, "media", "elsewhere")
+        self.add(second)
+        first.command("folder", "remove", "media")
+        for node in (first, third):
+            self.wait_state(node, "media", "elsewhere")
+        second.command("folder", "remove", "media")
+        for node in self.farm.nodes:
+            self.wait_state(node, "media", None)
+        self.add(third)
+        self.wait_state(first, "media", "elsewhere")
+
     def test_refusals(self):
         first = self.farm.nodes[0]
         self.add(first)

@@ -61,6 +61,7 @@ class Membership(e2e_case.ClusterTest):
         fourth.start()
         fourth.wait_ready(self.deadline(30))
         self.assertEqual("x", (fourth.folder / "still two").read_text())
+        self.assertRegex(second.command("history", "upload-1"), r" web3 \([0-9a-f]{16}\) ")
 
     def test_evict_one_that_runs(self):
         first, second, third = self.farm.nodes

@@ -103,7 +103,8 @@ void Run::take_slice() {
 bool Run::check_reach() {
   view_.since_ms = survey.since_ms();
   if (!view_.since_ms && order.what != Action::list)
-    end(Error{Error::Code::refused, "no server keeps a history; set `days` in config.toml"});
+    end(Error{Error::Code::refused,
+              "no server keeps a history; for the future, run: syncline config set days 7"});
   else if (order.what == Action::rewind && order.at_ms < *view_.since_ms)
     end(Error{Error::Code::refused,
               "the history does not reach back that far; the earliest time that works is " +
