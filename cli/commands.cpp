@@ -10,6 +10,7 @@
 
 #include "cli/ask.h"
 #include "cli/diff.h"
+#include "cli/doctor/bug_report.h"
 #include "cli/history.h"
 #include "cli/import/batch.h"
 #include "cli/lb/lb.h"
@@ -174,6 +175,16 @@ int run(const Command& command, const ImportRsync& import) {
   return failed({Error::Code::unsupported,
                  "no commands, because they might sync other files than the job does; see what is "
                  "not understood"});
+}
+
+// A report is written on bad days, so its exit status says only that it was written.
+int run(const Command& command, const RunDoctor& doctor) {
+  const auto findings = examine(command.home, doctor);
+  if (!findings) return failed(findings.error());
+  if (doctor.report) return print(bug_report(command.home, *findings)) ? kDone : kFailed;
+  print(command.json ? findings_json(*findings) : render(*findings));
+  if (std::ranges::count(*findings, Finding::Grade::bad, &Finding::grade) == 0) return kDone;
+  return failed({Error::Code::refused, "something does not work; see the lines marked bad"});
 }
 
 // Prints a reply and returns the exit status.

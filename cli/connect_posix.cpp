@@ -60,10 +60,11 @@ tl::unexpected<Error> not_running(const std::string& home, const std::string& pa
                                             : "syncline run --home " + shell_word(home)));
 }
 tl::unexpected<Error> hung_up(const std::string& path) {
-  return fail(Error::Code::io, fmt::format("the node hung up ({})", path));
+  return fail(Error::Code::io, fmt::format("the node hung up ({}); see: syncline doctor", path));
 }
 tl::unexpected<Error> too_slow() {
-  return fail(Error::Code::timed_out, "the node does not answer in time");
+  return fail(Error::Code::timed_out,
+              "the node does not answer in time; see its log: journalctl -u synclined");
 }
 
 }  // namespace

@@ -30,7 +30,9 @@ tl::unexpected<Error> not_running(const std::string& home) {
 }
 
 tl::unexpected<Error> too_slow() {
-  return fail(Error::Code::timed_out, "the node does not answer in time");
+  return fail(
+      Error::Code::timed_out,
+      "the node does not answer in time; see its log: Get-EventLog Application -Source Syncline");
 }
 
 Result<std::wstring> read_pipe_name(const std::string& home) {
@@ -73,7 +75,7 @@ Result<std::size_t> transfer(Call call, HANDLE pipe, std::span<char> bytes, Dead
     if (DWORD size = 0; ::GetOverlappedResult(pipe, &request, &size, TRUE)) return size;
     if (late) return too_slow();
   }
-  return fail(Error::Code::io, "the node hung up");
+  return fail(Error::Code::io, "the node hung up; see: syncline doctor");
 }
 
 }  // namespace

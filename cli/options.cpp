@@ -33,6 +33,7 @@ struct Values {
        accept_deletions = false;
   bool verbose = false;
   std::optional<decltype(Command::what)> monitoring, config, key;
+  RunDoctor doctor;
   LbCommands lb;
   HistoryOptions history;
 };
@@ -110,7 +111,7 @@ struct Commands {
   CLI::App *init, *run, *restart, *cluster, *invite, *join, *members, *status, *conflicts, *show,
       *diff, *restore, *leave, *evict, *address, *verify, *drop, *wait, *drain, *resume, *begin,
       *folder, *folders, *revert, *folder_add, *folder_pause, *folder_resume, *folder_remove,
-      *check, *ready;
+      *doctor, *ready;
 };
 
 void add_conflicts(CLI::App& app, Values& v, Commands& c) {
@@ -132,8 +133,8 @@ void add_conflicts(CLI::App& app, Values& v, Commands& c) {
 }
 
 void add_folders(CLI::App& app, Values& v, Commands& c) {
-  c.folder = app.add_subcommand(
-      "folder", "the folders of this node: list, add, pause, resume, remove, revert");
+  c.folder = app.add_subcommand("folder",
+                                "sync several folders: list, add, pause, resume, remove, revert");
   c.folder->require_subcommand(1);
   c.folders =
       add_command(*c.folder, "list",
@@ -171,6 +172,14 @@ void add_folders(CLI::App& app, Values& v, Commands& c) {
   c.folder_remove = with_name("remove", "stop syncing a folder on this node; its files stay", true);
 }
 
+void add_doctor(CLI::App& app, Values& v, Commands& c) {
+  c.doctor = add_command(app, "doctor", "check this server in one go, and say what to type", v);
+  c.doctor->add_option("FOLDER", v.folder, "check only this directory; needs no node");
+  c.doctor->add_option("--user", v.doctor.user, "the user that the site runs as (default: found)");
+  c.doctor->add_flag("--report", v.doctor.report, "print what a bug report needs, without secrets")
+      ->excludes("--json");
+}
+
 Commands add_commands(CLI::App& app, Values& v) {
   Commands c{};
   c.init = app.add_subcommand("init", "create a cluster with this folder, and start the service");
@@ -178,10 +187,11 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.run =
       app.add_subcommand("run", "run the node in the foreground; SYNCLINE_KEY_FILE makes it join");
   c.restart = app.add_subcommand("restart", "restart the service after a change of config.toml");
-  c.cluster = app.add_subcommand("cluster", "invite, join, members, address, leave, evict");
+  c.cluster =
+      app.add_subcommand("cluster", "list and remove servers: members, leave, evict, address");
   c.cluster->require_subcommand(1);
-  c.invite = add_command(*c.cluster, "invite",
-                         "print a token for `syncline cluster join` on another machine", v);
+  c.invite =
+      add_command(*c.cluster, "invite", "print the command with which another server joins", v);
   c.invite->add_option("--uses", v.uses, "how many nodes may use it")
       ->check(CLI::Range(1u, limits::invite_uses));
   c.invite->add_option("--ttl", v.ttl, "how long the token is valid")
@@ -233,8 +243,7 @@ Commands add_commands(CLI::App& app, Values& v) {
   c.wait->add_option("--folder", v.folder_name, "the folder of this name");
   c.verify = add_command(app, "verify", "hash everything again, compare with the cluster", v);
   c.verify->add_flag("--repair", v.repair, "fetch what is damaged from another node");
-  c.check = add_command(app, "check", "try what a disk and this system can do; needs no node", v);
-  c.check->add_option("FOLDER", v.folder, "a folder on that disk")->required();
+  add_doctor(app, v, c);
   add_folders(app, v, c);
   c.revert = add_command(*c.folder, "revert", "undo local changes in a receive-only folder", v);
   c.revert->add_option("PATH", v.path,
@@ -275,8 +284,10 @@ Command command_of(const Commands& c, const Values& v) {
     out.what = StartNode{{"run", "--home=" + v.home}};
   } else if (c.restart->parsed()) {
     out.what = RestartNode{};
-  } else if (c.check->parsed()) {
-    out.what = StartNode{{"check", fmt::format("--json={}", v.json), absolute_path(v.folder)}};
+  } else if (c.doctor->parsed()) {
+    RunDoctor doctor = v.doctor;
+    if (!v.folder.empty()) doctor.folder = absolute_path(v.folder);
+    out.what = doctor;
   } else if (c.join->parsed()) {
     out.what = setup_of(/*joins=*/true, v);
   } else if (c.invite->parsed()) {

@@ -4,6 +4,7 @@
 #include <variant>
 #include <vector>
 
+#include "cli/doctor/doctor.h"
 #include "cli/import/import.h"
 #include "cli/lb/check.h"
 #include "cli/lb/plan.h"
@@ -13,7 +14,7 @@
 namespace syncline {
 
 // One struct for each command that is more than a single request to the node.
-struct StartNode {  // run and check, which synclined carries out
+struct StartNode {  // run, which synclined carries out
   std::vector<std::string> arguments;
 };
 struct SetUpNode {                     // init and join
@@ -72,7 +73,7 @@ using Ask = ControlRequest;  // everything else is one request and its answer
 struct Command {
   std::variant<StartNode, SetUpNode, RestartNode, NewKey, AddFolder, ShowStatus, ShowEvents,
                PrintMonitoring, RunVerify, RunRewind, RunPurge, ShowDeleted, ShowFolders, ShowDiff,
-               PrintLb, CheckLb, ImportRsync, Ask>
+               PrintLb, CheckLb, ImportRsync, RunDoctor, Ask>
       what;
   std::string home;  // the node's home directory
   bool json = false;

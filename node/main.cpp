@@ -53,7 +53,7 @@ std::string read_token() {
 struct Arguments {
   SetupOptions setup;
   std::string home;
-  bool dry_run = false, json = false;
+  bool dry_run = false;
 };
 
 void add_setup_options(CLI::App& command, Arguments& a) {
@@ -65,15 +65,11 @@ void add_setup_options(CLI::App& command, Arguments& a) {
                      fmt::format("TCP HOST:PORT ({})", Config::kDefaultHttp));
 }
 
-int run_check(const Arguments& a) {
-  const auto findings = check_disk(a.setup.folder);
-  if (!findings) return failed(findings.error());
-  fmt::print("{}", render(*findings, a.json));
-  if (std::ranges::count(*findings, CheckFinding::Grade::bad, &CheckFinding::grade) == 0)
-    return kDone;
-  std::fflush(stdout);
-  return failed(
-      {Error::Code::unsupported, "this folder cannot be synced; see the lines marked bad"});
+// For `syncline doctor`, which words it for people.
+int try_disk(const std::string& folder) {
+  const auto findings = check_disk(folder);
+  fmt::print("{}", findings ? json_text(*findings) : findings.error().message);
+  return findings ? kDone : kFailed;
 }
 
 // For `syncline restart`: the hook's program, then the folders. A zero byte ends each.
@@ -102,7 +98,7 @@ int set_up(bool founding, const SetupOptions& options) {
 int run_home(const char* home) { return run_node({home}); }
 
 int run_command(const CLI::App& app, Arguments& a) {
-  if (app.got_subcommand("check")) return run_check(a);
+  if (app.got_subcommand("try-disk")) return try_disk(a.setup.folder);
   const auto home = resolve_home(a.home);
   if (!home) return failed(home.error());
   a.setup.home = *home;
@@ -140,9 +136,9 @@ int main(int argc, char** argv) {
   join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
   app.add_subcommand("run", "run the node in the foreground");
   app.add_subcommand("needs", "print what the node needs from a sandbox");
-  auto* check = app.add_subcommand("check", "try what a disk and this system can do");
-  check->add_option("FOLDER", a.setup.folder, "a folder on that disk")->required();
-  check->add_flag("--json", a.json, "print JSON");
+  app.add_subcommand("try-disk", "try what a disk and this system can do")
+      ->add_option("FOLDER", a.setup.folder, "a folder on that disk")
+      ->required();
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

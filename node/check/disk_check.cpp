@@ -45,17 +45,15 @@ Result<std::vector<CheckFinding>> check_disk(const std::string& folder) {
   return findings;
 }
 
-std::string render(const std::vector<CheckFinding>& findings, bool json) {
-  constexpr const char* grades[] = {"ok", "limit", "bad"};
+std::string json_text(const std::vector<CheckFinding>& findings) {
+  constexpr const char* grades[] = {"ok", "note", "bad"};
   auto list = nlohmann::json::array();
-  std::string table;
   for (const CheckFinding& finding : findings) {
-    const char* grade = grades[static_cast<int>(finding.grade)];
-    const std::string answer = printable(finding.answer);
-    list.push_back({{"question", finding.question}, {"grade", grade}, {"answer", answer}});
-    table += fmt::format("{:<6}{:<22}{}\n", grade, finding.question, answer);
+    list.push_back({{"question", finding.question},
+                    {"grade", grades[static_cast<int>(finding.grade)]},
+                    {"answer", printable(finding.answer)}});
   }
-  return json ? list.dump() + '\n' : table;
+  return list.dump();
 }
 
 }  // namespace syncline

@@ -4,12 +4,12 @@
 
 #include "protocol/error.h"
 
-// `syncline check`: tries what a disk and its system do, through the node's own code.
+// For `syncline doctor`: tries what a disk and its system do, through the node's own code.
 namespace syncline {
 
 struct CheckFinding {
-  // `limit`: Syncline works, with the restriction that the answer names. `bad`: it does not work.
-  enum class Grade { ok, limit, bad };
+  // `note`: Syncline works, with the restriction that the answer names. `bad`: it does not work.
+  enum class Grade { ok, note, bad };
   std::string question;
   Grade grade = Grade::ok;
   std::string answer;
@@ -19,7 +19,7 @@ struct CheckFinding {
 // is below .syncline. Blocks for about a second. Fails if the directory cannot be made.
 Result<std::vector<CheckFinding>> check_disk(const std::string& folder);
 
-// Returns a table, or a JSON array. Names neither the machine nor any file of the folder.
-std::string render(const std::vector<CheckFinding>& findings, bool json);
+// Returns a JSON array. Names neither the machine nor any file of the folder.
+std::string json_text(const std::vector<CheckFinding>& findings);
 
 }  // namespace syncline

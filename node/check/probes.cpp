@@ -58,7 +58,7 @@ Status make_file(FileSystem& fs, const std::string& path) {
 Answer broken(const Error& error) { return {Grade::bad, error.message}; }
 
 Answer either(bool good, std::string yes, std::string no) {
-  return good ? Answer{Grade::ok, std::move(yes)} : Answer{Grade::limit, std::move(no)};
+  return good ? Answer{Grade::ok, std::move(yes)} : Answer{Grade::note, std::move(no)};
 }
 
 std::string time_since(Clock::time_point start) {
@@ -74,23 +74,11 @@ bool await_event(Watcher& watcher, const std::string& path) {
   return seen;
 }
 
-Answer probe_system(const Bench&) {
-  uv_utsname_t name{};
-  uv_os_uname(&name);
-  return {Grade::ok, fmt::format("{} {} {}, Syncline " SYNCLINE_VERSION, +name.sysname,
-                                 +name.release, +name.machine)};
-}
-
-Answer probe_space(const Bench& bench) {
-  const auto bytes = bench.fs.free_bytes();
-  return bytes ? Answer{Grade::ok, fmt::format("{} MiB", *bytes >> 20)} : broken(bytes.error());
-}
-
 Answer probe_events(const Bench& bench) {
-  const Answer blind{Grade::limit, "not reported: only the periodic scan finds changes"};
+  const Answer blind{Grade::note, "not reported: only the periodic scan finds changes"};
   if (!bench.watcher) return blind;
   if (const auto health = bench.watcher->health(); !health.problem.empty())
-    return {Grade::limit, health.problem};
+    return {Grade::note, health.problem};
   const auto start = Clock::now();
   if (const Status made = make_file(bench.fs, "below/new"); !made) return broken(made.error());
   if (!await_event(*bench.watcher, "below/new")) return blind;
@@ -127,7 +115,7 @@ Answer probe_refusals(const Bench& bench) {
   over = true;
   node.join();
   bench.fs.track_writes({});
-  return {refused == 0 ? Grade::ok : Grade::limit,
+  return {refused == 0 ? Grade::ok : Grade::note,
           fmt::format("{} of {} refused while the node read the file", refused, opens)};
 }
 
@@ -141,7 +129,7 @@ Answer probe_replacing(const Bench& bench) {
   if (done) done = fs.rename_new(bench.file, staged + "-old");
   if (done) done = fs.rename_new(staged, bench.file);
   if (!done) return broken(done.error());
-  return {Grade::limit, "in two steps: for a moment a reader finds no file"};
+  return {Grade::note, "in two steps: for a moment a reader finds no file"};
 }
 
 Answer probe_readers(const Bench& bench) {
@@ -169,7 +157,7 @@ Answer probe_times(const Bench& bench) {
 Answer probe_modes(const Bench& bench) {
   const auto stat = stat_after_setting(bench, 0640, 0);
   if (stat && stat->mode == 0640) return {Grade::ok, "kept"};
-  return {bench.fs.traits().modes ? Grade::bad : Grade::limit, "not kept on this server"};
+  return {bench.fs.traits().modes ? Grade::bad : Grade::note, "not kept on this server"};
 }
 
 Answer probe_case(const Bench& bench) {
@@ -206,8 +194,6 @@ Answer probe_flush(const Bench& bench) {
 }
 
 constexpr std::pair<const char*, Answer (*)(const Bench&)> kProbes[] = {
-    {"system", probe_system},
-    {"free space", probe_space},
     {"changes", probe_events},
     {"half-written files", probe_writers},
     {"application's opens", probe_refusals},

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/replica_driver.h"
 #include "node/loop/local_time.h"
 
 namespace syncline {
@@ -56,8 +57,12 @@ std::string Links::failure(const NodeId& peer) const {
 }
 
 void Links::send_report(Report report, std::vector<Latency> latencies) {
+  // Each new minute is news, so that the peers notice a clock that drifts or was set.
+  const std::uint64_t now_ms = current_time().wall_ms;
+  report.sent = {now_ms - now_ms % 60'000};
   const bool news = std::exchange(own_report_, report) != report || !latencies.empty();
   report.latencies = std::move(latencies);
+  report.sent = {now_ms};
   const Bytes message = encode_report(report);
   for (auto& [peer, link] : up_) {
     if (news || !link.has_report) link.has_report = transport_->send(peer, Lane::control, message);
@@ -69,11 +74,18 @@ void Links::take_report(const NodeId& peer, BytesView message) {
   if (!report) return spdlog::debug("{} sent a malformed report", members_.name_of(peer));
   if (latencies_.size() < kMaxReportedLatencies)
     std::ranges::copy(report->latencies, std::back_inserter(latencies_));
-  reports_[peer] = *std::move(report);
+  reports_[peer] = {*std::move(report), Clock::now()};
 }
 
 const Report* Links::report_of(const NodeId& peer) const {
-  return reports_.contains(peer) ? &reports_.at(peer) : nullptr;
+  return reports_.contains(peer) ? &reports_.at(peer).report : nullptr;
+}
+
+WallTime Links::clock_of(const NodeId& peer) const {
+  if (!reports_.contains(peer)) return {};
+  const auto& [report, arrived] = reports_.at(peer);
+  const auto age_ms = (Clock::now() - arrived) / std::chrono::milliseconds(1);
+  return WallTime{report.sent.ms + static_cast<std::uint64_t>(age_ms)};
 }
 
 // An evicted node is dialed, too: it may have evicted this one, and then neither would ever call.

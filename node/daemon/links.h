@@ -54,6 +54,8 @@ class Links final : private TransportHandler {
   void send_report(Report report, std::vector<Latency> latencies);
   // Returns the peer's latest report, also after its link went down. Null if there is none.
   const Report* report_of(const NodeId& peer) const;
+  // Returns what the peer's clock shows now, judged by that report. Unknown if there is none.
+  WallTime clock_of(const NodeId& peer) const;
   // Returns the latencies that peers have reported since the last call.
   std::vector<Latency> take_latencies() { return std::exchange(latencies_, {}); }
 
@@ -70,6 +72,10 @@ class Links final : private TransportHandler {
   struct Overflow {  // messages that a full lane has not taken yet
     std::deque<Send> messages;
     std::size_t bytes = 0;
+  };
+  struct ReceivedReport {
+    Report report;
+    Clock::time_point arrived;
   };
   struct Link {
     std::optional<std::uint32_t> reported_rtt_ms;
@@ -104,7 +110,7 @@ class Links final : private TransportHandler {
   std::uint64_t changes_ = 0;
   std::map<NodeId, std::string> failures_;
   Report own_report_;
-  std::map<NodeId, Report> reports_;
+  std::map<NodeId, ReceivedReport> reports_;
   std::vector<Latency> latencies_;
   std::map<JoinLinkId, Admissions::Caller> callers_;
   std::map<JoinLinkId, Knocking> knocks_;

@@ -155,6 +155,7 @@ void StatusReporter::describe(PeerStatus& p) const {
   if (!report) return;
   if (report->state != "ready") p.state = report->state, p.reason = report->reason;
   p.ready = p.ready && (p.state == "ready" || p.state == "draining");
+  p.now = links_.clock_of(p.id);
   p.progress = report->progress, p.disk = report->disk;
   p.problem_count = report->problem_count, p.problems = report->problems;
 }

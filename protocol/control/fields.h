@@ -47,6 +47,7 @@ void fields(Io& io, T& v) {
   io("disk", v.disk), io("ephemeral", v.ephemeral), io("complete", v.complete);
   io("progress", v.progress), io("problem_count", v.problem_count);
   io("problems", v.problems, PeerStatus::kMaxProblems);
+  io("now", v.now);
 }
 
 template <class Io, json::Is<Progress> T>

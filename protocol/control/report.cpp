@@ -27,6 +27,7 @@ Bytes encode_report(const Report& report) {
   for (const std::uint64_t bytes : {report.progress.bytes_done, report.progress.bytes_left,
                                     report.disk.free, report.disk.total})
     w.varint(std::min<std::uint64_t>(bytes, kMaxReportNumber));
+  w.varint(std::min<std::uint64_t>(report.sent.ms, kMaxReportNumber));
   return w.take();
 }
 
@@ -47,6 +48,7 @@ std::optional<Report> decode_report(BytesView message) {
     report.latencies.push_back({number(), r.count(UINT32_MAX)});
   report.progress.bytes_done = number(), report.progress.bytes_left = number();
   report.disk = {number(), number()};
+  report.sent = {number()};
   read_trailing_extensions(r);
   return r.done() ? std::optional(std::move(report)) : std::nullopt;
 }

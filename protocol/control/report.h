@@ -23,6 +23,7 @@ struct Report {
   std::vector<ProblemStatus> problems;
   std::vector<Latency> latencies;  // since its last report
   DiskRoom disk{};
+  WallTime sent{};  // by the sender's clock
   bool operator==(const Report&) const = default;
 };
 

@@ -60,6 +60,7 @@ struct PeerStatus {
   DiskRoom disk{};
   bool ephemeral = false;
   bool complete = false;  // it is linked, has a complete copy that works, and is not leaving
+  WallTime now{};         // its clock at the moment of StatusReply::now; unknown without a link
 
   std::optional<std::uint64_t> lacks() const { return behind ? *behind + pending : behind; }
   bool operator==(const PeerStatus&) const = default;

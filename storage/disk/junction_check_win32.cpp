@@ -56,7 +56,7 @@ Status rename_into_junction(Resolver& paths, const NtFile& directory, const NtFi
   if (escaped)
     return fail(Error::Code::refused,
                 "a junction can lead a rename out of the folder on this disk, so the node writes "
-                "nothing there; please send us the output of `syncline check`");
+                "nothing there; please send us the output of `syncline doctor`");
   if (escaped.error().code != Error::Code::not_found) return tl::unexpected(escaped.error());
   return {};
 }

@@ -20,7 +20,7 @@ class WeakDisk(e2e_case.ClusterTest):
         first, second = self.farm.nodes[0], self.farm.new_node()
         second.join(first.invite())
         with self.without("nanoseconds"):
-            self.assertIn("kept to 1000000000 ns", second.command("check", second.folder))
+            self.assertIn("kept to 1000000000 ns", second.cli("doctor", second.folder).stdout)
             second.start()
         self.farm.wait_linked()
         (first.folder / "a").write_text("a")

@@ -207,12 +207,12 @@ class Mixed(e2e_case.ClusterTest):
         (self.windows.home / "identity").chmod(0o644)
         self.assert_refused(self.windows.cli("run"), 1, "others may read")
 
-    def test_check(self):
-        print(self.windows.command("check", self.windows.folder))
-        findings = self.windows.json("check", self.windows.folder)
-        grades = {finding["question"]: finding["grade"] for finding in findings}
-        wanted = {"half-written files": "ok", "replacing a file": "limit", "times": "ok",
-                  "case": "limit", "modes": "limit", "unusual names": "limit"}
+    def test_doctor(self):
+        print(self.windows.command("doctor", self.windows.folder))
+        findings = self.windows.json("doctor", self.windows.folder)
+        grades = {finding["check"]: finding["grade"] for finding in findings}
+        wanted = {"half-written files": "ok", "replacing a file": "note", "times": "ok",
+                  "case": "note", "modes": "note", "unusual names": "note"}
         self.assertEqual(wanted, {question: grades[question] for question in wanted})
         self.assertEqual([], list(self.windows.folder.glob(".syncline/folder.check-*")))
 

@@ -1,0 +1,19 @@
+#pragma once
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace syncline {
+
+// A process that answers requests for a web server or for PHP.
+struct WebWorker {
+  std::string program;  // nginx, apache2, httpd or php-fpm
+  std::uint32_t uid = 0;
+  std::int64_t started_s = 0;  // since the Unix epoch
+};
+
+// Returns the children of these programs, where root runs the parent: anybody else could call a
+// program nginx. Finds none unless this process is root's. Only for Linux.
+std::vector<WebWorker> find_web_workers();
+
+}  // namespace syncline

@@ -1,0 +1,217 @@
+"""`syncline doctor` finds each planted fault, and what it says to type mends it."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+
+import e2e_case
+import needs
+from watching import WatchingTest, http_token
+
+SYNCLINE = e2e_case.BINARIES / "syncline"
+# Hides the web servers of this machine and of other tests.
+OWN_MACHINE = ["unshare", "--mount", "--pid", "--kill-child", "--mount-proc"]
+NO_WEB_SERVER = "for d in nginx apache2 httpd caddy; do test ! -d /etc/$d || mount -t tmpfs none /etc/$d; done"
+
+
+class DoctorTest(WatchingTest):
+    many_files = True  # flushing a busy disk is slow
+
+    def findings(self, done, check):
+        """Returns the findings of one check as lines: "GRADE TEXT -> CURE -> CURE"."""
+        found = json.loads(done.stdout or self.fail(done.stderr))
+        self.assertEqual(int(any(f["grade"] == "bad" for f in found)), done.returncode, done.stderr)
+        return "\n".join(" -> ".join([f"{f['grade']} {f['text']}", *f["cures"]]) for f in found if f["check"] == check)
+
+    def shell(self, node, before, options="--json", within=OWN_MACHINE):
+        script = f"set -e; {before}\n{SYNCLINE} doctor --home {node.home} {options}"
+        return subprocess.run([*within, "sh", "-c", script], capture_output=True, text=True, timeout=self.deadline(60),
+                              env=os.environ | {"PATH": os.environ["PATH"] + ":/usr/sbin:/sbin"})
+
+
+class Cluster(DoctorTest):
+    nodes = 2
+    links_can_be_cut = True
+
+    def until_found(self, node, check, pattern):
+        self.until_match(pattern, lambda: self.findings(node.cli("doctor", "--json"), check))
+
+    def test_links_and_clocks(self):
+        first, second = self.farm.nodes
+        self.until_match(r"(?s)ok +node +web1 is ready\nok +UDP +web2 at \S+ answers.*ok +clock +agrees with web2\n",
+                         lambda: first.cli("doctor").stdout)
+        second.stop()
+        second.variables = {"LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
+                            "SHIFTED_CLOCKS": str(self.farm.directory), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        second.start()
+        self.farm.wait_linked(self.deadline(30))
+        with open(self.farm.directory / str(second.process.pid), "a") as shift:
+            shift.truncate(630)
+        self.until_found(first, "clock", r"bad web2 is 10m \d+s ahead of this server.* -> .*set-ntp")
+        self.until_found(second, "clock", r"bad web1 is 10m \d+s behind this server")
+        os.truncate(shift.name, 0)
+        self.farm.isolate(second)
+        self.until_found(first, "UDP", rf"bad web2 at .*no link.*ufw allow {second.front_port}/udp.*evict web2")
+        self.farm.reunite(second)
+        first.command("cluster", "evict", "web2")
+        self.until_match(r"\Abad +node .*evicted.*\n +-> .*join again.*\n\Z", lambda: second.cli("doctor").stdout)
+
+
+class Machine(DoctorTest):
+    nodes = 0
+
+    def setUp(self):
+        super().setUp()
+        self.node = self.farm.new_node()
+
+    def found(self):
+        """Most checks work without a running node, and are then quick."""
+        needs.that(subprocess.run([*OWN_MACHINE, "true"], capture_output=True).returncode == 0, "root with namespaces")
+        self.node.found()
+
+    def tools(self):
+        """Returns a directory for programs, which a RAM disk may not run."""
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        directory.chmod(0o755)
+        return directory
+
+    def run_node(self):
+        self.node.start()
+        self.node.wait_ready(self.deadline(30))
+
+    def test_a_directory_needs_no_node_and_stays_as_it_was(self):
+        node = self.node
+        self.assert_refused(node.cli("doctor"), 1, "syncline init")
+        self.assert_refused(self.farm.syncline("doctor", self.farm.directory / "typo"), 1, "typo")
+        self.assertIn("'a' and 'A' are two files", node.cli("doctor", node.folder).stdout)
+        self.assertEqual([], os.listdir(node.folder))
+        node.found()
+        before = (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*")))
+        done = node.cli("doctor", node.folder, "--json")
+        for check in ("replacing a file", "files being read", "modes", "symlinks", "flush"):
+            self.assertRegex(self.findings(done, check), "^ok ")
+        self.assertEqual(before, (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*"))))
+        self.assertRegex(self.findings(node.cli("doctor", "--json"), "node"), "^bad .*not running.*syncline run")
+
+    def test_the_limit_of_inotify(self):
+        needs.user_namespaces()
+        needs.that(not os.statvfs("/proc/sys").f_flag & os.ST_RDONLY, "a writable /proc/sys")
+        for number in range(9):
+            (self.node.folder / str(number)).mkdir()
+        self.node.found()
+        self.run_node()
+        for limit, line in ((5, "bad 10 of 5 .*max_inotify_watches=20 "), (11, "note 10 of 11")):
+            done = self.shell(self.node, f"echo {limit} > /proc/sys/user/max_inotify_watches", within=needs.NAMESPACES)
+            self.assertRegex(self.findings(done, "inotify"), line)
+
+    def test_a_full_disk_and_an_rsync_job(self):
+        self.found()
+        folder = self.node.folder
+        small = f"mount -t tmpfs -o size=1m,nr_inodes=20 none {folder}; cd {folder}"
+        done = self.shell(self.node, f"{small}; head -c 1048576 /dev/zero > a")
+        self.assertRegex(self.findings(done, "disk space"), f"bad {folder}: 0 B of 1.0 MiB free -> enlarge")
+        self.assertIn(f"ok {folder}: 18 of 20", self.findings(done, "inodes"))
+        self.assertRegex(self.findings(done, "rsync"), "^ok ")
+        done = self.shell(self.node, f"{small}; touch $(seq 19); mount -t tmpfs none /var/spool; mkdir /var/spool/cron;"
+                                     f"echo '* * * * * rsync -a --delete web9::up/ {folder}/' > /var/spool/cron/root")
+        self.assertIn(f"bad {folder}: 0 of 20", self.findings(done, "inodes"))
+        self.assertRegex(self.findings(done, "rsync"), "note cron copies into this folder: /var/spool/cron/root:1.* -> ")
+
+    def nginx(self, user):
+        """Returns commands that start a master and its worker."""
+        needs.program("nginx")
+        place = self.farm.directory
+        (place / f"{user}.conf").write_text(f"user {user} daemon; pid {place}/pid; error_log /dev/null; events {{}}")
+        return (f"nginx -e /dev/null -c {place}/{user}.conf; "
+                f"until grep -qs '^Uid:.'$(id -u {user}) /proc/[0-9]*/status; do sleep 0.02; done")
+
+    def test_whether_the_site_can_write(self):
+        self.found()
+        folder, outside = self.node.folder, self.farm.directory / "outside"
+
+        def line(before=self.nginx("nobody"), options="--json"):
+            return self.findings(self.shell(self.node, before, options), "site's user")
+
+        def mend(finding):
+            subprocess.run(["sh", "-ec", "PATH=$PATH:/usr/sbin; " + finding.split(" -> ")[1]], check=True)
+
+        outside.mkdir()
+        (folder / "link").symlink_to(outside)
+        self.assertRegex(line(":"), "^note .* belongs to root.*--user NAME")
+        self.assertRegex(line(":", "--json --user daemon"), "^bad daemon cannot write")
+        self.assertRegex(finding := line(), f"^bad nobody cannot write to {folder} ")
+        mend(finding)
+        self.assertEqual((f"ok nobody can write to {folder}", 0), (line(), outside.stat().st_uid))
+        self.assertRegex(line(self.nginx("daemon")), "^note no worker .* which nobody owns -> [^>]*--user NAME$")
+
+        (folder / "2026" / "$(id)\n\x1b[2J").mkdir(parents=True)
+        shutil.chown(folder / "2026", "nobody")
+        self.assertIn(r"/2026/$(id)\x0a\x1b[2J -> ", finding := line())
+        self.assertNotIn("2026", finding.split(" -> ")[1])
+        mend(finding)
+        folder.parent.chmod(0o700)
+        self.assertRegex(line(), f"^bad nobody cannot enter {folder.parent} -> setfacl")
+        subprocess.run(["setfacl", "-m", "u:nobody:x", folder.parent], check=True)
+        self.assertRegex(line(), "^ok ")
+
+    def test_a_user_cannot_pose_as_the_web_server(self):
+        self.found()
+        fake = shutil.copy("/bin/sh", self.tools() / "nginx")
+        posing = (f"runuser -u daemon -- {fake} -c '{fake} -c \"tail -f /dev/null; :\"; :' >/dev/null 2>&1 &\n"
+                  "until grep -qsx tail /proc/[0-9]*/comm; do sleep 0.02; done")
+        self.assertIn("no web server runs", self.findings(self.shell(self.node, posing), "site's user"))
+
+    def test_the_lines_of_the_web_server(self):
+        self.found()
+        needs.program("nginx")
+        self.run_node()
+        etc = self.farm.directory / "etc"
+        (etc / "sites").mkdir(parents=True)
+        os.mkfifo(etc / "sites" / "fifo")
+        (etc / "nginx.conf").write_text("http { include sites/*; include /dev/zero; include nginx.conf; }")
+        snippet = self.node.command("lb", "nginx", "--part", "snippet")
+        (etc / "syncline.conf").write_text(snippet)
+
+        def line(before=":"):
+            done = self.shell(self.node, f"{before}; {NO_WEB_SERVER}; mount --bind {etc} /etc/nginx")
+            return self.findings(done, "web server")
+
+        (etc / "sites" / "shop").write_text("server {\n # include syncline.conf;\n}")
+        self.assertRegex(line(), "^note no site of nginx has .* -> syncline lb ")
+        (etc / "sites" / "shop").write_text("server { include syncline.conf; }")
+        self.assertEqual("ok nginx has Syncline's lines", line(self.nginx("nobody")))
+        self.assertRegex(line(f"{self.nginx('nobody')}; touch -d '1 hour' {etc}/syncline.conf"),
+                         "^note nginx was not reloaded .* -> systemctl reload nginx")
+        (etc / "syncline.conf").write_text(snippet.replace(f":{self.node.http_port}", f":{self.node.http_port}0"))
+        self.assertRegex(line(), f"^bad .* the node's port {self.node.http_port} ")
+
+    def test_the_report_has_no_secrets_and_no_contents(self):
+        self.found()
+        node, tools = self.node, self.tools()
+        (node.folder / "a.txt").write_text("private words")
+        self.run_node()
+        self.restart(node, command=["/bin/sh", "-c", "echo hunter2 >&2; false"], user="nobody", events=["well"])
+        token, key = node.invite(), node.command("key", "issue").strip()
+        os.mkfifo(node.folder / token[:200])
+        self.until(lambda: node.status()["problems"], "the FIFO is reported")
+        for name, script in (("systemctl", "echo synclined.service"),
+                             ("journalctl", f"cat {node.log}; echo the hook fails at event 3: hunter2")):
+            (tools / name).write_text(f"#!/bin/sh\n{script}\n")
+            (tools / name).chmod(0o755)
+        as_service = (f"PATH={tools}:$PATH; mount -t tmpfs none /run; mkdir -p /run/systemd/system;"
+                      f"mount -t tmpfs none /var/lib; mkdir /var/lib/syncline; mount --bind {node.home} /var/lib/syncline;"
+                      f"exec {SYNCLINE} doctor --report --home /var/lib/syncline")
+        done = self.shell(node, as_service)
+        self.assertEqual(0, done.returncode, done.stderr)
+        self.assertRegex(done.stdout, r"(?s)## System\nsyncline \d.*## Checks.*FIFO.*flush.*## Status\n1 of 1"
+                                      r".*## Members.*web1.*## Settings.*days.*## Log.*the store is.*the hook \[removed")
+        in_home = re.findall(r"[0-9a-f]{64}", (node.home / "identity").read_text() + (node.home / "cluster").read_text())
+        for secret in ("private words", "hunter2", token[20:40], key[20:40], http_token(node), *in_home):
+            self.assertNotIn(secret, done.stdout)
+
+
+if __name__ == "__main__":
+    e2e_case.main()
