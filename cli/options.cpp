@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "cli/complete.h"
+#include "cli/help.h"
 #include "cli/options_config.h"
 #include "cli/options_history.h"
 #include "cli/options_keys.h"
@@ -382,7 +383,7 @@ std::variant<Command, int> parse_command_line(int argc, char** argv) {
   app.add_option("--home", v.home, "where the node keeps its keys and its index")
       ->envname("SYNCLINE_HOME");
   const Commands commands = add_commands(app, v);
-  app.footer("Short forms: invite, join, members, version, help COMMAND");
+  arrange_help(app);
   if (completing) {
     fmt::print("{}", complete_words(app, {argv + 2, argv + argc}));
     return 0;

@@ -1,4 +1,5 @@
 """Shell completion and the man page both know every command of the parser."""
+import functools
 import re
 import subprocess
 import unittest
@@ -39,6 +40,36 @@ class Completion(unittest.TestCase):
         self.assertEqual([], [words for words in known if not any(set(words) <= e for e in entries)])
         options = {option for words in known for option in offers(*words, "--")}
         self.assertEqual(set(), options - set(re.findall(r"--[\w-]+", page)))
+
+    def test_help_names_every_command_and_begins_with_those_for_newcomers(self):
+        def help_of(*words):
+            return subprocess.check_output([e2e_case.BINARIES / "syncline", *words, "--help"], text=True)
+
+        text = help_of()
+        self.assertEqual("init invite join import lb status ui doctor conflicts deleted undelete rewind".split(),
+                         re.findall(r"(?m)^  (\w+) ", text)[:12])
+        named = set(re.findall(r"(?m)(?:^  |[:,]\s)(\w+)", text))
+        self.assertEqual(set(), set(offers("")) - named)
+        self.assertNotIn("--durability", help_of("folder", "add"))
+        self.assertIn("--mode", help_of("folder", "add"))
+
+    def test_every_command_that_a_message_names_exists(self):
+        known = functools.cache(lambda *words: set(offers(*words)))
+        named = set()
+        for top in ("protocol", "storage", "node", "cli"):
+            for file in (e2e_case.ROOT / top).rglob("*.cpp"):
+                code = re.sub(r'(?m)^\s*//.*|"\s*\n\s*"', "", file.read_text())
+                named.update(re.findall(r"(?:`|: |  )syncline ((?:[a-z]+ ?)+)((?:(?:[A-Z{}]+|--[a-z-]+) ?)*)", code))
+        self.assertIn(("verify ", "--repair"), named)
+        for command, rest in sorted(named):
+            words = command.split()[:2]
+            if words[0] in ("help", "version"):
+                continue
+            self.assertIn(words[0], known(""))
+            if len(words) == 2 and known(words[0], ""):
+                self.assertIn(words[1], known(words[0], ""), command)
+            for option in re.findall(r"--[a-z-]+", rest):
+                self.assertIn(option, known(*words, "--"), command)
 
 
 if __name__ == "__main__":
