@@ -1,0 +1,29 @@
+#!/usr/bin/env python3
+"""Checks that the README is short, the manual's index complete, and one picture the only binary."""
+import re
+import sys
+
+from references import FILES, ROOT
+
+MOST_WORDS = 899  # as `wc -w` counts
+INDEX = ROOT / "cli/manual/README.md"
+PICTURE, MOST_BYTES = ROOT / "cli/manual/web-page.png", 100_000
+
+
+def complaints():
+    words = len((ROOT / "README.md").read_text().split())
+    if words > MOST_WORDS:
+        yield f"README.md has {words} words; move {words - MOST_WORDS} of them to the manual"
+    listed = set(re.findall(r"\]\(([\w-]+\.md)\)", INDEX.read_text()))
+    for page in sorted(INDEX.parent.glob("*.md")):
+        if page != INDEX and page.name not in listed:
+            yield f"{INDEX.relative_to(ROOT)}: add a line for {page.name}"
+    if PICTURE.stat().st_size > MOST_BYTES:
+        yield f"{PICTURE.relative_to(ROOT)} has more than {MOST_BYTES} bytes"
+    for file in FILES:
+        if file != PICTURE and b"\0" in file.read_bytes():
+            yield f"{file.relative_to(ROOT)} is a binary file; keep it as text, or let a script make it"
+
+
+if __name__ == "__main__":
+    sys.exit("\n".join(complaints()) or 0)
