@@ -130,7 +130,7 @@ int run(const Command& command, const PrintLb& print_lb) {
                        fmt::join(*written, "\n"));
   } else if (parts.size() > 1 && !command.json && writes_to_file()) {
     fmt::print(stderr,
-               "syncline: this output holds {} files; for one of them add --part balancer, for all "
+               "syncline: this output holds {} parts; for one of them add --part balancer, for all "
                "--output-dir DIR\n",
                parts.size());
   }
@@ -144,16 +144,14 @@ int run(const Command& command, const CheckLb& check) {
     const auto folder = check.folder.empty()
                             ? status->folders.begin()
                             : std::ranges::find(status->folders, check.folder, &FolderStatus::name);
-    if (folder != status->folders.end()) options.local_folder = folder->path;
-    if (const auto http = parse_address(status->http); http && status->ready)
-      options.local_node =
-          Address{http->is_loopback() ? http->host : "127.0.0.1", http->port}.text();
+    if (folder != status->folders.end()) options.member = LbMember{command.home, *status, *folder};
   }
-  if (!check.folder.empty() && options.local_folder.empty())
+  if (!check.folder.empty() && !options.member)
     return failed(
         {Error::Code::not_found,
          fmt::format("--folder {}: no running node here has it; see: syncline folder list",
                      check.folder)});
+  catch_interrupts();
   const auto seen = observe(options);
   if (!seen) return failed(seen.error());
   const auto findings = judge(options, *seen);

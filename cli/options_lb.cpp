@@ -22,7 +22,8 @@ void add_print_options(CLI::App* c, LbCommands& lb) {
   c->add_option("--agent-port", o.agent_port,
                 "haproxy: ask the nodes' agent as well (config.toml, [balancer])")
       ->check(port);
-  c->add_option("--listen", o.listen, "port of the balancer")->check(port)->capture_default_str();
+  c->add_option("--listen", o.listen, "print a whole file for a new balancer on this port")
+      ->check(port);
   c->add_option("--uri", o.uris,
                 "NAME=/prefix/: the URL prefix of a folder (default: guessed from its path); a "
                 "bare /prefix/ selects the first folder alone")
@@ -32,7 +33,7 @@ void add_print_options(CLI::App* c, LbCommands& lb) {
                 "[NAME=]PATH of a folder on the app servers (default: as on this node)")
       ->expected(1)
       ->take_all();
-  c->add_option("--site", o.site, "host name of the site (default: any)");
+  c->add_option("--site", o.site, "host name of the site, if the balancer has several");
   c->add_option("--server", o.servers,
                 "NAME=HOST[:PORT]: where the balancer reaches a member's web server")
       ->expected(1)
@@ -46,7 +47,7 @@ void add_print_options(CLI::App* c, LbCommands& lb) {
   c->add_flag("--serve-files", o.serve_files,
               "that site serves the folders itself, every file to everybody")
       ->needs(backend);
-  c->add_option("--part", lb.print.part, "print one file only: balancer, snippet, ...");
+  c->add_option("--part", lb.print.part, "print one part only: balancer, route, snippet, ...");
   c->add_option("--output-dir", lb.print.output_dir, "write each file below this directory");
   c->add_option("--checks", lb.checks, "app: ask through the app server; node: ask the node's port")
       ->check(CLI::IsMember({"app", "node"}));
@@ -105,7 +106,7 @@ void add_lb_commands(CLI::App& app, LbCommands& lb, bool& json) {
     lb.programs[i] = command;
   }
   lb.check =
-      group->add_subcommand("check", "upload through a balancer, read back through every server");
+      group->add_subcommand("check", "test a balancer; takes this server out for a few seconds");
   add_check_options(lb.check, lb);
   lb.import = app.add_subcommand("import", "translate an rsyncd.conf and rsync command lines");
   lb.import->add_option("FILE", lb.imported.file,

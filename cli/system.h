@@ -23,6 +23,15 @@ std::string with_secret_input(const std::string& command, const std::string& sec
 // Creates a file that everybody may read. Returns false on failure, also if the name exists.
 bool create_public_file(const std::string& path, std::string_view content);
 
+// Removes the file at a path below `root`, with "/" between its names. No link leads it out of
+// `root`, although the application may swap a directory for one. Returns false on failure.
+bool remove_file_below(const std::string& root, const std::string& path);
+
+// From now on Ctrl-C, SIGTERM and a closed terminal do not end the program, so that it can clean
+// up. They only make is_interrupted() true.
+void catch_interrupts();
+bool is_interrupted();
+
 // Executes synclined: the one beside this program, else the one in PATH. Returns only on failure.
 Error become_synclined(const std::vector<std::string>& arguments);
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 
 #include "cli/process.h"
@@ -45,6 +46,32 @@ bool create_public_file(const std::string& path, std::string_view content) {
       ::fchmod(fd, 0644) == 0 && ::write(fd, content.data(), content.size()) == std::ssize(content);
   return ::close(fd) == 0 && written;
 }
+
+bool remove_file_below(const std::string& root, const std::string& path) {
+  constexpr int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
+  int directory = ::open(root.c_str(), flags);
+  std::size_t name = 0;
+  for (std::size_t end; directory >= 0 && (end = path.find('/', name)) != path.npos;
+       name = end + 1) {
+    const int next = ::openat(directory, path.substr(name, end - name).c_str(), flags | O_NOFOLLOW);
+    ::close(directory);
+    directory = next;
+  }
+  if (directory < 0) return false;
+  const bool removed = ::unlinkat(directory, path.c_str() + name, 0) == 0;
+  ::close(directory);
+  return removed;
+}
+
+namespace {
+volatile std::sig_atomic_t interrupted = 0;
+}  // namespace
+
+void catch_interrupts() {
+  for (const int number : {SIGINT, SIGTERM, SIGHUP})
+    std::signal(number, [](int) { interrupted = 1; });
+}
+bool is_interrupted() { return interrupted != 0; }
 
 Error become_synclined(const std::vector<std::string>& arguments) {
   const std::string program = synclined_program();

@@ -1,6 +1,7 @@
 #include "cli/lb/check.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -17,7 +18,6 @@ using Findings = std::vector<LbFinding>;
 // The chance that this many random requests all reach the same one of two servers is 1 in 32.
 constexpr std::size_t kEnoughToTell = 6;
 
-bool accepted(int status) { return status >= 200 && status < 300; }
 const char* plural(std::size_t n) { return n == 1 ? "" : "s"; }
 
 // "web1 4, web2 8".
@@ -28,56 +28,151 @@ std::string counts_text(const std::map<std::string, std::size_t>& counts) {
   return out;
 }
 
+std::string status_text(int status) {
+  return status < 0 ? "no answer" : fmt::format("status {}", status);
+}
+
+// "status 404: 12, no answer: 1".
+std::string statuses_text(const std::map<int, std::size_t>& counts) {
+  std::map<std::string, std::size_t> named;
+  for (const auto& [status, n] : counts) named[status_text(status) + ":"] = n;
+  return counts_text(named);
+}
+
+// Judges which servers the balancer uses. Returns false if that leaves nothing to say of a drain.
+bool judge_rotation(const StatusReply& status, const LbTurns& gets, Findings& out) {
+  if (!gets.others.empty()) {
+    out.push_back({bad, fmt::format("health checks: no node answered {} through the balancer ({}); "
+                                    "use the URL that visitors use, and give that site the lines "
+                                    "of `syncline lb` on every web server",
+                                    kLbHealthyPath, statuses_text(gets.others))});
+    return false;
+  }
+  if (status.ready && !gets.nodes.contains(status.node)) {
+    out.push_back({bad, fmt::format("health checks: {} is ready, but all requests went to {}; the "
+                                    "balancer lacks it, fails to check it, or keeps a visitor on "
+                                    "one server; compare its lines with those of `syncline lb`",
+                                    status.node, counts_text(gets.nodes))});
+    return false;
+  }
+  out.push_back({good, fmt::format("requests went to {}", counts_text(gets.nodes))});
+  for (const PeerStatus& peer : status.peers) {
+    if (peer.linked && peer.ready && !gets.nodes.contains(peer.name))
+      out.push_back({unknown, fmt::format("health checks: {} is ready and got no request; if it is "
+                                          "a web server, run this check there",
+                                          peer.name)});
+  }
+  return true;
+}
+
+void judge_drain(const StatusReply& status, const LbRotation& seen, Findings& out) {
+  const bool has_stand_in = std::ranges::any_of(status.peers, [&](const PeerStatus& peer) {
+    return peer.linked && peer.ready && seen.gets.nodes.contains(peer.name);
+  });
+  const LbTurns* without = status.ready ? (seen.drained ? &*seen.drained : nullptr) : &seen.gets;
+  const char* state = status.ready ? "drained" : "not ready";
+  if (!has_stand_in) {
+    out.push_back({unknown, fmt::format("health checks: no other server is ready and in use, so {} "
+                                        "cannot be taken out; check again when one is",
+                                        status.node)});
+  } else if (!without) {
+    out.push_back(
+        {unknown, fmt::format("health checks: {} could not be drained: {}", status.node,
+                              seen.drain_error.empty() ? status.reason : seen.drain_error)});
+  } else if (const auto got = without->nodes.find(status.node); got != without->nodes.end()) {
+    out.push_back({bad, fmt::format("health checks: {} got {} request{} while it was {}; give the "
+                                    "balancer and the web servers the lines of `syncline lb`, with "
+                                    "--site and the site's name",
+                                    status.node, got->second, plural(got->second), state)});
+  } else if (!without->others.empty()) {
+    out.push_back({bad, fmt::format("health checks: requests failed while {} was {} ({})",
+                                    status.node, state, statuses_text(without->others))});
+  } else {
+    out.push_back({good, fmt::format("health checks: {} got no request while it was {}",
+                                     status.node, state)});
+  }
+  if (!seen.resume_error.empty())
+    out.push_back({bad, fmt::format("{} is still drained ({}); run: syncline resume", status.node,
+                                    seen.resume_error)});
+  else if (!seen.is_back)
+    out.push_back({unknown, fmt::format("health checks: {} is resumed, and the balancer has not "
+                                        "used it again yet; check again with a longer --timeout",
+                                        status.node)});
+}
+
+void judge_renamed(const LbCheckOptions& o, const LbProbe& probe, Findings& out) {
+  if (!probe.stored_as.empty())
+    out.push_back({good, fmt::format("an upload ({}) was taken, and stored as {}", o.method,
+                                     probe.stored_as)});
+  else if (o.member)
+    out.push_back({bad, fmt::format("an upload ({}) got status {}, but its bytes did not reach {}; "
+                                    "see --upload-path, --form, --header and --folder",
+                                    o.method, probe.upload_status, o.member->folder.path)});
+  else
+    out.push_back(
+        {unknown, fmt::format("an upload ({}) got status {}, but is not served as {}; the "
+                              "site may keep it under another name; run this check on a member",
+                              o.method, probe.upload_status, probe.name)});
+}
+
 void judge_uploads(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
-  std::map<std::string, std::size_t> failures;
+  std::map<int, std::size_t> failures;
   for (const LbProbe& p : seen.probes)
-    if (!accepted(p.upload_status))
-      ++failures[p.upload_status < 0 ? "no answer:" : fmt::format("status {}:", p.upload_status)];
+    if (!is_taken(p.upload_status)) ++failures[p.upload_status];
   if (failures.empty())
     out.push_back({good, fmt::format("{} uploads ({}) were taken", seen.probes.size(), o.method)});
   else
     out.push_back(
         {bad, fmt::format("uploads ({}) failed: {}; see --upload-path, --form and --header",
-                          o.method, counts_text(failures))});
+                          o.method, statuses_text(failures))});
 }
 
+// Real uploads tell best, because a rule may pin one path only. But few sites name the server.
 void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
   std::map<std::string, std::size_t> takers;
   for (const LbProbe& p : seen.probes)
     if (!p.taken_by.empty()) ++takers[p.taken_by];
-  const std::size_t known = std::max(seen.servers.size(), seen.readers.size());
+  const std::string method = takers.empty() ? "POST" : o.method;
+  std::size_t known = seen.rotation.gets.nodes.size();
+  if (takers.empty())
+    takers = seen.rotation.posts.nodes;
+  else
+    known = std::max({known, seen.servers.size(), seen.readers.size()});
   if (takers.empty()) {
+    out.push_back({unknown, fmt::format("method pinning: which server takes a POST cannot be told: "
+                                        "no node answered one at {}",
+                                        kLbHealthyPath)});
+    return;
+  }
+  const auto& [first, count] = *takers.begin();
+  if (takers.size() > 1) {
     out.push_back(
-        {unknown,
-         fmt::format(
-             "method pinning: which server took an upload cannot be told: no header {} in the "
-             "answers (--server-header), and no single server had one first (--server)",
-             o.server_header)});
-  } else if (takers.size() > 1) {
-    out.push_back(
-        {good, fmt::format("no method pinning: {} went to {}", o.method, counts_text(takers))});
-  } else if (takers.begin()->second < kEnoughToTell) {
+        {good, fmt::format("no method pinning: {} went to {}", method, counts_text(takers))});
+  } else if (count < kEnoughToTell) {
     out.push_back({unknown, fmt::format("method pinning: {} went to {} every time, but {} uploads "
                                         "are too few to tell (--probes)",
-                                        o.method, takers.begin()->first, takers.begin()->second)});
+                                        method, first, count)});
   } else if (known > 1) {
-    out.push_back({bad, fmt::format("method pinning: every {} whose server is known went to {} ({} "
-                                    "of {}), although there are "
-                                    "{} servers: take the rule for {} out of the balancer",
-                                    o.method, takers.begin()->first, takers.begin()->second,
-                                    seen.probes.size(), known, o.method)});
-  } else {
     out.push_back(
-        {unknown,
-         fmt::format("method pinning: only {} was seen; name the app servers with --server",
-                     takers.begin()->first)});
+        {bad, fmt::format("method pinning: every {} went to {} ({} times), although there "
+                          "are {} servers: take the rule for {} out of the balancer",
+                          method, first, count, known, method)});
+  } else {
+    out.push_back({unknown, fmt::format("method pinning: only {} gets requests", first)});
   }
 }
 
-void judge_first_reads(const LbObservation& seen, Findings& out) {
+void judge_first_reads(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+  if (!seen.is_served) {
+    out.push_back({bad, fmt::format("{} does not serve the files of {} ({}); see the URL's prefix, "
+                                    "--folder and --header",
+                                    o.url, o.member->folder.path,
+                                    status_text(seen.probes.front().first_read))});
+    return;
+  }
   std::size_t asked = 0, missing = 0, wrong = 0;
   for (const LbProbe& p : seen.probes) {
-    if (!accepted(p.upload_status)) continue;
+    if (!is_taken(p.upload_status)) continue;
     ++asked;
     if (!p.first_right) ++(p.first_read == 200 ? wrong : missing);
   }
@@ -105,7 +200,7 @@ void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Findings&
   for (std::size_t i = 0; i < seen.servers.size(); ++i) {
     std::size_t asked = 0, first = 0, late = 0;
     for (const LbProbe& p : seen.probes) {
-      if (!accepted(p.upload_status)) continue;
+      if (!is_taken(p.upload_status)) continue;
       ++asked, first += p.at_once.at(i), late += !p.in_the_end.at(i);
     }
     const std::string& name = seen.servers[i].name;
@@ -125,17 +220,10 @@ std::size_t requests_to(const LbObservation& seen, const std::string& name) {
   return n;
 }
 
+// Judges the servers that were named with --server.
 void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
-  if (seen.servers.empty()) {
-    out.push_back({unknown,
-                   "health checks: name the app servers with --server to have them asked whether "
-                   "they are ready"});
-    return;
-  }
-  bool all_ready = true;
   for (const LbCheckServer& s : seen.servers) {
     if (s.ready == 200) continue;
-    all_ready = false;
     const std::size_t n = requests_to(seen, s.name);
     if (s.ready == 404)
       out.push_back({bad, fmt::format("missing health check: {} answers 404 at {}: no balancer can "
@@ -157,18 +245,11 @@ void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& 
       out.push_back(
           {good, fmt::format("health checks: {} is not ready and got no request", s.name)});
   }
-  if (all_ready)
-    out.push_back({unknown,
-                   "health checks: every server is ready, so nothing shows whether the balancer "
-                   "would leave one out; "
-                   "check again while one node is stopped"});
 }
 
 void judge_fetch_on_miss(const LbObservation& seen, Findings& out) {
   if (!seen.misses_reach_node)
-    out.push_back({unknown,
-                   "fetch on miss: to test it, run this check on a ready member whose node listens "
-                   "on loopback"});
+    out.push_back({unknown, "fetch on miss: to test it, run this check on a member that is ready"});
   else if (*seen.misses_reach_node)
     out.push_back({good, "fetch on miss: this server asks its node for missing files"});
   else
@@ -178,13 +259,14 @@ void judge_fetch_on_miss(const LbObservation& seen, Findings& out) {
 }
 
 void judge_rest(const LbObservation& seen, Findings& out) {
-  std::string left;
-  std::size_t n = 0;
+  std::vector<std::string> left;
   for (const LbProbe& p : seen.probes)
-    if (p.removed && !*p.removed) ++n, left += (left.empty() ? "" : " ") + p.name;
-  if (n > 0)
-    out.push_back(
-        {unknown, fmt::format("{} probe{} could not be removed (DELETE): {}", n, plural(n), left)});
+    if (p.removed == false) left.push_back(p.stored_as.empty() ? p.name : p.stored_as);
+  if (seen.renamed && seen.renamed->removed == false && !seen.renamed->stored_as.empty())
+    left.push_back(seen.renamed->stored_as);
+  if (!left.empty())
+    out.push_back({unknown, fmt::format("{} probe{} could not be removed: {}", left.size(),
+                                        plural(left.size()), fmt::join(left, " "))});
 }
 
 const char* grade_name(LbFinding::Grade grade) {
@@ -195,18 +277,19 @@ const char* grade_name(LbFinding::Grade grade) {
 
 std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation& seen) {
   Findings out;
-  if (seen.written_locally) {
-    out.push_back(
-        {unknown,
-         fmt::format("method pinning: the site takes no POST at this URL, so the probes were "
-                     "written into {}; describe an upload with --upload-path, --form and --header",
-                     options.local_folder)});
+  bool is_used = true;
+  if (options.member) {
+    is_used = judge_rotation(options.member->status, seen.rotation.gets, out);
+    if (is_used) judge_drain(options.member->status, seen.rotation, out);
   } else {
-    judge_uploads(options, seen, out);
-    judge_pinning(options, seen, out);
+    out.push_back({unknown, "health checks: to test them, run this check as root on a member"});
   }
-  judge_fetch_on_miss(seen, out);
-  judge_first_reads(seen, out);
+  judge_pinning(options, seen, out);
+  if (seen.renamed) judge_renamed(options, *seen.renamed, out);
+  if (!seen.written_locally && !seen.renamed) judge_uploads(options, seen, out);
+  // Otherwise no request can have reached the node, whatever the web server's lines are.
+  if (is_used && seen.is_served) judge_fetch_on_miss(seen, out);
+  judge_first_reads(options, seen, out);
   judge_servers(options, seen, out);
   judge_health(options, seen, out);
   judge_rest(seen, out);

@@ -1,14 +1,26 @@
 #pragma once
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "protocol/control/control.h"
 #include "protocol/error.h"
 
-// `syncline lb check`: uploads small test files (probes) through a running balancer, reads them
-// back through it and from each app server, and judges the answers.
+// `syncline lb check`: sees where a running balancer sends requests, also while this server is
+// drained. Makes small test files (probes), reads them back, and judges the answers.
 namespace syncline {
+
+// Where an app server passes a request on to its node's /healthz, which names the node.
+inline constexpr const char* kLbHealthyPath = "/syncline-healthz";
+
+// The running node of the server on which the check runs.
+struct LbMember {
+  std::string home;
+  StatusReply status;   // before the check
+  FolderStatus folder;  // the one at the URL
+};
 
 struct LbCheckOptions {
   std::string url;                     // the balancer, with the uploads' prefix
@@ -23,8 +35,7 @@ struct LbCheckOptions {
   std::string ready_path = "/syncline-readyz";
   std::uint32_t probes = 12;
   std::uint64_t timeout_ms = 5000;  // for all probes to reach all servers
-  // On a member: the folder's path, and the node's HTTP HOST:PORT if it is ready. Else empty.
-  std::string local_folder, local_node;
+  std::optional<LbMember> member;
 };
 
 // One probe and what became of it. An HTTP status of -1 means that nobody answered.
@@ -35,6 +46,7 @@ struct LbProbe {
   int first_read = -1;           // status of the read through the balancer right after the upload
   bool first_right = false;      // that read gave 200 and the right bytes
   std::string read_from;         // the server that answered it; empty if unknown
+  std::string stored_as;         // its path in the member's folder, if it was looked for there
   std::vector<bool> at_once;     // per server: the first read gave the right bytes
   std::vector<bool> in_the_end;  // per server: a read within the time-out did
   std::optional<bool> removed;   // nullopt: nothing to remove
@@ -44,12 +56,28 @@ struct LbCheckServer {
   std::string name;  // from its header; else the URL
   int ready = -1;    // status of ready_path
 };
+// Who answered a series of requests for kLbHealthyPath through the balancer.
+struct LbTurns {
+  std::map<std::string, std::size_t> nodes;  // answers by a node's name; off a member, by its tag
+  std::map<int, std::size_t> others;         // answers that came from no node, by status
+};
+struct LbRotation {
+  LbTurns gets, posts;
+  std::optional<LbTurns> drained;  // GET while the member was drained; nullopt: it was not
+  bool is_back = true;             // the balancer used the member again afterwards
+  std::string drain_error;         // why it could not be drained
+  std::string resume_error;        // why it is still drained
+};
 struct LbObservation {
+  LbRotation rotation;
   std::vector<LbCheckServer> servers;
+  // The first upload, if the site took it and never served it by its name. No other one was made.
+  std::optional<LbProbe> renamed;
   std::vector<LbProbe> probes;
   std::vector<std::string> readers;  // distinct servers that answered reads through the balancer
-  bool written_locally = false;  // the site took no upload, so the probes went into local_folder
-  std::optional<bool> misses_reach_node;  // nullopt: local_node's metrics cannot be read
+  bool written_locally = false;      // `probes` went straight into the member's folder
+  bool is_served = true;             // the balancer has served a probe, at once or later
+  std::optional<bool> misses_reach_node;  // nullopt: no member, or its metrics cannot be read
 };
 
 struct LbFinding {
@@ -58,13 +86,17 @@ struct LbFinding {
   std::string text;  // one line
 };
 
+// Whether a site has taken an upload. A form's page often redirects with 302 or 303.
+inline bool is_taken(int status) { return status / 100 == 2 || status == 302 || status == 303; }
+
 // Turns an observation into findings, without IO. The check has failed if any finding is bad.
 std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation& seen);
 std::string render(const std::vector<LbFinding>& findings);
 std::string lb_check_json(const LbObservation& seen, const std::vector<LbFinding>& findings);
 
-// Sends the requests, then removes the probes. Error::invalid: a malformed URL or header.
-// Error::io: the balancer does not answer, or local_folder cannot be written.
+// Sends the requests. Removes the probes and resumes the member, also after is_interrupted().
+// Error::invalid: a malformed URL or header. Error::io: the balancer does not answer, the member's
+// folder cannot be written, or the check was interrupted.
 Result<LbObservation> observe(const LbCheckOptions& options);
 
 }  // namespace syncline

@@ -1,101 +1,64 @@
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <algorithm>
-#include <chrono>
 #include <filesystem>
+#include <fstream>
 #include <random>
-#include <thread>
 
-#include "cli/lb/check.h"
-#include "cli/system.h"
+#include "cli/ask.h"
+#include "cli/lb/site.h"
 #include "protocol/address.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
 
 namespace syncline {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
 constexpr unsigned kMissAttempts = 64;  // enough for a balancer to pick every server
+constexpr unsigned kReadsPerLook = 4;   // one of them may reach a server that lacks the probe
 constexpr unsigned kMaxRedirects = 16;
 constexpr std::size_t kProbeBytes = 8 * 1024;
-// An upload may wait for the other servers before it is answered.
-constexpr std::chrono::seconds kAnswer{10};
-// The polling interval for a server that lacks a probe.
-constexpr auto kLook = std::chrono::milliseconds(20);
 
-struct Site {
-  std::string origin;  // http://host:port
-  std::string prefix;  // /uploads/
-  httplib::Headers headers{};
-};
+std::string bytes_of(const LbProbe& probe) {
+  std::string out;
+  for (std::size_t i = 0; out.size() < kProbeBytes; ++i)
+    out += fmt::format("{} {}\n", probe.name, i);
+  out.resize(kProbeBytes);
+  return out;
+}
 
-Result<Site> site_of(const std::string& url, const std::vector<std::string>& headers) {
-  const auto bad = [&](const char* why) {
-    return fail(Error::Code::invalid, fmt::format("{}: {}", printable(url), why));
-  };
-  const std::string_view scheme = url.starts_with("https://") ? "https://" : "http://";
-  if (!url.starts_with(scheme)) return bad("expected http://HOST[:PORT]/PREFIX/ or https://...");
-  const std::size_t slash = url.find('/', scheme.size());
-  const std::string host = url.substr(scheme.size(), slash - scheme.size());
-  if (!parse_address(host) && !parse_address(host + ":80"))
-    return bad("no HOST or HOST:PORT behind ://");
-  std::string prefix = slash == std::string::npos ? "/" : url.substr(slash);
-  if (prefix.find_first_of(" ?#\r\n") != std::string::npos)
-    return bad("the prefix must be a plain path");
-  if (!prefix.ends_with('/')) prefix += '/';
-  Site site{std::string(scheme) + host, prefix};
-  for (const std::string& header : headers) {
-    const std::size_t colon = header.find(':');
-    if (colon == 0 || colon == std::string::npos || printable(header) != header)
-      return fail(Error::Code::invalid, "--header: expected 'NAME: VALUE'");
-    site.headers.emplace(header.substr(0, colon), header.substr(colon + 1));
+// Returns the paths, relative to `folder`, of the files that hold one of the probes. An upload page
+// may give a file any name in any directory, so only its bytes tell.
+std::map<std::string, LbProbe*> find_probes(const std::string& folder,
+                                            std::vector<LbProbe>& probes) {
+  namespace fs = std::filesystem;
+  std::map<std::string, LbProbe*> by_bytes, found;
+  for (LbProbe& probe : probes) by_bytes[bytes_of(probe)] = &probe;
+  std::error_code error, ignored;
+  for (fs::recursive_directory_iterator
+           at(folder, fs::directory_options::skip_permission_denied, error),
+       end;
+       !error && at != end; at.increment(error)) {
+    if (at->path().filename() == ".syncline") at.disable_recursion_pending();
+    if (at->is_symlink(ignored) || at->file_size(ignored) != kProbeBytes) continue;
+    std::string bytes(kProbeBytes, '\0');
+    std::ifstream(at->path(), std::ios::binary).read(bytes.data(), std::ssize(bytes));
+    if (const auto probe = by_bytes.find(bytes); probe != by_bytes.end())
+      found[at->path().lexically_relative(folder).generic_string()] = probe->second;
   }
-  return site;
-}
-
-std::string path_of(const Site& site, const std::string& pattern, const std::string& name) {
-  std::string path = pattern;
-  if (const std::size_t at = path.find("{name}"); at != std::string::npos)
-    path.replace(at, 6, name);
-  return path.starts_with('/') ? path : site.prefix + path;
-}
-
-// Uses a new connection for each request, because a balancer may choose by connection.
-httplib::Client client_of(const Site& site) {
-  httplib::Client client(site.origin);
-  client.set_connection_timeout(kAnswer);
-  client.set_read_timeout(kAnswer);
-  client.set_write_timeout(kAnswer);
-  client.set_keep_alive(false);
-  client.set_default_headers(site.headers);
-  return client;
+  return found;
 }
 
 class SiteProber {
  public:
-  SiteProber(const LbCheckOptions& options, Site balancer, std::vector<Site> servers)
-      : o_(options),
-        balancer_(std::move(balancer)),
-        servers_(std::move(servers)),
-        random_(std::random_device{}()) {}
+  SiteProber(const LbCheckOptions& options, LbSite balancer, std::vector<LbSite> servers)
+      : o_(options), balancer_(std::move(balancer)), servers_(std::move(servers)) {}
 
   Result<LbObservation> run() {
     for (std::size_t i = 0; i < servers_.size(); ++i) look_at_server(i);
-    for (std::uint32_t i = 0; i < o_.probes; ++i) probe(i);
-    if (std::ranges::none_of(seen_.probes, [](const LbProbe& p) { return p.upload_status >= 0; }))
-      return fail(Error::Code::io, fmt::format("nobody answers at {}", balancer_.origin));
-    if (site_takes_no_uploads()) {
-      seen_.written_locally = true;
-      seen_.probes.clear();
-      for (std::uint32_t i = 0; i < o_.probes; ++i) probe(i);
-    }
-    wait_for_all();
-    for (LbProbe& p : seen_.probes) remove(p);
-    if (seen_.written_locally && seen_.probes.back().upload_status < 0)
-      return fail(Error::Code::io, fmt::format("cannot write probes into {}", o_.local_folder));
+    if (!o_.member || o_.upload_is_described) probe_by_upload();
+    if (o_.member && seen_.probes.empty() && !probe_by_writing())
+      return fail(Error::Code::io,
+                  fmt::format("cannot write into {}; run this as root", o_.member->folder.path));
     probe_fetch_on_miss();
     return std::move(seen_);
   }
@@ -107,21 +70,53 @@ class SiteProber {
     std::string server;
   };
 
-  std::string local_path(const LbProbe& probe) const { return o_.local_folder + "/" + probe.name; }
+  std::string random_name() { return fmt::format("syncline-check-{:08x}.bin", random_()); }
 
-  // The status does not tell: an application may answer any POST with a page.
-  bool site_takes_no_uploads() const {
-    return !o_.upload_is_described && !o_.local_folder.empty() &&
-           std::ranges::none_of(seen_.probes, [&](const LbProbe& p) {
-             std::error_code error;
-             return p.first_right || std::filesystem::exists(local_path(p), error);
-           });
+  // Stops after the first upload if that cannot be read by its name: it may be hard to remove.
+  void probe_by_upload() {
+    bool is_renamed = false;
+    for (std::uint32_t i = 0; i < o_.probes && !is_renamed && !is_interrupted(); ++i) {
+      LbProbe& probe = seen_.probes.emplace_back();
+      probe.name = random_name();
+      upload(probe);
+      read_back(probe, i);
+      is_renamed = i == 0 && is_taken(probe.upload_status) && !is_ever_served(probe);
+    }
+    if (!is_renamed) wait_for_all();
+    remove_uploads();
+    if (!is_renamed) return;
+    seen_.renamed = seen_.probes.front();
+    seen_.probes.clear();
   }
 
-  // Returns the local node's counters of requests for missing files, as text.
+  // Returns false if the folder cannot be written.
+  bool probe_by_writing() {
+    seen_.written_locally = true;
+    bool is_written = true;
+    for (std::uint32_t i = 0; i < o_.probes && !is_interrupted(); ++i) {
+      LbProbe probe;
+      // The same names each time, because every node remembers a purged path for ever.
+      probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), i);
+      remove_file_below(o_.member->folder.path, probe.name);  // of a check that was killed
+      is_written = create_public_file(o_.member->folder.path + "/" + probe.name, bytes_of(probe));
+      if (!is_written) break;
+      probe.upload_status = 201;
+      read_back(probe, i);
+      seen_.probes.push_back(std::move(probe));
+    }
+    seen_.is_served = std::ranges::any_of(seen_.probes, &LbProbe::first_right) ||
+                      (!seen_.probes.empty() && is_ever_served(seen_.probes.front()));
+    wait_for_all();
+    for (LbProbe& probe : seen_.probes) probe.removed = erase(probe.name);
+    return is_written;
+  }
+
+  // Returns the member's counters of requests for missing files, as text.
   std::optional<std::string> miss_counters() const {
-    if (o_.local_node.empty()) return std::nullopt;
-    const auto answer = client_of({"http://" + o_.local_node, "/"}).Get("/metrics");
+    const auto http = parse_address(o_.member->status.http);
+    if (!http) return std::nullopt;
+    const Address node{http->is_loopback() ? http->host : "127.0.0.1", http->port};
+    const auto answer = LbSite{"http://" + node.text(), "/"}.client().Get("/metrics");
     const std::size_t at =
         answer ? answer->body.find("syncline_file_requests_total{") : std::string::npos;
     if (at == std::string::npos) return std::nullopt;
@@ -130,11 +125,11 @@ class SiteProber {
 
   // Uploads spread too fast to be missed at will, so this asks for a file that nobody has.
   void probe_fetch_on_miss() {
-    const auto before = miss_counters();
-    if (!before) return;
+    const auto before = o_.member && o_.member->status.ready ? miss_counters() : std::nullopt;
+    if (!before || is_interrupted()) return;
     LbProbe missing;
-    missing.name = fmt::format("syncline-check-{:08x}.bin", random_());
-    for (const Site& server : servers_) read(server, missing);
+    missing.name = random_name();
+    for (const LbSite& server : servers_) read(server, missing);
     for (unsigned i = 0; i < kMissAttempts && miss_counters() == before; ++i)
       read(balancer_, missing);
     if (const auto after = miss_counters()) seen_.misses_reach_node = after != before;
@@ -144,8 +139,8 @@ class SiteProber {
     LbCheckServer server{o_.servers[i], o_.servers[i], -1};
     // Any response may carry the server's name.
     for (const std::string& path :
-         {std::string("/"), path_of(servers_[i], o_.read_path, "syncline-check"), o_.ready_path}) {
-      const auto answer = client_of(servers_[i]).Get(path);
+         {std::string("/"), servers_[i].path_of(o_.read_path, "syncline-check"), o_.ready_path}) {
+      const auto answer = servers_[i].client().Get(path);
       if (!answer) continue;
       if (answer->has_header(o_.server_header))
         server.name = answer->get_header_value(o_.server_header);
@@ -154,19 +149,12 @@ class SiteProber {
     seen_.servers.push_back(std::move(server));
   }
 
-  std::string bytes_of(const LbProbe& probe) const {
-    std::string out;
-    for (std::size_t i = 0; out.size() < kProbeBytes; ++i)
-      out += fmt::format("{} {}\n", probe.name, i);
-    return out;
-  }
-
-  Read read(const Site& site, const LbProbe& probe) const {
-    const std::string path = path_of(site, o_.read_path, probe.name);
-    auto answer = client_of(site).Get(path);
+  Read read(const LbSite& site, const LbProbe& probe) const {
+    const std::string path = site.path_of(o_.read_path, probe.name);
+    auto answer = site.client().Get(path);
     // nginx redirects to the same address after a fetch on miss.
     for (unsigned i = 0; i < kMaxRedirects && answer && answer->status == 307; ++i)
-      answer = client_of(site).Get(path);
+      answer = site.client().Get(path);
     if (!answer) return {};
     return {answer->status, answer->status == 200 && answer->body == bytes_of(probe),
             answer->get_header_value(o_.server_header)};
@@ -181,12 +169,8 @@ class SiteProber {
   }
 
   void upload(LbProbe& probe) {
-    if (seen_.written_locally) {
-      if (create_public_file(local_path(probe), bytes_of(probe))) probe.upload_status = 201;
-      return;
-    }
-    auto client = client_of(balancer_);
-    const std::string path = path_of(balancer_, o_.upload_path, probe.name);
+    auto client = balancer_.client();
+    const std::string path = balancer_.path_of(o_.upload_path, probe.name);
     constexpr const char* type = "application/octet-stream";
     const httplib::MultipartFormDataItems form{{o_.form, bytes_of(probe), probe.name, type}};
     const auto answer = !o_.form.empty()     ? client.Post(path, form)
@@ -197,79 +181,100 @@ class SiteProber {
     probe.taken_by = answer->get_header_value(o_.server_header);
   }
 
-  void probe(std::uint32_t i) {
-    LbProbe probe;
-    probe.name = fmt::format("syncline-check-{:08x}-{}.bin", random_(), i);
-    upload(probe);
+  void read_back(LbProbe& probe, std::uint32_t number) {
     const Read first = read_through_balancer(probe);
-    probe.first_read = first.status, probe.first_right = first.right,
+    probe.first_read = first.status;
+    probe.first_right = first.right;
     probe.read_from = first.server;
     // With exactly two requests per probe, a round robin of two would send all uploads to one
     // server.
-    if (i % 2 == 1) read_through_balancer(probe);
-    std::size_t have = 0, last = 0;
-    for (std::size_t s = 0; s < servers_.size(); ++s) {
-      probe.at_once.push_back(read(servers_[s], probe).right);
-      if (probe.at_once.back()) ++have, last = s;
-    }
-    if (probe.taken_by.empty() && have == 1) probe.taken_by = seen_.servers[last].name;
+    if (number % 2 == 1) read_through_balancer(probe);
+    for (const LbSite& server : servers_) probe.at_once.push_back(read(server, probe).right);
     probe.in_the_end = probe.at_once;
-    seen_.probes.push_back(std::move(probe));
+  }
+
+  bool is_ever_served(const LbProbe& probe) const {
+    return probe.first_right || poll_site(o_.timeout_ms, [&] {
+             for (unsigned i = 0; i < kReadsPerLook; ++i)
+               if (read(balancer_, probe).right) return true;
+             return false;
+           });
   }
 
   void wait_for_all() {
-    const auto until = Clock::now() + std::chrono::milliseconds(o_.timeout_ms);
-    for (bool lacking = true; lacking;) {
-      lacking = false;
+    poll_site(o_.timeout_ms, [&] {
+      bool all = true;
       for (LbProbe& p : seen_.probes) {
-        if (p.upload_status < 200 || p.upload_status >= 300) continue;
-        for (std::size_t s = 0; s < servers_.size(); ++s) {
+        for (std::size_t s = 0; s < servers_.size() && is_taken(p.upload_status); ++s) {
           if (!p.in_the_end[s]) p.in_the_end[s] = read(servers_[s], p).right;
-          lacking = lacking || !p.in_the_end[s];
-          if (lacking && Clock::now() >= until) return;
+          all = all && p.in_the_end[s];
         }
       }
-      // Polls, because a web server does not announce new files.
-      if (lacking) std::this_thread::sleep_for(kLook);
+      return all;
+    });
+  }
+
+  // Removes a file of the member's folder, and its past: `syncline deleted` would list it.
+  bool erase(const std::string& path) const {
+    if (!remove_file_below(o_.member->folder.path, path)) return false;
+    const auto purged = ask(o_.member->home, PurgeRequest{o_.member->folder.name, path});
+    return purged || purged.error().code == Error::Code::not_found;
+  }
+
+  bool is_deleted_at(const LbSite& site, const LbProbe& probe) const {
+    const auto answer = site.client().Delete(site.path_of(o_.read_path, probe.name));
+    return answer && answer->status / 100 == 2;
+  }
+
+  void remove_uploads() {
+    const auto is_pending = [](const LbProbe& p) {
+      return is_taken(p.upload_status) && !p.removed;
+    };
+    // Another server may have taken an upload, so it may not be here yet.
+    const auto erase_arrived = [&] {
+      for (const auto& [path, probe] : find_probes(o_.member->folder.path, seen_.probes)) {
+        probe->stored_as = path;
+        probe->removed = erase(path) && probe->removed.value_or(true);
+      }
+      return std::ranges::none_of(seen_.probes, is_pending);
+    };
+    if (o_.member) poll_site(o_.timeout_ms, erase_arrived);
+    for (LbProbe& probe : seen_.probes) {
+      if (!is_pending(probe)) continue;
+      const auto deletes = [&](const LbSite& site) { return is_deleted_at(site, probe); };
+      probe.removed = deletes(balancer_) || std::ranges::any_of(servers_, deletes);
     }
   }
 
-  bool removed_at(const Site& site, const LbProbe& probe) const {
-    const auto answer = client_of(site).Delete(path_of(site, o_.read_path, probe.name));
-    return answer && answer->status >= 200 && answer->status < 300;
-  }
-
-  void remove(LbProbe& probe) const {
-    std::error_code error;
-    if (!o_.local_folder.empty() && std::filesystem::remove(local_path(probe), error))
-      probe.removed = true;
-    if (probe.removed || probe.upload_status < 200 || probe.upload_status >= 300) return;
-    probe.removed =
-        removed_at(balancer_, probe) ||
-        std::ranges::any_of(servers_, [&](const Site& site) { return removed_at(site, probe); });
-  }
-
   const LbCheckOptions& o_;
-  Site balancer_;
-  std::vector<Site> servers_;
-  std::mt19937 random_;
+  LbSite balancer_;
+  std::vector<LbSite> servers_;
+  std::mt19937 random_{std::random_device{}()};
   LbObservation seen_;
 };
 
 }  // namespace
 
 Result<LbObservation> observe(const LbCheckOptions& options) {
-  auto balancer = site_of(options.url, options.headers);
+  auto balancer = lb_site_of(options.url, options.headers);
   if (!balancer) return tl::unexpected(balancer.error());
   if (options.servers.size() > limits::lb_check_servers)
     return fail(Error::Code::invalid, fmt::format("at most {} --server", limits::lb_check_servers));
-  std::vector<Site> servers;
+  std::vector<LbSite> servers;
   for (const std::string& url : options.servers) {
-    auto server = site_of(url, options.headers);
+    auto server = lb_site_of(url, options.headers);
     if (!server) return tl::unexpected(server.error());
+    // A server with several sites must get the name that the balancer passes on.
+    if (!server->headers.contains("Host"))
+      server->headers.emplace("Host", balancer->origin.substr(balancer->origin.rfind('/') + 1));
     servers.push_back(*std::move(server));
   }
-  return SiteProber(options, *std::move(balancer), std::move(servers)).run();
+  auto rotation = observe_rotation(options, *balancer);
+  if (!rotation) return tl::unexpected(rotation.error());
+  auto seen = SiteProber(options, *std::move(balancer), std::move(servers)).run();
+  if (is_interrupted()) return fail(Error::Code::io, "the check was interrupted");
+  if (seen) seen->rotation = *std::move(rotation);
+  return seen;
 }
 
 }  // namespace syncline

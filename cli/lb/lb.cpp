@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cassert>
 #include <cctype>
 #include <filesystem>
 #include <fstream>
@@ -10,6 +11,7 @@
 #include <set>
 #include <sstream>
 
+#include "cli/lb/check.h"
 #include "cli/lb/template.h"
 #include "protocol/address.h"
 #include "protocol/control/text.h"
@@ -18,6 +20,10 @@ namespace syncline {
 namespace {
 
 using Values = nlohmann::json;
+
+// The host that health checks ask for if the site's name is not known. The app servers' lines give
+// the site this name. A longer one would not fit nginx's smallest server_names_hash_bucket_size.
+constexpr const char* kCheckHost = "syncline-check";
 
 std::string_view program_name(LbProgram program) {
   return kLbPrograms[static_cast<std::size_t>(program)];
@@ -42,8 +48,9 @@ std::string prefix_regex(std::string_view uri) {
 
 Values common_values(const LbOptions& o, bool explain) {
   return {{"site", o.site},
+          {"check_host", o.site.empty() ? kCheckHost : o.site},
           {"ready_path", "/syncline-readyz"},
-          {"healthy_path", "/syncline-healthz"},
+          {"healthy_path", kLbHealthyPath},
           {"explain", explain},
           {"why_pin", "every server may take an upload"},
           {"why_affinity", "a client need not return to the server that took its upload"},
@@ -58,7 +65,7 @@ Values balancer_values(const LbPlan& plan, bool explain) {
   values.update({{"listen", o.listen},
                  {"listen_is_80", o.listen == 80},
                  {"agent_port", o.agent_port},
-                 {"check_host", o.site.empty() ? "localhost" : o.site}});
+                 {"one_site", !o.site.empty() && !o.is_whole()}});
   for (const LbServer& server : plan.servers) {
     const Address node = parse_address(server.node_outside).value_or(Address{});
     values["servers"].push_back({{"name", server.name},
@@ -111,6 +118,30 @@ std::optional<LbPart> make_part(LbProgram program, std::string_view name, std::s
   return part;
 }
 
+// Returns what is added to a balancer: its groups of servers, and the site's lines that use them.
+// On request, returns both within the frame of a whole configuration instead.
+std::vector<LbPart> balancer_parts(const LbPlan& plan, bool explain) {
+  const LbOptions& o = plan.options;
+  Values values = balancer_values(plan, explain);
+  const auto parts_named = [&](std::initializer_list<std::string_view> names) {
+    std::vector<LbPart> parts;
+    for (const std::string_view name : names)
+      if (auto part = make_part(o.balancer, name, "the balancer", values))
+        parts.push_back(*std::move(part));
+    return parts;
+  };
+  auto additions = parts_named({"balancer", "route"});
+  if (!o.is_whole()) return additions;
+  for (const LbPart& part : additions)
+    values[part.name] = part.text.substr(0, part.text.size() - 1);  // the frame ends the last line
+  auto whole = parts_named({"static", "whole"});
+  assert(!whole.empty());
+  whole.back().name = "balancer";
+  whole.front().notes.push_back("For a new balancer only. To add to yours, leave out --listen.");
+  whole.front().notes.push_back("This is plain HTTP: add the lines for your certificate.");
+  return whole;
+}
+
 // App servers that get the same files.
 struct ServerGroup {
   LbServer example;
@@ -155,27 +186,24 @@ std::string comment_of(const LbPart& part, std::string_view text) {
   return fmt::format("{} {}\n", part.file.ends_with(".lua") ? "--" : "#", text);
 }
 
-// "/etc/a.conf" becomes "etc/a.conf". Of a Windows path only the last name stays.
-std::filesystem::path relative_file(const LbPart& part) {
-  return std::filesystem::path(part.file.substr(part.file.rfind('\\') + 1)).relative_path();
+std::string contents_of(const std::filesystem::path& path) {
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  return text.str();
 }
 
 }  // namespace
 
 std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain) {
   const LbOptions& o = plan.options;
-  std::vector<LbPart> parts;
-  for (const std::string_view name : {"static", "balancer"}) {
-    if (auto part = make_part(o.balancer, name, "the balancer", balancer_values(plan, explain)))
-      parts.push_back(*std::move(part));
-  }
-  parts.front().notes.push_back("This is plain HTTP: add the lines for your certificate.");
+  std::vector<LbPart> parts = balancer_parts(plan, explain);
   const auto groups = group_servers(plan.servers);
   for (const ServerGroup& group : groups) {
     const Values values = app_values(o, group.example, explain);
     const std::string machine = fmt::format("{}app server: {}", groups.size() == 1 ? "every " : "",
                                             fmt::join(group.names, ", "));
-    for (const std::string_view name : {"script", "http", "snippet", "site"}) {
+    for (const std::string_view name : {"script", "http", "snippet", "checks", "site"}) {
+      if (name == "checks" && !o.site.empty()) continue;
       if (name == "site" && o.app_backend.empty()) continue;
       auto part = make_part(*o.app_server, name, machine, values);
       if (!part) continue;
@@ -202,20 +230,28 @@ Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view n
 
 Result<std::vector<std::string>> write_lb_parts(const std::vector<LbPart>& parts,
                                                 const std::string& directory) {
-  std::vector<std::string> written;
+  std::vector<std::pair<std::filesystem::path, std::string>> files;
   for (const LbPart& part : parts) {
     std::vector<std::string> machines;
     for (const std::string& node : part.nodes) machines.push_back("app/" + node);
     if (machines.empty()) machines.push_back("balancer");
-    for (const std::string& machine : machines) {
-      const auto path = std::filesystem::path(directory) / machine / relative_file(part);
-      std::error_code error;
-      std::filesystem::create_directories(path.parent_path(), error);
-      if (error || !(std::ofstream(path) << render({part}) << std::flush))
-        return fail(Error::Code::io,
-                    fmt::format("cannot write {}; choose another --output-dir", path.string()));
-      written.push_back(path.string());
-    }
+    const auto file = std::filesystem::path(part.file).relative_path();
+    for (const std::string& machine : machines)
+      files.emplace_back(std::filesystem::path(directory) / machine / file, render({part}));
+  }
+  std::error_code error;
+  for (const auto& [path, text] : files) {
+    if (std::filesystem::exists(path, error) && contents_of(path) != text)
+      return fail(Error::Code::exists,
+                  fmt::format("{} exists and differs; choose another --output-dir", path.string()));
+  }
+  std::vector<std::string> written;
+  for (const auto& [path, text] : files) {
+    std::filesystem::create_directories(path.parent_path(), error);
+    if (error || !(std::ofstream(path) << text << std::flush))
+      return fail(Error::Code::io,
+                  fmt::format("cannot write {}; choose another --output-dir", path.string()));
+    written.push_back(path.string());
   }
   return written;
 }

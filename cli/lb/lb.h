@@ -4,19 +4,20 @@
 
 #include "cli/lb/plan.h"
 
-// `syncline lb PROGRAM`: turns a plan into configuration files for the balancer and app servers.
+// `syncline lb PROGRAM`: turns a plan into configuration for the balancer and the app servers.
+// The parts are additions to what is there, unless the options ask for a whole file.
 //
 // The app servers' lines never send a file themselves. They make the node fetch a missing upload
 // and leave the request to the site, so that what the site denied or executed stays denied or
 // executed. tests/e2e/lb_site_rules_test.py checks this with the real web servers.
 namespace syncline {
 
-// One configuration file.
+// One configuration file, or lines to add to one.
 struct LbPart {
   std::string name;                // for --part: "balancer", "snippet", ...
   std::string title;               // "the balancer (nginx)", "every app server: web1, web2 (caddy)"
   std::vector<std::string> nodes;  // the app servers that get it; empty for the balancer
-  std::string file;                // where it is usually installed
+  std::string file;                // where it is installed; a bare name if it goes into a file
   std::vector<std::string> notes;  // lines for the administrator
   std::string text;
 };
@@ -28,8 +29,9 @@ std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain);
 // Returns the one part of this name. Error::invalid: there is none, or the app servers differ.
 Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view name);
 
-// Writes each part to DIRECTORY/balancer/FILE or DIRECTORY/app/NODE/FILE, replacing what is there.
-// Returns the paths written. Error::io: a file could not be written.
+// Writes each part to DIRECTORY/balancer/FILE or DIRECTORY/app/NODE/FILE. Returns the paths.
+// Error::exists: one exists with other contents, and nothing was written. Error::io: a file could
+// not be written.
 Result<std::vector<std::string>> write_lb_parts(const std::vector<LbPart>& parts,
                                                 const std::string& directory);
 

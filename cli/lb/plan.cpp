@@ -270,6 +270,8 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
   if (const Status good = check_checks(o); !good) return tl::unexpected(good.error());
   if (o.agent_port != 0 && o.balancer != LbProgram::haproxy)
     return invalid("--agent-port: only haproxy asks an agent");
+  if (o.is_whole() && o.balancer == LbProgram::iis)
+    return invalid("--listen: IIS gets no whole file; set the port in its site's bindings");
   auto servers = servers_of(o, members);
   if (!servers) return tl::unexpected(servers.error());
   plan.servers = *std::move(servers);

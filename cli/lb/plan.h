@@ -34,7 +34,7 @@ struct LbOptions {
   LbProgram balancer = LbProgram::nginx;
   std::optional<LbProgram> app_server;  // default: the balancer's program, or nginx
   LbChecks checks = LbChecks::app;
-  std::uint16_t listen = 80;     // the balancer's port
+  std::uint16_t listen = 0;      // the port of a new balancer; 0: add to an existing one
   std::uint16_t app_port = 80;   // the port of the app servers' web server
   std::uint16_t http_port = 0;   // the nodes' HTTP port; 0: as each node reports, else 7441
   std::uint16_t agent_port = 0;  // the nodes' port for HAProxy's agent-check; 0: not used
@@ -46,6 +46,9 @@ struct LbOptions {
   std::string app_backend;           // HOST:PORT of the application; empty: print no site block
   bool serve_files = false;          // the site block serves the folders to everybody
   std::vector<std::string> servers;  // NAME=HOST[:PORT] of members' web servers
+
+  // Whether the balancer gets a whole configuration instead of additions.
+  bool is_whole() const { return listen != 0; }
 };
 
 struct LbServer {

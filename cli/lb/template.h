@@ -7,7 +7,8 @@
 // The Mustache files of cli/lb/templates/, which the build compiles into the program.
 //
 // A file is named PROGRAM-PART.mustache. Its first line says where the result is installed. Notes
-// for the administrator follow, then a line "---", then the configuration.
+// for the administrator follow, then a line "---", then the configuration. The part "whole" is a
+// frame for the parts "balancer" and "route".
 namespace syncline {
 
 // Renders the template of this name ("nginx-snippet"); nullopt if there is no such template.

@@ -131,7 +131,7 @@ Status Daemon::start_servers() {
   const auto token = http_token(home_.path);
   if (!token) return tl::unexpected(token.error());
   auto http = HttpServer::start(
-      {home_.config.http, *token}, *this,
+      {home_.config.http, *token, to_hex(home_.identity.node).substr(0, 8)}, *this,
       [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, &clients_);
   if (!http) return tl::unexpected(http.error());
   http_ = std::move(*http);

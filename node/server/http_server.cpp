@@ -77,7 +77,7 @@ struct HttpServer::Impl {
     if (is_fetch(request)) return fetch->answer(request, response);
     const std::string route =
         fmt::format("{} {}", request.method == "HEAD" ? "GET" : request.method, path);
-    if (route == "GET /healthz") return health(request, response);
+    if (route == "GET /healthz" || route == "POST /healthz") return health(request, response);
     if (route == "GET /readyz") return ready(request, response);
     if (route == "GET /metrics") return metrics(response);
     if (route == "GET /v1/status") return show(StatusRequest{}, response);
@@ -147,6 +147,7 @@ struct HttpServer::Impl {
     const auto reply = bridge->ask(ReadyRequest{}, kAnswer);
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->healthy ? 200 : 503;
+    response.headers["Syncline-Node"] = options.tag;
     response.set_content(!state           ? "the node does not answer\n"
                          : state->healthy ? "ok\n"
                                           : told(request, "not healthy", state->unhealthy),

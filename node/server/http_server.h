@@ -20,6 +20,9 @@ class HttpServer {
     // The bearer token. Required of callers from other machines; /healthz and /readyz never need
     // it.
     std::string token;
+    // Sent as the header Syncline-Node with /healthz. By it `syncline lb check` sees where a
+    // balancer sends a GET or a POST. Every visitor may read it.
+    std::string tag{};
   };
   // Runs a function on the loop's thread soon. Called from any thread.
   using Post = std::function<void(std::function<void()>)>;

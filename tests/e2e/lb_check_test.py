@@ -85,10 +85,10 @@ class LbCheck(e2e_case.ClusterTest):
         done = self.check(url, "--json")
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
         bad = [finding["text"] for finding in json.loads(done.stdout)["findings"] if finding["grade"] == "problem"]
-        self.assertTrue(any("method pinning: every POST" in text and "web1 (12 of 12)" in text for text in bad), bad)
+        self.assertTrue(any("method pinning: every POST" in text and "web1 (12 times)" in text for text in bad), bad)
         put = self.check(url, "--method", "PUT", servers=[])
         self.assertIn("no method pinning: PUT went to web1", put.stdout)
-        self.assertIn("12 probes could not be removed (DELETE): syncline-check-", put.stdout, "said, not hidden")
+        self.assertIn("12 probes could not be removed: syncline-check-", put.stdout, "said, not hidden")
 
     def test_two_servers_in_turn_are_not_pinned(self):
         port = free_port()
@@ -135,7 +135,7 @@ class LbCheck(e2e_case.ClusterTest):
                     "if ($cookie_user != ann) { return 403; } include snippets/syncline.conf; }")
             self.serve("nginx", str(port), [*parts_of(printed, node.name), {"file": "site.conf", "text": site}])
             e2e_case.wait_until(self.running[-1].listening(port), "nginx listens", self.deadline(15))
-            done = node.cli("lb", "check", f"http://127.0.0.1:{port}/uploads/", "--header", "Cookie: user=ann")
+            done = node.cli("lb", "check", f"http://127.0.0.1:{port}/uploads/", "--header", "Cookie: user=ann", "--timeout=1ms")
             self.assertEqual(status, done.returncode, done.stdout + done.stderr)
             self.assertRegex(done.stdout, rf"(?m)^{verdict} +fetch on miss")
             self.assertIn("12 of 12 uploads were there", done.stdout)

@@ -28,9 +28,10 @@ class ReadyServer(http.server.ThreadingHTTPServer):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             status = 503 if "fails-everywhere" in self.path else self.server.status
-            if self.path.startswith("/syncline-"):
-                status = 503 if self.path in self.server.failing else 200
-                self.server.checks.append(self.path)
+            path = urllib.parse.urlsplit(self.path).path  # Apache's checks send a whole URL
+            if path.startswith("/syncline-"):
+                status = 503 if path in self.server.failing else 200
+                self.server.checks.append(path)
             self.send_response(status)
             self.send_header("X-Visitor", self.headers.get("X-Forwarded-For", ""))
             self.send_header("Content-Length", "0")
@@ -99,14 +100,14 @@ class Printed(e2e_case.ClusterTest):
                 self.assert_accepted(kind, f"{kind}{number}", parts_of(printed))
                 if kind != "haproxy" and number:
                     self.assert_accepted(kind, f"{kind}-app{number}", parts_of(printed, "web1"))
-            self.assert_traefik(self.lb("traefik", *here, *options), options)
+            self.assert_traefik(self.lb("traefik", *here, *options, "--listen", "80"), options)
             self.assert_iis(self.lb("iis", *here, *options), options)
         for text in (self.farm.nodes[0].command("lb", kind, *here) for kind in (*BALANCERS, "traefik", "iis")):
             for name in ("web1", "web2", "web3", "balancer"):
                 self.assertIn(name, text)
             self.assertNotIn("replaces `", text)
         text = self.farm.nodes[0].command("lb", "haproxy", *here, "--explain")
-        self.assertRegex(text, r"# replaces `use_backend app1 if METH_POST`.*\n    use_backend ready")
+        self.assertRegex(text, r"# replaces `use_backend app1 if METH_POST`.*\n    use_backend syncline_ready")
 
     def assert_accepted(self, kind, name, parts):
         status, said = WebServer(kind, self.farm.directory / "checked" / name, parts).check()
@@ -117,7 +118,7 @@ class Printed(e2e_case.ClusterTest):
         self.assertEqual(":80", fixed["entryPoints"]["web"]["address"])
         services, router = dynamic["http"]["services"], dynamic["http"]["routers"]["syncline"]
         self.assertNotIn("Method", router["rule"])
-        chain = [services[router["service"]]["failover"]]
+        chain = [services[router["service"].removesuffix("@file")]["failover"]]
         chain.append(services[chain[0]["fallback"]]["failover"])
         names = [chain[0]["service"], chain[1]["service"], chain[1]["fallback"]]
         self.assertEqual(["/syncline-readyz", "/syncline-healthz", None],
@@ -224,7 +225,7 @@ class Printed(e2e_case.ClusterTest):
 
     def test_each_part_goes_to_its_own_file(self):
         node, out = self.farm.nodes[0], self.farm.directory / "out"
-        command = ["lb", "haproxy", "--server=web2=127.0.0.2", "--server=web3=127.0.0.3"]
+        command = ["lb", "haproxy", "--listen=80", "--server=web2=127.0.0.2", "--server=web3=127.0.0.3"]
         node.command(*command, "--output-dir", out)
         text = node.command(*command, "--part", "balancer")
         self.assertEqual(text, (out / "balancer/etc/haproxy/haproxy.cfg").read_text())
@@ -234,6 +235,11 @@ class Printed(e2e_case.ClusterTest):
             self.assertIn(f":{each.http_port}/readyz", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
         self.assert_refused(node.cli(*command, "--part", "snippet"), 1, "--output-dir")
         self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, http, snippet")
+        node.command(*command, "--output-dir", out)
+        mine = out / "app/web3/etc/nginx/snippets/syncline.conf"
+        mine.write_text("edited")
+        self.assert_refused(node.cli(*command, "--output-dir", out), 1, str(mine), "--output-dir")
+        self.assertEqual("edited", mine.read_text())
 
     def test_balancers_at_work(self):
         servers = self.app_servers()

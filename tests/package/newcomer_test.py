@@ -6,6 +6,7 @@ import web_farm
 
 NGINX_SITE = r"""server {
     listen 80;
+    server_name www.example.com;
     root /srv;
     location = /upload.php {
         include snippets/fastcgi-php.conf;
@@ -46,10 +47,10 @@ class Newcomer(web_farm.WebFarmTest):
                            if name == "web2")
         self.reader.follow(web_farm.BALANCER_STEPS[:1])
         for server in self.web:
-            server.write("/etc/nginx/sites-available/default", NGINX_SITE)
+            server.write("/etc/nginx/sites-enabled/www", NGINX_SITE)
             server.write("/srv/upload.php", UPLOAD)
         self.install_balancer()
-        print(self.reader.follow(web_farm.BALANCER_STEPS[-1:]))
+        self.check_balancer("/uploads/")
         self.upload_and_read(f"before-{i}.png" for i in range(30))
         self.assert_all_took_posts_and_are_well()
         self.web[1].halt(orderly=False)

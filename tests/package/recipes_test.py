@@ -23,8 +23,7 @@ class Recipes(web_farm.WebFarmTest):
             pages.write_files(page, "Prepare each server", server)
         self.reader.follow(pages.steps(page, "Sync the uploads"))
         self.install_balancer()
-        servers = " ".join(f"--server http://{server.name}{prefix}" for server in self.web)
-        print(self.web[0].run(f"syncline lb check http://balancer{prefix} {servers}"))
+        self.check_balancer(prefix)
 
     def test_wordpress(self):
         page = "cli/manual/wordpress.md"

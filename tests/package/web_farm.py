@@ -13,6 +13,8 @@ import pages
 
 NAMES = ("web1", "web2", "web3", "balancer")
 SITE = "http://10.23.0.4"
+HOST = "www.example.com"  # the site's name in the README and the manual
+HAPROXY = "/etc/haproxy/haproxy.cfg"
 BALANCER_STEPS = pages.steps("README.md", "Add the balancer")
 
 
@@ -56,13 +58,28 @@ class Browser:
         return body.decode()
 
 
-def prepare(server):
+def prepare(server, names=NAMES):
+    """The last of the names is the balancer's."""
     with open(server.path("/etc/hosts"), "a") as hosts:
-        hosts.writelines(f"\n10.23.0.{n} {name}" for n, name in enumerate(NAMES, 1))
+        hosts.writelines(f"\n10.23.0.{n} {name}" for n, name in enumerate(names, 1))
+        hosts.write(f" {HOST}\n")
     unused = ("nginx", "php*") if server.name == "balancer" else ("haproxy",)
     for service in ("mariadb", *unused):
         for link in list(server.path("/etc/systemd/system").glob(f"*.wants/{service}.*")):
             link.unlink()
+
+
+def hand_out(servers):
+    """Copies what `syncline lb` has written on the first server to the others."""
+    for server in servers[1:]:
+        shutil.copytree(servers[0].path("lb"), server.path("lb"))
+
+
+def switch_balancer(reader, balancer):
+    """Follows the README from the copying of our files up to the check."""
+    old = balancer.run("cat /proc/$(systemctl show --value -p MainPID haproxy)/task/*/children").split()[0]
+    reader.follow(BALANCER_STEPS[1:-1])
+    balancer.wait_for(f"test ! -e /proc/{old}")  # a person types slower than HAProxy reloads
 
 
 class WebFarmTest(containers.ServerTest):
@@ -79,10 +96,18 @@ class WebFarmTest(containers.ServerTest):
 
     def install_balancer(self):
         """Installs what `syncline lb` has written on web1, as the README says."""
-        for server in (*self.web[1:], self.balancer):
-            shutil.copytree(self.web[0].path("lb"), server.path("lb"))
-        self.reader.follow(BALANCER_STEPS[1:-1])
-        self.balancer.wait_for(": < /dev/tcp/127.0.0.1/80")
+        hand_out([*self.web, self.balancer])
+        # The browser knows the site by its address.
+        route = self.balancer.path("lb/balancer/frontend.cfg").read_text().replace(HOST, f"{HOST} {self.balancer.address}")
+        with open(self.balancer.path(HAPROXY), "a") as config:
+            config.write(f"\nfrontend site\n    bind :80\n{route}")
+        for server in self.web:
+            server.run(f"sed -i --follow-symlinks 's/server_name {HOST}/& 10.23.0.*/' /etc/nginx/sites-enabled/*")
+        switch_balancer(self.reader, self.balancer)
+
+    def check_balancer(self, prefix):
+        report = self.web[0].run(f"syncline lb check http://{HOST}{prefix}")
+        self.assertNotRegex(report, "unclear|problem")
 
     def assert_served_by_all(self, url, expected=None):
         answers = {self.browser.ask(url.replace(SITE, f"http://{s.address}")) for s in self.web}

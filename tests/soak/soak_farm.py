@@ -205,7 +205,7 @@ class Balancer:
     def has_given_up(self, server):
         """Returns whether the server has failed its latest check of readiness."""
         workers = "|".join(_children(self._process.pid))
-        return re.findall(rf"\((?:{workers})\) : Server ready/{server.name} is (\w+)", self._log.read_text())[-1:] == ["DOWN"]
+        return re.findall(rf"\((?:{workers})\) : Server syncline_ready/{server.name} is (\w+)", self._log.read_text())[-1:] == ["DOWN"]
 
     def _load(self, text):
         self._config.write_text(text)
@@ -258,7 +258,7 @@ class Farm(Cluster):
         self.wait_linked(self.patience)
         for server in servers:  # each prints its own lines, because the folder's path differs
             printed = server.directory / "lb"
-            server.command("lb", "haproxy", "--uri", URI, "--output-dir", printed)
+            server.command("lb", "haproxy", "--uri", URI, "--listen", "80", "--output-dir", printed)
             server.install(printed)
             server.start_site()
             server.in_service = True

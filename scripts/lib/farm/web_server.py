@@ -70,12 +70,11 @@ class WebServer:
         includes = []
         for file, text in self.files.items():
             text = text.replace("/var/lib/nginx/syncline", str(self.directory / "cache"))
-            text = text.replace("include snippets/", f"include {self.directory}/")
-            path = self._write(pathlib.Path(file).name if "snippets" not in file else "syncline.conf.snippet", text)
-            text = path.read_text().replace("/syncline.conf;", "/syncline.conf.snippet;")
-            path.write_text(text)
-            if "snippets" not in file:
-                includes.append(f"include {path};")
+            text = text.replace("include snippets/", f"include {self.directory}/snippet-")
+            if "snippets" in file:
+                self._write("snippet-" + pathlib.Path(file).name, text)
+            else:
+                includes.append(f"include {self._write(pathlib.Path(file).name, text)};")
         user = "user root; " if os.geteuid() == 0 else ""
         config = self._write("nginx.conf", _NGINX_FRAME.format(user=user, directory=self.directory, includes="\n".join(includes)))
         arguments = ["-p", self.directory, "-c", config, "-e", self.directory / "error.log"]

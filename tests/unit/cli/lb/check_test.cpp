@@ -1,7 +1,13 @@
 #include "cli/lb/check.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include <filesystem>
+#include <random>
+
+#include "cli/system.h"
 
 namespace syncline::check_cases {
 namespace {
@@ -35,14 +41,13 @@ TEST(LbCheck, a_good_balancer_has_no_problem_and_what_cannot_be_told_is_said) {
   EXPECT_EQ(bad_lines(healthy()), "");
   const std::string text = render(judge({}, healthy()));
   EXPECT_THAT(text, HasSubstr("no method pinning: POST went to web1 2, web2 2, web3 2"));
-  EXPECT_THAT(text, HasSubstr("unclear  health checks: every server is ready"));
+  EXPECT_THAT(text, HasSubstr("unclear  health checks: to test them, run this check as root"));
 }
 
 TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
   LbObservation seen = healthy();
   for (LbProbe& p : seen.probes) p.taken_by = "web1";
-  EXPECT_THAT(bad_lines(seen),
-              HasSubstr("method pinning: every POST whose server is known went to web1 (6 of 6)"));
+  EXPECT_THAT(bad_lines(seen), HasSubstr("method pinning: every POST went to web1 (6 times)"));
   LbObservation few = seen;
   few.probes.resize(5);
   EXPECT_EQ(bad_lines(few), "") << "too few to tell";
@@ -57,7 +62,7 @@ TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
   EXPECT_EQ(bad_lines(seen), "") << "one server may be all there is";
   for (LbProbe& p : seen.probes) p.taken_by = "";
   EXPECT_THAT(render(judge({}, seen)),
-              HasSubstr("unclear  method pinning: which server took an upload cannot be told"));
+              HasSubstr("unclear  method pinning: which server takes a POST cannot be told"));
 }
 
 TEST(LbCheck, missing_and_stale_reads_are_problems) {
@@ -92,7 +97,84 @@ TEST(LbCheck, failed_uploads_are_counted_by_their_status_and_leftovers_named) {
   seen.probes[2].removed = false;
   const std::string text = render(judge({}, seen));
   EXPECT_THAT(text, HasSubstr("problem  uploads (POST) failed: no answer: 1, status 502: 1"));
-  EXPECT_THAT(text, HasSubstr("1 probe could not be removed (DELETE): p2"));
+  EXPECT_THAT(text, HasSubstr("1 probe could not be removed: p2"));
+}
+
+// The check runs on web1, and everything is as it should be.
+class LbCheckOnAMember : public ::testing::Test {
+ protected:
+  LbCheckOnAMember() {
+    StatusReply& status = options.member.emplace().status;
+    status.node = "web1";
+    status.ready = true;
+    PeerStatus& peer = status.peers.emplace_back();
+    peer.name = "web2";
+    peer.linked = peer.ready = true;
+    seen.rotation.gets.nodes = seen.rotation.posts.nodes = {{"web1", 12}, {"web2", 12}};
+    seen.rotation.drained = LbTurns{{{"web2", 24}}, {}};
+    seen.written_locally = true;
+    seen.misses_reach_node = true;
+  }
+  std::string report() const { return render(judge(options, seen)); }
+
+  LbCheckOptions options;
+  LbObservation seen;
+};
+
+TEST_F(LbCheckOnAMember, a_correct_farm_leaves_nothing_unclear) {
+  EXPECT_THAT(report(), HasSubstr("ok       health checks: web1 got no request while it was dra"));
+  EXPECT_THAT(report(), ::testing::Not(::testing::ContainsRegex("unclear|problem")));
+}
+
+TEST_F(LbCheckOnAMember, a_drain_must_take_the_server_out_and_the_site_must_stay_up) {
+  seen.rotation.drained->others[503] = 2;
+  EXPECT_THAT(report(),
+              HasSubstr("problem  health checks: requests failed while web1 was drained"));
+  seen.rotation.drained->nodes["web1"] = 1;
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got 1 request while it was dra"));
+  seen.rotation.resume_error = "no answer";
+  EXPECT_THAT(report(), HasSubstr("problem  web1 is still drained (no answer); run: syncline res"));
+}
+
+TEST_F(LbCheckOnAMember, a_server_that_is_out_already_proves_as_much) {
+  options.member->status.ready = false;
+  seen.rotation.drained.reset();
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got 12 requests while it was not"));
+  seen.rotation.gets.nodes.erase("web1");
+  EXPECT_THAT(report(), HasSubstr("ok       health checks: web1 got no request while it was not"));
+}
+
+TEST_F(LbCheckOnAMember, an_unused_server_is_the_one_diagnosis) {
+  seen.misses_reach_node = false;
+  seen.rotation.gets.nodes.erase("web1");
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 is ready, but all requests went"));
+  EXPECT_THAT(report(), ::testing::Not(HasSubstr("fetch on miss")));
+  seen.rotation.gets.others[200] = 12;
+  EXPECT_THAT(report(), HasSubstr("no node answered /syncline-healthz through the balancer"));
+}
+
+TEST(LbCheck, off_a_member_a_renamed_upload_is_no_problem) {
+  LbObservation seen;
+  seen.renamed.emplace().upload_status = 200;
+  EXPECT_EQ(bad_lines(seen), "");
+  EXPECT_THAT(render(judge({}, seen)), HasSubstr("may keep it under another name"));
+}
+
+TEST(LbCheck, a_removal_follows_no_link_out_of_the_folder) {
+  namespace fs = std::filesystem;
+  const fs::path top =
+      fs::path(::testing::TempDir()) / fmt::format("lb-{}", std::random_device{}());
+  for (const char* directory : {"folder/a", "outside"}) {
+    fs::create_directories(top / directory);
+    ASSERT_TRUE(create_public_file((top / directory / "file").string(), "bytes"));
+  }
+  std::error_code no_links;  // Windows may refuse one
+  fs::create_directory_symlink(top / "outside", top / "folder/link", no_links);
+  EXPECT_FALSE(remove_file_below((top / "folder").string(), "link/file"));
+  EXPECT_TRUE(fs::exists(top / "outside/file"));
+  EXPECT_TRUE(remove_file_below((top / "folder").string(), "a/file"));
+  EXPECT_FALSE(fs::exists(top / "folder/a/file"));
+  fs::remove_all(top);
 }
 
 TEST(LbCheck, urls_are_checked_before_anything_is_sent) {

@@ -93,7 +93,7 @@ TEST(Lb, the_node_is_asked_on_loopback_at_its_port) {
 TEST(Lb, app_servers_that_are_alike_share_a_part) {
   const auto parts = make_lb_parts(plan(), false);
   EXPECT_EQ(parts.front().nodes.size(), 0u);
-  for (std::size_t i = 1; i < parts.size(); ++i) EXPECT_EQ(parts[i].nodes.size(), 3u);
+  for (std::size_t i = 2; i < parts.size(); ++i) EXPECT_EQ(parts[i].nodes.size(), 3u);
   EXPECT_THAT(render(parts), HasSubstr("For every app server: web1, web2, web3 (nginx)"));
 }
 
@@ -205,10 +205,10 @@ TEST(Lb, explain_names_the_old_line_above_the_new_one) {
   LbOptions o;
   for (const auto& [program, old, now] :
        {std::tuple{LbProgram::nginx, "map $request_method", "proxy_pass http://$syncline_server"},
-        {LbProgram::haproxy, "use_backend app1 if METH_POST", "use_backend ready"},
+        {LbProgram::haproxy, "use_backend app1 if METH_POST", "use_backend syncline_ready"},
         {LbProgram::apache, "RewriteCond %{REQUEST_METHOD} =POST", "ProxyPass \"/\""},
         {LbProgram::caddy, "@post method POST", "reverse_proxy"},
-        {LbProgram::traefik, "Method(`POST`)", "rule ="},
+        {LbProgram::traefik, "Method(`POST`)", "service ="},
         {LbProgram::iis, "^POST$", "action type=\"Rewrite\" url=\"http://syncline"}}) {
     o.balancer = program;
     const std::string all = text(o, true);
@@ -250,9 +250,9 @@ TEST(Lb, json_has_every_part) {
   const auto json = nlohmann::json::parse(lb_json(p, make_lb_parts(p, false)));
   EXPECT_EQ(json["balancer"], "nginx");
   EXPECT_EQ(json["servers"].size(), 3u);
-  ASSERT_EQ(json["parts"].size(), 3u);
+  ASSERT_EQ(json["parts"].size(), 4u);
   EXPECT_EQ(json["parts"][0]["nodes"].size(), 0u);
-  EXPECT_EQ(json["parts"][2]["nodes"], (std::vector<std::string>{"web1", "web2", "web3"}));
+  EXPECT_EQ(json["parts"][3]["nodes"], (std::vector<std::string>{"web1", "web2", "web3"}));
 }
 
 TEST(Lb, the_prefix_is_guessed_from_common_layouts_and_the_guess_is_told) {
@@ -276,7 +276,25 @@ TEST(Lb, the_snippet_says_that_it_fits_one_path_of_the_folder) {
 }
 
 TEST(Lb, a_skipped_section_leaves_no_blank_line) {
-  EXPECT_THAT(text({}), HasSubstr("    listen 80;\n    client_max_body_size 0;\n"));
+  EXPECT_THAT(text(with([](auto& o) { o.listen = 80; })),
+              HasSubstr("    listen 80;\n    client_max_body_size 0;\n"));
+}
+
+TEST(Lb, no_part_is_named_like_a_file_of_the_farm_unless_a_whole_one_is_asked_for) {
+  for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
+    LbOptions o;
+    o.balancer = static_cast<LbProgram>(i);
+    for (const LbPart& part : make_lb_parts(plan(o), false)) {
+      EXPECT_TRUE(!part.file.starts_with('/') || part.file.find("syncline") != part.file.npos)
+          << part.file;
+      EXPECT_THAT(part.file, Not(::testing::AnyOf("web.config", "applicationHost.config")));
+      EXPECT_THAT(part.text, Not(::testing::AnyOf(HasSubstr("bind :"), HasSubstr("listen "))));
+    }
+  }
+  const LbPlan whole = plan(with([](auto& o) { o.balancer = LbProgram::haproxy, o.listen = 81; }));
+  const LbPart file = make_lb_parts(whole, false).front();
+  EXPECT_EQ(file.file, "/etc/haproxy/haproxy.cfg");
+  EXPECT_THAT(file.text, HasSubstr("    bind :81\n    use_backend syncline_ready if { nbsrv"));
 }
 
 }  // namespace

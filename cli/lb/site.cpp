@@ -1,0 +1,68 @@
+#include "cli/lb/site.h"
+
+#include <fmt/format.h>
+
+#include <thread>
+
+#include "cli/system.h"
+#include "protocol/address.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+
+Result<LbSite> lb_site_of(const std::string& url, const std::vector<std::string>& headers) {
+  const auto bad = [&](const char* why) {
+    return fail(Error::Code::invalid, fmt::format("{}: {}", printable(url), why));
+  };
+  const std::string_view scheme = url.starts_with("https://") ? "https://" : "http://";
+  if (!url.starts_with(scheme)) return bad("expected http://HOST[:PORT]/PREFIX/ or https://...");
+  const std::size_t slash = url.find('/', scheme.size());
+  const std::string host = url.substr(scheme.size(), slash - scheme.size());
+  if (!parse_address(host) && !parse_address(host + ":80"))
+    return bad("no HOST or HOST:PORT behind ://");
+  std::string prefix = slash == std::string::npos ? "/" : url.substr(slash);
+  if (prefix.find_first_of(" ?#\r\n") != std::string::npos)
+    return bad("the prefix must be a plain path");
+  if (!prefix.ends_with('/')) prefix += '/';
+  LbSite site{std::string(scheme) + host, prefix};
+  for (const std::string& header : headers) {
+    const std::size_t colon = header.find(':');
+    if (colon == 0 || colon == std::string::npos || printable(header) != header)
+      return fail(Error::Code::invalid, "--header: expected 'NAME: VALUE'");
+    site.headers.emplace(header.substr(0, colon), header.substr(colon + 1));
+  }
+  return site;
+}
+
+std::string LbSite::path_of(const std::string& pattern, const std::string& name) const {
+  std::string path = pattern;
+  if (const std::size_t at = path.find("{name}"); at != std::string::npos)
+    path.replace(at, 6, name);
+  return path.starts_with('/') ? path : prefix + path;
+}
+
+httplib::Client LbSite::client() const {
+  // An upload may wait for the other servers before it is answered.
+  constexpr std::chrono::seconds kPatience{10};
+  httplib::Client made(origin);
+  made.set_connection_timeout(kPatience);
+  made.set_read_timeout(kPatience);
+  made.set_write_timeout(kPatience);
+  made.set_keep_alive(false);
+  made.set_default_headers(headers);
+  return made;
+}
+
+bool poll_site(std::uint64_t timeout_ms, const std::function<bool()>& done) {
+  using std::chrono::steady_clock;
+  const auto until = steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  // The pauses grow, so that a live site gets few requests.
+  for (std::chrono::milliseconds pause{20};; pause += pause / 2) {
+    const bool is_last = steady_clock::now() >= until;
+    if (done()) return true;
+    if (is_last || is_interrupted()) return false;
+    std::this_thread::sleep_until(std::min(until, steady_clock::now() + pause));
+  }
+}
+
+}  // namespace syncline

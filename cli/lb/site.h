@@ -1,0 +1,34 @@
+#pragma once
+#include <httplib.h>
+
+#include <chrono>
+#include <functional>
+
+#include "cli/lb/check.h"
+
+// Private to cli/lb/: how `syncline lb check` talks to the balancer and to the app servers.
+namespace syncline {
+
+struct LbSite {
+  std::string origin;  // http://host:port
+  std::string prefix;  // /uploads/
+  httplib::Headers headers{};
+
+  // Returns the path for `pattern`, which is absolute or relative to the prefix, and has "{name}".
+  std::string path_of(const std::string& pattern, const std::string& name) const;
+  // Makes a new connection for each request, because a balancer may choose by connection.
+  httplib::Client client() const;
+};
+
+// `headers` are "NAME: VALUE". Error::invalid: a malformed URL or header.
+Result<LbSite> lb_site_of(const std::string& url, const std::vector<std::string>& headers);
+
+// Calls `done` until it returns true, the time is up, or the check is interrupted. Returns its last
+// result. Polls, because neither a balancer nor a web server announces a change.
+bool poll_site(std::uint64_t timeout_ms, const std::function<bool()>& done);
+
+// Sees where the balancer sends requests. On a member, drains it meanwhile if another server gets
+// requests. Error::io: the balancer does not answer.
+Result<LbRotation> observe_rotation(const LbCheckOptions& options, const LbSite& balancer);
+
+}  // namespace syncline

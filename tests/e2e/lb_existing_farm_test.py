@@ -1,0 +1,241 @@
+"""`syncline lb` adds to a farm that has a balancer and several named sites, and `lb check` tells
+whether that has worked. The web servers are real, and our site is never their default one.
+"""
+import http.client
+import http.server
+import os
+import signal
+import subprocess
+import threading
+
+import e2e_case
+from farm.ports import free_port
+from farm.web_server import WebServer, installed, parts_of
+
+SITE, OTHER = "www.example.com", "shop.example.com"
+# For each program: the file that was there, with the lines that our parts' heads ask for.
+APP_SERVERS = {
+    "nginx": ("site.conf", """
+server { listen PORT; server_name shop.example.com; return 200 shop; }
+server {
+    listen PORT; server_name www.example.com; root ROOT;
+    include snippets/syncline.conf;
+}"""),
+    "apache": ("sites-available/site.conf", """Listen PORT
+<VirtualHost *:PORT>
+    ServerName shop.example.com
+    ErrorDocument 200 shop
+    Redirect 200 /
+</VirtualHost>
+<VirtualHost *:PORT>
+    ServerName www.example.com
+    DocumentRoot ROOT
+    Include conf-available/syncline.conf
+</VirtualHost>"""),
+    "caddy": ("Caddyfile", """http://shop.example.com:PORT {
+    respond shop
+}
+http://www.example.com:PORT {
+    root * ROOT
+    file_server
+    import syncline.caddy
+}
+import syncline-checks.caddy"""),
+}
+BALANCERS = {
+    "haproxy": ("haproxy.cfg", """defaults
+    timeout connect 5s
+    timeout client 9s
+    timeout server 9s
+frontend all
+    mode http
+    bind 127.0.0.1:PORT
+    use_backend shop if { hdr(host) shop.example.com }
+FRONTEND
+backend shop
+    mode http
+    server first FIRST
+BACKENDS"""),
+    "nginx": ("site.conf", """
+server {
+    listen PORT; server_name shop.example.com;
+    location / { proxy_pass http://FIRST; }
+}
+server {
+    listen PORT; server_name www.example.com;
+    proxy_set_header Host $host;
+    include snippets/syncline-route.conf;
+}"""),
+    "apache": ("sites-available/site.conf", """Listen PORT
+<VirtualHost *:PORT>
+    ServerName shop.example.com
+    ProxyPass / http://FIRST/
+</VirtualHost>
+<VirtualHost *:PORT>
+    ServerName www.example.com
+    Include conf-available/syncline-route.conf
+</VirtualHost>"""),
+    "caddy": ("Caddyfile", """http://shop.example.com:PORT {
+    reverse_proxy FIRST
+}
+http://www.example.com:PORT {
+    import syncline-route.caddy
+}
+import syncline-balancer.caddy"""),
+}
+
+
+def ask(port, host, path):
+    """Returns (status, body); (0, reason) where nobody answers."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
+    try:
+        connection.request("GET", path, headers={"Host": host})
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+    except OSError as error:
+        return 0, str(error)
+    finally:
+        connection.close()
+
+
+def filled(text, **words):
+    for word, value in words.items():
+        text = text.replace(word, str(value))
+    return text
+
+
+class RenamingPage(http.server.ThreadingHTTPServer):
+    """An upload page that stores a body in `directory` under a name of its own, and redirects."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            if self.path == "/upload":
+                (self.server.directory / f"{os.urandom(4).hex()}.dat").write_bytes(body)
+            self.send_response(303)
+            self.end_headers()
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self, directory):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.directory = directory
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+
+class ExistingFarm(e2e_case.ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.places = {node.name: free_port() for node in self.farm.nodes}
+
+    def printed(self, node, balancer, *options):
+        servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.places.items()]
+        return node.json("lb", balancer, *servers, *options)
+
+    def serve(self, kind, port, parts, file, text):
+        server = WebServer(kind, self.farm.directory / str(port), [*parts, {"file": file, "text": text}])
+        self.addCleanup(server.stop)
+        server.start()
+        e2e_case.wait_until(server.listening(port), server.log, self.deadline(15))
+
+    def start_app_server(self, node, kind, change=lambda text: text):
+        (file, text), port = APP_SERVERS[kind], self.places[node.name]
+        (node.folder.parent / "who").write_text(node.name)
+        parts = parts_of(self.printed(node, "haproxy", "--app-server", kind), node.name)
+        self.serve(kind, port, parts, file, change(filled(text, PORT=port, ROOT=node.folder.parent)))
+
+    def start_balancer(self, kind, *options, change=lambda text: text):
+        (file, text), port = BALANCERS[kind], free_port()
+        parts = parts_of(self.printed(self.farm.nodes[0], kind, *options))
+        text = filled(text, PORT=port, FIRST=f"127.0.0.1:{self.places['web1']}")
+        if kind == "haproxy":
+            text, parts = filled(text, BACKENDS=parts[0]["text"], FRONTEND=parts[1]["text"]), []
+        self.serve(kind, port, parts, file, change(text))
+        return port
+
+    def wait_for_users(self, port, names):
+        def users():
+            return {ask(port, SITE, "/who")[1] for _ in range(9)}
+
+        e2e_case.wait_until(lambda: users() == names, lambda: f"{names} answer at {port}, not {users()}", self.deadline(20))
+
+    def check_of(self, port, *options):
+        return ["lb", "check", f"http://127.0.0.1:{port}/uploads/", f"--header=Host: {SITE}", *options]
+
+    def assert_nothing_is_left(self):
+        def left():
+            return [name for node in self.farm.nodes for name in (*node.folder.rglob("*.bin"), *node.folder.rglob("*.dat"))]
+
+        def listed():
+            return [text for node in self.farm.nodes if ".bin" in (text := node.command("deleted")) or ".dat" in text]
+
+        e2e_case.wait_until(lambda: not left() and not listed(), lambda: f"{left()} {listed()}", self.deadline(20))
+        for node in self.farm.nodes:
+            node.wait_ready()
+
+    def test_every_balancer_before_every_web_server(self):
+        for node, kind in zip(self.farm.nodes, APP_SERVERS):
+            self.start_app_server(node, kind if installed(kind) else "nginx")
+        ports = {kind: self.start_balancer(kind) for kind in filter(installed, BALANCERS)}
+        ports["with --site"] = self.start_balancer("haproxy", "--site", SITE)
+        for port in self.places.values():
+            self.assertEqual((200, "ready\n"), ask(port, "syncline-check", "/syncline-readyz"))
+            self.assertIn(ask(port, "Syncline-Check:80", "/who")[0], (403, 421), "the site has no second name")
+        for port in ports.values():
+            self.wait_for_users(port, set(self.places))
+            self.assertEqual((200, "shop"), ask(port, OTHER, "/who"))
+        last = self.farm.nodes[-1]
+        done = last.cli(*self.check_of(ports["haproxy"], "--timeout=30s"))
+        self.assertEqual((0, {"ok"}), (done.returncode, {line.split()[0] for line in done.stdout.splitlines()}), done.stdout)
+        self.assertIn("web3 got no request while it was drained", done.stdout)
+        self.assertRegex(done.stdout, r"POST went to web1 \d+, web2 \d+, web3 \d+")
+        self.assert_nothing_is_left()
+        last.kill9()
+        for port in ports.values():
+            self.wait_for_users(port, {"web1", "web2"})
+
+    def test_checks_that_reach_another_site_and_a_rule_for_post(self):
+        def spoil(text):
+            return filled(text, **{"Host syncline-check": "Host localhost", "shop if {": "shop if METH_POST or {"})
+
+        for node in self.farm.nodes:
+            self.start_app_server(node, "nginx")
+        first, port = self.farm.nodes[0], self.start_balancer("haproxy", change=spoil)
+        done = first.cli(*self.check_of(port, "--timeout=1ms"))
+        self.assertEqual(1, done.returncode, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"(?m)^problem +health checks: web1 got \d+ requests while it was drained")
+        self.assertRegex(done.stdout, r"(?m)^problem +method pinning: every POST went to web1")
+        self.assert_nothing_is_left()
+
+        self.say("Ctrl-C does not leave the server drained")
+        check = first.host.popen([self.farm.binaries / "syncline", *self.check_of(port, "--timeout=60s"), "--home", first.home],
+                                 stderr=subprocess.PIPE, text=True)
+        with check:
+            self.assertIn("Draining web1", check.stderr.readline())
+            check.send_signal(signal.SIGINT)
+            self.assertIn("interrupted", check.stderr.read())
+        self.assert_nothing_is_left()
+
+    def test_an_upload_page_that_renames(self):
+        first = self.farm.nodes[0]
+        (first.folder / "2026").mkdir()
+        page, port = RenamingPage(first.folder / "2026"), self.places["web1"]
+        self.addCleanup(page.server_close)
+        self.addCleanup(page.shutdown)
+        location = f"location ~ ^/(upload|login)$ {{ proxy_pass http://127.0.0.1:{page.server_port}; }} include"
+        self.start_app_server(first, "nginx", lambda text: text.replace("include", location))
+        done = first.cli(*self.check_of(port, "--upload-path=/upload", "--timeout=1ms"))
+        self.assertEqual(0, done.returncode, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"(?m)^ok +an upload \(POST\) was taken, and stored as 2026/\w+\.dat$")
+        self.assertIn("12 of 12 uploads were there", done.stdout)
+        self.assert_nothing_is_left()
+        done = first.cli(*self.check_of(port, "--upload-path=/login", "--timeout=1ms"))
+        self.assertRegex(done.stdout, r"(?m)^problem +an upload \(POST\) got status 303, but its bytes did not reach")
+        done = first.cli("lb", "check", f"http://127.0.0.1:{port}/wrong/", f"--header=Host: {SITE}", "--timeout=1ms")
+        self.assertRegex(done.stdout, r"(?m)^problem +\S+/wrong/ does not serve the files of \S+ \(status 404\)")
+        self.assertEqual(1, done.stdout.count("problem"), done.stdout)
+
+
+if __name__ == "__main__":
+    e2e_case.main()
