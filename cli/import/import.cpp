@@ -231,8 +231,8 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
     result.doubts.push_back("there is no module and no job; give the cron line with --client");
   if (!result.doubts.empty()) return {std::move(result.answers), std::move(result.doubts), {}, {}};
   result.notes.push_back(
-      "as long as the old job still runs, give it --exclude=/.syncline/; cli/manual/from-rsync.md "
-      "has the steps");
+      "as long as the old job still runs, give it --exclude=/.syncline/ and no --delete; "
+      "cli/manual/from-rsync.md has the steps");
   return result;
 }
 
