@@ -61,6 +61,13 @@ def web_server():
         "bash-completion zsh fish")
 
 
+def older_farm():
+    """Returns the root of a Debian 13 with the software of a farm that uses rsync."""
+    return _cached(
+        "older-farm", lambda root: _run_quietly("cp", "-a", minimal(DEBIAN_13), root),
+        "nginx-light haproxy php-fpm rsync cron ca-certificates")
+
+
 def managed_server():
     """Returns the root of a Debian 12 that Ansible can manage, with a site's servers and restic."""
     return _cached(
@@ -79,3 +86,4 @@ def kubernetes_node():
 if __name__ == "__main__":  # before the tests, which have no way out of their network
     minimal(DEBIAN_13)
     web_server()
+    older_farm()
