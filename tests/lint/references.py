@@ -31,5 +31,5 @@ def stale_references(file):
 
 
 if __name__ == "__main__":
-    current = [file for file in FILES if file.name != "CHANGELOG.md" and file.suffix != ".png"]
+    current = [file for file in FILES if file.suffix != ".png"]
     sys.exit("\n".join(line for file in current for line in stale_references(file)) or 0)
