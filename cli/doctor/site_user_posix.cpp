@@ -144,7 +144,11 @@ Finding check_user(const std::string& folder, uid_t uid) {
 
 }  // namespace
 
-Finding check_site_user(const std::string& folder, const std::string& user) {
+Finding check_site_user(const std::string& path, const std::string& user) {
+  // The site may have put a link into the path. Whoever is told to type chown must see where.
+  std::error_code error;
+  const std::string folder = std::filesystem::canonical(path, error);
+  if (error) return {Finding::Grade::note, kSiteUser, path + ": " + error.message()};
   if (!user.empty()) {
     const passwd* known = ::getpwnam(user.c_str());
     return known ? check_user(folder, known->pw_uid) : ask_for_the_user("there is no user " + user);

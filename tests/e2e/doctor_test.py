@@ -96,13 +96,15 @@ class Machine(DoctorTest):
         self.assertEqual(before, (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*"))))
         self.assertRegex(self.findings(node.cli("doctor", "--json"), "node"), "^bad .*not running.*syncline run")
 
-    def test_the_limit_of_inotify(self):
+    def test_a_pause_and_the_limit_of_inotify(self):
         needs.user_namespaces()
         needs.that(not os.statvfs("/proc/sys").f_flag & os.ST_RDONLY, "a writable /proc/sys")
         for number in range(9):
             (self.node.folder / str(number)).mkdir()
         self.node.found()
         self.run_node()
+        self.node.command("folder", "pause")
+        self.assertRegex(self.findings(self.node.cli("doctor", "--json"), "node"), "^note .*paused.* -> syncline folder resume")
         for limit, line in ((5, "bad 10 of 5 .*max_inotify_watches=20 "), (11, "note 10 of 11")):
             done = self.shell(self.node, f"echo {limit} > /proc/sys/user/max_inotify_watches", within=needs.NAMESPACES)
             self.assertRegex(self.findings(done, "inotify"), line)
@@ -156,13 +158,18 @@ class Machine(DoctorTest):
         self.assertRegex(line(), f"^bad nobody cannot enter {folder.parent} -> setfacl")
         subprocess.run(["setfacl", "-m", "u:nobody:x", folder.parent], check=True)
         self.assertRegex(line(), "^ok ")
+        shutil.rmtree(folder)
+        folder.symlink_to(outside)
+        self.assertIn(f"-> chown -hR nobody {outside} ", line())
 
-    def test_a_user_cannot_pose_as_the_web_server(self):
+    def test_the_workers_of_php_count_first_and_nobody_can_pose_as_them(self):
         self.found()
-        fake = shutil.copy("/bin/sh", self.tools() / "nginx")
-        posing = (f"runuser -u daemon -- {fake} -c '{fake} -c \"tail -f /dev/null; :\"; :' >/dev/null 2>&1 &\n"
-                  "until grep -qsx tail /proc/[0-9]*/comm; do sleep 0.02; done")
-        self.assertIn("no web server runs", self.findings(self.shell(self.node, posing), "site's user"))
+        fake = shutil.copy("/bin/sh", self.tools() / "php-fpm8.2")
+        as_daemon = "setpriv --reuid daemon"
+        started = ">/dev/null 2>&1 &\nuntil grep -qsx tail /proc/[0-9]*/comm; do sleep 0.02; done; " + self.nginx("nobody")
+        for master, user in ((f"{fake} -c '{as_daemon} tail -f /dev/null; :'", "daemon"),
+                             (f"{as_daemon} {fake} -c 'tail -f /dev/null; :'", "nobody")):
+            self.assertRegex(self.findings(self.shell(self.node, master + started), "site's user"), f"^bad {user} cannot")
 
     def test_the_lines_of_the_web_server(self):
         self.found()
@@ -175,8 +182,8 @@ class Machine(DoctorTest):
         snippet = self.node.command("lb", "nginx", "--part", "snippet")
         (etc / "syncline.conf").write_text(snippet)
 
-        def line(before=":"):
-            done = self.shell(self.node, f"{before}; {NO_WEB_SERVER}; mount --bind {etc} /etc/nginx")
+        def line(before=":", server="nginx"):
+            done = self.shell(self.node, f"{before}; {NO_WEB_SERVER}; mount --bind {etc} /etc/{server}")
             return self.findings(done, "web server")
 
         (etc / "sites" / "shop").write_text("server {\n # include syncline.conf;\n}")
@@ -187,6 +194,12 @@ class Machine(DoctorTest):
                          "^note nginx was not reloaded .* -> systemctl reload nginx")
         (etc / "syncline.conf").write_text(snippet.replace(f":{self.node.http_port}", f":{self.node.http_port}0"))
         self.assertRegex(line(), f"^bad .* the node's port {self.node.http_port} ")
+        for server, word, file, include in (("apache2", "apache", "apache2.conf", "IncludeOptional"),
+                                            ("caddy", "caddy", "Caddyfile", "import")):
+            needs.program(server)
+            (etc / file).write_text(f"{include} syncline.*")
+            (etc / "syncline.conf").write_text(self.node.command("lb", word, "--part", "snippet"))
+            self.assertEqual(f"ok {server} has Syncline's lines", line(server=server))
 
     def test_the_report_has_no_secrets_and_no_contents(self):
         self.found()
