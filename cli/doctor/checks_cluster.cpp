@@ -35,19 +35,19 @@ Finding state_finding(const StatusReply& s) {
   return {bad, "node", text, {kLookItUp}};
 }
 
-Finding link_finding(const PeerStatus& peer) {
+// Names only our own port: behind NAT the peer's address may have another one than it listens on.
+Finding link_finding(const PeerStatus& peer, std::uint16_t own_port) {
   using enum Finding::Grade;
   const std::string where = fmt::format("{} at {}", peer.name, peer.address);
   if (peer.linked) return {ok, "UDP", where + " answers in " + human_rtt(peer.rtt_us)};
   const std::string name = shell_word(peer.name);
-  const auto port = parse_address(peer.address).value_or(Address{}).port;
   return {bad,
           "UDP",
           where + ": " + peer.reason,
-          {fmt::format("on {}, see whether its node runs: syncline doctor", name),
-           fmt::format("open the port on both: ufw allow {0}/udp, or firewall-cmd --permanent "
+          {fmt::format("on {}, check the node and its port: syncline doctor", name),
+           fmt::format("open the port here: ufw allow {0}/udp, or firewall-cmd --permanent "
                        "--add-port={0}/udp && firewall-cmd --reload",
-                       port),
+                       own_port),
            fmt::format("if it has moved: syncline cluster address {} HOST", name),
            fmt::format("if it is gone for good: syncline cluster evict {}", name)}};
 }
@@ -76,7 +76,8 @@ Findings check_node(const StatusReply& s) {
 
 Findings check_links(const StatusReply& s) {
   Findings found;
-  for (const PeerStatus& peer : s.peers) found.push_back(link_finding(peer));
+  const std::uint16_t own_port = parse_address(s.listen).value_or(Address{}).port;
+  for (const PeerStatus& peer : s.peers) found.push_back(link_finding(peer, own_port));
   if (found.empty())
     found.push_back({Finding::Grade::note, "UDP", "there is no other server", {"syncline invite"}});
   return found;

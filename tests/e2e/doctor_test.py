@@ -54,7 +54,7 @@ class Cluster(DoctorTest):
         self.until_found(second, "clock", r"bad web1 is 10m \d+s behind this server")
         os.truncate(shift.name, 0)
         self.farm.isolate(second)
-        self.until_found(first, "UDP", rf"bad web2 at .*no link.*ufw allow {second.front_port}/udp.*evict web2")
+        self.until_found(first, "UDP", rf"bad web2 at .*no link.*ufw allow {first.port}/udp.*evict web2")
         self.farm.reunite(second)
         first.command("cluster", "evict", "web2")
         self.until_match(r"\Abad +node .*evicted.*\n +-> .*join again.*\n\Z", lambda: second.cli("doctor").stdout)
