@@ -1,5 +1,5 @@
 # Toolchain: builds for 64-bit Windows with Debian's g++-mingw-w64-x86-64-posix.
-# Run scripts/windows/build-libraries first. It fills the prefix that is named below.
+# Run scripts/packaging/build-libraries first. It fills the prefix that is named below.
 set(CMAKE_SYSTEM_NAME Windows)
 set(CMAKE_SYSTEM_PROCESSOR x86_64)
 set(CMAKE_C_COMPILER x86_64-w64-mingw32-gcc-posix)

@@ -1,6 +1,9 @@
 """Writes Syncline's container image as one archive. Needs no daemon, no registry and no root.
 
-    image.py PROGRAMS OUT.tar    PROGRAMS: the directory with syncline and synclined
+    image.py PROGRAMS NOTICES OUT.tar
+
+PROGRAMS is the directory with syncline and synclined, and NOTICES the one with the licences of what
+is built into them.
 
 The image holds the two programs and their libraries, and no shell. All of that is below
 /opt/syncline, with its own loader, so that it can be copied into any other image.
@@ -127,10 +130,11 @@ def write_archive(path, name, tree, settings):
             archive.addfile(entry, io.BytesIO(data))
 
 
-def main(programs, path):
+def main(programs, notices, path):
     with tempfile.TemporaryDirectory() as directory:
         tree = pathlib.Path(directory)
         add_programs(programs, tree)
+        shutil.copytree(notices, tree / PREFIX / "licences", dirs_exist_ok=True)
         add_system_files(tree)
         write_archive(path, "localhost/syncline:latest", tree, SETTINGS)
     if path.stat().st_size > MOST_BYTES:

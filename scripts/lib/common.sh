@@ -35,6 +35,11 @@ build() {
   cmake --build --preset "$preset" -j"$(nproc)" "${targets[@]}" "${quiet[@]}" >&2 || die "the build of preset $preset failed"
 }
 
+# cache_entry BUILD_DIR NAME: prints the value of a CMake variable of that build, if it has one.
+cache_entry() {
+  sed -n "s/^$2:[A-Z]*=//p" "$1/CMakeCache.txt"
+}
+
 # Prints the comment at the top of the running script, and ends it.
 usage() {
   sed -n '2,/^source/s/^# \?//p' "$0"

@@ -13,6 +13,15 @@ install(FILES ${PROJECT_SOURCE_DIR}/SECURITY.md ${PROJECT_SOURCE_DIR}/CHANGELOG.
         DESTINATION ${CMAKE_INSTALL_DOCDIR})
 
 install(FILES completion/syncline.bash DESTINATION share/bash-completion/completions RENAME syncline)
-install(FILES completion/syncline.zsh DESTINATION share/zsh/vendor-completions RENAME _syncline)
+install(FILES completion/syncline.zsh DESTINATION share/zsh/site-functions RENAME _syncline)
 install(FILES completion/syncline.fish DESTINATION share/fish/vendor_completions.d)
-include(debian/package.cmake)
+
+# The shipped programs (see scripts/cmake/linux.cmake) run on other systems than Debian 12.
+if(SYNCLINE_TARGET)
+  foreach(program syncline synclined)
+    target_sources(${program} PRIVATE portable/newer_glibc.cpp)
+    target_link_options(${program} PRIVATE LINKER:--wrap=_dl_find_object,--wrap=arc4random)
+  endforeach()
+  target_sources(syncline PRIVATE portable/certificates.cpp)
+  target_link_options(syncline PRIVATE LINKER:--wrap=X509_get_default_cert_file)
+endif()

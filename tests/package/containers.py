@@ -58,7 +58,7 @@ class Server:
         _sh(f"cd {self._directory}; mkdir -m 755 disk upper work; "
             f"mount -t overlay -o lowerdir='{image}',upperdir=upper,workdir=work none disk")
         self.write("/etc/hostname", name)
-        for package in [*PACKAGES.glob("*.deb"), *PACKAGES.glob("*.tar.gz")]:
+        for package in [*PACKAGES.glob("*.deb"), *PACKAGES.glob("*.rpm"), *PACKAGES.glob("*.tar.gz")]:
             shutil.copy(package, self.path(HOME))
 
     def path(self, inside):

@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
-"""Reads from programs whether they were built with Debian's hardening, and which libraries the
-node loads.
+"""Reads from programs whether they were built with Debian's hardening, and which libraries they
+need.
 
-    hardening.py [--debug] PROGRAM...    --debug: a debug build, which has only the linker's part
+    hardening.py [--debug | --shipped] PROGRAM...
+
+--debug: a debug build, which has only the linker's part. --shipped: the programs may need nothing
+but glibc 2.34. They may be for another processor.
 """
 import pathlib
 import re
@@ -22,18 +25,48 @@ COMPILER = {
 }
 # The node runs as root, and needs neither TLS nor compressed HTTP.
 NOT_IN_THE_NODE = r"lib(?:ssl|crypto|gnutls|z|brotli\w*|cpp-httplib)\.so"
+# That of RHEL 9 and Amazon Linux 2023.
+OLDEST_GLIBC = (2, 34)
+PARTS_OF_GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
 
 
-def complaints(programs, measures):
-    for program in programs:
-        shown = subprocess.check_output(["readelf", "--wide", "--segments", "--dynamic", "--dyn-syms", program],
-                                        text=True)
-        yield from (f"{program} lacks {name}" for name, sign in measures.items() if not re.search(sign, shown))
-        if pathlib.Path(program).name == "synclined":
-            loaded = subprocess.check_output(["ldd", program], text=True)  # also the libraries' libraries
-            yield from (f"{program} loads {name}" for name in set(re.findall(NOT_IN_THE_NODE, loaded)))
+def needs_beyond_glibc(shown):
+    """Yields what a system with only the oldest glibc would lack."""
+    yield from set(re.findall(r"\(NEEDED\).*\[(.*)\]", shown)) - PARTS_OF_GLIBC
+    yield from (f"the directory {path}" for path in re.findall(r"\(R(?:UN)?PATH\).*\[(.*)\]", shown))
+    if "TEXTREL" in shown:
+        yield "to write to its code, which the systemd unit forbids"
+    for version in set(re.findall(r"Name: (\S+) +Flags", shown)):
+        number = re.fullmatch(r"GLIBC_(\d+)\.(\d+)[.\d]*", version)
+        if not number or (int(number[1]), int(number[2])) > OLDEST_GLIBC:
+            symbols = re.findall(rf"UND (\S+)@{re.escape(version)} ", shown)
+            yield f"{version} ({', '.join(symbols[:5])})"
+
+
+def unwanted_in_node(program, shipped):
+    if shipped:
+        return ["OpenSSL"] if b"OpenSSL" in pathlib.Path(program).read_bytes() else []
+    loaded = subprocess.check_output(["ldd", program], text=True)  # also the libraries' libraries
+    return set(re.findall(NOT_IN_THE_NODE, loaded))
+
+
+def complaints(program, level):
+    shown = subprocess.check_output(
+        ["readelf", "--wide", "--segments", "--dynamic", "--dyn-syms", "--version-info", program],
+        text=True, env={"LC_ALL": "C"})
+    measures = LINKER if level == "--debug" else LINKER | COMPILER
+    yield from (f"lacks {name}" for name, sign in measures.items() if not re.search(sign, shown))
+    if level == "--shipped":
+        yield from (f"needs {what}" for what in needs_beyond_glibc(shown))
+    if pathlib.Path(program).name == "synclined":
+        yield from (f"loads {name}" for name in unwanted_in_node(program, level == "--shipped"))
+
+
+def main(arguments):
+    level = arguments.pop(0) if arguments[0] in ("--debug", "--shipped") else None
+    return "\n".join(f"{program} {complaint}" for program in arguments
+                     for complaint in complaints(program, level)) or 0
 
 
 if __name__ == "__main__":
-    debug = sys.argv[1] == "--debug"
-    sys.exit("\n".join(complaints(sys.argv[1 + debug:], LINKER if debug else LINKER | COMPILER)) or 0)
+    sys.exit(main(sys.argv[1:]))

@@ -8,6 +8,8 @@ import images
 import pages
 
 FIRST_STEPS = pages.steps("README.md", "The first five minutes")
+FIRST_STEPS_WITHOUT_APT_ON_WEB2 = [step for step in FIRST_STEPS
+                                   if step[0] == "web1" or not step[1].startswith("apt")]
 FIFTY_FILES = ("mkdir /srv/uploads; for i in $(seq 50); do echo $i > /srv/uploads/$i.jpg; done; "
                "chown -R www-data: /srv/uploads")
 NODE_PID = "systemctl show -p MainPID synclined"
@@ -23,6 +25,8 @@ events = ["arrived"]
 UPLOADER = """i=0
 until [ -e stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep .02; done
 echo $i > count"""
+SITE = "server {\n    root /srv;\n    include snippets/syncline.conf;\n}\n"
+RPM = "rpm --nodeps"  # Debian's glibc is not in rpm's database
 
 
 class Install(containers.ServerTest):
@@ -162,13 +166,64 @@ class Install(containers.ServerTest):
         self.assertIn("journalctl -u synclined", output)
         web1.wait_for("journalctl -u synclined | grep 10.23.0.99")
 
-    def test_the_tarball_on_debian_13(self):
+    def debian_12_and_13(self):
         (web1,) = self.fresh("web1")
         web2 = containers.Server(images.minimal(images.DEBIAN_13), "web2", 2)
         self.addCleanup(web2.close)
         web2.boot()
         web1.run(FIFTY_FILES)
-        reader = pages.Reader([web1, web2])
-        reader.follow(pages.steps("cli/manual/install.md", "The tarball"))
-        reader.follow(s for s in FIRST_STEPS if s[0] == "web1" or not s[1].startswith("apt"))
+        return web1, web2
+
+    def test_the_deb_on_debian_13(self):
+        web1, web2 = servers = self.debian_12_and_13()
+        pages.Reader(servers).follow(FIRST_STEPS)
         self.assert_syncs(web2, web1)
+        self.assertEqual("", web2.run("dpkg --verify syncline"))
+
+    def test_the_tarball_on_debian_13(self):
+        web1, web2 = servers = self.debian_12_and_13()
+        reader = pages.Reader(servers)
+        reader.follow(pages.steps("cli/manual/install.md", "The tarball"))
+        reader.follow(FIRST_STEPS_WITHOUT_APT_ON_WEB2)
+        self.assert_syncs(web2, web1)
+
+    def remove_what_stays(self, server, advice):
+        """Types the commands that a removal has printed. Only the site's own lines may remain."""
+        server.run("\n".join(re.findall(r"(?m)^ +(rm -r .*?)\r?$", advice)))
+        self.assertEqual("", server.run("find /etc /srv /usr /var /home -name '*syncline*' "
+                                        "! -path '/var/log/*' ! -path '/var/cache/*'"))
+
+    def test_a_purge_says_what_stays_and_how_to_remove_it(self):
+        web1, web2 = self.pair()
+        odd = r'''"/home/site/it's \"100%\" \\ \$(odd)"'''
+        web2.run(f"mkdir -p {odd}; echo mine > {odd}/a; syncline folder add {odd} --name odd")
+        web1.run("echo new > /srv/uploads/7.jpg")
+        web2.wait_for("grep new /srv/uploads/7.jpg; grep -rx 7 /srv/.syncline")
+        web2.write("/etc/nginx/sites-available/shop", SITE)
+        web2.write("/etc/nginx/snippets/syncline.conf", "# syncline\n")
+        web2.write("/etc/systemd/system/synclined.service.d/override.conf", "")
+        advice = web2.run("apt purge syncline")
+        print(advice[advice.index("syncline: the following stays"):])
+        self.assertIn("/etc/nginx/sites-available/shop:3: include snippets/syncline.conf;", advice)
+        web2.run("grep -rx 7 /srv/.syncline")
+        self.remove_what_stays(web2, advice)
+        self.assertEqual(f"50\nmine\n{SITE}", web2.run(
+            f"ls /srv/uploads | wc -l; cat {odd}/a /etc/nginx/sites-available/shop"))
+
+    def test_the_life_of_the_rpm(self):
+        web1, web2 = servers = self.fresh("web1", "web2")
+        web1.run(FIFTY_FILES)
+        web2.install("apt install -y --no-install-recommends rpm")
+        web2.run(f"{RPM} -i syncline-*.rpm; ! systemctl is-active synclined")
+        pages.Reader(servers).follow(FIRST_STEPS_WITHOUT_APT_ON_WEB2)
+        self.assert_syncs(web2, web1)
+        before = web2.run(NODE_PID)
+        upgrade = web2.run(f"{RPM} --reinstall syncline-*.rpm")  # runs the scripts of an upgrade
+        self.assertNotIn("stays", upgrade)
+        self.assertNotEqual(before, web2.run(NODE_PID))
+        self.assert_syncs(web2, web1)
+        web2.run(f"{RPM} -e syncline; ! systemctl is-active synclined")
+        web2.run(f"{RPM} -i syncline-*.rpm; {RPM} --verify syncline")
+        self.assert_syncs(web2, web1)
+        self.remove_what_stays(web2, web2.run(f"{RPM} -e syncline"))
+        web2.run("test -s /srv/uploads/50.jpg")

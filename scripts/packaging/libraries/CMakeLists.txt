@@ -1,9 +1,9 @@
-# Builds Syncline's libraries for Windows from the sources of Debian's packages.
+# Builds the static libraries of the shipped programs from the sources of Debian's packages.
 # Each library is a handful of files, so its own build system is not run. The results have the
 # names of Debian's -dev packages: find_package(fmt), pkg-config libsodium, and so on.
 cmake_minimum_required(VERSION 3.22)
-project(syncline_windows_libraries C CXX)
-set(SOURCES "" CACHE PATH "One folder per unpacked source package")
+project(syncline_libraries C CXX)
+set(SOURCES "" CACHE PATH "One folder per unpacked package")
 set(CMAKE_CXX_STANDARD 17)
 add_compile_options(-O2 -DNDEBUG -w)
 
@@ -23,7 +23,9 @@ function(for_pkg_config PACKAGE TARGET)
        "Libs: -L${CMAKE_INSTALL_PREFIX}/lib -l${TARGET} ${ARG_LIBS}\n"
        "Cflags: -I${CMAKE_INSTALL_PREFIX}/include ${ARG_CFLAGS}\n")
   install(FILES ${file} DESTINATION lib/pkgconfig)
-  install(TARGETS ${TARGET} ARCHIVE DESTINATION lib)
+  if(TARGET ${TARGET})  # else Debian has compiled it
+    install(TARGETS ${TARGET} ARCHIVE DESTINATION lib)
+  endif()
 endfunction()
 
 # Installs the targets that follow NAMESPACE for find_package(PACKAGE).
@@ -33,42 +35,34 @@ function(for_find_package PACKAGE NAMESPACE)
           DESTINATION lib/cmake/${PACKAGE})
 endfunction()
 
-set(from ${SOURCES}/libsodium/src/libsodium)
-file(GLOB_RECURSE files ${from}/*.c)
-file(COPY ${SOURCES}/libsodium/builds/msvc/version.h DESTINATION ${from}/include/sodium)
-static_library(sodium SOURCES ${files} INCLUDE ${from}/include/sodium
-  DEFINE SODIUM_STATIC CONFIGURED NATIVE_LITTLE_ENDIAN HAVE_TI_MODE HAVE_CPUID HAVE_MMINTRIN_H
-         HAVE_EMMINTRIN_H HAVE_PMMINTRIN_H HAVE_TMMINTRIN_H HAVE_SMMINTRIN_H HAVE_WMMINTRIN_H)
-for_pkg_config(libsodium sodium CFLAGS -DSODIUM_STATIC)
-install(DIRECTORY ${from}/include/ TYPE INCLUDE FILES_MATCHING PATTERN *.h)
+if(WIN32)
+  include(windows.cmake)
+else()
+  include(linux.cmake)
+endif()
 
-# Without win32.c: node/link/enet_socket.cpp is ENet's socket and clock.
+# node/link/enet_socket.cpp is ENet's socket and clock. So Windows needs no win32.c, and the
+# functions that it replaces in unix.c get other names.
 set(from ${SOURCES}/enet)
 static_library(enet SOURCES ${from}/[chlp]*.c INCLUDE ${from}/include)
-for_pkg_config(libenet enet LIBS -lws2_32)
+if(NOT WIN32)
+  set(replaced time_get socket_create socket_destroy socket_set_option socket_send socket_receive
+               socket_wait)
+  list(TRANSFORM replaced REPLACE "(.+)" "enet_\\1=unused_\\1")
+  set_source_files_properties(${from}/unix.c PROPERTIES COMPILE_DEFINITIONS "${replaced}")
+  target_sources(enet PRIVATE ${from}/unix.c)
+endif()
+for_pkg_config(libenet enet LIBS "${sockets}")
 install(DIRECTORY ${from}/include/enet TYPE INCLUDE)
 
-set(from ${SOURCES}/lmdb/libraries/liblmdb)
-static_library(lmdb SOURCES ${from}/mdb.c ${from}/midl.c)
-for_pkg_config(lmdb lmdb)
-install(FILES ${from}/lmdb.h TYPE INCLUDE)
-
 set(from ${SOURCES}/xxhash)
-static_library(xxhash SOURCES ${from}/xxhash.c ${from}/xxh_x86dispatch.c)
+static_library(xxhash SOURCES ${from}/xxhash.c)
 for_pkg_config(libxxhash xxhash)
-install(FILES ${from}/xxhash.h ${from}/xxh_x86dispatch.h TYPE INCLUDE)
-
-set(from ${SOURCES}/libzstd/lib)
-static_library(zstd SOURCES ${from}/common/*.c ${from}/*compress/*.c DEFINE ZSTD_DISABLE_ASM)
-for_pkg_config(libzstd zstd)
-install(FILES ${from}/zstd.h ${from}/zstd_errors.h TYPE INCLUDE)
-
-set(from ${SOURCES}/libuv1)
-static_library(uv SOURCES ${from}/src/*.c ${from}/src/win/*.c INCLUDE ${from}/include ${from}/src
-               DEFINE WIN32_LEAN_AND_MEAN)
-target_compile_options(uv PRIVATE -fno-strict-aliasing)
-for_pkg_config(libuv uv LIBS "-lpsapi -liphlpapi -luserenv -lws2_32 -ldbghelp")
-install(DIRECTORY ${from}/include/ TYPE INCLUDE)
+install(FILES ${from}/xxhash.h TYPE INCLUDE)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # Debian's static library lacks this part
+  target_sources(xxhash PRIVATE ${from}/xxh_x86dispatch.c)
+  install(FILES ${from}/xxh_x86dispatch.h TYPE INCLUDE)
+endif()
 
 set(from ${CMAKE_BINARY_DIR}/httplib)
 if(NOT EXISTS ${from})
@@ -76,7 +70,8 @@ if(NOT EXISTS ${from})
                   COMMAND_ERROR_IS_FATAL ANY)
 endif()
 static_library(cpp-httplib SOURCES ${from}/httplib.cc)
-for_pkg_config(cpp-httplib cpp-httplib LIBS -lws2_32)
+target_compile_options(cpp-httplib PRIVATE ${tls_flags})
+for_pkg_config(cpp-httplib cpp-httplib CFLAGS "${tls_flags}" LIBS "${sockets} ${tls_libraries}")
 install(FILES ${from}/httplib.h TYPE INCLUDE)
 
 # The node uses the serializer only.
@@ -100,15 +95,7 @@ target_compile_definitions(spdlog PUBLIC SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL
 for_find_package(spdlog spdlog spdlog)
 install(DIRECTORY ${from}/include/spdlog TYPE INCLUDE)
 
-# The rest comes with the -dev packages of the Linux build.
-set(from /usr/src/googletest/google)
-set(includes ${from}test ${from}test/include ${from}mock ${from}mock/include)
-static_library(gtest_main INCLUDE ${includes}
-  SOURCES ${from}test/src/gtest-all.cc ${from}test/src/gtest_main.cc ${from}mock/src/gmock-all.cc)
-target_compile_options(gtest_main PRIVATE -O0)
-for_find_package(GTest GTest gtest_main)
-install(DIRECTORY ${from}test/include/gtest ${from}mock/include/gmock TYPE INCLUDE)
-
+# The rest is only headers, which come with this machine's -dev packages.
 foreach(folder CLI dtl kainjow nlohmann tl toml++)
   install(DIRECTORY /usr/include/${folder} TYPE INCLUDE)
 endforeach()

@@ -1,0 +1,32 @@
+# The libraries of which Debian has a static build, and the hardening of all others.
+add_compile_options(-fPIE -fstack-protector-strong -fstack-clash-protection -D_FORTIFY_SOURCE=2)
+set(triplet ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu)
+
+# Installs the headers of the unpacked PACKAGE, and its static libraries whose names follow.
+function(from_debian PACKAGE)
+  set(usr ${SOURCES}/${PACKAGE}/usr)
+  install(DIRECTORY ${usr}/include/ TYPE INCLUDE PATTERN ${triplet} EXCLUDE)
+  install(DIRECTORY ${usr}/include/${triplet}/ TYPE INCLUDE OPTIONAL)
+  foreach(name IN LISTS ARGN)
+    install(FILES ${usr}/lib/${triplet}/lib${name}.a DESTINATION lib)
+  endforeach()
+endfunction()
+
+from_debian(libsodium-dev sodium)
+for_pkg_config(libsodium sodium)
+from_debian(liblmdb-dev lmdb)
+for_pkg_config(lmdb lmdb)
+from_debian(libzstd-dev zstd)
+for_pkg_config(libzstd zstd)
+from_debian(libuv1-dev uv_a)
+for_pkg_config(libuv uv_a)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  from_debian(libipsec-mb-dev IPSec_MB)
+endif()
+
+# For `syncline lb check https://...`. The node does not link it.
+from_debian(libssl-dev ssl crypto)
+set(headers ${SOURCES}/libssl-dev/usr/include)
+include_directories(SYSTEM ${headers} ${headers}/${triplet})
+set(tls_flags -DCPPHTTPLIB_OPENSSL_SUPPORT)
+set(tls_libraries "-lssl -lcrypto")

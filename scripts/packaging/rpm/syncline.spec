@@ -1,0 +1,62 @@
+# scripts/packaging/pack fills this in, and defines the macro "tree": the finished files below /usr.
+%global __os_install_post %{nil}
+%global debug_package %{nil}
+%global _build_id_links none
+%global _binary_payload w6.gzdio
+%global _buildhost localhost
+
+Name: syncline
+Version: @VERSION@
+Release: 1
+Summary: Multi-master synchronisation of a web farm's upload folders
+License: Apache-2.0
+Group: System Environment/Daemons
+Packager: The Syncline maintainers
+# The examples among the documents would ask for their interpreters.
+AutoReqProv: no
+Requires: glibc >= 2.34
+
+%description
+Write a file on any server, and the others have it within milliseconds.
+Begin with: syncline init FOLDER
+
+%install
+mkdir -p %{buildroot}
+cp -a '%{tree}' %{buildroot}/usr
+cd %{buildroot}
+# The package owns its files, and the directories that have its name.
+find usr \( -name syncline -o -type f \) -prune -printf '/%%p\n' >%{_builddir}/files
+
+%files -f %{_builddir}/files
+
+%post
+@FUNCTIONS@
+
+after_installation systemctl
+
+%preun
+@FUNCTIONS@
+
+# The argument counts the versions that remain. In an upgrade, the new node runs already.
+if [ "$1" = 0 ]; then
+  before_removal systemctl
+fi
+
+%postun
+@FUNCTIONS@
+
+# rpm knows no purge. The keys stay, so that the node goes on if it is installed again.
+if [ "$1" = 0 ] && ! home_is_in_use; then
+  folders=$(synced_folders)
+  say_what_stays "$folders"
+  if printf '%%s\n' "$folders" | grep -q "^$home/"; then
+    echo "  The node's keys, settings and index, in $home. A synced folder is in there too."
+  elif [ -d $home ]; then
+    echo $home | as_commands | section "The node's keys, settings and index. To delete them:"
+  fi
+fi
+reload_units
+
+%changelog
+* @DATE@ The Syncline maintainers - @VERSION@-1
+- See /usr/share/doc/syncline/CHANGELOG.md
