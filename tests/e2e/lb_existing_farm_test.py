@@ -5,6 +5,7 @@ import http.client
 import http.server
 import os
 import signal
+import socket
 import subprocess
 import threading
 
@@ -216,6 +217,17 @@ class ExistingFarm(e2e_case.ClusterTest):
             check.send_signal(signal.SIGINT)
             self.assertIn("interrupted", check.stderr.read())
         self.assert_nothing_is_left()
+
+    def test_what_our_nginx_lines_must_not_change(self):
+        first = self.farm.nodes[0]
+        self.start_app_server(first, "nginx", lambda text: text.split("shop; }")[1].replace(f"server_name {SITE};", ""))
+        with socket.create_connection(("127.0.0.1", self.places["web1"]), 20) as old_check:
+            old_check.sendall(b"GET /who HTTP/1.0\r\n\r\n")
+            self.assertIn(b" 200 ", old_check.makefile("rb").readline(), "a site without a name, and no Host")
+        for number, rule in enumerate(("satisfy any;", "auth_request /login;")):
+            site = {"file": "site.conf", "text": f"server {{ listen {free_port()}; {rule} include snippets/syncline-route.conf; }}"}
+            balancer = WebServer("nginx", self.farm.directory / f"closed{number}", [*parts_of(self.printed(first, "nginx")), site])
+            self.assertIn("is duplicate", balancer.check()[1], "our sub-request would open this site")
 
     def test_an_upload_page_that_renames(self):
         first = self.farm.nodes[0]
