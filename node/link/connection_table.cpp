@@ -48,9 +48,7 @@ std::vector<std::unique_ptr<LinkConnection>> ConnectionTable::take_ended() {
 void ConnectionTable::pump_round_robin(Clock::time_point now) {
   std::vector<LinkConnection*> links;
   for (auto& [id, slot] : slots_) links.push_back(slot.link.get());
-  if (links.empty()) return;
-  std::rotate(links.begin(), links.begin() + static_cast<std::ptrdiff_t>(++turn_ % links.size()),
-              links.end());
+  std::ranges::sort(links, {}, &LinkConnection::served);
   for (LinkConnection* link : links) link->pump(now);
 }
 

@@ -23,7 +23,7 @@ class ConnectionTable {
   std::uint64_t id_of(std::uint32_t receiver_index) const;  // 0 if unknown
   void reindex(std::uint64_t id);  // call after the connection's keys may have changed
   std::vector<std::unique_ptr<LinkConnection>> take_ended();
-  // Pumps all connections, starting with another one each time, to share a rate limit fairly.
+  // Pumps all connections, first the one that has waited longest, to share a rate limit fairly.
   void pump_round_robin(Clock::time_point now);
   // Returns whether another join link fits. Ends the oldest unconfirmed one if necessary, so that
   // replayed inits cannot lock newcomers out.
@@ -32,7 +32,6 @@ class ConnectionTable {
  private:
   std::unordered_map<std::uint64_t, Slot> slots_;
   std::unordered_map<std::uint32_t, std::uint64_t> by_index_;
-  std::size_t turn_ = 0;
 };
 
 }  // namespace syncline

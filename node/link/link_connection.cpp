@@ -266,7 +266,10 @@ void LinkConnection::fill_window() {
         break;
       }
       auto chunk = lanes_[lane].pop();
-      if (lane != kControl) owner_.upload_rate().count_sent(chunk.size(), now_);
+      if (lane != kControl) {
+        owner_.upload_rate().count_sent(chunk.size(), now_);
+        served_ = now_;
+      }
       if (paced) window_.count_sent(chunk.size(), now_);
       if (lane == kSmall) window_.count_small(now_);
       if (enet_->undelivered_bytes(lane) == 0) deliveries_[lane].since = now_;

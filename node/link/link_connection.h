@@ -113,6 +113,8 @@ class LinkConnection final : private EnetWire {
   void pump(Clock::time_point now);
   // Calls link_writable() for lanes that have space again. If it returns true, call pump().
   bool notify_writable();
+  // Returns when this link last took from the upload rate.
+  Clock::time_point served() const { return served_; }
   // Returns when service() is due even if no datagram arrives.
   Clock::time_point due() const { return due_; }
 
@@ -154,6 +156,7 @@ class LinkConnection final : private EnetWire {
   const Clock::time_point born_;
   Clock::time_point now_, last_heard_, unanswered_since_ = Clock::time_point::max();
   Clock::time_point due_{};  // initially at once
+  Clock::time_point served_{};
   // When pacing or the rate limit lets the next chunk out.
   Clock::time_point paced_until_ = Clock::time_point::max();
   bool confirmed_, up_ = false, finishing_ = false, closing_ = false;

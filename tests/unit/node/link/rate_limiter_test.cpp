@@ -116,8 +116,11 @@ TEST_F(RateTest, links_keep_to_it_and_control_does_not_wait) {
   EXPECT_TRUE(until([&] { return b_.received_bytes[2] == 3'000'000u; }));
 }
 
-// Two links share it, and neither is left with nothing.
-TEST_F(RateTest, two_links_share_it) {
+// The parameter is the number of further calls in each turn of the loop, which must not matter.
+class SharedRateTest : public RateTest, public testing::WithParamInterface<int> {};
+INSTANTIATE_TEST_SUITE_P(Flushes, SharedRateTest, testing::Values(0, 1));
+
+TEST_P(SharedRateTest, neither_of_two_links_is_left_with_nothing) {
   Node c{3};
   start({&a_, &b_, &c});
   a_.transport->set_peers({b_.as_peer({b_.address()}), c.as_peer({c.address()})});
@@ -129,7 +132,10 @@ TEST_F(RateTest, two_links_share_it) {
     for (unsigned i = 0; i < 30; ++i)
       ASSERT_TRUE(a_.transport->send(to->id(), Lane::bulk, pattern(100'000, i)));
   const auto begin = now();
-  skip(1500ms);
+  for (int turn = 0; turn < 30; ++turn) {
+    skip(50ms);
+    for (int i = 0; i < GetParam(); ++i) a_.transport->flush();
+  }
   const double seconds = std::chrono::duration<double>(now() - begin).count();
   EXPECT_LE(static_cast<double>(total(b_) + total(c)), seconds * (2 << 20) + 500e3);
   EXPECT_GE(total(b_), 700'000u);
