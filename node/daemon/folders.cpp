@@ -8,6 +8,7 @@
 #include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "storage/folder/history_files.h"
 #include "storage/folder/marker.h"
 
 namespace syncline {
@@ -151,10 +152,18 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
     return driver_.replica().forget_disk(id, after);
   };
   slots_->put(f.id(), options.slot);
-  f.runner =
-      std::make_unique<FolderRunner>(std::move(options), loop_, executor_, driver_.index(),
-                                     driver_.kv(), [this](Event e) { driver_.post(std::move(e)); });
+  const auto tell = [this, id = f.id()](Event e) {
+    if (std::holds_alternative<DiskOpened>(e)) loop_.post([this, id] { prepare_history(id); });
+    driver_.post(std::move(e));
+  };
+  f.runner = std::make_unique<FolderRunner>(std::move(options), loop_, executor_, driver_.index(),
+                                            driver_.kv(), tell);
   return f;
+}
+
+void Folders::prepare_history(FolderId id) {
+  if (const auto open = slots_->get(id))
+    executor_.run("", true, [open] { open->folder->history().make_reserve(); });
 }
 
 Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {

@@ -59,6 +59,7 @@ class Folders {
   Result<LocalFolder*> named_or_only(const std::string& name) const;
   LocalFolder& open_folder(HomeFolder home);
   Result<LocalFolder*> set_paused(const std::string& name, bool paused);
+  void prepare_history(FolderId id);
   Status save() const;
   void continue_removal();
 

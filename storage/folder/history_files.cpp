@@ -7,6 +7,37 @@
 
 namespace syncline {
 
+constexpr std::string_view kReserve = ".syncline/history/reserve";
+constexpr std::size_t kReserveBytes = 320 * 4096;  // a block for each directory, and some more
+
+void HistoryFiles::make_reserve() {
+  const auto is_there = [this] {
+    return fs_.stat(kReserve).value_or(FileStat{}).print.size == kReserveBytes;
+  };
+  if (!is_there() && fs_.free_bytes().value_or(0) > 4 * kReserveBytes) {
+    (void)fs_.make_directory(folder_names::kHistory, 0700);
+    if (const auto file = fs_.open_write(kReserve))
+      (void)(*file)->write_at(0, Bytes(kReserveBytes, 'x'));  // not a hole
+  }
+  has_reserve_ = is_there();
+}
+
+// Makes all directories at once, before anything else takes the room.
+void HistoryFiles::spend_reserve() {
+  (void)fs_.remove_file(kReserve);
+  for (unsigned first_byte = 0; first_byte <= UINT8_MAX; ++first_byte)
+    (void)make_directory_for({{static_cast<std::uint8_t>(first_byte)}});
+}
+
+Status HistoryFiles::make_directory_for(const Hash128& hash) {
+  const std::string file = folder_names::past(hash);
+  for (const std::string_view directory : {folder_names::kHistory, parent_path(file)}) {
+    const Status made = fs_.make_directory(directory, 0700);
+    if (!made && made.error().code != Error::Code::exists) return made;
+  }
+  return {};
+}
+
 void HistoryFiles::expect(const Hash128& hash, const std::string& at) {
   const std::lock_guard lock(mutex_);
   expected_.emplace(hash, at);
@@ -57,11 +88,12 @@ Status HistoryFiles::move_in(const Hash128& hash, const std::string& from) {
   if (moved) return moved;
   if (moved.error().code == Error::Code::exists)
     return verify(hash) ? fs_.remove_file(from) : fs_.replace(from, to);
-  for (const std::string_view directory : {folder_names::kHistory, parent_path(to)}) {
-    const Status made = fs_.make_directory(directory, 0700);
-    if (!made && made.error().code != Error::Code::exists) return made;
+  Status made = make_directory_for(hash);
+  if (!made && made.error().code == Error::Code::full && has_reserve_.exchange(false)) {
+    spend_reserve();
+    made = make_directory_for(hash);
   }
-  return fs_.rename_new(from, to);
+  return made ? fs_.rename_new(from, to) : made;
 }
 
 Status HistoryFiles::take_from_versions(const Hash128& hash) {

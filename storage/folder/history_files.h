@@ -1,4 +1,5 @@
 #pragma once
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <vector>
@@ -14,6 +15,10 @@ class HistoryFiles {
  public:
   // `fs` and `key` must outlive this object.
   HistoryFiles(FileSystem& fs, const HashKey& key) : fs_(fs), key_(key) {}
+
+  // Sets aside the room for all directories, unless the disk is nearly full. Without one, a removed
+  // file cannot be kept, and soon nothing could be removed from a full disk.
+  void make_reserve();
 
   // Announces the retired file `at`. It counts as kept from now on. End with take() or forget().
   void expect(const Hash128& hash, const std::string& at);
@@ -41,10 +46,13 @@ class HistoryFiles {
 
  private:
   void seal(File& file);
+  Status make_directory_for(const Hash128& hash);
+  void spend_reserve();
   Status move_in(const Hash128& hash, const std::string& from);
 
   FileSystem& fs_;
   const HashKey& key_;
+  std::atomic<bool> has_reserve_ = false;
   mutable std::mutex mutex_;
   std::multimap<Hash128, std::string> expected_;  // at most limits::retired_files
 };

@@ -1,6 +1,7 @@
 """Brings about each case of cli/manual/bad-days.md, and types what the page says."""
 import datetime
 import os
+import pathlib
 import subprocess
 import unittest.mock
 
@@ -198,6 +199,37 @@ class Disks(BadDay):
             lambda: web3.ready() and subprocess.run(compare, capture_output=True).returncode == 0,
             "web3 has caught up", self.deadline(60))
         self.assert_contents(self.expected, web1)
+
+    def test_files_can_be_removed_from_a_disk_without_a_free_block(self):
+        needs.machines()
+        needs.program("mkfs.ext4")
+        web1, web2 = self.begin(2)
+        web1.command("config", "set", "protect_after_seconds", "0")  # or the history gives way
+        web2.stop()
+        image = self.farm.directory / "disk"
+        script = (f"PATH=$PATH:/usr/sbin:/sbin; mkfs.ext4 -q -b 4096 -N 2000 -d {web2.folder} {image} 16m"
+                  f" && mount -o loop {image} {web2.folder} && rmdir {web2.folder}/lost+found && "
+                  f"exec {self.farm.binaries}/syncline run --home {web2.home}")
+        with open(web2.log, "ab") as log:
+            web2.process = web2.host.popen(["unshare", "--mount", "sh", "-c", script], stdout=log,
+                                           stderr=log)
+        self.farm.wait_linked(self.deadline(30))
+        disk = pathlib.Path(f"/proc/{web2.process.pid}/root{web2.folder}")
+        copies = [f"copy{number}" for number in range(200)]
+        for name in copies:
+            (web1.folder / name).write_bytes(b"x" * 4096)
+        e2e_case.wait_until(lambda: all((disk / name).exists() for name in copies),
+                            "web2 has the copies", self.deadline(60))
+        (web1.folder / ".synclineignore").write_text("ballast\n")
+        e2e_case.wait_until((disk / ".synclineignore").exists, "web2 has the rule", self.deadline(30))
+        with open(disk / "ballast", "wb", buffering=0) as ballast:
+            with self.assertRaises(OSError):
+                while True:
+                    os.posix_fallocate(ballast.fileno(), ballast.seek(0, os.SEEK_END), 4096)
+        for name in copies:
+            (web1.folder / name).unlink()
+        e2e_case.wait_until(lambda: not any((disk / name).exists() for name in copies),
+                            lambda: f"the copies are gone: {web2.command('status')}", self.deadline(60))
 
     def test_damaged_index(self):
         web3 = self.begin()[2]

@@ -51,7 +51,7 @@ def freeze(node):
     top = node.home.parent
     paths = [path for path in sorted([*node.home.rglob("*"), *node.folder.rglob("*")])
              if path.relative_to(top).parts[1] not in LEFT_OUT
-             and not (path.is_dir() and path.parent.name == "staging")]
+             and not (path.is_dir() and path.parent.name == "staging") and path.name != "reserve"]
     index = subprocess.check_output(["mdb_dump", "-a", node.home / "index"], text=True)
     return {"files": {str(path.relative_to(top)): _entry(path, top) for path in paths},
             "index": [line for line in index.splitlines() if not line.startswith(OF_THIS_MACHINE)]}
