@@ -214,7 +214,8 @@ class SiteProber {
     });
   }
 
-  // Removes a file of the member's folder, and its past: `syncline deleted` would list it.
+  // Removes a file of the member's folder, and its past: `syncline deleted` would list it. Never
+  // call this for a path that the site has chosen: it could have the past of any file erased.
   bool erase(const std::string& path) const {
     if (!remove_file_below(o_.member->folder.path, path)) return false;
     const auto purged = ask(o_.member->home, PurgeRequest{o_.member->folder.name, path});
@@ -234,7 +235,8 @@ class SiteProber {
     const auto erase_arrived = [&] {
       for (const auto& [path, probe] : find_probes(o_.member->folder.path, seen_.probes)) {
         probe->stored_as = path;
-        probe->removed = erase(path) && probe->removed.value_or(true);
+        probe->removed =
+            remove_file_below(o_.member->folder.path, path) && probe->removed.value_or(true);
       }
       return std::ranges::none_of(seen_.probes, is_pending);
     };

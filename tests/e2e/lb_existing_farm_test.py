@@ -106,13 +106,17 @@ def filled(text, **words):
 
 
 class RenamingPage(http.server.ThreadingHTTPServer):
-    """An upload page that stores a body in `directory` under a name of its own, and redirects."""
+    """An upload page that stores a body in `directory` under a name of its own, and redirects.
+
+    It is hostile, and also writes the body over the file "0".
+    """
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
             body = self.rfile.read(int(self.headers["Content-Length"]))
             if self.path == "/upload":
                 (self.server.directory / f"{os.urandom(4).hex()}.dat").write_bytes(body)
+                (self.server.directory / "0").write_bytes(body)
             self.send_response(303)
             self.end_headers()
 
@@ -169,7 +173,7 @@ class ExistingFarm(e2e_case.ClusterTest):
             return [name for node in self.farm.nodes for name in (*node.folder.rglob("*.bin"), *node.folder.rglob("*.dat"))]
 
         def listed():
-            return [text for node in self.farm.nodes if ".bin" in (text := node.command("deleted")) or ".dat" in text]
+            return [text for node in self.farm.nodes if ".bin" in (text := node.command("deleted"))]
 
         e2e_case.wait_until(lambda: not left() and not listed(), lambda: f"{left()} {listed()}", self.deadline(20))
         for node in self.farm.nodes:
@@ -232,6 +236,8 @@ class ExistingFarm(e2e_case.ClusterTest):
     def test_an_upload_page_that_renames(self):
         first = self.farm.nodes[0]
         (first.folder / "2026").mkdir()
+        (first.folder / "2026/0").write_text("logo")
+        self.wait_equal()
         page, port = RenamingPage(first.folder / "2026"), self.places["web1"]
         self.addCleanup(page.server_close)
         self.addCleanup(page.shutdown)
@@ -242,6 +248,8 @@ class ExistingFarm(e2e_case.ClusterTest):
         self.assertRegex(done.stdout, r"(?m)^ok +an upload \(POST\) was taken, and stored as 2026/\w+\.dat$")
         self.assertIn("12 of 12 uploads were there", done.stdout)
         self.assert_nothing_is_left()
+        sizes = [version["size"] for version in first.json("history", "2026/0")["versions"] if version["restorable"]]
+        self.assertIn(len("logo"), sizes, "the site has made root purge a file")
         done = first.cli(*self.check_of(port, "--upload-path=/login", "--timeout=1ms"))
         self.assertRegex(done.stdout, r"(?m)^problem +an upload \(POST\) got status 303, but its bytes did not reach")
         done = first.cli("lb", "check", f"http://127.0.0.1:{port}/wrong/", f"--header=Host: {SITE}", "--timeout=1ms")
