@@ -128,22 +128,47 @@ class Attributes(e2e_case.ClusterTest):
         shell("install -d -o www-data -g www-data ../d; mv ../d .", self.a.folder)
         self.spread(self.a, "d")
         shell("install -o daemon -g daemon -m 640 /etc/passwd d/known; "
-              "install -o mail -g mail -m 640 /etc/passwd d/unknown", self.a.folder)
+              "install -o mail -g mail -m 640 /etc/passwd d/unknown; cp -a d/unknown d/given",
+              self.a.folder)
         self.spread(self.a, "d/known")
         self.spread(self.a, "d/unknown")
         known = (self.b.folder / "d/known").stat()
         self.assertEqual((4001, 4001, 0o100640), (known.st_uid, known.st_gid, known.st_mode))
         self.assertEqual(("www-data", "www-data", 0o600), rights(self.b.folder / "d/unknown"))
+        self.spread(self.a, "d/given")
+        shell("mv d/given d/moved", self.b.folder)
+        self.wait_for(("mail", "mail", 0o640), lambda: rights(self.a.folder / "d/moved"))
+        shell("chown bin d/moved", self.b.folder)
+        self.wait_for(("bin", "mail", 0o640), lambda: rights(self.a.folder / "d/moved"))
 
         self.b.kill9()
         self.b.start()  # now it knows the user, which is no reason to publish a chown either
         self.b.wait_ready(self.deadline(30))
         shell("echo edit >> d/unknown", self.b.folder)
         self.spread(self.b, "d/unknown")
+        for node in self.farm.nodes:
+            self.wait_for(("mail", "mail", 0o640), lambda: rights(node.folder / "d/unknown"))
         shell("mv d/unknown d/renamed", self.b.folder)
         self.wait_for(("mail", "mail", 0o640), lambda: rights(self.a.folder / "d/renamed"))
         shell("chown bin d/renamed", self.b.folder)
         self.wait_for(("bin", "mail", 0o640), lambda: rights(self.a.folder / "d/renamed"))
+
+    def test_a_file_that_is_renamed_while_it_gets_its_owner_stays_closed(self):
+        self.restart(self.b, prefix=self.with_other_accounts())
+        numbers = range(100, 400)
+        shell("mkdir ../d; for i in $(seq 100 399); do echo $i > ../d/$i; done; chmod 640 ../d/*; "
+              "chown mail: ../d/*; mv ../d .", self.a.folder)
+        self.wait_for(len(numbers), lambda: len(list((self.b.folder / "d").iterdir())))
+        self.b.stop()
+        self.b.start()
+        e2e_case.wait_until(lambda: rights(self.b.folder / "d/100")[0] == "mail",
+                            "web2 begins to set owners", self.deadline(30), interval=0)
+        for number in reversed(numbers):
+            (self.b.folder / f"d/{number}").rename(self.b.folder / f"d/{number}.jpg")
+        # A rename that the node takes for a new file spreads the stand-in: see attributes.md.
+        allowed = {("mail", "mail", 0o640), ("root", "root", 0o600)}
+        self.wait_for(set(), lambda: {rights(self.a.folder / f"d/{number}.jpg")
+                                      for number in numbers} - allowed)
 
     def test_owners_travel_by_number_on_request(self):
         self.restart(self.a, owners="number")

@@ -260,6 +260,18 @@ void Applier::on_durable() {
   }
 }
 
+// A placeholder may name the right owner and yet have another one, so its apply must set that.
+static DiskState state_to_expect(const PathEntry& entry, const Content& target) {
+  DiskState state = disk_state(entry);
+  if (shown(entry) != Shown::placeholder || !same_but_for_mtime(state.content, target))
+    return state;
+  Metadata metadata = metadata_of(state.content);
+  metadata.user.clear();
+  metadata.group.clear();
+  set_metadata(state.content, std::move(metadata));
+  return state;
+}
+
 void Applier::start_job(Task& task, const PathEntry& entry) {
   const Record& target = task.target;
   task.expected = disk_state(entry);
@@ -274,7 +286,7 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
 
   ApplyRequest request{.path = target.path,
                        .content = target.content,
-                       .expect = task.expected,
+                       .expect = state_to_expect(entry, target.content),
                        .keep = task.keep_displaced ? Keep::for_conflict
                                : task.to_history   ? Keep::in_history
                                                    : Keep::nothing,

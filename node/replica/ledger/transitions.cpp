@@ -130,14 +130,8 @@ void Transitions::mark_damaged(const std::string& path, const Hash128& found) {
   take_for_placeholder(path, std::move(entry));
 }
 
-void Transitions::mark_ownerless(const std::string& path) {
-  PathEntry entry = get(path);
-  Content& content = entry.disk.value().state.content;
-  Metadata metadata = metadata_of(content);
-  metadata.user.clear(), metadata.group.clear();
-  set_metadata(content, std::move(metadata));
-  take_for_placeholder(path, std::move(entry));
-}
+// The names stay: what an application renames or edits before the apply inherits them.
+void Transitions::mark_ownerless(const std::string& path) { take_for_placeholder(path, get(path)); }
 
 void Transitions::hold(const std::string& path, Held why) {
   assert(why == Held::unapplied || why == Held::kept);
