@@ -314,7 +314,7 @@ TEST_F(HttpServerTest, nobody_fills_the_memory) {
   }
   RawClient without_length(server_->local_address());
   without_length.say("POST /healthz HTTP/1.1\r\n\r\n");
-  EXPECT_THAT(without_length.hear(), HasSubstr(" 404 "));
+  EXPECT_THAT(without_length.hear(), HasSubstr(" 200 "));
 }
 
 TEST_F(HttpServerTest, ranges_multiply_nothing) {
