@@ -86,11 +86,14 @@ class Machine(DoctorTest):
         node = self.node
         self.assert_refused(node.cli("doctor"), 1, "syncline init")
         self.assert_refused(self.farm.syncline("doctor", self.farm.directory / "typo"), 1, "typo")
-        self.assertIn("'a' and 'A' are two files", node.cli("doctor", node.folder).stdout)
+        # Without a user, the web server of another test would count as the site.
+        self.assertIn("'a' and 'A' are two files",
+                      node.command("doctor", node.folder, "--user", node.folder.owner()))
         self.assertEqual([], os.listdir(node.folder))
         node.found()
         before = (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*")))
-        done = node.cli("doctor", node.folder, "--json")
+        done = node.cli("doctor", node.folder, "--user", node.folder.owner(), "--json")
+        self.assertEqual(0, done.returncode, done.stdout)
         for check in ("replacing a file", "files being read", "modes", "symlinks", "flush"):
             self.assertRegex(self.findings(done, check), "^ok ")
         self.assertEqual(before, (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*"))))

@@ -20,7 +20,8 @@ class WeakDisk(e2e_case.ClusterTest):
         first, second = self.farm.nodes[0], self.farm.new_node()
         second.join(first.invite())
         with self.without("nanoseconds"):
-            self.assertIn("kept to 1000000000 ns", second.cli("doctor", second.folder).stdout)
+            self.assertIn("kept to 1000000000 ns",
+                          second.command("doctor", second.folder, "--user", second.folder.owner()))
             second.start()
         self.farm.wait_linked()
         (first.folder / "a").write_text("a")
