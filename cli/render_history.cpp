@@ -113,8 +113,9 @@ std::string render_history_line(const FolderStatus& folder, bool is_alone) {
   const HistoryStatus& history = folder.history;
   if (history.since.ms == 0) return fmt::format("  {}: no history\n", printable(folder.name));
   std::string out =
-      fmt::format("  {}: history since {}: {} versions, {} here", printable(folder.name),
-                  iso8601(history.since), human_count(history.versions), human_size(history.bytes));
+      fmt::format("  {}: history since {}: {} version{}, {} here", printable(folder.name),
+                  iso8601(history.since), human_count(history.versions),
+                  history.versions == 1 ? "" : "s", human_size(history.bytes));
   if (history.short_lived_since.ms > history.since.ms)
     out += "; short-lived ones since " + iso8601(history.short_lived_since);
   return out + (is_alone ? "; a server that is alone keeps no deleted files\n" : "\n");
