@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that the README is short, the manual's index complete, and one picture the only binary."""
+"""Checks the README and the manual, and that one picture is the only binary file."""
 import re
 import sys
 
@@ -8,9 +8,18 @@ from references import FILES, ROOT
 MOST_WORDS = 899  # as `wc -w` counts
 INDEX = ROOT / "cli/manual/README.md"
 PICTURE, MOST_BYTES = ROOT / "cli/manual/web-page.png", 100_000
+OVERWRITES = re.compile(r" > (?!/dev/)[\w/]|Set-Content")
+
+
+def overwriting_commands(page):
+    for block in page.read_text().split("```")[1::2]:
+        yield from (line for line in block.splitlines() if OVERWRITES.search(line) and "set -C" not in line)
 
 
 def complaints():
+    for page in (ROOT / "README.md", *sorted(INDEX.parent.glob("*.md"))):
+        for line in overwriting_commands(page):
+            yield f"{page.relative_to(ROOT)}: use set -C or -NoClobber, or this can overwrite a file: {line}"
     words = len((ROOT / "README.md").read_text().split())
     if words > MOST_WORDS:
         yield f"README.md has {words} words; move {words - MOST_WORDS} of them to the manual"
