@@ -244,7 +244,7 @@ class Printed(e2e_case.ClusterTest):
     def test_balancers_at_work(self):
         servers = self.app_servers()
         self.ports = {}
-        for kind in filter(installed, BALANCERS):
+        for kind in filter(installed, (*BALANCERS, "traefik")):
             self.ports[kind] = free_port()
             self.run_server(kind, "balancer-" + kind, parts_of(self.lb(kind, *servers, "--listen", self.ports[kind])))
         first, second, third = self.farm.nodes

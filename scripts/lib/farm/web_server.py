@@ -36,7 +36,8 @@ def program(name):
 
 
 def installed(kind):
-    return kind != "caddy" or shutil.which("caddy") is not None  # not in every distribution
+    """Caddy is not in every distribution, and Traefik is not in Debian."""
+    return kind not in ("caddy", "traefik") or shutil.which(kind) is not None
 
 
 class WebServer:
@@ -111,6 +112,13 @@ class WebServer:
         config.write_text("{\n\tadmin off\n}\n" + config.read_text())
         self.command = [program("caddy"), "run", "--adapter", "caddyfile", "--config", config]
         self.checking = [program("caddy"), "validate", "--adapter", "caddyfile", "--config", config]
+
+    def _write_traefik(self):
+        for file, text in self.files.items():
+            self._write(pathlib.Path(file).name, text.replace("/etc/traefik/", f"{self.directory}/"))
+        config = self.directory / "traefik.toml"
+        config.write_text("[global]\ncheckNewVersion = false\n" + config.read_text())
+        self.command = [program("traefik"), "--configFile", config]  # it cannot check without running
 
     def check(self):
         """The program's own verdict on its configuration: (exit status, what it said)."""
