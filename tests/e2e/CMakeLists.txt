@@ -27,13 +27,13 @@ if(SYNCLINE_SANITIZE)
   set(slower 5)
 endif()
 
-# A test that loads both cores for its whole length counts as two, so that it does not run beside
-# another one.
-function(syncline_e2e name processors)
+# SLOTS: scripts/test has two for each core. A test that mostly waits takes 1, a busy one 2, and one
+# that must keep up with a rate 3. Wide tests start first, since narrow ones would starve them.
+function(syncline_e2e name slots)
   add_test(NAME e2e.${name} COMMAND ${SYNCLINE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   math(EXPR timeout "180 * ${slower}")
   set_tests_properties(e2e.${name} PROPERTIES
-    PROCESSORS ${processors} TIMEOUT ${timeout} LABELS e2e
+    PROCESSORS ${slots} COST ${slots}00 TIMEOUT ${timeout} LABELS e2e
     ENVIRONMENT "SYNCLINE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};SYNCLINE_E2E_SLOWER=${slower};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
@@ -70,7 +70,7 @@ syncline_e2e(ignore 1)
 syncline_e2e(conflicts 1)
 syncline_e2e(history 1)
 syncline_e2e(wait 1)
-syncline_e2e(failover 2)
+syncline_e2e(failover 3)
 syncline_e2e(readiness 1)
 syncline_e2e(fetch_on_miss 2)
 syncline_e2e(command_line 1)
@@ -97,5 +97,5 @@ syncline_e2e(lb_doubt 1)
 syncline_e2e(examples 1)
 syncline_e2e(migration 1)
 syncline_e2e(import 1)
-syncline_e2e(load 2)
-syncline_e2e(soak 2)
+syncline_e2e(load 3)
+syncline_e2e(soak 3)
