@@ -11,7 +11,7 @@ using Farm = testing::ReplicaFarm;
 class MadeParentTest : public ::testing::Test {
  protected:
   MadeParentTest() {
-    for (std::size_t n : {0, 1}) farm_.feed(n, ScanFinished{1});
+    for (std::size_t n : {0u, 1u}) farm_.feed(n, ScanFinished{1});
     farm_.link_all();
     farm_.machines[1].slow = true;
     farm_.machines[0].disk->app_make_directory("d");
@@ -56,7 +56,7 @@ TEST_F(MadeParentTest, SeenAfterAKillAndAfterItsChild) {
 // After a kill during an apply, it is unknown which version an application has overwritten.
 TEST(KilledTest, AnEditOfUncertainOriginClaimsNoBaseThoughItIsLarge) {
   Farm farm(2);
-  for (std::size_t n : {0, 1}) farm.feed(n, ScanFinished{1});
+  for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
   const auto large = [](char c) { return std::string(512 << 10, c); };
   farm.upload(0, "p", large('1'));

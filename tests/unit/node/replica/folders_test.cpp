@@ -151,7 +151,7 @@ TEST_F(FoldersTest, WhatGoesFromARemovedFolderIsNoDeletion) {
   EXPECT_EQ(farm.shown(1, "goes"), "goes");
   EXPECT_EQ(farm.shown(1, "new"), "new");
   EXPECT_EQ(farm.shown(0, "goes"), "goes");
-  for (std::size_t n : {0, 1})
+  for (std::size_t n : {0u, 1u})
     EXPECT_EQ(farm.shown(n, "deleted"), "(nothing)")
         << "its removal was known before anybody looked at the old file";
   EXPECT_EQ(farm.machines[0].index->counts(1).pending, 0u);

@@ -120,7 +120,7 @@ TEST_F(HistoryTest, DamagedBytesAreNeverRestored) {
   write("p", 'b');
   disk().app_write(kept_path('a'), bytes('x'));
   EXPECT_EQ(run({.what = What::rewind, .at_ms = before}).failed, 1u);
-  for (std::size_t n : {0, 1}) EXPECT_EQ(farm.shown(n, "p"), bytes('b'));
+  for (std::size_t n : {0u, 1u}) EXPECT_EQ(farm.shown(n, "p"), bytes('b'));
 }
 
 // Otherwise it would win over a rewind or a write that its node has not heard of yet.

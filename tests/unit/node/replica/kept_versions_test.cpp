@@ -30,7 +30,7 @@ Hash128 collide(Farm& farm, const std::string& path, const std::string& loser,
 
 TEST(KeptTest, WhileTheFolderIsAwayNothingIsTakenForPresent) {
   Farm farm(2);
-  for (std::size_t n : {0, 1}) farm.feed(n, ScanFinished{1});
+  for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
   const Hash128 loser = collide(farm, "p", "the loser", "the winner");
   farm.held = [](const Farm::Packet& p) { return p.is<Piece>(); };
@@ -52,7 +52,7 @@ TEST(KeptTest, WhileTheFolderIsAwayNothingIsTakenForPresent) {
 
 TEST(KeptTest, AFullDiskIsNotFilledWithoutPause) {
   Farm farm(3);
-  for (std::size_t n : {0, 1, 2}) farm.feed(n, ScanFinished{1});
+  for (std::size_t n : {0u, 1u, 2u}) farm.feed(n, ScanFinished{1});
   farm.link(0, 1);
   farm.run();
   const Hash128 loser = collide(farm, "p", "the loser", "the winner");
@@ -77,7 +77,7 @@ TEST(KeptTest, AFullDiskIsNotFilledWithoutPause) {
 
 TEST(KeptTest, ALoserIsRestoredOverNothingThatNobodyWouldFindAgain) {
   Farm farm(2);
-  for (std::size_t n : {0, 1}) farm.feed(n, ScanFinished{1});
+  for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
   farm.upload(0, "other", "of somebody else");
   collide(farm, "p", "the loser", "the winner");
@@ -110,7 +110,7 @@ TEST(KeptTest, ALoserIsRestoredOverNothingThatNobodyWouldFindAgain) {
 
 TEST(KeptTest, WhatIsBeingDroppedIsNotFiledAtTheSameTime) {
   Farm farm(2);
-  for (std::size_t n : {0, 1}) farm.feed(n, ScanFinished{1});
+  for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
   const Hash128 loser = collide(farm, "q", "the same bytes", "others");
   farm.link(0, 1);
