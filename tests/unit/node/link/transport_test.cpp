@@ -288,7 +288,7 @@ TEST_F(TransportTest, ASmallMessageOvertakesBulk) {
 TEST_F(TransportTest, ManySmallMessagesTakeALongLineAsALargeOneDoes) {
   start({&a_, &b_});
   relay_ = std::make_unique<Relay>(port_of(b_.address()));
-  relay_->delay = milliseconds(20);
+  relay_->delay = milliseconds(150);  // so long that a slow processor fills it too
   connect(a_, b_);
   b_.on_message = [](Lane, BytesView) {};
   const Bytes message(64 * 1024, 's');
