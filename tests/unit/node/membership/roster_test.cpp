@@ -115,6 +115,7 @@ TEST_F(RosterTest, AKeyCannotNameAnotherIssuer) {
 }
 
 TEST_F(RosterTest, AFloodDisplacesNobody) {
+  ASSERT_EQ(joined(), three_);
   for (std::size_t i = 0; i < limits::members + 9; ++i) admit(std::to_string(i), &attacker_);
   EXPECT_EQ(joined().size(), limits::members);
   EXPECT_TRUE(std::ranges::includes(joined(), three_));
