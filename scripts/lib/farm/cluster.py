@@ -14,6 +14,8 @@ from . import ports, tree
 from .host import LOOPBACK, die_with_parent  # noqa: F401  (re-exported)
 from .relay import Relay
 
+_SANITIZER_REPORT = re.compile(r"(WARNING|ERROR): \w+Sanitizer|\S+: runtime error: ")
+
 
 class Timeout(AssertionError):
     """A condition did not come true in time."""
@@ -190,14 +192,18 @@ class Cluster:
         self.close()
 
     def close(self, keep_files=False):
+        """Raises if a sanitizer has reported in a node's log: no exit status may have shown it."""
         for node in self.nodes:
             if node.running():
                 node.kill9()
         if self.relay:
             self.relay.close()
             self.relay = None
+        logs = [node.log.read_text(errors="replace") for node in self.nodes if node.log.exists()]
         if not keep_files:
             shutil.rmtree(self.directory, ignore_errors=True)
+        for report in filter(None, map(_SANITIZER_REPORT.search, logs)):
+            raise AssertionError(report.string[report.start():][:8000])
 
     def syncline(self, *arguments, timeout=60, host=LOOPBACK, **options):
         options.setdefault("input", "")
