@@ -203,7 +203,7 @@ class Cluster:
         if not keep_files:
             shutil.rmtree(self.directory, ignore_errors=True)
         for report in filter(None, map(_SANITIZER_REPORT.search, logs)):
-            raise AssertionError(report.string[report.start():][:8000])
+            raise AssertionError(report.string[report.start():][:30_000])
 
     def syncline(self, *arguments, timeout=60, host=LOOPBACK, **options):
         options.setdefault("input", "")
