@@ -53,6 +53,7 @@ class RenamedFolder(e2e_case.ClusterTest):
         for i in range(ROUNDS):
             origin, other, _ = self.farm.nodes[i % 3:] + self.farm.nodes[:i % 3]
             before, after = (other.folder / f"site-{i + k}" for k in (0, 1))
+            self.addCleanup(os.close, os.open(before, os.O_RDONLY))  # or a new directory may get its inode
             inode, files = before.stat().st_ino, set(tree.contents(before).items())
             os.rename(origin.folder / before.name, origin.folder / after.name)
             e2e_case.wait_until(after.exists, "the new name", self.deadline(30), interval=0)
