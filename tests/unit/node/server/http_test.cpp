@@ -374,6 +374,7 @@ std::ptrdiff_t threads() {
 }
 
 TEST(HttpPoolTest, what_a_burst_took_is_given_back) {
+  std::thread([] {}).join();  // with the first thread, TSan starts one of its own
   const std::ptrdiff_t before = threads();
   HttpPool pool;
   std::promise<void> over;
@@ -382,7 +383,11 @@ TEST(HttpPoolTest, what_a_burst_took_is_given_back) {
   for (std::ptrdiff_t i = 0; i < burst; ++i) ASSERT_TRUE(pool.enqueue(wait));
   EXPECT_GT(threads(), before + std::ptrdiff_t{HttpPool::kIdleThreads});
   over.set_value();
-  while (threads() > before + std::ptrdiff_t{HttpPool::kIdleThreads}) std::this_thread::yield();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (threads() > before + std::ptrdiff_t{HttpPool::kIdleThreads}) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline) << threads() << " threads stay";
+    std::this_thread::yield();
+  }
 }
 
 // No thread can be made while it lives: none has room for such a stack.
