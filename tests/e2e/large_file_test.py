@@ -7,7 +7,7 @@ import e2e_case
 
 MIB = 1 << 20
 SIZE = 300 * MIB
-KILL_AFTER = 60 * MIB
+KILL_AFTER = 120 * MIB  # half of it is more than a kill may lose: 32 MiB on their way, 16 not noted
 
 
 def digest(path):
