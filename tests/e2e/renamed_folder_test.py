@@ -46,17 +46,13 @@ class RenamedFolder(e2e_case.ClusterTest):
             return False
         return all(first == other for other in others)
 
-    def nobody_scans(self):
-        return all(node.status()["folders"][0]["state"] == "ok" for node in self.farm.nodes)
-
     def test_it_moves_as_a_whole(self):
         self.fill(self.farm.nodes[0].folder / "site-0")
+        self.wait_equal()
         whole = 0
         for i in range(ROUNDS):
-            self.wait_equal(also=self.nobody_scans)  # see KNOWN.md for a rename during a scan
             origin, other, _ = self.farm.nodes[i % 3:] + self.farm.nodes[:i % 3]
             before, after = (other.folder / f"site-{i + k}" for k in (0, 1))
-            self.addCleanup(os.close, os.open(before, os.O_RDONLY))  # or a new directory may get its inode
             inode, files = before.stat().st_ino, set(tree.contents(before).items())
             os.rename(origin.folder / before.name, origin.folder / after.name)
             e2e_case.wait_until(after.exists, "the new name", self.deadline(30), interval=0)
@@ -65,7 +61,7 @@ class RenamedFolder(e2e_case.ClusterTest):
                 self.assertFalse(before.exists())
                 self.assertEqual(files, set(tree.contents(after).items()))
             whole += moved
-        self.wait_equal()
+            self.wait_equal()
         self.say(f"{whole} of {ROUNDS} times")
         self.assertGreaterEqual(whole, ROUNDS // 2, "a machine under load may take too long now and then")
         self.assertFalse(self.farm.nodes[0].conflicts())
