@@ -28,7 +28,7 @@ if(SYNCLINE_SANITIZE)
 endif()
 
 # SLOTS: the whole suite has two for each core. A test that mostly waits takes 1, a busy one 2, and
-# one that must keep up with a rate 3. Wide tests start first, since narrow ones would starve them.
+# one that must keep up with a rate 3. Those with more start first, or they would wait to the end.
 function(syncline_e2e name slots)
   add_test(NAME e2e.${name} COMMAND ${SYNCLINE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   math(EXPR timeout "180 * ${slower}")

@@ -14,7 +14,7 @@ from . import ports, tree
 from .host import LOOPBACK, die_with_parent  # noqa: F401  (re-exported)
 from .relay import Relay
 
-_SANITIZER_REPORT = re.compile(r"(WARNING|ERROR): \w+Sanitizer|\S+: runtime error: ")
+_SANITIZER_REPORT = re.compile(r"((WARNING|ERROR): \w+Sanitizer|\S+: runtime error: ).{,30000}", re.DOTALL)
 
 
 class Timeout(AssertionError):
@@ -199,11 +199,11 @@ class Cluster:
         if self.relay:
             self.relay.close()
             self.relay = None
-        logs = [node.log.read_text(errors="replace") for node in self.nodes if node.log.exists()]
+        logs = "".join(node.log.read_text(errors="replace") for node in self.nodes if node.log.exists())
         if not keep_files:
             shutil.rmtree(self.directory, ignore_errors=True)
-        for report in filter(None, map(_SANITIZER_REPORT.search, logs)):
-            raise AssertionError(report.string[report.start():][:30_000])
+        if report := _SANITIZER_REPORT.search(logs):
+            raise AssertionError(report[0])
 
     def syncline(self, *arguments, timeout=60, host=LOOPBACK, **options):
         options.setdefault("input", "")

@@ -7,7 +7,7 @@ namespace {
 
 using namespace kv_test;
 
-// What release 1.0 leaves when it is killed: a header and the batches 300 and 301. Never edit it.
+// A log as FORMAT.md of release 1.0 describes it: a header, batches 300 and 301. Never edit it.
 constexpr std::string_view kLogOfRelease1 =
     "53594e4357414c3106626f6f742d31"
     "1700000084d7ba2750c412d2ac0202046b657074010576616c756505656d7074790100"
