@@ -86,6 +86,12 @@ void ContentServer::on_read_failed(const NodeId& peer, const Want::Item& want,
   const bool in_tree = !folder_.path_with(want.hash).empty();
   if (!source.path.empty()) {
     folder_.look_at(source.path);
+    // After `chmod -R` that look waits behind thousands, and only the ctime is new. So it is left
+    // out of a second try. The peer verifies what it gets.
+    if (ReadJob again = source; again.expect.is_exact()) {
+      again.expect.make_racy();
+      return start_read(peer, want, std::move(again));
+    }
     if (kept_.may_have(want.hash)) return start_read(peer, want, {});  // displaced meanwhile
   }
   in_tree ? say_not_now(peer, want) : deny(peer, want);

@@ -183,6 +183,41 @@ TEST_F(FindTest, bytes_that_do_not_come) {
   EXPECT_EQ(farm_.state(1, find), State::unavailable);
 }
 
+// Node 0 has published a photo, and looks at nothing after that. No peer has asked for it yet.
+class FindOfAChangedFileTest : public FindTest {
+ protected:
+  FindOfAChangedFileTest() {
+    hold<Want>();
+    disk_.app_write("p", photo_);
+    farm_.advance(100);  // so that its fingerprint is exact
+    farm_.observe(0, "p");
+    farm_.run();
+    farm_.machines[0].blind = true;
+  }
+
+  const std::string photo_ = std::string(limits::range_bytes + 1, 'x');
+  MemoryFileSystem& disk_ = *farm_.machines[0].disk;
+};
+
+TEST_F(FindOfAChangedFileTest, a_chmod_that_its_writer_has_not_looked_at_is_no_obstacle) {
+  disk_.app_chmod("p", 0664);
+  const auto find = farm_.find(1, "p");
+  let_go();
+  EXPECT_EQ(farm_.state(1, find), State::here);
+  EXPECT_TRUE(farm_.shown(1, "p") == photo_);
+}
+
+TEST_F(FindOfAChangedFileTest, an_edit_that_keeps_size_and_mtime_is_not_taken_for_the_version) {
+  const std::string edited(photo_.size(), 'y');
+  const std::int64_t mtime_ns = disk_.app_stat("p")->print.mtime_ns;
+  disk_.app_write("p", edited), disk_.app_set_mtime("p", mtime_ns);
+  let_go();
+  EXPECT_FALSE(farm_.machines[1].disk->app_stat("p"));
+  farm_.machines[0].blind = false;  // no event has told of the edit, but the read orders a look
+  farm_.run();
+  EXPECT_TRUE(farm_.shown(1, "p") == edited);
+}
+
 TEST_F(FindTest, what_a_reader_waits_for_overtakes_the_backlog) {
   constexpr std::size_t kBigBytes = 2 << 20;  // twelve are more than a peer's credit
   hold<Piece>();
