@@ -20,13 +20,14 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
       std::ranges::any_of(folder_.index.paths_with(folder_.id, content.hash, kNamesSearched),
                           is_leaving))
     return true;
-  if (folder_.policy.may_wait_for_room(entry)) {
+  if (!folder_.policy.may_wait_for_room(entry)) {
+    // A disk that is full already is probed, and says so.
+    if (room.take_below_floor(need, history_.table.totals().kept) || shortage_) return true;
+  } else if (room.is_measured()) {
     room.hold(need);
     folder_.paths.hold(path, Held::unapplied);
     return false;
   }
-  // A disk that is full already is probed, and says so.
-  if (room.take_below_floor(need, history_.table.totals().kept) || shortage_) return true;
   backlog_.defer();
   return false;
 }

@@ -67,8 +67,16 @@ Footprint Retention::allowance() const {
                                                   : room.quota();
 }
 
+// Under an alarm, its writer's uploads wait until the disk is measured. So that does not wait for
+// the first scan, as the dropping of versions does.
+static bool measures_early(const FolderScope& folder, const HistoryStore& store) {
+  return !folder.policy.crowding.empty() && !store.room.is_measured() && store.policy.days > 0 &&
+         !folder.stopped() && !store.needs_flush();
+}
+
 std::uint64_t Retention::next_tick_ms() const {
-  if (!folder_.scanned || store_.is_flushing()) return kNever;
+  if (store_.is_flushing()) return kNever;
+  if (!folder_.scanned) return measures_early(folder_, store_) ? ticked_ms_ + kTrimEveryMs : kNever;
   const bool is_wanted = !flush_failed_ && (store_.needs_flush() || store_.room.wants_measuring());
   return has_more_ ? 0 : ticked_ms_ + (is_wanted ? kTrimSoonMs : kTrimEveryMs);
 }
@@ -80,6 +88,7 @@ void Retention::tick() {
     since_ms_ = whole_since_ms_ = dense_since_ms_ = now.wall_ms, save();
   if (now.mono_ms < next_tick_ms()) return;
   ticked_ms_ = now.mono_ms;
+  if (!folder_.scanned) return flush();
   store_.ages.forget_the_aged();
   store_.conflicts.update(store_.room.quota());
   if (now.mono_ms >= restart_ms_)  // rows that were passed over may be free by now

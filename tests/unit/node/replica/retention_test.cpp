@@ -159,6 +159,28 @@ TEST_F(ThreeHistoriesTest, AtTheFloorOnlyTheChangesThatCauseItAreHeld) {
   EXPECT_TRUE(summary().alarms.empty());
 }
 
+TEST_F(HistoryTest, ARestartUnderAnAlarmHoldsNothingWhileThereIsRoom) {
+  set_quota(2), start(kNoWarning);
+  write_old("abc"), remove("p0"), remove("p1"), remove("p2");
+  ASSERT_EQ(summary().alarms.size(), 1u);
+  farm.restart(1);  // its first scan does not end
+  farm.machines[1].slow = true;
+  farm.link_all(), write("upload", 'u');
+  EXPECT_TRUE(summary().alarms.at(0).held_on.empty()) << "before the disk is measured";
+  farm.machines[1].slow = false;
+  pass(10);
+  EXPECT_TRUE(farm.shown(1, "upload") == bytes('u'));
+}
+
+TEST_F(HistoryTest, ARestartLetsNoChangeOfAnAlarmsWriterBelowTheFloor) {
+  set_quota(2), start(kNoWarning);
+  write_old("abc"), remove("p0"), remove("p1"), remove("p2");
+  farm.restart(1), disk().space_left(kFileBytes * 3 / 2);
+  farm.link_all(), write("upload", 'u');
+  EXPECT_FALSE(disk().app_stat("upload"));
+  EXPECT_EQ(summary().alarms.at(0).held_on, std::vector{farm.node(1)});
+}
+
 TEST_F(HistoryTest, AHardLinkedFileIsKeptEvenWithoutRoomForACopy) {
   start();
   write_old("a");
