@@ -272,6 +272,12 @@ static DiskState state_to_expect(const PathEntry& entry, const Content& target) 
   return state;
 }
 
+// `chmod -R` and `rm -r` make thousands of jobs that no visitor waits for.
+static bool can_wait(const Task& task) {
+  const Content &old = task.expected.content, &content = task.target.content;
+  return old.kind == Kind::file && (content.kind == Kind::deleted || same_bytes(old, content));
+}
+
 void Applier::start_job(Task& task, const PathEntry& entry) {
   const Record& target = task.target;
   task.expected = disk_state(entry);
@@ -298,10 +304,7 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
     if (!bytes->empty()) task.writing_bytes.set(kApplyOverheadBytes + bytes->size());
   }
   task.applying = true;
-  // `chmod -R` and `rm -r` make thousands of jobs that no visitor waits for.
-  const bool can_wait = old.kind == Kind::file &&
-                        (target.content.kind == Kind::deleted || same_bytes(old, target.content));
-  folder_.jobs.start<ApplyResult>(target.path, can_wait, ApplyJob{std::move(request)},
+  folder_.jobs.start<ApplyResult>(target.path, can_wait(task), ApplyJob{std::move(request)},
                                   [this, &task](const auto& result) { on_job_done(task, result); });
 }
 
@@ -362,6 +365,11 @@ void Applier::finish(Task& task, const ApplyResult& result) {
     case Outcome::changed: {
       const std::string known(folder_.problems.text(path));
       folder_.look_at(path);
+      // The look begins the next attempt. An earlier one would fail again, and spoil that look.
+      if (can_wait(task) && retries.failures(path) == 0) {
+        retries.add(path, kMaxRetryMs);
+        break;
+      }
       on_obstacle(path, known.empty() ? "what is here in its place is not synced, or keeps changing"
                                       : known);
       break;
