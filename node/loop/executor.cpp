@@ -38,11 +38,16 @@ void Executor::run_first(std::string strand, std::function<void()> task) {
   if (batches_ == 0) hand_over();
 }
 
+void Executor::run_backlog(std::string strand, std::function<void()> task) {
+  given_.push_back({std::move(strand), true, std::move(task), false, true});
+  if (batches_ == 0) hand_over();
+}
+
 void Executor::make_ready(Task task) {
   if (task.first)
     ready_.insert(ready_.begin() + first_ready_++, std::move(task));
   else
-    (task.bulk ? bulk_ready_ : ready_).push_back(std::move(task));
+    (task.backlog ? backlog_ready_ : task.bulk ? bulk_ready_ : ready_).push_back(std::move(task));
 }
 
 void Executor::hand_over() {
@@ -80,8 +85,10 @@ bool Executor::next(Task& task) {
   }
   if (!bulk_may()) return false;
   overtaken_ = 0;
-  task = std::move(bulk_ready_.front());
-  bulk_ready_.pop_front();
+  backlog_was_last_ = bulk_ready_.empty() || (!backlog_was_last_ && !backlog_ready_.empty());
+  std::deque<Task>& queue = backlog_was_last_ ? backlog_ready_ : bulk_ready_;
+  task = std::move(queue.front());
+  queue.pop_front();
   ++bulk_running_;
   return true;
 }
@@ -112,7 +119,7 @@ void Executor::work() {
       task.work = nullptr;
       lock.lock();
       finish(task);
-    } else if (stopping_ && ready_.empty() && bulk_ready_.empty() && strands_.empty()) {
+    } else if (stopping_ && ready_.empty() && !bulk_waits() && strands_.empty()) {
       return;
     } else {
       ++asleep_;

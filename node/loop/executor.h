@@ -25,6 +25,9 @@ class Executor {
   void run(std::string strand, bool bulk, std::function<void()> task);
   // Like run(), but the task passes all waiting tasks of other strands.
   void run_first(std::string strand, std::function<void()> task);
+  // Runs a bulk task of a kind that comes by the thousand. These take turns with the other bulk
+  // tasks, so that a transfer does not wait for all of them.
+  void run_backlog(std::string strand, std::function<void()> task);
 
   // Holds submitted tasks back until the outermost scope ends, so that workers are woken only once.
   class Batch {
@@ -45,7 +48,7 @@ class Executor {
     std::string strand;
     bool bulk = false;
     std::function<void()> work;
-    bool first = false;
+    bool first = false, backlog = false;
   };
   void hand_over();
   void work();
@@ -53,7 +56,8 @@ class Executor {
   void make_ready(Task task);
   bool next(Task& task);
   void finish(const Task& task);
-  bool bulk_may() const { return !bulk_ready_.empty() && bulk_running_ + 1 < threads_.size(); }
+  bool bulk_waits() const { return !bulk_ready_.empty() || !backlog_ready_.empty(); }
+  bool bulk_may() const { return bulk_waits() && bulk_running_ + 1 < threads_.size(); }
   bool must_wake();
 
   std::vector<Task> given_;  // submitted, but held back
@@ -63,7 +67,8 @@ class Executor {
   std::condition_variable work_;
   std::size_t asleep_ = 0;
   bool waking_ = false;  // a worker is waking up, and will wake others if needed
-  std::deque<Task> ready_, bulk_ready_;
+  std::deque<Task> ready_, bulk_ready_, backlog_ready_;
+  bool backlog_was_last_ = false;   // of the bulk tasks that have begun
   std::ptrdiff_t first_ready_ = 0;  // so many tasks at the front of ready_ are `first`
   // The waiting tasks of each strand that has a task ready or running.
   std::unordered_map<std::string, std::list<Task>> strands_;

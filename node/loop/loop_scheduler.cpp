@@ -32,6 +32,7 @@ void LoopScheduler::submit(std::string strand, Queue queue, std::shared_ptr<Task
     });
   };
   if (queue == Queue::first) return executor.run_first(std::move(strand), std::move(work));
+  if (queue == Queue::backlog) return executor.run_backlog(std::move(strand), std::move(work));
   executor.run(std::move(strand), queue == Queue::bulk, std::move(work));
 }
 

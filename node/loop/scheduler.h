@@ -20,9 +20,10 @@ class WorkScheduler {
 
   enum class Queue : std::uint8_t {
     normal,
-    first,  // passes all that waits, except in its own strand: a reader waits for it
-    bulk,   // never takes the last free worker
-    scan,   // has its own thread, and never outlives the scheduler
+    first,    // passes all that waits, except in its own strand: a reader waits for it
+    bulk,     // never takes the last free worker
+    backlog,  // likewise, but comes by the thousand: takes turns with `bulk`
+    scan,     // has its own thread, and never outlives the scheduler
   };
   struct Task {
     virtual ~Task() = default;

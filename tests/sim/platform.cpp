@@ -42,11 +42,11 @@ void SimScheduler::submit(std::string strand, Queue queue, std::shared_ptr<Task>
     return random_.below(times * world_.conditions.job_us_max + 1);
   };
   // The detector's periodic check-up goes on for ever, so an idle node has it too.
-  const bool counts = queue != Queue::bulk || !strand.empty();
+  const bool is_bulk = queue == Queue::bulk || queue == Queue::backlog;
+  const bool counts = !is_bulk || !strand.empty();
   Strand unordered;
   Strand& order = strand.empty() ? unordered : strands_[strand];
-  order.work_us =
-      std::max(order.work_us, world_.queue.now_us() + draw(queue == Queue::bulk ? 6 : 1));
+  order.work_us = std::max(order.work_us, world_.queue.now_us() + draw(is_bulk ? 6 : 1));
   order.done_us = std::max(order.done_us, order.work_us + draw(1));
   running_ += counts;
   tasks_[++last_id_] = std::move(task);

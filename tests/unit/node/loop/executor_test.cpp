@@ -40,5 +40,18 @@ TEST(Executor, AFirstTaskPassesOtherStrandsButNotItsOwn) {
   EXPECT_EQ(order, "CDaAb");
 }
 
+TEST(Executor, ABacklogAndOtherBulkTasksTakeTurns) {
+  Executor executor(2);
+  std::string order;  // one thread may run bulk tasks
+  {
+    const Executor::Batch batch(executor);
+    for (const char name : std::string("1234"))
+      executor.run_backlog("", [&, name] { order += name; });
+    for (const char name : std::string("ab")) executor.run("", true, [&, name] { order += name; });
+  }
+  executor.join();
+  EXPECT_EQ(order, "1a2b34");
+}
+
 }  // namespace
 }  // namespace syncline::executor_cases
