@@ -25,6 +25,10 @@ constexpr std::size_t kProblemPathsMax = 1000;           // as many as the repli
 constexpr std::chrono::milliseconds kBackPressureRetry{100};
 constexpr std::chrono::seconds kOverdue{1};
 constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
+// Two longer reads would keep the workers for bulk tasks, and so all transfers, for too long.
+constexpr std::uint64_t kBacklogReadBytesMax = 64 << 20;
+
+bool is_large(const DiskState& known) { return known.content.size > limits::inline_content_bytes; }
 
 }  // namespace
 
@@ -37,6 +41,15 @@ struct LookQueue::Order {
   bool owed = false;   // the file must be read, whatever its timestamps say
   bool doubts_absences = false;
   std::uint64_t number = 0, as_of = 0;
+
+  // After `chmod -R` thousands of photos are read again, although nobody has written to them. That
+  // must leave a worker for uploads. And a peer gives its question only two seconds.
+  WorkScheduler::Queue queue() const {
+    if (cause == Cause::question) return WorkScheduler::Queue::first;
+    const bool rereads = is_large(known) && !look.only_attributes && !look.whole && !owed;
+    return rereads && known.content.size <= kBacklogReadBytesMax ? WorkScheduler::Queue::backlog
+                                                                 : WorkScheduler::Queue::normal;
+  }
 };
 
 struct LookQueue::Finding {
@@ -116,17 +129,20 @@ void LookQueue::add_scan_looks(std::vector<Look> looks) {
 }
 
 void LookQueue::add_ordered(const std::string& path) {
-  if (ordered_paths_.insert(path).second) ordered_.push_back(path);
+  // A session or a directory must not wait until thousands of photos have been read.
+  if (ordered_paths_.insert(path).second)
+    (is_large(known_at(path)) ? ordered_large_ : ordered_).push_back(path);
   start_ordered();
 }
 
 void LookQueue::start_ordered() {
-  while (!ordered_.empty() && (ordered_looks_running_ < kOrderedLooksRunningMax ||
-                               ordered_.size() > kOrderedLooksWaitingMax)) {
+  while (!ordered_paths_.empty() && (ordered_looks_running_ < kOrderedLooksRunningMax ||
+                                     ordered_paths_.size() > kOrderedLooksWaitingMax)) {
+    std::deque<std::string>& waiting = ordered_.empty() ? ordered_large_ : ordered_;
     Look look;
-    look.path = std::move(ordered_.front());
+    look.path = std::move(waiting.front());
     look.force = true;
-    ordered_.pop_front();
+    waiting.pop_front();
     ordered_paths_.erase(look.path);
     if (awaits_running_look(look)) continue;
     ++ordered_looks_running_;
@@ -250,11 +266,8 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->as_of = context_.options.looks_as_of();
   order->look = std::move(look);
   scan_looks_running_ += cause == Cause::scan;
-  // After `chmod -R` thousands of jobs wait, and a peer gives its question only two seconds.
-  const auto queue =
-      cause == Cause::question ? WorkScheduler::Queue::first : WorkScheduler::Queue::normal;
   context_.scheduler.run(
-      order->look.path, queue, [open, order] { return observe(*open, *order); },
+      order->look.path, order->queue(), [open, order] { return observe(*open, *order); },
       [this, order, done = std::move(done)](Finding finding) {
         const bool conclusive = finding.seen.state != Observation::State::busy &&
                                 finding.seen.state != Observation::State::failed;

@@ -109,8 +109,8 @@ class LookQueue {
   std::deque<std::string> just_found_;  // reported as present, and perhaps not in the index yet
   std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
-  // The replica's looks that wait, oldest first, and their paths.
-  std::deque<std::string> ordered_;
+  // The replica's looks that wait, oldest first, and their paths. Those at large files come last.
+  std::deque<std::string> ordered_, ordered_large_;
   std::set<std::string> ordered_paths_;
   std::size_t scan_looks_running_ = 0, slow_looks_running_ = 0, ordered_looks_running_ = 0;
   bool leader_running_ = false;  // a new or renamed directory is reported before its entries

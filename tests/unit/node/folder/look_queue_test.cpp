@@ -20,12 +20,14 @@ struct ManualScheduler final : WorkScheduler {
   Timer add_timer(std::function<void()>) override { return 0; }
   void set_timer(Timer, Clock::time_point) override {}
   void next_turn(std::function<void()>) override { ADD_FAILURE(); }
-  void submit(std::string strand, Queue, std::shared_ptr<Task> task) override {
+  void submit(std::string strand, Queue queue, std::shared_ptr<Task> task) override {
     task->work();
+    queues[strand] = queue;
     tasks[strand].push_back(std::move(task));
   }
   Clock::time_point time;
   std::map<std::string, std::vector<std::shared_ptr<Task>>> tasks;
+  std::map<std::string, Queue> queues;  // of the last task in each strand
 };
 
 class LookQueueTest : public ::testing::Test {
@@ -96,6 +98,36 @@ TEST_F(LookQueueTest, ThousandsOfTheReplicasLooksDoNotFillTheWorkersQueue) {
   }
   EXPECT_EQ(told_.size(), kFiles);
   EXPECT_LE(looks, kFiles + 32) << "orders for a path that waits are merged";
+}
+
+// The replica has ordered a look at each of many photos that the index knows.
+class RereadTest : public LookQueueTest {
+ protected:
+  RereadTest() {
+    for (int n = 0; n < 100; ++n) {
+      const std::string path = "photo-" + std::to_string(n);
+      disk_->app_write(path, std::string(limits::inline_content_bytes + 1, 'x'));
+      look(path);
+      PathEntry entry;
+      entry.disk.emplace().state = finish(path).disk;
+      index_->put(1, path, entry);
+      looks_.add_ordered(path);
+    }
+  }
+};
+
+TEST_F(RereadTest, ASmallFileIsNext) {
+  looks_.add_ordered("d/f");
+  finish("photo-0");
+  EXPECT_TRUE(looks_.running().contains("d/f"));
+}
+
+TEST_F(RereadTest, APhotoThatWasWrittenDoesNotWaitWithTheOthers) {
+  EXPECT_EQ(scheduler_.queues.at("photo-0"), WorkScheduler::Queue::backlog);
+  finish("photo-0");
+  looks_.add_event({EventKind::closed_write, "photo-0", {}, false, false, {}});
+  looks_.pump();
+  EXPECT_EQ(scheduler_.queues.at("photo-0"), WorkScheduler::Queue::normal);
 }
 
 TEST_F(LookQueueTest, ARenamedFileIsReportedWithItsOldPath) {
