@@ -456,6 +456,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   if (slice.state == State::emptied || slice.state == State::missing)
     stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",
          slice.state == State::missing);
+  drain_watcher();  // a rename may explain what the scan has missed
   looks_.pump();
 }
 

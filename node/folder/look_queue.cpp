@@ -30,6 +30,15 @@ constexpr std::uint64_t kBacklogReadBytesMax = 64 << 20;
 
 bool is_large(const DiskState& known) { return known.content.size > limits::inline_content_bytes; }
 
+// What a scan has missed under a directory's old name must be reported after the new name. Returns
+// whether there was any. `old_name` is empty if the directory was not renamed.
+bool drop_absences(std::deque<Look>& looks, const std::string& old_name) {
+  const auto has_moved = [prefix = old_name + "/"](const Look& look) {
+    return look.missing && (look.path + "/").starts_with(prefix);
+  };
+  return !old_name.empty() && std::erase_if(looks, has_moved) > 0;
+}
+
 }  // namespace
 
 // All that a worker needs for one look.
@@ -186,11 +195,13 @@ void LookQueue::start_due(Clock::time_point now) {
     if (due.empty()) break;
     taken += due.size();
     for (Look& look : due) {
-      if (look.subtree)
+      if (look.subtree) {
         listener_.scan_needed(look.path, look.moved_from);
-      else if (own_changes_.puts_off(look))
+        if (drop_absences(scan_looks_, look.moved_from)) listener_.scan_needed(look.moved_from, "");
         continue;
-      else if (may_be_own(look))
+      }
+      if (own_changes_.puts_off(look)) continue;
+      if (may_be_own(look))
         own.push_back(std::move(look));
       else if ((look.file || look.written) && is_new(look))
         new_files.push_back(std::move(look));

@@ -1,5 +1,7 @@
 #include "node/folder/scan_queue.h"
 
+#include <algorithm>
+
 namespace syncline {
 
 namespace {
@@ -25,7 +27,17 @@ void ScanQueue::add(Request request) {
     const bool covers = waiting.subtree.empty() || waiting.subtree == request.subtree;
     if (covers && waiting.accept_deletions == request.accept_deletions) return;
   }
+  const std::string old_name = request.moved_from;
   waiting_.push_back(std::move(request));
+  // A scan below the old name would report everything as deleted before the new name is known.
+  const auto may_stay_ahead = [&](const Request& r) {
+    return !(r.subtree + "/").starts_with(old_name + "/");
+  };
+  if (!old_name.empty()) {
+    if (current_ && !may_stay_ahead(current_->request))
+      waiting_.push_front(std::exchange(current_, nullptr)->request);
+    std::ranges::stable_partition(waiting_, may_stay_ahead);
+  }
   advance();
 }
 

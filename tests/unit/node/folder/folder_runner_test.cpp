@@ -384,6 +384,52 @@ TEST_F(FolderRunnerTest, a_scan_waits_for_earlier_looks_in_its_subtree) {
   destroy();
 }
 
+// The index knows old/file. A scan of `old` runs into the renaming of that directory.
+class RenameDuringAScanTest : public FolderRunnerTest {
+ protected:
+  void prepare(FileSystem& fs) override {
+    ASSERT_TRUE(fs.make_directory("old", 0755));
+    ASSERT_TRUE(fs.open_write("old/file"));
+  }
+  // Calls `race` after the first scan. Returns the paths that are told then, until `old` is gone.
+  std::vector<std::string> told_after(const std::function<void()>& race) {
+    std::vector<std::string> paths;
+    Loop::Alarm& start = loop_.alarm([&] {
+      paths.clear();
+      race();
+    });
+    told_ = [&](Event e) {
+      if (std::get_if<ScanFinished>(&e)) start.set(Clock::now());
+      const auto* o = std::get_if<Observed>(&e);
+      if (!o || o->observation.path == kRootPath) return;
+      const Observation& seen = o->observation;
+      paths.push_back(seen.path);
+      if (seen.state != Observation::State::present) {
+        if (seen.path == "old") loop_.stop();
+        return;
+      }
+      PathEntry entry;
+      entry.disk.emplace().state = seen.disk;
+      index_->put(1, seen.path, entry);
+      ASSERT_TRUE(index_->commit());
+    };
+    loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(20));
+    loop_.run();
+    destroy();
+    return paths;
+  }
+};
+
+TEST_F(RenameDuringAScanTest, the_new_name_is_told_before_the_old_one_is_missed) {
+  const auto paths = told_after([&] {
+    runner_->look("old", true);
+    std::filesystem::rename(path_ + "/old", path_ + "/new");
+  });
+  ASSERT_FALSE(paths.empty());
+  EXPECT_EQ(paths.front(), "new");
+  EXPECT_EQ(std::ranges::count(paths, "old"), 1);
+}
+
 // So many directories that to watch them takes more than one turn of the loop.
 class LargeTreeTest : public FolderRunnerTest {
   void prepare(FileSystem& fs) override {

@@ -69,7 +69,10 @@ class LookQueueTest : public ::testing::Test {
                            told_[seen.path] = seen;
                          }};
   FolderCondition condition_;
-  LookQueue looks_{context_, condition_, {[](auto&, auto&) {}, [] {}, [] {}, [] {}}};
+  std::vector<std::string> scans_;  // the subtrees that were asked for
+  LookQueue looks_{context_,
+                   condition_,
+                   {[this](auto& top, auto&) { scans_.push_back(top); }, [] {}, [] {}, [] {}}};
 };
 
 TEST_F(LookQueueTest, AScanReportsANewDirectoryBeforeItsFiles) {
@@ -135,6 +138,24 @@ TEST_F(LookQueueTest, ARenamedFileIsReportedWithItsOldPath) {
   look("d/f.1", "d/f");
   for (const char* path : {"d", "d/f"}) look(path), finish(path);
   EXPECT_EQ(finish("d/f.1").vacated, "d/f");
+}
+
+TEST_F(LookQueueTest, WhatAScanHasMissedInARenamedDirectoryIsScannedForAfterTheNewName) {
+  for (const char* path : {"d/f", "gone"}) {
+    PathEntry entry;
+    entry.disk.emplace().state.content.kind = Kind::file;
+    index_->put(1, path, entry);
+    Look missed;
+    missed.path = path, missed.missing = true;
+    looks_.add_scan_looks({missed});
+  }
+  disk_->app_rename("d", "new");
+  hear(EventKind::moved, "new", "d");
+  EXPECT_FALSE(looks_.running().contains("d/f"));
+  EXPECT_TRUE(looks_.running().contains("gone"));
+  ASSERT_GE(scans_.size(), 2U);
+  EXPECT_EQ(scans_.front(), "new");
+  EXPECT_EQ(scans_.back(), "d");
 }
 
 TEST_F(LookQueueTest, ANewFileAtTheOldPathIsNotTakenForDeleted) {
