@@ -2,6 +2,7 @@
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -89,6 +90,19 @@ class Node(cluster.Node):
         with open(self.log, "ab") as log:
             self.process = self.machine.popen(BINARIES / "synclined.exe", "run", "--home",
                                               self.home, stdout=log, stderr=log)
+
+    def kill9(self):
+        """Wine's server holds the sockets, and closes them a while after the process ends."""
+        super().kill9()
+        wait_until(self._port_is_free, f"Wine has closed port {self.port}")
+
+    def _port_is_free(self):
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+            try:
+                probe.bind((self.host.address, self.port))
+            except OSError:
+                return False
+        return True
 
 
 class Application:
