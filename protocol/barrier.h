@@ -1,0 +1,33 @@
+#pragma once
+// The values of a barrier: the question that a web server asks its node before it calls the
+// application. See "Barriers" in PROTOCOL.md.
+#include <cstdint>
+#include <string>
+
+namespace syncline {
+
+// Describes the HTTP request that the web server holds back.
+struct Visit {
+  enum class Kind : std::uint8_t {
+    read,    // GET, HEAD or OPTIONS
+    write,   // another method, with a small form or no body
+    upload,  // another method, with a large body or a file
+  };
+  std::uint64_t client = 0;  // a hash that every server computes alike for one visitor
+  Kind kind = Kind::read;
+  bool may_wait_long = false;  // the web server asks again, after Outcome::ask_again
+};
+
+struct BarrierResult {
+  enum class Outcome : std::uint8_t {
+    current,    // the disk shows what the request must see
+    stale,      // the barrier has given up, and the request goes on
+    off,        // the request goes on: some server is too old to take part
+    refused,    // the barrier has given up, and the visitor gets 503
+    ask_again,  // not yet; this client may wait longer than the first question allows
+  };
+  Outcome outcome = Outcome::current;
+  std::string reason{};  // one line; empty for `current`
+};
+
+}  // namespace syncline
