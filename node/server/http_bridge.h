@@ -1,78 +1,47 @@
 #pragma once
-#include <atomic>
+#include <any>
 #include <chrono>
-#include <condition_variable>
 #include <functional>
+#include <map>
 #include <memory>
-#include <mutex>
-#include <optional>
 
-#include "node/server/http_server.h"
+#include "node/loop/loop.h"
 
 namespace syncline {
 
-// Lets HTTP threads make blocking calls into the loop thread.
-class HttpBridge : public std::enable_shared_from_this<HttpBridge> {
+// Carries work from one HTTP loop to the node's loop or to a disk thread, and the result back.
+// Never blocks. Use it on the HTTP loop's thread. Continuations run and are destroyed there.
+class HttpBridge {
  public:
-  HttpBridge(ControlHandler& handler, HttpServer::Post post)
-      : handler_(handler), post_(std::move(post)) {}
+  using Post = std::function<void(std::function<void()>)>;
+  using Answer = std::function<void(std::any)>;
+  using Question = std::function<void(Answer)>;
 
-  // Runs `question` on the loop and waits for its answer. Returns nullopt on timeout or after
-  // close(). Must not be called on the loop thread.
-  template <class T>
-  std::optional<T> call(std::function<void(std::function<void(T)>)> question,
-                        std::chrono::milliseconds patience) {
-    const auto slot = std::make_shared<std::optional<T>>();
-    post_([self = shared_from_this(), question = std::move(question), slot] {
-      {
-        const std::lock_guard lock(self->mutex_);
-        if (self->closed_) return;  // the handler may be destroyed
-      }
-      question([self, slot](T answer) {
-        const std::lock_guard lock(self->mutex_);
-        *slot = std::move(answer);
-        self->answered_.notify_all();
-      });
-    });
-    std::unique_lock lock(mutex_);
-    answered_.wait_for(lock, patience, [&] { return slot->has_value() || closed_; });
-    return std::move(*slot);
-  }
+  // `max_queued` bounds the questions that a stalled node has not looked at yet.
+  HttpBridge(Loop& loop, Post to_node, std::size_t max_queued);
 
-  std::optional<Result<ControlReply>> ask(const ControlRequest& request,
-                                          std::chrono::milliseconds patience) {
-    return call<Result<ControlReply>>(
-        [this, request](ControlAnswer answer) { handler_.handle(request, std::move(answer)); },
-        patience);
-  }
-
-  void close() {
-    const std::lock_guard lock(mutex_);
-    closed_ = true;
-    answered_.notify_all();
-  }
+  // Runs `question` on the node's loop, and then calls `then` once. Its argument is empty if the
+  // node has not answered within `patience`, if the queue is full, or after close().
+  void ask(Question question, std::chrono::milliseconds patience, Answer then);
+  // Runs `work`, which may block, on one of libuv's threads, and then calls `then`. The caller
+  // bounds the number of such calls. The loop's destructor waits for them.
+  void run_blocking(std::function<void()> work, std::function<void()> then);
+  // Gives up on all questions. Those that are still queued will not run.
+  void close();
 
  private:
-  ControlHandler& handler_;
-  HttpServer::Post post_;
-  std::mutex mutex_;
-  std::condition_variable answered_;
-  bool closed_ = false;
-};
+  using Ticket = std::pair<Clock::time_point, std::uint64_t>;  // the deadline, and a serial number
+  struct Mailbox;
+  void settle(const Ticket& ticket, std::any answer);
+  void expire(Clock::time_point now);
 
-// Holds one of `max` permits until destroyed. Never blocks: check got().
-class HttpPermit {
- public:
-  HttpPermit(std::atomic<std::size_t>& taken, std::size_t max)
-      : taken_(taken), got_(taken.fetch_add(1) < max) {}
-  ~HttpPermit() { taken_.fetch_sub(1); }
-  HttpPermit(const HttpPermit&) = delete;
-  HttpPermit& operator=(const HttpPermit&) = delete;
-  bool got() const { return got_; }
-
- private:
-  std::atomic<std::size_t>& taken_;
-  const bool got_;
+  Loop& loop_;
+  const Post to_node_;
+  const std::size_t max_queued_;
+  const std::shared_ptr<Mailbox> mailbox_;
+  Loop::Alarm& alarm_;
+  std::map<Ticket, Answer> pending_;
+  std::uint64_t serial_ = 0;
 };
 
 }  // namespace syncline

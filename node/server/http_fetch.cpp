@@ -7,9 +7,22 @@ namespace syncline {
 
 constexpr std::chrono::milliseconds kPatience{limits::find_patience_ms};
 constexpr const char* kNginxResume = "@syncline_resume";
-constexpr unsigned kRounds = 3;  // what arrives may be a symlink to another missing file
+constexpr unsigned kRounds = 3;            // what arrives may be a symlink to another missing file
+constexpr std::size_t kMaxFetches = 1024;  // also those that only wait for the disk
+constexpr std::size_t kMaxFindsPerVisitor = limits::http_finds * 3 / 4;
 
-void HttpFetch::answer(const http::Request& request, http::Response& response) {
+// Returns the visitor's address if the web server passes it on, or "".
+static std::string visitor_of(const http::Request& request) {
+  return http::first_of_list(request.header("syncline-client") + "," +
+                             request.header("x-forwarded-for"));
+}
+
+HttpFetch::HttpFetch(FileSource& source)
+    : source_(source), fetches_(kMaxFetches), finds_(limits::http_finds, kMaxFindsPerVisitor) {}
+
+void HttpFetch::answer(HttpExchange& exchange) {
+  const http::Request& request = exchange.request;
+  http::Response& response = exchange.response;
   // nginx continues in the named location that it gave, whatever the status is.
   if (request.header("syncline-resume") == kNginxResume)
     response.headers["X-Accel-Redirect"] = kNginxResume;
@@ -19,33 +32,49 @@ void HttpFetch::answer(const http::Request& request, http::Response& response) {
   if (target && target->empty()) target = request.parameter("path").value_or("");
   const std::size_t slash = target ? target->find('/') : std::string::npos;
   if (slash == std::string::npos) return count(missed);
-  const std::string folder = target->substr(0, slash);
-  std::string path = target->substr(slash + 1);
-  for (unsigned round = 0; round < kRounds; ++round) {
-    const std::string asked = path;
-    if (source_.open(folder, path)) return count(round == 0 ? served : fetched);
-    // Another round is needed only if what arrived is a symlink, and open() has followed it.
-    if (round > 0 && path == asked) return count(fetched);
-    if (!is_canonical_path(path) || is_own_path(path)) return count(missed);
-    const FoundFile found = find(folder, path);
-    if (found.where == FoundFile::Where::nowhere) return count(missed);
-    if (found.where == FoundFile::Where::unavailable) {
-      response.status = found.minority_silent ? 504 : 503;
-      // nginx keeps this header across X-Accel-Redirect, so the site's answer gets it.
-      response.headers["Cache-Control"] = "no-store";
-      return count(unavailable);
-    }
-  }
+  if (!exchange.hold(fetches_)) return give_up(exchange, 503);
+  open(exchange, {target->substr(0, slash), target->substr(slash + 1)});
 }
 
-// Blocks until the node has brought the path to this disk, or has given up.
-FoundFile HttpFetch::find(const std::string& folder, const std::string& path) {
-  const HttpPermit permit(finding_, limits::http_finds);
-  if (!permit.got()) return {FoundFile::Where::unavailable};
-  const auto found = bridge_->call<FoundFile>(
-      [this, folder, path](FindAnswer answer) { source_.find(folder, path, std::move(answer)); },
-      kPatience);
-  return found.value_or(FoundFile{FoundFile::Where::unavailable});
+void HttpFetch::open(HttpExchange& exchange, const Wanted& wanted) {
+  // Returns where a missing file would be, after symlinks. Returns nullopt if the file is here.
+  const auto look = [this, wanted]() -> std::optional<std::string> {
+    std::string path = wanted.path;
+    if (source_.open(wanted.folder, path)) return std::nullopt;
+    return path;
+  };
+  exchange.read_disk(look, [this, wanted, &exchange](const std::optional<std::string>& missing) {
+    if (!missing) return count(wanted.round == 0 ? served : fetched);
+    // Another round is needed only if what arrived is a symlink, and open() has followed it.
+    if (wanted.round > 0 && *missing == wanted.path) return count(fetched);
+    if (!is_canonical_path(*missing) || is_own_path(*missing)) return count(missed);
+    find(exchange, {wanted.folder, *missing, wanted.round + 1});
+  });
+}
+
+// Has the node bring the path to this disk.
+void HttpFetch::find(HttpExchange& exchange, const Wanted& wanted) {
+  const std::shared_ptr<HttpQuota> permit = finds_.take(visitor_of(exchange.request));
+  if (!permit) return give_up(exchange, 503);
+  exchange.ask<FoundFile>(
+      [this, wanted](FindAnswer answer) {
+        source_.find(wanted.folder, wanted.path, std::move(answer));
+      },
+      kPatience,
+      [this, wanted, permit, &exchange](const std::optional<FoundFile>& answer) {
+        const FoundFile found = answer.value_or(FoundFile{FoundFile::Where::unavailable});
+        if (found.where == FoundFile::Where::nowhere) return count(missed);
+        if (found.where == FoundFile::Where::unavailable)
+          return give_up(exchange, found.minority_silent ? 504 : 503);
+        if (wanted.round < kRounds) open(exchange, wanted);
+      });
+}
+
+void HttpFetch::give_up(HttpExchange& exchange, int status) {
+  exchange.response.status = status;
+  // nginx keeps this header across X-Accel-Redirect, so the site's answer gets it.
+  exchange.response.headers["Cache-Control"] = "no-store";
+  count(unavailable);
 }
 
 std::vector<FileRequests> HttpFetch::requests() const {

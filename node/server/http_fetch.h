@@ -1,12 +1,10 @@
 #pragma once
 #include <array>
 #include <atomic>
-#include <memory>
 #include <string>
 
 #include "node/server/file_source.h"
-#include "node/server/http_bridge.h"
-#include "node/server/http_message.h"
+#include "node/server/http_exchange.h"
 #include "node/server/metrics.h"
 
 namespace syncline {
@@ -17,23 +15,29 @@ class HttpFetch {
  public:
   static constexpr std::string_view kPrefix = "/v1/fetch/";
 
-  HttpFetch(FileSource& source, std::shared_ptr<HttpBridge> bridge)
-      : source_(source), bridge_(std::move(bridge)) {}
+  explicit HttpFetch(FileSource& source);
 
   // Requires a target that begins with kPrefix. 204: the disk is up to date at that path; 504: a
   // member could not be asked; 503: no majority could be asked, or the file did not arrive.
-  void answer(const http::Request& request, http::Response& response);
+  void answer(HttpExchange& exchange);
 
   std::vector<FileRequests> requests() const;
 
  private:
   enum Count : std::size_t { served, fetched, missed, unavailable };
-  FoundFile find(const std::string& folder, const std::string& path);
+  struct Wanted {
+    std::string folder;
+    std::string path;
+    unsigned round = 0;  // how often the node has brought something
+  };
+  void open(HttpExchange& exchange, const Wanted& wanted);
+  void find(HttpExchange& exchange, const Wanted& wanted);
+  void give_up(HttpExchange& exchange, int status);
   void count(Count what) { counts_[what].fetch_add(1, std::memory_order_relaxed); }
 
   FileSource& source_;
-  std::shared_ptr<HttpBridge> bridge_;
-  std::atomic<std::size_t> finding_{0};
+  HttpQuota fetches_;
+  HttpQuota finds_;
   std::array<std::atomic<std::uint64_t>, 4> counts_{};
 };
 

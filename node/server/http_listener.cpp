@@ -2,121 +2,62 @@
 
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
-#include <array>
-#include <chrono>
+#include <cstring>
 #include <utility>
 
-#include "node/server/http_reply.h"
-#include "protocol/limits.h"
+#include "node/server/http_port.h"
 
 namespace syncline {
 namespace {
 
-using namespace std::chrono_literals;
-using Clock = std::chrono::steady_clock;
+constexpr std::chrono::milliseconds kReopenPause{100};  // after accepting has failed
+constexpr int kBacklog = 4096;
 
-constexpr Clock::duration kFirstByte = 2s;  // how long an idle connection may hold a thread
-constexpr Clock::duration kRequest = 3s;    // from then on, for all of the request
-constexpr Clock::duration kWrite = 10s;     // how long a client may stop reading
-constexpr Clock::duration kLook = 100ms;    // how often a waiting thread checks for shutdown
-constexpr Clock::duration kPause = 100ms;   // after a connection that could not be accepted
-constexpr int kBacklog = 256;
-
-// Returns the numeric address of one end of a socket. The host is empty after an error.
-Address endpoint_of(int (*get_name)(tcp::Socket, sockaddr*, socklen_t*), tcp::Socket socket) {
-  sockaddr_storage storage{};
-  auto* address = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof storage;
-  char host[NI_MAXHOST], service[NI_MAXSERV];
-  if (get_name(socket, address, &size) != 0 ||
-      ::getnameinfo(address, size, host, sizeof host, service, sizeof service,
-                    NI_NUMERICHOST | NI_NUMERICSERV) != 0)
-    return {};
-  return {host, static_cast<std::uint16_t>(std::atoi(service))};
+uv_os_fd_t descriptor_of(const uv_tcp_t* socket) {
+  uv_os_fd_t descriptor{};
+  uv_fileno(reinterpret_cast<const uv_handle_t*>(socket), &descriptor);
+  return descriptor;
 }
 
-// Returns a listening socket, or kNoSocket with a UV_E* number in `error`.
-tcp::Socket listen_at(const addrinfo& at, int& error) {
-  const tcp::Socket socket = tcp::open_listener(at.ai_family);
-  if (socket != tcp::kNoSocket) {
-    const int no = 0;
-    if (at.ai_family == AF_INET6)
-      ::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, reinterpret_cast<const char*>(&no),
-                   sizeof no);
-    if (::bind(socket, at.ai_addr, static_cast<socklen_t>(at.ai_addrlen)) == 0 &&
-        ::listen(socket, kBacklog) == 0)
-      return socket;
-  }
-  error = tcp::last_error();
-  if (socket != tcp::kNoSocket) tcp::close(socket);
-  return tcp::kNoSocket;
+std::uint16_t port_of(const sockaddr_storage& address) {
+  if (address.ss_family == AF_INET6)
+    return ntohs(reinterpret_cast<const sockaddr_in6*>(&address)->sin6_port);
+  return ntohs(reinterpret_cast<const sockaddr_in*>(&address)->sin_port);
 }
-
-// One client's socket. No call waits for long, or beyond the start of a shutdown.
-class Connection {
- public:
-  using State = http::RequestParser::State;
-  Connection(tcp::Socket socket, const std::atomic<bool>& ending)
-      : socket_(socket), ending_(ending) {}
-  ~Connection() { tcp::close(socket_); }
-  Connection(const Connection&) = delete;
-  Connection& operator=(const Connection&) = delete;
-
-  // Returns nullopt if the client has gone, or is too slow.
-  std::optional<State> read(http::RequestParser& parser) {
-    if (!wait(tcp::Ready::to_read, Clock::now() + kFirstByte)) return std::nullopt;
-    const Clock::time_point until = Clock::now() + kRequest;
-    std::array<char, 4096> buffer;
-    for (State before = State::in_head; wait(tcp::Ready::to_read, until);) {
-      const ssize_t got = tcp::receive(socket_, buffer);
-      if (got <= 0) break;
-      const State state = parser.feed({buffer.data(), static_cast<std::size_t>(got)});
-      if (!parser.wants_more()) return state;
-      if (std::exchange(before, state) != state && !parser.request().header("expect").empty())
-        write("HTTP/1.1 100 Continue\r\n\r\n");
-    }
-    return std::nullopt;
-  }
-
-  // Gives up if the client has gone, or does not read.
-  void write(std::string_view bytes) {
-    while (!bytes.empty() && wait(tcp::Ready::to_write, Clock::now() + kWrite)) {
-      const ssize_t sent = tcp::send(socket_, bytes);
-      if (sent < 0 && tcp::last_error() != UV_EAGAIN) return;
-      if (sent > 0) bytes.remove_prefix(static_cast<std::size_t>(sent));
-    }
-  }
-
- private:
-  // Succeeds if the socket is ready now, even after the deadline.
-  bool wait(tcp::Ready what, Clock::time_point until) const {
-    for (;;) {
-      const auto left = ending_ ? Clock::duration::zero() : until - Clock::now();
-      const auto look = std::chrono::ceil<std::chrono::milliseconds>(std::clamp(left, 0ns, kLook));
-      if (tcp::wait(socket_, what, static_cast<int>(look.count()))) return true;
-      if (left <= Clock::duration::zero()) return false;
-    }
-  }
-
-  const tcp::Socket socket_;
-  const std::atomic<bool>& ending_;
-};
 
 }  // namespace
 
-Result<Address> HttpListener::bind(Address address) {
-  addrinfo wanted{}, *found = nullptr;
+HttpListener::HttpListener(Site& site, HttpBridge::Post to_node, HttpLimits limits)
+    : site_(site),
+      bridge_(*loop_, std::move(to_node), 2 * (limits.trusted + limits.strangers)),
+      budget_(limits) {}
+
+HttpListener::~HttpListener() {
+  if (thread_.joinable()) {
+    loop_->post([this] { loop_->stop(); });
+    thread_.join();
+  }
+  close_socket();
+  bridge_.close();
+  budget_.close_all();
+  loop_.reset();  // runs the last callbacks, which need the other members
+}
+
+Result<Address> HttpListener::bind(const Address& address, bool shared) {
+  shared_ = shared;
+  addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
   int error = 0;
-  if (::getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &wanted, &found) ==
-      0) {
-    for (const addrinfo* at = found; at && socket_ == tcp::kNoSocket; at = at->ai_next)
-      socket_ = listen_at(*at, error);
+  const std::string port = std::to_string(address.port);
+  if (::getaddrinfo(address.host.c_str(), port.c_str(), &wanted, &found) == 0) {
+    for (const addrinfo* at = found; at && !socket_; at = at->ai_next) {
+      std::memcpy(&address_, at->ai_addr, at->ai_addrlen);
+      error = open_socket();
+    }
     ::freeaddrinfo(found);
   }
-  if (socket_ != tcp::kNoSocket)
-    return Address{address.host, endpoint_of(::getsockname, socket_).port};
+  if (socket_) return Address{address.host, port_of(address_)};
   if (error == UV_EADDRINUSE)
     return fail(Error::Code::busy,
                 fmt::format("http: {} is in use by another program; choose another with "
@@ -126,65 +67,65 @@ Result<Address> HttpListener::bind(Address address) {
                                            error ? uv_strerror(error) : "no such host"));
 }
 
+// Sharing only after the bind lets a second node still find the port in use.
+bool HttpListener::share_port() {
+  shared_ = http_port::share(descriptor_of(socket_));
+  return shared_;
+}
+
 void HttpListener::begin() {
-  accepting_ = std::thread([this] { accept_all(); });
+  thread_ = std::thread([this] { loop_->run(); });
 }
 
-void HttpListener::end() {
-  if (socket_ == tcp::kNoSocket) return;
-  {
-    const std::lock_guard lock(listening_);
-    ending_ = true;
-    tcp::wake_acceptor(socket_);
+// Listens at address_, and writes the port there. Returns 0, or a UV_E* number.
+int HttpListener::open_socket() {
+  auto socket = std::make_unique<uv_tcp_t>();
+  if (const int error = uv_tcp_init_ex(loop_->uv(), socket.get(), address_.ss_family)) return error;
+  socket_ = socket.release();
+  socket_->data = this;
+  http_port::make_exclusive(descriptor_of(socket_));
+  if (shared_) share_port();
+  auto* address = reinterpret_cast<sockaddr*>(&address_);
+  int size = sizeof address_;
+  const auto connected = [](uv_stream_t* listener, int status) {
+    static_cast<HttpListener*>(listener->data)->on_connection(status);
+  };
+  int error = uv_tcp_bind(socket_, address, 0);
+  if (error == 0) error = uv_listen(reinterpret_cast<uv_stream_t*>(socket_), kBacklog, connected);
+  if (error == 0) error = uv_tcp_getsockname(socket_, address, &size);
+  if (error != 0) close_socket();
+  return error;
+}
+
+void HttpListener::close_socket() {
+  if (!socket_) return;
+  uv_close(reinterpret_cast<uv_handle_t*>(std::exchange(socket_, nullptr)),
+           [](uv_handle_t* handle) { delete reinterpret_cast<uv_tcp_t*>(handle); });
+}
+
+void HttpListener::reopen() {
+  if (open_socket() != 0) reopen_alarm_.set(Clock::now() + kReopenPause);
+}
+
+void HttpListener::on_connection(int error) {
+  if (error != 0) {  // libuv would retry without a pause for as long as the socket is open
+    if (!std::exchange(failing_, true))
+      spdlog::warn("http: cannot accept connections: {}; trying again", uv_strerror(error));
+    close_socket();
+    return reopen_alarm_.set(Clock::now() + kReopenPause);
   }
-  if (accepting_.joinable()) accepting_.join();
-  tcp::close(std::exchange(socket_, tcp::kNoSocket));
-  pool_.shutdown();
+  failing_ = false;
+  auto* connection = HttpConnection::accept(reinterpret_cast<uv_stream_t*>(socket_), *this);
+  if (!connection) return;
+  if (site_.is_own_machine(connection->client())) return budget_.trust(*connection);
+  budget_.add_stranger(*connection);
 }
 
-void HttpListener::accept_all() {
-  for (bool failing = false; !ending_;) {
-    const tcp::Socket socket = tcp::accept(socket_);
-    const int error = tcp::last_error();
-    if (socket != tcp::kNoSocket) {
-      failing = false;
-      if (!pool_.enqueue([this, socket] { serve(socket); })) tcp::close(socket);
-    } else if (error != UV_EINTR && error != UV_EAGAIN && error != UV_ECONNABORTED && !ending_) {
-      if (!std::exchange(failing, true))
-        spdlog::warn("http: cannot accept connections: {}; trying again", uv_strerror(error));
-      std::this_thread::sleep_for(kPause);
-      listen_again();
-    }
-  }
-}
-
-// Changes nothing where the socket still listens.
-void HttpListener::listen_again() {
-  const std::lock_guard lock(listening_);
-  if (!ending_) ::listen(socket_, kBacklog);
-}
-
-void HttpListener::serve(tcp::Socket socket) {
-  Connection connection(socket, ending_);
-  http::RequestParser parser(limits::control_request_bytes);
-  const auto state = connection.read(parser);
-  if (!state) return;
-  http::Request& request = parser.request();
-  request.client = endpoint_of(::getpeername, socket).host;
-  http::Response response;
-  if (state == Connection::State::malformed) {
-    http_reply_error(response, 400, Error::Code::invalid, "this is no HTTP request");
-  } else if (state == Connection::State::too_large) {
-    http_reply_error(response, 413, Error::Code::full, "the request is too long");
-  } else {
-    try {
-      handler_(request, response);
-    } catch (const std::exception& error) {  // a client must not be able to end the node
-      spdlog::error("http: {}", error.what());
-      response = {.status = 500};
-    }
-  }
-  connection.write(request.method == "HEAD" ? response.head() : response.head() + response.body);
+void HttpListener::on_request(HttpConnection& connection, http::Request request) {
+  if (budget_.is_trusted(connection) || site_.has_token(request)) budget_.trust(connection);
+  const auto exchange =
+      std::make_shared<HttpExchange>(std::move(request), connection.weak_from_this(), bridge_);
+  exchange->run_step([&] { site_.answer(*exchange); });
 }
 
 }  // namespace syncline

@@ -1,45 +1,59 @@
 #pragma once
-#include <atomic>
-#include <functional>
-#include <mutex>
 #include <thread>
 
-#include "node/server/http_message.h"
-#include "node/server/http_server_pool.h"
-#include "node/server/tcp_socket.h"
+#include "node/server/http_budget.h"
+#include "node/server/http_exchange.h"
 #include "protocol/address.h"
 
 namespace syncline {
 
-// Accepts connections, and reads one request from each on a thread of its pool. Bounds the size and
-// the duration of every request.
-class HttpListener {
+// Serves one listening socket, with an event loop and a thread of its own. So neither a stalled
+// node nor a flood at another listener delays it.
+class HttpListener final : private HttpConnection::Owner {
  public:
-  // Fills in the response. Runs on many threads at once, and may block.
-  using Handler = std::function<void(const http::Request&, http::Response&)>;
+  // Is called by the threads of all listeners, and must not block.
+  class Site {
+   public:
+    virtual bool is_own_machine(const std::string& client) const = 0;
+    virtual bool has_token(const http::Request& request) const = 0;
+    virtual void answer(HttpExchange& exchange) = 0;
 
-  explicit HttpListener(Handler handler) : handler_(std::move(handler)) {}
-  ~HttpListener() { end(); }
+   protected:
+    ~Site() = default;
+  };
+
+  // `site` must outlive the listener.
+  HttpListener(Site& site, HttpBridge::Post to_node, HttpLimits limits);
+  // Answers the requests that wait for the node, and closes all connections. Waits for disk calls,
+  // but for no client.
+  ~HttpListener();
 
   // Returns the address with the port that it has got. Fails with Error::busy if the port is in
-  // use.
-  Result<Address> bind(Address address);
-  // Starts accepting. Call after bind().
+  // use. `shared` is for a port on which another listener has called share_port().
+  Result<Address> bind(const Address& address, bool shared = false);
+  // Lets other listeners have single addresses of this wildcard. Returns false if they cannot.
+  bool share_port();
+  // Starts the thread. Call after the functions above.
   void begin();
-  // Stops the server without waiting for slow clients.
-  void end();
 
  private:
-  void accept_all();
-  void listen_again();
-  void serve(tcp::Socket socket);
+  int open_socket();
+  void close_socket();
+  void on_connection(int error);
+  void reopen();
+  void on_request(HttpConnection& connection, http::Request request) override;
+  void on_closed(HttpConnection& connection) override { budget_.remove(connection); }
 
-  const Handler handler_;
-  tcp::Socket socket_ = tcp::kNoSocket;
-  HttpPool pool_;
-  std::atomic<bool> ending_{false};
-  std::mutex listening_;  // serializes listen() and the final shutdown of the socket
-  std::thread accepting_;
+  Site& site_;
+  std::unique_ptr<Loop> loop_ = std::make_unique<Loop>();
+  HttpBridge bridge_;
+  HttpBudget budget_;
+  Loop::Alarm& reopen_alarm_ = loop_->alarm([this] { reopen(); });
+  sockaddr_storage address_{};
+  bool shared_ = false;
+  bool failing_ = false;        // the last accept has failed, and the log says so
+  uv_tcp_t* socket_ = nullptr;  // freed when libuv has closed it
+  std::thread thread_;
 };
 
 }  // namespace syncline

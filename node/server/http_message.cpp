@@ -42,6 +42,7 @@ void Response::set_content(std::string text, std::string type) {
 
 static std::string_view reason_phrase(int status) {
   static const std::map<int, std::string_view> phrases{{200, "OK"},
+                                                       {202, "Accepted"},
                                                        {204, "No Content"},
                                                        {400, "Bad Request"},
                                                        {401, "Unauthorized"},
@@ -55,12 +56,26 @@ static std::string_view reason_phrase(int status) {
   return phrases.contains(status) ? phrases.at(status) : "";
 }
 
-std::string Response::head() const {
-  std::string text =
-      fmt::format("HTTP/1.1 {} {}\r\nConnection: close\r\n", status, reason_phrase(status));
-  if (status != 204) text += fmt::format("Content-Length: {}\r\n", body.size());
-  for (const auto& [name, value] : headers) text += fmt::format("{}: {}\r\n", name, value);
-  return text + "\r\n";
+std::string Response::head(bool keep_alive) const {
+  fmt::memory_buffer text;
+  const auto out = std::back_inserter(text);
+  fmt::format_to(out, "HTTP/1.1 {} {}\r\nConnection: {}\r\n", status, reason_phrase(status),
+                 keep_alive ? "keep-alive" : "close");
+  if (status != 204) fmt::format_to(out, "Content-Length: {}\r\n", body.size());
+  for (const auto& [name, value] : headers) fmt::format_to(out, "{}: {}\r\n", name, value);
+  fmt::format_to(out, "\r\n");
+  return fmt::to_string(text);
+}
+
+std::string lower_case(std::string text) {
+  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return text;
+}
+
+std::string first_of_list(std::string_view list) {
+  constexpr std::string_view separators = ", \t";
+  list.remove_prefix(std::min(list.find_first_not_of(separators), list.size()));
+  return std::string(list.substr(0, list.find_first_of(separators)));
 }
 
 Result<std::string> percent_decode(std::string_view text) {
@@ -104,8 +119,10 @@ const llhttp_settings_t& RequestParser::callbacks() {
     };
     s.on_header_value_complete = [](llhttp_t* p) -> int {
       RequestParser& self = owner_of(p);
-      for (char& c : self.name_) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-      self.request_.headers.emplace(std::exchange(self.name_, {}), std::exchange(self.value_, {}));
+      self.value_.erase(self.value_.find_last_not_of(" \t") + 1);
+      self.request_.headers.emplace(lower_case(std::exchange(self.name_, {})),
+                                    std::exchange(self.value_, {}));
+      if (self.request_.headers.size() > kMaxHeaders) return HPE_USER;
       return HPE_OK;
     };
     s.on_headers_complete = [](llhttp_t* p) -> int {
@@ -117,7 +134,11 @@ const llhttp_settings_t& RequestParser::callbacks() {
       return append_piece(owner_of(p).request_.body, at, size);
     };
     s.on_message_complete = [](llhttp_t* p) -> int {
-      owner_of(p).state_ = State::complete;
+      RequestParser& self = owner_of(p);
+      self.state_ = State::complete;
+      // Parsers differ most about chunks and upgrades, and no hook sends either.
+      if (!llhttp_should_keep_alive(p) || p->upgrade || (p->flags & F_TRANSFER_ENCODING) != 0)
+        self.reusable_ = false;
       return HPE_PAUSED;
     };
     return s;
@@ -130,6 +151,14 @@ RequestParser::RequestParser(std::size_t body_bytes) : body_bytes_(body_bytes) {
   parser_.data = this;
 }
 
+// llhttp takes a lone CR or LF for the end of a line, where a proxy may not.
+void RequestParser::check_line_ends(std::string_view part) {
+  for (const char c : part) {
+    if (after_cr_ != (c == '\n')) reusable_ = false;
+    after_cr_ = c == '\r';
+  }
+}
+
 // A body that is a little too long is read to its end. Else the reset of the connection could
 // destroy the answer that says so.
 RequestParser::State RequestParser::feed(std::string_view piece) {
@@ -140,7 +169,10 @@ RequestParser::State RequestParser::feed(std::string_view piece) {
     piece.remove_prefix(part.size());
     fed_bytes_ += part.size();
     const llhttp_errno_t error = llhttp_execute(&parser_, part.data(), part.size());
+    check_line_ends(part);
     if (state_ == State::complete) {
+      if (!piece.empty() || llhttp_get_error_pos(&parser_) != part.data() + part.size())
+        reusable_ = false;
       if (request_.body.size() > body_bytes_) state_ = State::too_large;
     } else if (error != HPE_OK) {
       state_ = State::malformed;

@@ -33,18 +33,24 @@ struct Response {
   std::string body{};
 
   void set_content(std::string text, std::string type);
-  // Returns the status line and the headers. They say that the connection ends after the body.
-  std::string head() const;
+  // Returns the status line and the headers.
+  std::string head(bool keep_alive) const;
 };
 
 // Returns the percent-decoded text. Error::invalid means a bad escape or a NUL.
 Result<std::string> percent_decode(std::string_view text);
+
+// Returns the text with its ASCII letters in lower case.
+std::string lower_case(std::string text);
+// Returns the first element of a comma-separated header that is not empty, or "".
+std::string first_of_list(std::string_view list);
 
 // Reads one request from pieces of any size. Not thread-safe.
 class RequestParser {
  public:
   enum class State : std::uint8_t { in_head, in_body, complete, malformed, too_large };
   static constexpr std::size_t kHeadBytes = 32 * 1024;
+  static constexpr std::size_t kMaxHeaders = 1024;
 
   // Takes requests whose head has up to kHeadBytes, and whose body has up to `body_bytes`.
   explicit RequestParser(std::size_t body_bytes);
@@ -55,14 +61,20 @@ class RequestParser {
   State feed(std::string_view piece);
   bool wants_more() const { return state_ == State::in_head || state_ == State::in_body; }
   Request& request() { return request_; }
+  // Requires State::complete. True if the client wants to send another request, has not begun to,
+  // and no proxy could disagree about where this one ends.
+  bool may_keep_alive() const { return reusable_; }
 
  private:
   static const llhttp_settings_t& callbacks();
+  void check_line_ends(std::string_view part);
 
   const std::size_t body_bytes_;
   llhttp_t parser_{};
   State state_ = State::in_head;
   std::size_t fed_bytes_ = 0;
+  bool reusable_ = true;
+  bool after_cr_ = false;  // the last byte was a carriage return
   Request request_;
   std::string name_, value_;  // of the header that is being read
 };

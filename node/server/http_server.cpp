@@ -4,14 +4,14 @@
 #include <sodium.h>
 #include <spdlog/spdlog.h>
 
-#include <atomic>
 #include <charconv>
 #include <chrono>
 #include <optional>
 
-#include "node/server/http_bridge.h"
+#include "node/server/http_barrier.h"
 #include "node/server/http_fetch.h"
 #include "node/server/http_listener.h"
+#include "node/server/http_port.h"
 #include "node/server/http_reply.h"
 #include "node/server/web_page.h"
 #include "protocol/address.h"
@@ -55,38 +55,69 @@ Result<EventsRequest> parse_events_query(const http::Request& request) {
   return events;
 }
 
+// Returns the loopback addresses that get a listener beside the configured one. The web server and
+// the application ask there, whatever other address is set.
+std::vector<std::string> loopbacks_beside(const Address& address) {
+  if (address.host == "127.0.0.1" || address.host == "localhost") return {};
+  if (address.host == "::") return {"127.0.0.1", "::1"};
+  return {"127.0.0.1"};
+}
+
+std::string bearer_token(const http::Request& request) {
+  const std::string header = request.header("authorization");
+  constexpr std::string_view scheme = "Bearer ";
+  return header.starts_with(scheme) ? header.substr(scheme.size()) : "";
+}
+
+// Returns the node's reply, or null after writing the error into the response.
+const ControlReply* reply_or_error(const HttpExchange::ControlOutcome& outcome,
+                                   http::Response& response) {
+  if (outcome && *outcome) return &**outcome;
+  if (outcome) {
+    const Error& error = outcome->error();
+    http_reply_error(response, http_status_of(error.code), error.code, error.message);
+  } else {
+    http_reply_silent(response);
+  }
+  return nullptr;
+}
+
 }  // namespace
 
-struct HttpServer::Impl {
-  Impl(const Options& o, ControlHandler& handler, Post post, FileSource* source)
-      : options(o),
-        bridge(std::make_shared<HttpBridge>(handler, std::move(post))),
-        page(bridge, source) {
-    if (source) fetch.emplace(*source, bridge);
+struct HttpServer::Impl final : HttpListener::Site {
+  Impl(const Options& o, ControlHandler& handler, FileSource* source)
+      : options(o), node(handler), page(handler, source) {
+    if (source) fetch.emplace(*source);
   }
 
   using Request = const http::Request&;
   using Response = http::Response&;
+  using Outcome = const HttpExchange::ControlOutcome&;
 
-  void answer(Request request, Response response) {
+  void answer(HttpExchange& exchange) override {
+    Request request = exchange.request;
+    Response response = exchange.response;
     // The loser of a conflict is an upload. As a page, it could read the web page's token.
     response.headers = {{"X-Content-Type-Options", "nosniff"},
                         {"Content-Security-Policy", "sandbox; script-src 'none'"}};
     const std::string path = http::percent_decode(request.path()).value_or("");
+    if (is_barrier(request)) response.headers["Syncline-Node"] = options.tag;
     if (!admit(request, path, response)) return;
-    if (is_fetch(request)) return fetch->answer(request, response);
+    if (is_barrier(request)) return barrier->answer(exchange);
+    if (is_fetch(request)) return fetch->answer(exchange);
     const std::string route =
         fmt::format("{} {}", request.method == "HEAD" ? "GET" : request.method, path);
-    if (route == "GET /healthz" || route == "POST /healthz") return health(request, response);
-    if (route == "GET /readyz") return ready(request, response);
-    if (route == "GET /metrics") return metrics(response);
-    if (route == "GET /v1/status") return show(StatusRequest{}, response);
-    if (route == "GET /v1/conflicts") return show(ConflictsRequest{}, response);
-    if (route == "POST /v1/wait") return wait(request, response);
-    if (route == "GET /v1/events") return events(request, response);
+    if (route == "GET /healthz" || route == "POST /healthz")
+      return ask(exchange, ReadyRequest{}, &Impl::health);
+    if (route == "GET /readyz") return ask(exchange, ReadyRequest{}, &Impl::ready);
+    if (route == "GET /metrics") return ask(exchange, StatusRequest{}, &Impl::metrics);
+    if (route == "GET /v1/status") return ask(exchange, StatusRequest{}, &Impl::show);
+    if (route == "GET /v1/conflicts") return ask(exchange, ConflictsRequest{}, &Impl::show);
+    if (route == "POST /v1/wait") return wait(exchange);
+    if (route == "GET /v1/events") return events(exchange);
     if (route == "GET /") return WebPage::send_page(response);
-    if (route == "POST /ui/ask") return page.ask(request, response);
-    if (route == "GET /ui/conflict") return page.send_conflict_side(request, response);
+    if (route == "POST /ui/ask") return page.ask(exchange);
+    if (route == "GET /ui/conflict") return page.send_conflict_side(exchange);
     http_reply_error(response, 404, Error::Code::not_found, "no such request; see: man synclined");
   }
 
@@ -94,32 +125,33 @@ struct HttpServer::Impl {
     return fetch && request.path().starts_with(HttpFetch::kPrefix);
   }
 
-  static std::string client_of(Request request) {
-    constexpr std::string_view mapped = "::ffff:";
-    return request.client.substr(request.client.starts_with(mapped) ? mapped.size() : 0);
-  }
+  bool is_barrier(Request request) const { return barrier && request.path() == HttpBarrier::kPath; }
 
   // True for a caller that needs no token. A service mesh hands strangers in from 127.0.0.6.
-  bool is_local(Request request) const {
-    const std::string host = client_of(request);
-    return local.is_loopback() || host == "127.0.0.1" || host == "::1";
+  bool is_local(const std::string& client) const {
+    return local.is_loopback() || client == "127.0.0.1" || client == "::1";
+  }
+
+  bool is_own_machine(const std::string& client) const override {
+    return is_local(client) || client == local.host;
+  }
+
+  bool has_token(Request request) const override {
+    const std::string token = bearer_token(request);
+    return !token.empty() && same_secret(token, options.token);
   }
 
   // A web server passes the health checks on for any visitor.
   bool gets_details(Request request) const {
-    return is_local(request) && !request.headers.contains("x-forwarded-for");
+    return is_local(request.client) && !request.headers.contains("x-forwarded-for");
   }
 
   // Returns whether the request may be answered. Otherwise the response says why not.
   bool admit(Request request, std::string_view path, Response response) const {
     if (path == "/healthz" || path == "/readyz") return true;
-    const bool open = is_local(request);
-    if (is_fetch(request) && (open || client_of(request) == local.host)) return true;
-    const std::string header = request.header("authorization");
-    constexpr std::string_view scheme = "Bearer ";
-    const std::string token = header.starts_with(scheme) ? header.substr(scheme.size()) : "";
+    if ((is_fetch(request) || is_barrier(request)) && is_own_machine(request.client)) return true;
     const bool of_page = path.starts_with("/ui/");
-    if (!of_page && !token.empty() && same_secret(token, options.token)) return true;
+    if (!of_page && has_token(request)) return true;
     if (!is_own_host(request.header("host"), local)) {
       http_reply_error(response, 403, Error::Code::refused,
                        "unknown Host: use the numeric address or localhost, or send the token from "
@@ -128,7 +160,8 @@ struct HttpServer::Impl {
     }
     // These name files in directories that other users of this machine cannot list.
     const bool is_private = path == "/v1/events" || path == "/v1/conflicts";
-    if (of_page ? page.knows(token) : path == "/" || (open && !is_private)) return true;
+    const bool is_open = path == "/" || (is_local(request.client) && !is_private);
+    if (of_page ? page.knows(bearer_token(request)) : is_open) return true;
     http_reply_error(
         response, 401, Error::Code::refused,
         of_page ? "open the address that `syncline ui` prints"
@@ -143,8 +176,16 @@ struct HttpServer::Impl {
            "\n";
   }
 
-  void health(Request request, Response response) {
-    const auto reply = bridge->ask(ReadyRequest{}, kAnswer);
+  // Asks the node, and has `write` turn the outcome into the response.
+  void ask(HttpExchange& exchange, ControlRequest question,
+           void (Impl::*write)(Request, Outcome, Response), milliseconds patience = kAnswer) {
+    exchange.ask_control(node, std::move(question), patience,
+                         [this, write, &exchange](Outcome reply) {
+                           (this->*write)(exchange.request, reply, exchange.response);
+                         });
+  }
+
+  void health(Request request, Outcome reply, Response response) {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->healthy ? 200 : 503;
     response.headers["Syncline-Node"] = options.tag;
@@ -154,8 +195,7 @@ struct HttpServer::Impl {
                          kText);
   }
 
-  void ready(Request request, Response response) {
-    const auto reply = bridge->ask(ReadyRequest{}, kAnswer);
+  void ready(Request request, Outcome reply, Response response) {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->ready ? 200 : 503;
     if (!state) return response.set_content("the node does not answer\n", kText);
@@ -171,8 +211,7 @@ struct HttpServer::Impl {
     response.set_content(text, kText);
   }
 
-  void metrics(Response response) {
-    const auto reply = bridge->ask(StatusRequest{}, kAnswer);
+  void metrics(Request, Outcome reply, Response response) {
     const auto* status = reply && *reply ? std::get_if<StatusReply>(&**reply) : nullptr;
     if (!status) return http_reply_silent(response);
     response.set_content(
@@ -180,92 +219,97 @@ struct HttpServer::Impl {
         "text/plain; version=0.0.4; charset=utf-8");
   }
 
-  void show(const ControlRequest& request, Response response, milliseconds patience = kAnswer) {
-    const auto reply = bridge->ask(request, patience);
-    if (!reply) return http_reply_silent(response);
-    if (!*reply)
-      return http_reply_error(response, http_status_of(reply->error().code), reply->error().code,
-                              reply->error().message);
-    std::string text = json_text(**reply);
+  void show(Request, Outcome outcome, Response response) {
+    const ControlReply* reply = reply_or_error(outcome, response);
+    if (!reply) return;
+    std::string text = json_text(*reply);
     if (text.size() > limits::control_reply_bytes)
       return http_reply_error(response, 500, Error::Code::full,
                               "the answer is too long to be sent");
     response.set_content(text + "\n", kJson);
   }
 
-  void events(Request request, Response response) {
-    const auto wanted = parse_events_query(request);
+  void events(HttpExchange& exchange) {
+    const auto wanted = parse_events_query(exchange.request);
     if (!wanted)
-      return http_reply_error(response, 400, wanted.error().code, wanted.error().message);
-    const HttpPermit permit(event_clients, kMaxEventClients);
-    if (!permit.got())
-      return http_reply_error(response, 503, Error::Code::busy,
+      return http_reply_error(exchange.response, 400, wanted.error().code, wanted.error().message);
+    if (!exchange.hold(event_clients))
+      return http_reply_error(exchange.response, 503, Error::Code::busy,
                               "too many clients wait for events; try again");
-    show(*wanted, response, kAnswer + milliseconds(wanted->timeout_ms));
+    ask(exchange, *wanted, &Impl::show, kAnswer + milliseconds(wanted->timeout_ms));
   }
 
-  void wait(Request request, Response response) {
-    const auto wanted = parse_wait(request.body);
+  void wait(HttpExchange& exchange) {
+    const auto wanted = parse_wait(exchange.request.body);
     if (!wanted)
-      return http_reply_error(response, 400, wanted.error().code, wanted.error().message);
-    const HttpPermit permit(waits, limits::http_waits);
-    if (!permit.got())
-      return http_reply_error(response, 503, Error::Code::busy,
+      return http_reply_error(exchange.response, 400, wanted.error().code, wanted.error().message);
+    if (!exchange.hold(waits))
+      return http_reply_error(exchange.response, 503, Error::Code::busy,
                               "too many waits at once; try again");
-    const auto reply = bridge->ask(*wanted, milliseconds(wanted->timeout_ms) + kWaitMargin);
-    if (!reply) return http_reply_silent(response);
-    if (!*reply)
-      return http_reply_error(response, http_status_of(reply->error().code), reply->error().code,
-                              reply->error().message);
-    const auto* result = std::get_if<WaitReply>(&**reply);
-    response.status = result && result->done ? 200 : result && !result->never.empty() ? 409 : 504;
-    response.set_content(json_text(**reply) + "\n", kJson);
+    ask(exchange, *wanted, &Impl::waited, milliseconds(wanted->timeout_ms) + kWaitMargin);
   }
 
-  Status listen() {
+  void waited(Request, Outcome outcome, Response response) {
+    const ControlReply* reply = reply_or_error(outcome, response);
+    if (!reply) return;
+    const auto* result = std::get_if<WaitReply>(reply);
+    response.status = result && result->done ? 200 : result && !result->never.empty() ? 409 : 504;
+    response.set_content(json_text(*reply) + "\n", kJson);
+  }
+
+  Status listen(const Post& post, BarrierSource* barriers) {
     const auto address = parse_address(options.listen);
     if (!address) return fail(Error::Code::invalid, "http: " + address.error().message);
-    const auto bound = server.bind(*address);
+    const std::vector<std::string> loopbacks = loopbacks_beside(*address);
+    const std::size_t files =
+        std::min(options.open_files, http_port::raise_open_files(options.open_files));
+    const auto each = HttpLimits::within(files / 2 / (1 + loopbacks.size()));
+    // The last quarter stays free for health checks.
+    if (barriers) barrier.emplace(*barriers, each.trusted * 3 / 4);
+    const auto bound = listeners.emplace_back(*this, post, each).bind(*address);
     if (!bound) return tl::unexpected(bound.error());
     local = *bound;
-    server.begin();
-    if (!local.is_wildcard() && local.host != "127.0.0.1" && local.host != "localhost")
-      add_loopback();
+    if (!local.is_wildcard() || listeners.front().share_port())
+      for (const std::string& host : loopbacks) add_loopback(host, post, each);
+    for (HttpListener& listener : listeners) listener.begin();
     return {};
   }
 
-  // The web server and the application ask there, whatever other address is set.
-  void add_loopback() {
-    loopback.emplace([this](Request request, Response response) { answer(request, response); });
-    if (const auto bound = loopback->bind({"127.0.0.1", local.port}); !bound)
-      return spdlog::warn("HTTP is only at {}: {}", local.text(), bound.error().message);
-    loopback->begin();
+  void add_loopback(const std::string& host, const Post& post, HttpLimits each) {
+    const auto bound =
+        listeners.emplace_back(*this, post, each).bind({host, local.port}, local.is_wildcard());
+    if (bound) return;
+    listeners.pop_back();
+    if (!local.is_wildcard())  // a wildcard still serves loopback, within a budget of its own
+      spdlog::warn("HTTP is only at {}: {}", local.text(), bound.error().message);
   }
 
-  Options options;
+  const Options options;
+  ControlHandler& node;
   Address local;
-  std::shared_ptr<HttpBridge> bridge;
   WebPage page;
   std::optional<HttpFetch> fetch;
-  std::atomic<std::size_t> waits{0}, event_clients{0};
-  HttpListener server{[this](Request request, Response response) { answer(request, response); }};
-  std::optional<HttpListener> loopback;
+  std::optional<HttpBarrier> barrier;
+  HttpQuota waits{limits::http_waits};
+  HttpQuota event_clients{kMaxEventClients};
+  std::list<HttpListener> listeners;
 };
 
 HttpServer::HttpServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 Result<std::unique_ptr<HttpServer>> HttpServer::start(const Options& options,
                                                       ControlHandler& handler, Post post,
-                                                      FileSource* files) {
-  auto impl = std::make_unique<Impl>(options, handler, std::move(post), files);
-  if (const Status bound = impl->listen(); !bound) return tl::unexpected(bound.error());
+                                                      FileSource* files, BarrierSource* barriers) {
+  auto impl = std::make_unique<Impl>(options, handler, files);
+  if (const Status bound = impl->listen(post, barriers); !bound)
+    return tl::unexpected(bound.error());
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(impl)));
 }
 
-HttpServer::~HttpServer() {
-  impl_->bridge->close();
-  impl_->server.end();
-  impl_->loopback.reset();
+HttpServer::~HttpServer() { impl_->listeners.clear(); }  // their threads use all the rest
+
+UnansweredBarriers HttpServer::unanswered_barriers() const {
+  return impl_->barrier ? impl_->barrier->unanswered() : UnansweredBarriers{};
 }
 
 UiReply HttpServer::open_page() { return impl_->page.open(impl_->local); }

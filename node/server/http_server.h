@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "node/server/barrier_source.h"
 #include "node/server/control_server.h"
 #include "protocol/error.h"
 
@@ -10,9 +11,8 @@ namespace syncline {
 
 class FileSource;
 
-// Serves health checks, metrics, status, events, wait, fetches and the web page over HTTP/1.1. The
-// ControlHandler answers all but fetches. Each connection carries one request, because an
-// idle one would hold a thread.
+// Serves health checks, metrics, status, events, wait, fetches, barriers and the web page over
+// HTTP/1.1. A waiting request holds no thread. The process must ignore SIGPIPE.
 class HttpServer {
  public:
   struct Options {
@@ -20,17 +20,21 @@ class HttpServer {
     // The bearer token. Required of callers from other machines; /healthz and /readyz never need
     // it.
     std::string token;
-    // Sent as the header Syncline-Node with /healthz. By it `syncline lb check` sees where a
-    // balancer sends a GET or a POST. Every visitor may read it.
+    // Sent as the header Syncline-Node with /healthz and /v1/barrier. By it `syncline lb check`
+    // sees where a balancer sends a GET or a POST. Every visitor may read it.
     std::string tag{};
+    // The process's limit of open files is raised towards this. Connections take at most half.
+    std::size_t open_files = 65536;
   };
   // Runs a function on the loop's thread soon. Called from any thread.
   using Post = std::function<void(std::function<void()>)>;
 
-  // Starts listening. Without `files` there is no /v1/fetch. Returns Error::busy if the port is in
-  // use. `handler` and `files` must outlive the server.
+  // Starts listening. Without `files` there is no /v1/fetch, and without `barriers` no /v1/barrier.
+  // Returns Error::busy if the port is in use. The handler and both sources must outlive the
+  // server.
   static Result<std::unique_ptr<HttpServer>> start(const Options& options, ControlHandler& handler,
-                                                   Post post, FileSource* files = nullptr);
+                                                   Post post, FileSource* files = nullptr,
+                                                   BarrierSource* barriers = nullptr);
   // Call on the loop thread, or after the loop has ended. Requests in progress get 503. Functions
   // that are already posted may still run, and do nothing.
   ~HttpServer();
@@ -39,6 +43,8 @@ class HttpServer {
 
   std::string local_address() const;  // the HOST:PORT actually bound
   UiReply open_page();                // makes a token for the web page
+  // Counts since the start. Thread-safe.
+  UnansweredBarriers unanswered_barriers() const;
 
  private:
   struct Impl;

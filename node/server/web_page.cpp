@@ -44,6 +44,9 @@ void refuse_page_request(http::Response& response, const Error& why) {
 
 }  // namespace
 
+WebPage::WebPage(ControlHandler& node, FileSource* files)
+    : node_(node), files_(files), requests_(kMaxPageRequests) {}
+
 UiReply WebPage::open(Address local) {
   Bytes noise(16, '\0');
   randombytes_buf(noise.data(), noise.size());
@@ -80,29 +83,38 @@ void WebPage::send_page(http::Response& response) {
                        "text/html; charset=utf-8");
 }
 
-void WebPage::ask(const http::Request& request, http::Response& response) {
-  const auto question = decode_request(request.body);
+void WebPage::ask(HttpExchange& exchange) {
+  http::Response& response = exchange.response;
+  const auto question = decode_request(exchange.request.body);
   if (!question) return refuse_page_request(response, question.error());
   if (!page_may_ask(*question))
     return refuse_page_request(response, {Error::Code::refused, "use the command line for this"});
-  const HttpPermit permit(requests_, kMaxPageRequests);
-  const auto reply = permit.got() ? bridge_->ask(*question, kPagePatience) : std::nullopt;
-  if (!reply) return http_reply_silent(response);
-  if (!*reply) return refuse_page_request(response, reply->error());
-  response.set_content(encode_reply(*reply), "application/json");
+  if (!exchange.hold(requests_)) return http_reply_silent(response);
+  exchange.ask_control(node_, *question, kPagePatience, [&response](const auto& reply) {
+    if (!reply) return http_reply_silent(response);
+    if (!*reply) return refuse_page_request(response, reply->error());
+    response.set_content(encode_reply(*reply), "application/json");
+  });
 }
 
-void WebPage::send_conflict_side(const http::Request& request, http::Response& response) {
-  const HttpPermit permit(requests_, kMaxPageRequests);
-  const ConflictShowRequest show{request.parameter("id").value_or("")};
-  const auto reply = permit.got() && files_ ? bridge_->ask(show, kPagePatience) : std::nullopt;
-  if (!reply) return http_reply_silent(response);
-  if (!*reply) return refuse_page_request(response, reply->error());
-  const auto bytes = read_side(std::get<ConflictShowReply>(**reply).conflict,
-                               request.parameter("side") == "loser");
-  if (!bytes) return refuse_page_request(response, bytes.error());
-  response.headers["Cache-Control"] = "no-store";
-  response.set_content(*bytes, "application/octet-stream");
+void WebPage::send_conflict_side(HttpExchange& exchange) {
+  if (!files_ || !exchange.hold(requests_)) return http_reply_silent(exchange.response);
+  const ConflictShowRequest show{exchange.request.parameter("id").value_or("")};
+  exchange.ask_control(node_, show, kPagePatience, [this, &exchange](const auto& reply) {
+    if (!reply) return http_reply_silent(exchange.response);
+    if (!*reply) return refuse_page_request(exchange.response, reply->error());
+    send_side(exchange, std::get<ConflictShowReply>(**reply).conflict);
+  });
+}
+
+void WebPage::send_side(HttpExchange& exchange, const ConflictEntry& conflict) {
+  const bool loser = exchange.request.parameter("side") == "loser";
+  exchange.read_disk([this, conflict, loser] { return read_side(conflict, loser); },
+                     [&response = exchange.response](Result<Bytes> bytes) {
+                       if (!bytes) return refuse_page_request(response, bytes.error());
+                       response.headers["Cache-Control"] = "no-store";
+                       response.set_content(*std::move(bytes), "application/octet-stream");
+                     });
 }
 
 Result<Bytes> WebPage::read_side(const ConflictEntry& conflict, bool loser) {

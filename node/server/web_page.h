@@ -2,8 +2,7 @@
 #include <deque>
 
 #include "node/server/file_source.h"
-#include "node/server/http_bridge.h"
-#include "node/server/http_message.h"
+#include "node/server/http_exchange.h"
 #include "protocol/address.h"
 
 namespace syncline {
@@ -14,9 +13,8 @@ namespace syncline {
 // end with the process: while the node is down, anybody can take its port and collect them.
 class WebPage {
  public:
-  // `files` may be null. It must outlive the page.
-  WebPage(std::shared_ptr<HttpBridge> bridge, FileSource* files)
-      : bridge_(std::move(bridge)), files_(files) {}
+  // `files` may be null. Both must outlive the page.
+  WebPage(ControlHandler& node, FileSource* files);
 
   // Makes a token, and returns the page's address with it.
   UiReply open(Address local);
@@ -24,19 +22,20 @@ class WebPage {
 
   static void send_page(http::Response& response);
   // The caller of these two has checked the token.
-  void ask(const http::Request& request, http::Response& response);
-  void send_conflict_side(const http::Request& request, http::Response& response);
+  void ask(HttpExchange& exchange);
+  void send_conflict_side(HttpExchange& exchange);
 
  private:
   struct Token {
     std::string secret;
     std::chrono::steady_clock::time_point expires;
   };
+  void send_side(HttpExchange& exchange, const ConflictEntry& conflict);
   Result<Bytes> read_side(const ConflictEntry& conflict, bool loser);
 
-  const std::shared_ptr<HttpBridge> bridge_;
+  ControlHandler& node_;
   FileSource* const files_;
-  std::atomic<std::size_t> requests_{0};
+  HttpQuota requests_;
   mutable std::mutex mutex_;
   std::deque<Token> tokens_;
 };

@@ -1,6 +1,7 @@
 // Text from users, applications and HTTP clients.
 #include <sodium.h>
 
+#include "node/server/http_barrier.h"
 #include "node/server/http_message.h"
 #include "protocol/address.h"
 #include "protocol/codec.h"
@@ -92,11 +93,22 @@ bool run_http(BytesView input) {
   for (const std::string& text :
        {http::percent_decode(request.path()).value_or(""), request.parameter("path").value_or("")})
     require(text.find('\0') == Bytes::npos, "a path holds no NUL");
+  const Visit visit = visit_of(request);
+  require(visit.kind == Visit::Kind::read || !request.header("syncline-method").empty(),
+          "only a method makes a visit a write");
+  if (!parser.may_keep_alive()) return true;
+  require(!request.headers.contains("transfer-encoding"), "a chunked request is the last one");
+  http::RequestParser again(kBodyBytes);
+  again.feed(Bytes(input) + "G");
+  require(!again.may_keep_alive(), "a pipelined request ends the connection");
   return true;
 }
 
 Seeds http_seeds() {
   return {"GET /v1/fetch/a%20b?x=1&path=c+%2F HTTP/1.1\r\nHost: localhost\r\n\r\n",
+          "GET /v1/barrier?long=1 HTTP/1.1\r\nSyncline-Client: 192.0.2.7, ::1\r\n"
+          "Syncline-Agent: curl\r\nSyncline-Method: PUT\r\nSyncline-Type: multipart/mixed\r\n"
+          "Syncline-Length: 65536\r\n\r\n",
           "POST /v1/wait HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}",
           "POST /v1/wait HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"};
 }

@@ -4,6 +4,7 @@
 #include <httplib.h>
 
 #include <atomic>
+#include <list>
 #include <thread>
 
 #include "node/server/file_source.h"
@@ -12,6 +13,7 @@
 #include "protocol/limits.h"
 #include "tests/memory_disk/file_system_memory.h"
 #include "tests/unit/node/loop/loop_support.h"
+#include "tests/unit/node/server/raw_client.h"
 
 namespace syncline::http_fetch_cases {
 namespace {
@@ -30,6 +32,11 @@ class FakeSource : public FileSource {
   Result<std::unique_ptr<File>> open(const std::string& folder, std::string& path) override {
     if (folder != "media") return fail(Error::Code::refused, "no such folder");
     if (path.starts_with(".") || !is_canonical_path(path)) return fail(Error::Code::refused, "no");
+    if (path == "stuck") {
+      disk_is_stuck.set_value();
+      disk_goes_on.get_future().wait();
+    }
+    if (path == "throws") throw std::runtime_error("out of order");
     return disk.open(path);
   }
   void find(const std::string&, const std::string& path, FindAnswer answer) override {
@@ -50,6 +57,8 @@ class FakeSource : public FileSource {
   }
 
   MemoryFileSystem disk{[] { return kMtimeNs; }};
+  std::promise<void> disk_is_stuck;
+  std::promise<void> disk_goes_on;
   std::mutex mutex;
   std::condition_variable changed;
   std::vector<FindAnswer> kept;
@@ -112,7 +121,7 @@ TEST_F(HttpFetchTest, the_node_serves_no_files) {
     EXPECT_EQ(client().Get(path)->status, 404) << path;
 }
 
-TEST_F(HttpFetchTest, readers_that_wait_leave_threads_for_others) {
+TEST_F(HttpFetchTest, readers_that_wait_leave_room_for_others) {
   source_.put("a", "x");
   std::atomic<std::size_t> turned_away{0}, done{0};
   std::vector<std::thread> waiting;
@@ -131,6 +140,32 @@ TEST_F(HttpFetchTest, readers_that_wait_leave_threads_for_others) {
   });
   for (auto& thread : waiting) thread.join();
   EXPECT_EQ(done, limits::http_finds);
+}
+
+TEST_F(HttpFetchTest, one_visitor_leaves_room_for_others) {
+  const std::string at = server_->local_address();
+  const std::string greedy = "X-Forwarded-For: 192.0.2.66, 10.0.0.1\r\n";
+  std::list<RawClient> waiting;
+  while (waiting.size() < limits::http_finds * 3 / 4)
+    waiting.emplace_back(at).say("GET /v1/fetch/media/slow HTTP/1.1\r\n" + greedy + "\r\n");
+  source_.wait_for_kept(waiting.size());
+  EXPECT_THAT(RawClient(at).get("/v1/fetch/media/nothing", greedy), HasSubstr(" 503 "));
+  EXPECT_THAT(RawClient(at).get("/v1/fetch/media/nothing", "X-Forwarded-For: 192.0.2.7\r\n"),
+              HasSubstr(" 204 "));
+}
+
+TEST_F(HttpFetchTest, a_slow_disk_delays_no_health_check) {
+  RawClient reader(server_->local_address());
+  reader.say("GET /v1/fetch/media/stuck HTTP/1.1\r\n\r\n");
+  source_.disk_is_stuck.get_future().wait();
+  EXPECT_THAT(RawClient(server_->local_address()).get("/readyz"), HasSubstr(" 200 "));
+  source_.disk_goes_on.set_value();
+  EXPECT_THAT(reader.hear(), HasSubstr(" 204 "));
+}
+
+TEST_F(HttpFetchTest, an_exception_ends_only_its_request) {
+  EXPECT_EQ(get("throws")->status, 500);
+  EXPECT_EQ(get("nothing")->status, 204);
 }
 
 TEST_F(HttpFetchTest, requests_are_counted) {

@@ -45,6 +45,29 @@ TEST(HttpMessage, a_request_may_come_in_any_pieces) {
   }
 }
 
+TEST(HttpMessage, only_a_request_with_a_certain_end_keeps_its_connection) {
+  const auto keeps = [](std::string_view text, std::size_t piece) {
+    RequestParser parser(kBodyBytes);
+    State state = State::in_head;
+    for (std::size_t at = 0; at < text.size() && parser.wants_more(); at += piece)
+      state = parser.feed(text.substr(at, piece));
+    return state == State::complete && parser.may_keep_alive();
+  };
+  for (const char* good :
+       {"GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n",
+        "POST / HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}"})
+    EXPECT_TRUE(keeps(good, 1) && keeps(good, 1000)) << good;
+  for (const char* bad :
+       {"GET / HTTP/1.0\r\n\r\n", "GET / HTTP/1.1\r\nConnection: close\r\n\r\n",
+        "GET / HTTP/1.1\r\n\r\nG", "GET / HTTP/1.1\nA: b\n\n", "CONNECT a:1 HTTP/1.1\r\n\r\n",
+        "GET / HTTP/1.1\r\nA: b\rXContent-Length: 1\r\n\r\nG",
+        "GET / HTTP/1.1\r\nContent-Length : 1\r\n\r\n",
+        "GET / HTTP/1.1\r\nConnection: upgrade\r\nUpgrade: h2c\r\n\r\n",
+        "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+        "POST / HTTP/1.1\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"})
+    EXPECT_FALSE(keeps(bad, 1000)) << bad;
+}
+
 TEST(HttpMessage, malformed_and_long_requests_are_refused) {
   for (const char* bad : {"nonsense\r\n\r\n", "GET /a b HTTP/1.1\r\n\r\n",
                           "POST / HTTP/1.1\r\nContent-Length: -1\r\n\r\n",

@@ -2,21 +2,18 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <httplib.h>
-#include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <chrono>
-#include <filesystem>
-#include <future>
 #include <nlohmann/json.hpp>
 
 #include "node/server/http_server.h"
-#include "node/server/http_server_pool.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
 #include "tests/unit/node/loop/loop_support.h"
+#include "tests/unit/node/server/raw_client.h"
 
 namespace syncline::http_cases {
 namespace {
@@ -24,16 +21,9 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-sockaddr_in loopback_port(const std::string& address) {
-  sockaddr_in out{};
-  out.sin_family = AF_INET, out.sin_port = htons(parse_address(address)->port),
-  out.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return out;
-}
-
 // accept() fails there from now on, as it does now and then when the system is short of something.
 void break_listener(const std::string& address) {
-  const sockaddr_in wanted = loopback_port(address);
+  const sockaddr_in wanted = ipv4_address("127.0.0.1", parse_address(address)->port);
   for (int fd = 3; fd < 1024; ++fd) {
     sockaddr_in bound{};
     int listens = 0;
@@ -44,37 +34,6 @@ void break_listener(const std::string& address) {
       ::shutdown(fd, SHUT_RDWR);
   }
 }
-
-// A client that says what it likes.
-class RawClient {
- public:
-  explicit RawClient(const std::string& server) {
-    const sockaddr_in to = loopback_port(server);
-    EXPECT_EQ(::connect(fd_, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
-  }
-  ~RawClient() { ::close(fd_); }
-  RawClient(const RawClient&) = delete;
-  RawClient& operator=(const RawClient&) = delete;
-
-  // False: it was cut off.
-  bool say(std::string_view text) {
-    return ::send(fd_, text.data(), text.size(), MSG_NOSIGNAL) >= 0;
-  }
-  std::string hear() {
-    std::string out(4096, '\0');
-    out.resize(
-        static_cast<std::size_t>(std::max<ssize_t>(::recv(fd_, out.data(), out.size(), 0), 0)));
-    return out;
-  }
-  // True: the server has had enough before `most` times.
-  bool repeat_until_cut(const std::string& text, int most, std::chrono::milliseconds pause = {}) {
-    while (most > 0 && say(text)) --most, std::this_thread::sleep_for(pause);
-    return most > 0;
-  }
-
- private:
-  const int fd_ = ::socket(AF_INET, SOCK_STREAM, 0);
-};
 
 class HttpServerTest : public ::testing::Test {
  protected:
@@ -203,12 +162,13 @@ TEST_F(HttpServerTest, what_is_not_offered_is_not_found) {
   start();
   EXPECT_EQ(client().Get("/nothing")->status, 404);
   EXPECT_EQ(client().Get("/v1/wait")->status, 404);
+  EXPECT_EQ(client().Get("/v1/barrier")->status, 404);  // this server has no BarrierSource
   EXPECT_EQ(client().Get("/v1/file/a")->status, 404);
   EXPECT_EQ(client().Post("/v1/status", "", "text/plain")->status, 404);
 }
 
 // Uploads that wait must not make a balancer believe that the node is dead.
-TEST_F(HttpServerTest, waits_leave_threads_for_health_checks) {
+TEST_F(HttpServerTest, waits_leave_room_for_health_checks) {
   start();
   std::vector<std::thread> waiting;
   std::atomic<std::size_t> turned_away{0}, done{0};
@@ -367,60 +327,6 @@ TEST_F(HttpServerTest, a_silent_loop_is_not_healthy) {
       [&] { EXPECT_TRUE(slow.repeat_until_cut("a", 1000, std::chrono::milliseconds(10))); });
   EXPECT_EQ(client().Get("/healthz")->status, 503);
   trickle.join();
-}
-
-std::ptrdiff_t threads() {
-  return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
-}
-
-TEST(HttpPoolTest, what_a_burst_took_is_given_back) {
-  std::thread([] {}).join();  // with the first thread, TSan starts one of its own
-  const std::ptrdiff_t before = threads();
-  HttpPool pool;
-  std::promise<void> over;
-  const auto wait = [end = over.get_future().share()] { end.wait(); };
-  constexpr std::ptrdiff_t burst = 3 * HttpPool::kIdleThreads;
-  for (std::ptrdiff_t i = 0; i < burst; ++i) ASSERT_TRUE(pool.enqueue(wait));
-  EXPECT_GT(threads(), before + std::ptrdiff_t{HttpPool::kIdleThreads});
-  over.set_value();
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-  while (threads() > before + std::ptrdiff_t{HttpPool::kIdleThreads}) {
-    ASSERT_LT(std::chrono::steady_clock::now(), deadline) << threads() << " threads stay";
-    std::this_thread::yield();
-  }
-}
-
-// No thread can be made while it lives: none has room for such a stack.
-class NoThreads {
- public:
-  NoThreads() {
-    pthread_getattr_default_np(&old_);
-    pthread_attr_t huge = old_;
-    pthread_attr_setstacksize(&huge, std::size_t{1} << 47);
-    EXPECT_EQ(pthread_setattr_default_np(&huge), 0);
-  }
-  ~NoThreads() { pthread_setattr_default_np(&old_); }
-  NoThreads(const NoThreads&) = delete;
-  NoThreads& operator=(const NoThreads&) = delete;
-
- private:
-  pthread_attr_t old_;
-};
-
-TEST(HttpPoolTest, does_with_the_threads_that_there_are) {
-  HttpPool pool;
-  std::promise<void> over, done;
-  {
-    const NoThreads none;
-    EXPECT_FALSE(pool.enqueue([] { FAIL(); }));
-  }
-  EXPECT_TRUE(pool.enqueue([&] { over.get_future().wait(); }));
-  {
-    const NoThreads more;
-    EXPECT_TRUE(pool.enqueue([&] { done.set_value(); }));
-  }
-  over.set_value();
-  done.get_future().wait();
 }
 
 }  // namespace

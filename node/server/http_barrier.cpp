@@ -1,0 +1,91 @@
+#include "node/server/http_barrier.h"
+
+#include <xxhash.h>
+
+#include <charconv>
+
+namespace syncline {
+namespace {
+
+// The core answers within 0.9 s and 30 s. The hooks give up after 1 s and 35 s.
+constexpr std::chrono::milliseconds kBarrierPatience{950};
+constexpr std::chrono::milliseconds kLongBarrierPatience{31'000};
+constexpr std::uint64_t kUploadBytes = 64 * 1024;
+constexpr std::string_view kRefusedAgent = "syncline-lb-check/refuse";
+constexpr const char* kNginxCurrent = "@syncline_current";
+constexpr const char* kNginxLong = "@syncline_long";
+
+// A length that is no number, such as "chunked", is unknown.
+bool is_large_or_unknown(const std::string& length) {
+  if (length.empty()) return false;
+  std::uint64_t bytes = 0;
+  const auto [end, error] = std::from_chars(length.data(), length.data() + length.size(), bytes);
+  return error != std::errc{} || end != length.data() + length.size() || bytes >= kUploadBytes;
+}
+
+Visit::Kind kind_of_visit(const http::Request& request) {
+  const std::string method = request.header("syncline-method");
+  if (method.empty() || method == "GET" || method == "HEAD" || method == "OPTIONS")
+    return Visit::Kind::read;
+  const std::string type = http::lower_case(request.header("syncline-type"));
+  if (type.starts_with("multipart/") || type.find("octet-stream") != std::string::npos ||
+      is_large_or_unknown(request.header("syncline-length")))
+    return Visit::Kind::upload;
+  return Visit::Kind::write;
+}
+
+// nginx copies Content-Type and Cache-Control across X-Accel-Redirect into the site's answer. So
+// the answers that let the request go on have neither.
+void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
+  using Outcome = BarrierResult::Outcome;
+  http::Response& response = exchange.response;
+  if (result.outcome == Outcome::refused) {
+    response.status = 503;
+    response.headers["Retry-After"] = "1";
+    return response.set_content(result.reason + "\n", "text/plain; charset=utf-8");
+  }
+  const bool again = result.outcome == Outcome::ask_again;
+  response.status = again ? 202 : 204;
+  if (exchange.request.header("syncline-resume") == kNginxCurrent)
+    response.headers["X-Accel-Redirect"] = again ? kNginxLong : kNginxCurrent;
+  if (again) return;
+  response.headers["Syncline-Barrier"] = result.outcome == Outcome::current ? "current"
+                                         : result.outcome == Outcome::off   ? "off"
+                                                                            : "stale";
+}
+
+}  // namespace
+
+Visit visit_of(const http::Request& request) {
+  const std::string client = http::first_of_list(request.header("syncline-client")) + "\n" +
+                             request.header("syncline-agent");
+  return {.client = XXH3_64bits(client.data(), client.size()),
+          .kind = kind_of_visit(request),
+          .may_wait_long = request.parameter("long") == "1"};
+}
+
+void HttpBarrier::answer(HttpExchange& exchange) {
+  if (exchange.request.header("syncline-agent").starts_with(kRefusedAgent))
+    return write_barrier(exchange, {BarrierResult::Outcome::refused, "refused for lb check"});
+  const Visit visit = visit_of(exchange.request);
+  if (!exchange.hold(waiting_))
+    return write_barrier(exchange, give_up(visit, "too many barriers wait at once"));
+  exchange.ask<BarrierResult>(
+      [this, visit](BarrierAnswer answer) { source_.enter(visit, std::move(answer)); },
+      visit.may_wait_long ? kLongBarrierPatience : kBarrierPatience,
+      [this, visit, &exchange](const std::optional<BarrierResult>& result) {
+        write_barrier(exchange, result ? *result : give_up(visit, "the node does not answer"));
+      });
+}
+
+// Decides as a hook does whose node is silent.
+BarrierResult HttpBarrier::give_up(const Visit& visit, const char* reason) {
+  if (visit.kind == Visit::Kind::upload) {
+    ++refused_;
+    return {BarrierResult::Outcome::refused, reason};
+  }
+  ++stale_;
+  return {BarrierResult::Outcome::stale, reason};
+}
+
+}  // namespace syncline

@@ -1,0 +1,17 @@
+#pragma once
+#include <uv.h>
+
+#include <cstddef>
+
+// What the HTTP port needs from the system, beyond libuv.
+namespace syncline::http_port {
+
+// Keeps other users' programs off the port. Call before binding.
+void make_exclusive(uv_os_fd_t socket);
+// Lets this user listen on a wildcard and on loopback at one port. Both sockets need the call.
+// Returns false where the system cannot do that safely.
+bool share(uv_os_fd_t socket);
+// Raises the process's limit of open files towards `wanted`, and returns the limit.
+std::size_t raise_open_files(std::size_t wanted);
+
+}  // namespace syncline::http_port

@@ -1,0 +1,293 @@
+// Tests GET /v1/barrier, keep-alive and the limits on connections, over real sockets.
+#include "node/server/http_barrier.h"
+
+#include <gmock/gmock.h>
+#include <sys/resource.h>
+#include <xxhash.h>
+
+#include <filesystem>
+#include <list>
+
+#include "node/server/http_budget.h"
+#include "node/server/http_server.h"
+#include "tests/unit/node/loop/loop_support.h"
+#include "tests/unit/node/server/raw_client.h"
+
+namespace syncline::http_barrier_cases {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+using Outcome = BarrierResult::Outcome;
+
+const std::string kBarrier = "GET /v1/barrier HTTP/1.1\r\n\r\n";
+const std::string kLongBarrier = "GET /v1/barrier?long=1 HTTP/1.1\r\n\r\n";
+const std::string kUpload = "Syncline-Method: PUT\r\nSyncline-Length: chunked\r\n";
+const std::string kToken = "Authorization: Bearer s3cret\r\n";
+const std::string kNginx = "Syncline-Resume: @syncline_current\r\n";
+
+auto has_status(int status) { return StartsWith("HTTP/1.1 " + std::to_string(status) + " "); }
+auto has_header(const std::string& line) { return HasSubstr("\r\n" + line + "\r\n"); }
+
+Visit visit_with(std::map<std::string, std::string> headers) {
+  http::Request request;
+  request.headers = std::move(headers);
+  return visit_of(request);
+}
+
+TEST(HttpVisit, the_method_and_the_body_give_the_kind) {
+  const auto kind = [](const char* method, const char* type, const char* length) {
+    return visit_with(
+               {{"syncline-method", method}, {"syncline-type", type}, {"syncline-length", length}})
+        .kind;
+  };
+  for (const char* method : {"", "GET", "HEAD", "OPTIONS"})
+    EXPECT_EQ(kind(method, "multipart/form-data", "chunked"), Visit::Kind::read) << method;
+  for (const char* length : {"", "0", "65535"})
+    EXPECT_EQ(kind("POST", "application/json", length), Visit::Kind::write) << length;
+  for (const char* length : {"65536", "chunked", "-1", "1x", "99999999999999999999999"})
+    EXPECT_EQ(kind("DELETE", "", length), Visit::Kind::upload) << length;
+  for (const char* type : {"Multipart/Form-Data; boundary=a", "application/offset+octet-stream"})
+    EXPECT_EQ(kind("PATCH", type, "1"), Visit::Kind::upload) << type;
+}
+
+TEST(HttpVisit, the_first_address_and_the_agent_name_the_client) {
+  const std::string_view named = "192.0.2.7\nFirefox";
+  for (const char* chain : {"192.0.2.7", "192.0.2.7, 10.0.0.1", "192.0.2.7 ,::1", ", 192.0.2.7"})
+    EXPECT_EQ(visit_with({{"syncline-client", chain}, {"syncline-agent", "Firefox"}}).client,
+              XXH3_64bits(named.data(), named.size()))
+        << chain;
+}
+
+// Keeps the long barriers waiting, and answers the others with `outcome`.
+class FakeBarriers : public BarrierSource {
+ public:
+  void enter(const Visit& visit, BarrierAnswer answer) override {
+    ++entered;
+    if (!visit.may_wait_long) return answer({outcome, "web2 is behind"});
+    kept.push_back(std::move(answer));
+    ++waiting;
+    waiting.notify_all();
+  }
+  void wait_for(std::size_t count) {
+    for (std::size_t now = waiting; now < count; now = waiting) waiting.wait(now);
+  }
+
+  std::atomic<Outcome> outcome{Outcome::current};
+  std::atomic<std::size_t> entered{0};
+  std::atomic<std::size_t> waiting{0};
+  std::vector<BarrierAnswer> kept;
+};
+
+std::size_t entries_of(const char* directory) {
+  return static_cast<std::size_t>(
+      std::distance(std::filesystem::directory_iterator(directory), {}));
+}
+
+class HttpBarrierTest : public ::testing::Test {
+ protected:
+  ~HttpBarrierTest() override {
+    loop_.run([&] { server_.reset(); });
+  }
+  void start(const std::string& listen = "127.0.0.1:0", std::size_t open_files = 65536) {
+    auto server = HttpServer::start(
+        {listen, "s3cret", "0a1b", open_files}, node_,
+        [this](auto job) { loop_.post(std::move(job)); }, nullptr, &barriers_);
+    ASSERT_TRUE(server) << server.error().message;
+    server_ = *std::move(server);
+    at_ = server_->local_address();
+  }
+  void release_barriers() {
+    loop_.run([&] {
+      for (const auto& answer : std::exchange(barriers_.kept, {})) answer({});
+    });
+  }
+
+  static constexpr std::size_t kLongName = 8 << 20;  // more than a socket takes at once
+  FakeNode node_{[](const ControlRequest& request) -> std::optional<Result<ControlReply>> {
+    if (std::holds_alternative<ReadyRequest>(request))
+      return ControlReply(ReadyReply{.ready = true, .reason = {}, .unhealthy = {}, .folders = {}});
+    StatusReply status;
+    status.node.assign(kLongName, '~');
+    return ControlReply(status);
+  }};
+  FakeBarriers barriers_;
+  LoopThread loop_;
+  std::unique_ptr<HttpServer> server_;
+  std::string at_;
+};
+
+TEST_F(HttpBarrierTest, one_connection_gets_every_outcome) {
+  start();
+  RawClient client(at_);
+  for (const auto& [outcome, word] :
+       {std::pair{Outcome::current, "current"}, {Outcome::stale, "stale"}, {Outcome::off, "off"}}) {
+    barriers_.outcome = outcome;
+    EXPECT_THAT(client.get("/v1/barrier"),
+                AllOf(has_status(204), has_header(std::string("Syncline-Barrier: ") + word),
+                      has_header("Syncline-Node: 0a1b"), Not(HasSubstr("X-Accel"))));
+    EXPECT_THAT(client.get("/v1/barrier", kNginx),
+                has_header("X-Accel-Redirect: @syncline_current"));
+  }
+  EXPECT_THAT(client.get("/v1/barrier", "Syncline-Resume: /secret\r\n"), Not(HasSubstr("X-Accel")));
+  barriers_.outcome = Outcome::ask_again;
+  EXPECT_THAT(client.get("/v1/barrier", kNginx),
+              AllOf(has_status(202), has_header("X-Accel-Redirect: @syncline_long")));
+  barriers_.outcome = Outcome::refused;
+  EXPECT_THAT(client.get("/v1/barrier", kNginx),
+              AllOf(has_status(503), has_header("Retry-After: 1"), EndsWith("web2 is behind\n"),
+                    Not(HasSubstr("X-Accel"))));
+}
+
+TEST_F(HttpBarrierTest, lb_check_is_refused_and_not_counted) {
+  start();
+  EXPECT_THAT(RawClient(at_).get("/v1/barrier", "Syncline-Agent: syncline-lb-check/refuse 1\r\n"),
+              has_status(503));
+  EXPECT_EQ(barriers_.entered, 0u);
+  EXPECT_EQ(server_->unanswered_barriers().refused, 0u);
+}
+
+TEST_F(HttpBarrierTest, only_other_machines_need_the_token) {
+  start("0.0.0.0:0");
+  EXPECT_THAT(RawClient(at_).get("/v1/barrier", "Host: shop.example\r\n"), has_status(204));
+  RawClient stranger(at_, "127.0.0.6");
+  EXPECT_THAT(stranger.get("/v1/barrier", kToken), has_status(204));
+  EXPECT_THAT(stranger.get("/v1/barrier"), has_status(401));
+}
+
+TEST_F(HttpBarrierTest, a_stalled_node_refuses_only_uploads) {
+  start();
+  std::promise<void> go_on;
+  loop_.post([&] { go_on.get_future().wait(); });
+  RawClient reader(at_);
+  reader.say(kBarrier);
+  EXPECT_THAT(RawClient(at_).get("/v1/barrier", kUpload), has_status(503));
+  EXPECT_THAT(reader.hear(), AllOf(has_status(204), has_header("Syncline-Barrier: stale")));
+  go_on.set_value();
+  loop_.run([] {});
+  EXPECT_EQ(barriers_.entered, 0u);  // or the core would count them again
+  EXPECT_EQ(server_->unanswered_barriers().stale, 1u);
+  EXPECT_EQ(server_->unanswered_barriers().refused, 1u);
+}
+
+TEST_F(HttpBarrierTest, thousands_wait_without_threads) {
+  start();
+  rlimit files{};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  const std::size_t count = std::min<std::size_t>(4000, files.rlim_cur / 4);
+  const std::size_t threads = entries_of("/proc/self/task");
+  std::list<RawClient> clients;
+  while (clients.size() < count) clients.emplace_back(at_).say(kLongBarrier);
+  barriers_.wait_for(count);
+  EXPECT_LE(entries_of("/proc/self/task"), threads);
+  EXPECT_THAT(RawClient(at_).get("/readyz"), has_status(200));
+  release_barriers();
+  for (RawClient& client : clients) ASSERT_THAT(client.hear(), has_status(204));
+}
+
+TEST_F(HttpBarrierTest, local_callers_cannot_lock_out_health_checks) {
+  start("127.0.0.1:0", 144);
+  const std::size_t connections = HttpLimits::within(72).trusted;
+  std::list<RawClient> waiting;
+  while (waiting.size() < connections * 3 / 4) waiting.emplace_back(at_).say(kLongBarrier);
+  barriers_.wait_for(waiting.size());
+  EXPECT_THAT(RawClient(at_).get("/v1/barrier?long=1", kUpload), has_status(503));
+  std::list<RawClient> idle;
+  while (idle.size() < connections) idle.emplace_back(at_);
+  EXPECT_TRUE(idle.front().is_closed());
+  EXPECT_THAT(RawClient(at_).get("/readyz"), has_status(200));
+  release_barriers();
+  for (RawClient& client : waiting) EXPECT_THAT(client.hear(), has_status(204));
+}
+
+TEST_F(HttpBarrierTest, strangers_displace_only_their_like) {
+  start("0.0.0.0:0", 1152);
+  const HttpLimits most = HttpLimits::within(288);
+  const char* outside = "127.0.0.2";
+  RawClient local(at_);
+  RawClient balancer(at_, "127.0.0.3", outside);
+  RawClient web_server(at_, "127.0.1.1", outside);  // shares its address with a stranger
+  EXPECT_THAT(web_server.get("/v1/barrier", kToken), has_status(204));
+  const std::size_t files = entries_of("/proc/self/fd");
+  std::list<RawClient> strangers;
+  while (strangers.size() <= most.per_stranger) strangers.emplace_back(at_, "127.0.1.1", outside);
+  EXPECT_TRUE(strangers.front().is_closed());
+  for (int host = 2; host < 12; ++host)
+    for (std::size_t i = 0; i < most.per_stranger; ++i)
+      strangers.emplace_back(at_, ("127.0.1." + std::to_string(host)).c_str(), outside);
+  RawClient last(at_, "127.0.0.3", outside);
+  for (RawClient* client : {&last, &local, &balancer, &web_server})
+    EXPECT_THAT(client->get("/readyz"), has_status(200));
+  EXPECT_LE(entries_of("/proc/self/fd"), files + strangers.size() + 1 + most.strangers);
+}
+
+TEST_F(HttpBarrierTest, a_wildcard_has_a_second_socket_for_loopback_and_no_second_node) {
+  start("0.0.0.0:0");
+  const sockaddr_in wanted = ipv4_address("127.0.0.1", parse_address(at_)->port);
+  int sockets = 0;
+  for (int fd = 3; fd < 1024; ++fd) {
+    sockaddr_in bound{};
+    socklen_t size = sizeof bound;
+    sockets += ::getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size) == 0 &&
+               bound.sin_port == wanted.sin_port && bound.sin_addr.s_addr == wanted.sin_addr.s_addr;
+  }
+  EXPECT_EQ(sockets, 1);
+  for (const std::string& taken : {at_, "127.0.0.1" + at_.substr(at_.find(':'))}) {
+    const auto second = HttpServer::start({taken, "t"}, node_, [](auto) {});
+    ASSERT_FALSE(second) << taken;
+    EXPECT_EQ(second.error().code, Error::Code::busy);
+  }
+}
+
+TEST_F(HttpBarrierTest, a_client_that_hangs_up_frees_its_connection) {
+  start();
+  RawClient gone(at_);
+  gone.say(kLongBarrier);
+  gone.say_no_more();
+  RawClient listening(at_);
+  listening.say(kBarrier);
+  listening.say_no_more();
+  EXPECT_THAT(listening.hear(), has_status(204));
+  EXPECT_TRUE(gone.is_closed());
+  release_barriers();  // harmless
+  EXPECT_THAT(RawClient(at_).get("/v1/barrier"), has_status(204));
+}
+
+TEST_F(HttpBarrierTest, a_pipelined_request_is_never_answered) {
+  start();
+  RawClient at_once(at_);
+  at_once.say(kBarrier + kBarrier);
+  EXPECT_THAT(at_once.hear(), AllOf(has_status(204), has_header("Connection: close")));
+  EXPECT_TRUE(at_once.is_closed());
+  RawClient later(at_);
+  later.say(kLongBarrier);
+  barriers_.wait_for(1);
+  later.say(kBarrier);
+  RawClient(at_).get("/readyz");  // by now the server has read the line above
+  release_barriers();
+  EXPECT_THAT(later.hear(), AllOf(has_status(204), has_header("Connection: close")));
+  EXPECT_TRUE(later.is_closed());
+  EXPECT_EQ(barriers_.entered, 2u);
+}
+
+TEST_F(HttpBarrierTest, a_connection_goes_on_after_a_long_answer_and_after_head) {
+  start();
+  RawClient client(at_);
+  std::string answer = client.get("/v1/status");
+  while (!answer.ends_with("}\n")) {
+    const std::string piece = client.hear();
+    ASSERT_FALSE(piece.empty());
+    answer += piece;
+  }
+  EXPECT_EQ(std::ranges::count(answer, '~'), std::ptrdiff_t{kLongName});
+  client.say("HEAD /readyz HTTP/1.1\r\n\r\n");
+  EXPECT_THAT(client.hear(), AllOf(has_status(200), EndsWith("\r\n\r\n")));
+  EXPECT_THAT(client.get("/v1/barrier", "Connection: close\r\n"), has_status(204));
+  EXPECT_TRUE(client.is_closed());
+}
+
+}  // namespace
+}  // namespace syncline::http_barrier_cases
