@@ -163,7 +163,6 @@ std::vector<ServerGroup> group_servers(const std::vector<LbServer>& servers) {
 }
 
 void note_guessed_prefixes(const LbOptions& o, LbPart& part) {
-  if (o.app_server == LbProgram::iis) return;  // its part uses no prefix
   for (const LbFolder& folder : o.folders) {
     if (!folder.uri_is_guess) continue;
     part.notes.push_back(
@@ -175,7 +174,6 @@ void note_guessed_prefixes(const LbOptions& o, LbPart& part) {
 
 // With a wrong path, fetch on miss would hand fresh uploads to the application without an error.
 void note_paths(const LbOptions& o, LbPart& part) {
-  if (o.app_server == LbProgram::iis) return;  // it gets no fetch on miss
   for (const LbFolder& folder : o.folders)
     part.notes.push_back(fmt::format(
         "Only for servers that have {}. On any other, run `syncline lb` there.", folder.path));
@@ -183,6 +181,7 @@ void note_paths(const LbOptions& o, LbPart& part) {
 
 std::string comment_of(const LbPart& part, std::string_view text) {
   if (part.file.ends_with(".config")) return fmt::format("<!-- {} -->\n", text);
+  if (part.file.ends_with(".cs")) return fmt::format("// {}\n", text);
   return fmt::format("{} {}\n", part.file.ends_with(".lua") ? "--" : "#", text);
 }
 
@@ -208,7 +207,11 @@ std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain) {
       auto part = make_part(*o.app_server, name, machine, values);
       if (!part) continue;
       part->nodes = group.names;
-      if (name == "snippet") note_paths(o, *part), note_guessed_prefixes(o, *part);
+      // IIS has the folders in its script. A comment in XML could not name an option, either.
+      if (name == (o.app_server == LbProgram::iis ? "script" : "snippet")) {
+        note_paths(o, *part);
+        note_guessed_prefixes(o, *part);
+      }
       parts.push_back(*std::move(part));
     }
   }

@@ -5,6 +5,7 @@ No method is pinned. Unready servers get no requests, but the site stays up if n
 import http.client
 import http.server
 import itertools
+import re
 import threading
 import tomllib
 import urllib.parse
@@ -138,10 +139,13 @@ class Printed(e2e_case.ClusterTest):
             "applicationRequestRouting": {"httpPort"}, "protocol": {"preserveHostHeader"}, "affinity": {"useCookie"},
             "loadBalancing": {"algorithm"}, "healthCheck": {"url", "interval", "timeout"},
             "rule": {"name", "patternSyntax", "stopProcessing"}, "match": {"url"}, "conditions": {"logicalGrouping"},
-            "add": {"input", "pattern", "matchType", "negate"},
+            "add": {"input", "pattern", "matchType", "negate", "name", "type"},
+            "location": {"path", "inheritInChildApplications"}, "modules": set(),
             "action": {"type", "url", "statusCode", "statusReason", "statusDescription"},
         }
-        balancer, app = (xml.etree.ElementTree.fromstring(part["text"]) for part in printed["parts"][:2])
+        balancer, script, app = (part["text"] for part in printed["parts"][:3])
+        balancer, app = map(xml.etree.ElementTree.fromstring, (balancer, app))
+        self.assertIn(f"class {app.find('.//modules/add').get('type')} : IHttpModule", script)
         for element in (*balancer.iter(), *app.iter()):
             self.assertIn(element.tag, known)
             self.assertLessEqual(set(element.attrib), known[element.tag], element.tag)
@@ -152,8 +156,8 @@ class Printed(e2e_case.ClusterTest):
         self.assertEqual("http://syncline/{R:0}", balancer.find(".//globalRules/rule/action").get("url"))
         self.assertEqual(["readyz", "healthz"], [a.get("url").rpartition("/")[2] for a in app.iterfind(".//action[@url]")],
                          "nothing but the checks bypasses the site")
-        whole = xml.etree.ElementTree.fromstring(
-            "<all>" + self.farm.nodes[0].command("lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)], "--explain") + "</all>")
+        text = self.farm.nodes[0].command("lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)], "--explain")
+        whole = xml.etree.ElementTree.fromstring("<all>" + re.sub(r"(?ms)^// ==.*?(?=^<!--)", "", text) + "</all>")  # without the C#
         self.assertEqual(4 if len({part["for"] for part in printed["parts"]}) > 2 else 2, len(whole.findall("configuration")))
 
     def test_misses_are_the_nodes_business(self):
