@@ -88,6 +88,31 @@ class Http(e2e_case.ClusterTest):
                 self.assertEqual(b"HTTP", client.recv(4))
         self.assertEqual(200, node.http("/healthz")[0])
 
+    def test_slow_strangers_delay_no_health_check(self):
+        node, limits = self.farm.nodes[0], resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (limits[1], limits[1]))
+        node.stop()
+        config = node.home / "config.toml"
+        config.write_text(config.read_text().replace(f"127.0.0.1:{node.http_port}",
+                                                     f"0.0.0.0:{node.http_port}"))
+        node.start()
+        node.wait_ready()
+
+        def connect(source, target):
+            # The settings for HAProxy give a check 2 s.
+            client = socket.create_connection((target, node.http_port), self.deadline(2), (source, 0))
+            self.addCleanup(client.close)
+            return client
+
+        for _ in range(4):
+            for _ in range(500):
+                connect("127.0.0.66", "127.0.0.2").sendall(b"G")
+            for source, target in ("127.0.0.1", "127.0.0.1"), ("127.0.0.3", "127.0.0.2"):
+                check = connect(source, target)
+                check.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
+                self.assertEqual(b"HTTP/1.1 200", check.recv(12), source)
+
 
 class Home(e2e_case.ClusterTest):
     nodes = 0

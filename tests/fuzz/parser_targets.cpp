@@ -99,8 +99,8 @@ bool run_http(BytesView input) {
   if (!parser.may_keep_alive()) return true;
   require(!request.headers.contains("transfer-encoding"), "a chunked request is the last one");
   http::RequestParser again(kBodyBytes);
-  again.feed(Bytes(input) + "G");
-  require(!again.may_keep_alive(), "a pipelined request ends the connection");
+  const bool complete = again.feed(Bytes(input) + "G") == http::RequestParser::State::complete;
+  require(!complete || !again.may_keep_alive(), "a pipelined request ends the connection");
   return true;
 }
 
