@@ -1,10 +1,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cassert>
 #include <iterator>
 
 #include "cli/render.h"
+#include "protocol/check.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -18,7 +18,7 @@ static std::size_t width(std::string_view text) {
 Table::Table(std::vector<Column> columns) : columns_(std::move(columns)) {}
 
 void Table::row(std::vector<std::string> cells) {
-  assert(cells.size() == columns_.size());
+  CHECK(cells.size() == columns_.size());
   for (auto& cell : cells) cell = printable(cell);
   rows_.push_back(std::move(cells));
 }

@@ -2,8 +2,7 @@
 
 #include <sodium.h>
 
-#include <cassert>
-
+#include "protocol/check.h"
 #include "protocol/content_hash.h"
 #include "protocol/limits.h"
 
@@ -119,7 +118,7 @@ ActorId LogSigner::actor() const { return actor_of(head_); }
 void LogSigner::sign(Record& record) const { sign(std::array{&record}); }
 
 void LogSigner::sign(std::span<Record* const> records) const {
-  assert(!records.empty() && records.size() <= kRecordsPerSignature);
+  CHECK(!records.empty() && records.size() <= kRecordsPerSignature);
   // The root is at 1, and the children of i are at 2i and 2i + 1.
   std::array<Hash128, 2 * kRecordsPerSignature> tree;
   const std::size_t count = records.size();

@@ -4,9 +4,9 @@
 #include <sodium.h>
 
 #include <algorithm>
-#include <cassert>
 
 #include "protocol/address.h"
+#include "protocol/check.h"
 #include "protocol/codec.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -175,10 +175,7 @@ Status check(const Member& member) {
   return {};
 }
 
-Bytes encode_member(const Member& member) {
-  assert(check(member));
-  return encode(member);
-}
+Bytes encode_member(const Member& member) { return encode(member); }
 
 Result<Member> decode_member(BytesView bytes) {
   Reader r(bytes);
@@ -207,7 +204,7 @@ Result<Actor> decode_actor(BytesView bytes) {
 }
 
 Bytes encode_departure(const Departure& departure) {
-  assert(departure.state != MemberState::joined);
+  CHECK(departure.state != MemberState::joined);
   Writer w;
   w.u8(kFormat), w.id(departure.node), w.u8(static_cast<std::uint8_t>(departure.state)),
       w.id(departure.by);
@@ -272,7 +269,7 @@ Bytes encode_join_reply(const JoinReply& reply) {
   w.u8(kFormat), w.bytes(reply.refusal.substr(0, limits::error_text_bytes));
   if (!reply.refusal.empty()) return w.take();
   w.id(reply.cluster), w.id(reply.hash_key), w.id(reply.psk), write(w, reply.you);
-  assert(reply.folders.size() <= limits::folders && reply.members.size() <= limits::join_members);
+  CHECK(reply.members.size() <= limits::join_members);
   w.varint(reply.folders.size());
   for (const auto& f : reply.folders) w.u32(f.id), w.bytes(f.name);
   w.varint(reply.members.size());

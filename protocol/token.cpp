@@ -4,9 +4,9 @@
 #include <sodium.h>
 
 #include <algorithm>
-#include <cassert>
 
 #include "protocol/address.h"
+#include "protocol/check.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
@@ -64,7 +64,7 @@ Token read_token_fields(Reader& r) {
 }  // namespace
 
 std::string token_text(const Token& token) {
-  assert(is_well_formed(token));
+  CHECK(is_well_formed(token));
   Writer w;
   w.u8(kVersion), w.id(token.cluster), w.id(token.door), w.id(token.seed), w.u64(token.expires.ms);
   if (token.secrets) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cassert>
 #include <cctype>
 #include <filesystem>
 #include <fstream>
@@ -14,6 +13,7 @@
 #include "cli/lb/check.h"
 #include "cli/lb/template.h"
 #include "protocol/address.h"
+#include "protocol/check.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -135,7 +135,7 @@ std::vector<LbPart> balancer_parts(const LbPlan& plan, bool explain) {
   for (const LbPart& part : additions)
     values[part.name] = part.text.substr(0, part.text.size() - 1);  // the frame ends the last line
   auto whole = parts_named({"static", "whole"});
-  assert(!whole.empty());
+  CHECK(!whole.empty());
   whole.back().name = "balancer";
   whole.front().notes.push_back("For a new balancer only. To add to yours, leave out --listen.");
   whole.front().notes.push_back("This is plain HTTP: add the lines for your certificate.");

@@ -1,8 +1,9 @@
 #include "cli/lb/template.h"
 
-#include <cassert>
 #include <kainjow/mustache.hpp>
 #include <nlohmann/json.hpp>
+
+#include "protocol/check.h"
 
 namespace syncline {
 namespace {
@@ -45,7 +46,7 @@ std::optional<std::string> render_template(std::string_view name, const nlohmann
   for (const auto& [known, source] : kTemplates) {
     if (known != name) continue;
     mustache::mustache parsed(without_blank_sections(source));
-    assert(parsed.is_valid());
+    CHECK(parsed.is_valid());
     parsed.set_custom_escape([](const std::string& text) { return text; });
     return parsed.render(to_mustache(values));
   }

@@ -1,13 +1,14 @@
 #include "node/folder/own_changes.h"
 
-#include <cassert>
 #include <utility>
+
+#include "protocol/check.h"
 
 namespace syncline {
 
 std::optional<Look> OwnChanges::end(const std::string& path) {
   const auto it = under_way_.find(path);
-  assert(it != under_way_.end() && it->second.applies > 0);
+  CHECK(it != under_way_.end() && it->second.applies > 0, path);
   if (recent_.size() >= kRecentMax) recent_.clear();
   recent_.insert(path);
   if (--it->second.applies > 0) return std::nullopt;

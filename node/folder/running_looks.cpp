@@ -1,8 +1,8 @@
 #include "node/folder/running_looks.h"
 
 #include <algorithm>
-#include <cassert>
 
+#include "protocol/check.h"
 #include "protocol/record.h"
 
 namespace syncline {
@@ -18,7 +18,7 @@ std::uint64_t RunningLooks::begin(const std::string& path) {
 
 bool RunningLooks::end(std::uint64_t number) {
   const auto look = paths_.extract(number);
-  assert(look);
+  CHECK(look);
   const auto latest = latest_.find(look.mapped());
   if (latest == latest_.end() || latest->second != number) return false;
   latest_.erase(latest);

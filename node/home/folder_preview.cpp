@@ -1,8 +1,8 @@
 #include "node/home/folder_preview.h"
 
 #include <algorithm>
-#include <cassert>
 
+#include "protocol/check.h"
 #include "protocol/limits.h"
 #include "storage/disk/attributes.h"
 
@@ -75,7 +75,7 @@ PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion&
 }
 
 void FolderPreview::compare(const PreviewAnswer& cluster) {
-  assert(cluster.versions.size() == batch_.size());
+  CHECK(cluster.versions.size() == batch_.size());
   for (std::size_t i = 0; i < batch_.size(); ++i) {
     const PreviewVersion& there = cluster.versions[i];
     PreviewGroup& group = outcome(batch_[i].stat, there);

@@ -12,12 +12,12 @@
 #include <unistd.h>
 
 #include <array>
-#include <cassert>
 #include <cerrno>
 #include <utility>
 #include <vector>
 
 #include "node/link/datagram_sockaddr.h"
+#include "protocol/check.h"
 
 namespace syncline {
 namespace {
@@ -260,7 +260,7 @@ std::span<std::uint8_t> PosixSocket::reserve() {
 }
 
 void PosixSocket::commit(const Endpoint& to, std::size_t size) {
-  assert(size > 0 && size <= kDatagramBytes);
+  CHECK(size > 0 && size <= kDatagramBytes);
   Run* last = runs_.empty() ? nullptr : &runs_.back();
   const bool fits = last && segments_ && !last->closed && last->to == to && size <= last->segment &&
                     last->count < kRunSegments && last->bytes + size <= kRunBytes;

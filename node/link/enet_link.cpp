@@ -4,11 +4,11 @@
 #include <enet/time.h>
 
 #include <algorithm>
-#include <cassert>
 #include <cstddef>
 #include <cstring>
 
 #include "node/link/enet_memory.h"
+#include "protocol/check.h"
 
 namespace syncline {
 namespace {
@@ -67,7 +67,7 @@ EnetLink::~EnetLink() = default;
 
 std::unique_ptr<EnetLink> EnetLink::create(const Options& options, EnetWire& wire) {
   use_enet_pools();
-  assert(enet_is_ours());
+  CHECK(enet_is_ours());
   std::unique_ptr<EnetLink> link(new EnetLink(wire, options.initiator));
   ENetHost* host = enet_host_create(nullptr, 1, kLanes, 0, 0);
   if (!host) return nullptr;
@@ -254,7 +254,7 @@ void EnetLink::enqueue(std::size_t lane, SharedBytes chunk) {
   handed->bytes = handed->chunk.size();
   ENetPacket* packet = enet_packet_create(handed->chunk.data(), handed->bytes,
                                           ENET_PACKET_FLAG_RELIABLE | ENET_PACKET_FLAG_NO_ALLOCATE);
-  assert(packet);  // ENet aborts when out of memory
+  CHECK(packet);  // ENet aborts when out of memory
   packet->userData = handed.get();
   packet->freeCallback = [](ENetPacket* p) {
     auto& done = *static_cast<Chunk*>(p->userData);

@@ -3,9 +3,9 @@
 #include <enet/enet.h>
 
 #include <array>
-#include <cassert>
 
 #include "node/link/enet_memory.h"
+#include "protocol/check.h"
 
 namespace syncline {
 namespace {
@@ -55,7 +55,7 @@ bool enet_is_ours() {
 namespace {
 
 int send_current(const ENetBuffer* buffers, std::size_t count) {
-  assert(current.wire && count <= kPieces);
+  CHECK(current.wire && count <= kPieces);
   std::array<BytesView, kPieces> pieces;
   std::size_t size = 0;
   for (std::size_t i = 0; i < count; ++i) {
@@ -67,7 +67,7 @@ int send_current(const ENetBuffer* buffers, std::size_t count) {
 }
 
 int receive_current(ENetAddress* from, const ENetBuffer& buffer) {
-  assert(current.wire);
+  CHECK(current.wire);
   *from = {kEnetHost, kEnetPort};
   return static_cast<int>(
       current.wire->enet_receive({static_cast<std::uint8_t*>(buffer.data), buffer.dataLength}));

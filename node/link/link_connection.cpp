@@ -1,7 +1,6 @@
 #include "node/link/link_connection.h"
 
 #include <algorithm>
-#include <cassert>
 #include <cstring>
 
 #include "protocol/limits.h"
@@ -110,7 +109,7 @@ void LinkConnection::enet_send(std::span<const BytesView> pieces) {
   const std::span<std::uint8_t> room = owner_.socket().reserve();
   std::size_t size = 0;
   for (BytesView piece : pieces) {
-    assert(kSealBytes + size + piece.size() <= room.size());
+    if (kSealBytes + size + piece.size() > room.size()) return;  // the peer may choose ENet's MTU
     if (!piece.empty())
       std::memcpy(room.data() + kSealHeadBytes + size, piece.data(), piece.size());
     size += piece.size();
@@ -210,9 +209,12 @@ void LinkConnection::take_chunk(std::size_t lane, BytesView chunk) {
 
 bool LinkConnection::push(Lane lane, const SharedParts& message, Clock::time_point now) {
   const std::size_t bytes = size_of(message);
-  assert(bytes <= limits::message_bytes);
   const auto at = static_cast<std::size_t>(lane);
   if (over() || finishing_ || !up_) return false;
+  if (bytes > limits::message_bytes) {  // the size of an answer may depend on what peers have sent
+    end(LinkEnd::overflow, "a message for the peer was longer than allowed", now);
+    return false;
+  }
   if (lanes_[at].bytes() + bytes > kQueueBytes[at]) {
     refused_[at] = true;
     if (lane == Lane::control)

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cassert>
 
 #include "node/link/link_transport.h"
 #include "protocol/limits.h"

@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <mutex>
 
+#include "protocol/check.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -71,6 +72,7 @@ void WINAPI service_main(DWORD, wchar_t**) {
   // A service has no standard streams, and a hook inherits them.
   for (std::FILE* stream : {stdin, stdout, stderr}) std::freopen("NUL", "r+", stream);
   spdlog::default_logger()->sinks() = {std::make_shared<EventLogSink>()};
+  set_check_log([](std::string_view line) { spdlog::critical("{}", line); });
   report_state(SERVICE_STOPPED, this_service.run_node(this_service.home));
 }
 

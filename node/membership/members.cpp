@@ -96,6 +96,7 @@ void Members::on(const Listening& event, Now now) {
   self.ephemeral = options_.ephemeral;
   listening_ = event;
   if (!check(self)) self.http.clear();  // many long addresses left no room
+  while (!check(self) && !self.addresses.empty()) self.addresses.pop_back();
   sign(self, options_.cluster, options_.key);
   put(member_path(self.node), encode_member(self), now);
   publish_kept_keys(now);

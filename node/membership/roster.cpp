@@ -1,8 +1,8 @@
 #include "node/membership/roster.h"
 
 #include <algorithm>
-#include <cassert>
 
+#include "protocol/check.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -26,7 +26,7 @@ Roster::Roster(const ClusterId& cluster, const NodeId& self, std::span<const Mem
   for (const Member& member : trusted)
     if (member.state != MemberState::joined) departed_[member.node] = member.state;
   const auto own = std::ranges::find(trusted, self, &Member::node);
-  assert(own != trusted.end());
+  CHECK(own != trusted.end());
   add(*own);
   for (const Member& member : trusted) trust(member);
 }
@@ -94,7 +94,7 @@ void Roster::add(Member member) {
 }
 
 void Roster::forget(const NodeId& node) {
-  assert(node != self_);
+  CHECK(node != self_);
   const auto member = members_.extract(node);
   if (!member) return;
   joined_ -= member.mapped().state == MemberState::joined;

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
+#include "protocol/check.h"
 #include "protocol/ids.h"
 
 namespace syncline::http {
@@ -162,7 +162,7 @@ void RequestParser::check_line_ends(std::string_view part) {
 // A body that is a little too long is read to its end. Else the reset of the connection could
 // destroy the answer that says so.
 RequestParser::State RequestParser::feed(std::string_view piece) {
-  assert(wants_more());
+  CHECK(wants_more());
   while (wants_more() && !piece.empty()) {
     const auto limit = [&] { return kHeadBytes + (state_ == State::in_body ? body_bytes_ : 0); };
     const std::string_view part = piece.substr(0, limit() - fed_bytes_);

@@ -3,7 +3,9 @@
 #include <sodium.h>
 
 #include <array>
-#include <cassert>
+
+#include "protocol/check.h"
+
 #ifdef SYNCLINE_IPSEC_MB
 #include <intel-ipsec-mb.h>
 #endif
@@ -51,7 +53,7 @@ struct AesGcm::Expanded {
 bool AesGcm::is_available() { return functions().seal != nullptr; }
 
 AesGcm::AesGcm(const Key32& key) : expanded_(std::make_unique<Expanded>()) {
-  assert(is_available());
+  CHECK(is_available());
   functions().expand(key.bytes.data(), &expanded_->key);
 }
 
@@ -65,7 +67,7 @@ void AesGcm::seal(std::span<std::uint8_t> text, Tag tag, std::span<const std::ui
 bool AesGcm::open(std::span<const std::uint8_t> sealed, std::span<const std::uint8_t, 16> tag,
                   std::span<const std::uint8_t> head, Nonce nonce,
                   std::span<std::uint8_t> out) const {
-  assert(out.size() == sealed.size());
+  CHECK(out.size() == sealed.size());
   gcm_context_data context;
   std::array<std::uint8_t, 16> found;
   functions().open(&expanded_->key, &context, out.data(), sealed.data(), sealed.size(),
@@ -97,7 +99,7 @@ void AesGcm::seal(std::span<std::uint8_t> text, Tag tag, std::span<const std::ui
 bool AesGcm::open(std::span<const std::uint8_t> sealed, std::span<const std::uint8_t, 16> tag,
                   std::span<const std::uint8_t> head, Nonce nonce,
                   std::span<std::uint8_t> out) const {
-  assert(out.size() == sealed.size());
+  CHECK(out.size() == sealed.size());
   return crypto_aead_aes256gcm_decrypt_detached_afternm(
              out.data(), nullptr, sealed.data(), sealed.size(), tag.data(), head.data(),
              head.size(), nonce.data(), &expanded_->key) == 0;

@@ -2,7 +2,7 @@
 
 #include <sodium.h>
 
-#include <cassert>
+#include "protocol/check.h"
 
 namespace syncline {
 namespace {
@@ -68,7 +68,7 @@ void CookieJar::refresh(std::uint64_t now_ms) {
 }
 
 bool CookieJar::mac2_ok(BytesView init, BytesView source, std::uint64_t now_ms) {
-  assert(init.size() == wire::init_bytes);
+  CHECK(init.size() == wire::init_bytes);
   refresh(now_ms);
   if (init.substr(kMac2At) == Mac{}.view()) return false;  // no cookie: the common case
   for (const Key32* secret : {&secret_, &previous_}) {
@@ -80,7 +80,7 @@ bool CookieJar::mac2_ok(BytesView init, BytesView source, std::uint64_t now_ms) 
 }
 
 Bytes CookieJar::reply(BytesView init, BytesView source, std::uint64_t now_ms) {
-  assert(init.size() == wire::init_bytes);
+  CHECK(init.size() == wire::init_bytes);
   refresh(now_ms);
   const Mac cookie = mac(secret_.view(), source);
   Bytes out(wire::cookie_bytes, '\0');

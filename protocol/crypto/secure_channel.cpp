@@ -3,8 +3,8 @@
 #include <sodium.h>
 
 #include <algorithm>
-#include <cassert>
 
+#include "protocol/check.h"
 #include "protocol/crypto/aes_gcm.h"
 
 namespace syncline {
@@ -51,7 +51,7 @@ bool ReplayWindow::is_new(std::uint64_t counter) const {
 }
 
 void ReplayWindow::mark(std::uint64_t counter) {
-  assert(is_new(counter));
+  CHECK(is_new(counter));
   const std::uint64_t word = counter / 64;
   if (counter >= end_) {
     const std::uint64_t last = end_ == 0 ? 0 : (end_ - 1) / 64;
@@ -85,7 +85,7 @@ ChannelKeys::ChannelKeys(const ChannelSecrets& secrets, std::uint64_t now_ms)
 ChannelKeys::~ChannelKeys() = default;
 
 std::size_t ChannelKeys::seal(std::span<std::uint8_t> datagram, std::size_t plain_size) {
-  assert(datagram.size() >= plain_size + kSealBytes);
+  CHECK(datagram.size() >= plain_size + kSealBytes);
   datagram[0] = static_cast<std::uint8_t>(DatagramType::data);
   put(&datagram[kIndexAt], peer_index_);
   put(&datagram[kCounterAt], next_++);
@@ -138,7 +138,7 @@ void SecureChannel::install(const ChannelSecrets& secrets, bool initiator, std::
 }
 
 std::size_t SecureChannel::seal(std::span<std::uint8_t> datagram, std::size_t plain_size) {
-  assert(can_send());
+  CHECK(can_send());
   return current_->seal(datagram, plain_size);
 }
 

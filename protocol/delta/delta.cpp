@@ -1,8 +1,8 @@
 #include "protocol/delta/delta.h"
 
 #include <algorithm>
-#include <cassert>
 
+#include "protocol/check.h"
 #include "protocol/codec.h"
 #include "protocol/delta/encode.h"
 #include "protocol/delta/lanes.h"
@@ -89,8 +89,8 @@ class SegmentedScan {
 Result<DeltaStats> make_delta(const Signature& base, const HashKey& key, const DeltaSource& target,
                               const Hash128& target_hash, const DeltaSink& sink,
                               const DeltaOptions& options) {
-  assert(options.lanes >= 1 && options.lanes <= limits::delta_lanes &&
-         base.weak.size() == base.strong.size());
+  CHECK(options.lanes >= 1 && options.lanes <= limits::delta_lanes &&
+        base.weak.size() == base.strong.size());
   if (target.bytes > limits::file_bytes)
     return fail(Error::Code::full, "the file exceeds the largest size that is synced");
   DeltaEncoder encoder(target, options, sink);

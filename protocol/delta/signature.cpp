@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cassert>
 
+#include "protocol/check.h"
 #include "protocol/codec.h"
 #include "protocol/delta/signature_weak.h"
 
@@ -33,7 +33,7 @@ std::uint64_t blocks_of(std::uint64_t file_bytes, std::uint32_t block_bytes) {
 }  // namespace
 
 std::uint32_t Signature::block_length(std::size_t block) const {
-  assert(block < blocks());
+  CHECK(block < blocks());
   const std::uint64_t left = file_bytes - std::uint64_t{block} * block_bytes;
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(left, block_bytes));
 }
@@ -59,7 +59,7 @@ std::uint32_t signature_block_bytes(std::uint64_t file_bytes, BytesView beginnin
 
 SignatureBuilder::SignatureBuilder(const HashKey& key, std::uint32_t block_bytes)
     : key_(key), file_(key) {
-  assert(is_block_size(block_bytes));
+  CHECK(is_block_size(block_bytes));
   out_.block_bytes = block_bytes;
 }
 
@@ -111,8 +111,8 @@ Result<Signature> SignatureBuilder::finish() {
 }
 
 Bytes encode_signature(const Signature& signature) {
-  assert(signature.weak.size() == signature.strong.size() && signature.blocks() <= kBlocksMax);
-  assert(blocks_of(signature.file_bytes, signature.block_bytes) == signature.blocks());
+  CHECK(signature.weak.size() == signature.strong.size() && signature.blocks() <= kBlocksMax);
+  CHECK(blocks_of(signature.file_bytes, signature.block_bytes) == signature.blocks());
   Writer w;
   w.reserve(kHeaderBytesMax + signature.blocks() * kBytesPerBlock);
   w.raw(kMagic), w.u32(signature.block_bytes), w.varint(signature.file_bytes),

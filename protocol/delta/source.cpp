@@ -1,7 +1,8 @@
 #include "protocol/delta/source.h"
 
 #include <algorithm>
-#include <cassert>
+
+#include "protocol/check.h"
 
 namespace syncline {
 
@@ -11,7 +12,7 @@ Status read_exactly(const ReadAt& read, std::uint64_t offset, std::span<char> in
   while (!into.empty()) {
     const Result<std::size_t> got = read(offset, into);
     if (!got) return tl::unexpected<Error>(got.error());
-    assert(*got <= into.size());
+    CHECK(*got <= into.size());
     if (*got == 0) return fail(Error::Code::busy, "the file became shorter while it was read");
     offset += *got;
     into = into.subspan(*got);
@@ -20,7 +21,7 @@ Status read_exactly(const ReadAt& read, std::uint64_t offset, std::span<char> in
 }
 
 const char* SourceWindow::at(std::uint64_t offset, std::size_t bytes) {
-  assert(offset <= source_.bytes && bytes <= source_.bytes - offset);
+  CHECK(offset <= source_.bytes && bytes <= source_.bytes - offset);
   if (source_.view.data() != nullptr) return source_.view.data() + offset;
   const bool held = offset >= first_ && offset - first_ + bytes <= buffer_.size();
   if (!held && !slide(offset, bytes)) return nullptr;

@@ -1,11 +1,11 @@
 #include "storage/folder/piece_pipeline.h"
 
 #include <algorithm>
-#include <cassert>
 #include <cstring>
 #include <system_error>
 #include <utility>
 
+#include "protocol/check.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -71,7 +71,7 @@ Status PiecePipeline::hand_over() {
 }
 
 Status PiecePipeline::add(BytesView bytes) {
-  assert(!ended_);
+  CHECK(!ended_);
   while (!bytes.empty()) {
     const std::span<char> into = space();
     const std::size_t part = std::min(bytes.size(), into.size());

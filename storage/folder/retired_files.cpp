@@ -187,6 +187,7 @@ void RetiredFiles::recall(const std::string& note) {
   orphan.replaced = r.id<Hash128>();
   orphan.by = r.id<Hash128>();
   orphan.path = r.bytes(limits::path_bytes);
+  if (!is_canonical_path(orphan.path)) orphan.path.clear();  // the core finds the path by content
   const auto kept = fs_.open(folder_names::version(content.hash));
   const auto stat = kept ? (*kept)->stat() : Result<FileStat>(tl::unexpected(kept.error()));
   const bool whole = r.done() && stat && is_whole(**kept, *stat, content.hash);

@@ -3,7 +3,6 @@
 #include <sodium/crypto_generichash.h>
 
 #include <algorithm>
-#include <cassert>
 
 #include "protocol/codec.h"
 #include "protocol/limits.h"
@@ -233,7 +232,6 @@ std::optional<EntryKey> parse_entry_key(BytesView key) {
 }
 
 Bytes encode_entry(std::string_view path, const PathEntry& e) {
-  assert(!e.live || e.live->path == path);
   constexpr std::size_t roughly = 128;  // without the fields of variable length
   const std::uint8_t flags = flags_of(e);
   Writer w;

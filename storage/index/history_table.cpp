@@ -1,7 +1,6 @@
 #include "storage/index/history_table.h"
 
-#include <cassert>
-
+#include "protocol/check.h"
 #include "storage/index/view.h"
 
 namespace syncline {
@@ -114,7 +113,7 @@ void HistoryTable::store_totals() {
 }
 
 void HistoryTable::insert(const HistoryRow& row) {
-  assert(!row.has_bytes);
+  CHECK(!row.has_bytes);
   ++totals_.versions;
   index_.set_raw(ages_ + age_position(row), Bytes());
   store(row), store_totals();
@@ -135,14 +134,14 @@ void HistoryTable::set_in_tree(const Content& content, bool in_tree) {
 }
 
 void HistoryTable::replace(const HistoryRow& stored, const HistoryRow& row) {
-  assert(stored.has_bytes == row.has_bytes);
+  CHECK(stored.has_bytes == row.has_bytes);
   index_.set_raw(ages_ + age_position(stored), std::nullopt);
   index_.set_raw(ages_ + age_position(row), Bytes());
   store(row);
 }
 
 void HistoryTable::erase(const HistoryRow& row) {
-  assert(!row.has_bytes);
+  CHECK(!row.has_bytes);
   --totals_.versions;
   index_.set_raw(ages_ + age_position(row), std::nullopt);
   index_.set_raw(rows_ + history_position(row.record), std::nullopt);

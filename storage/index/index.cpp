@@ -1,10 +1,10 @@
 #include "storage/index/index.h"
 
-#include <cassert>
 #include <map>
 
 #include <fmt/format.h>
 
+#include "protocol/check.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/index/entry_cache.h"
@@ -260,8 +260,8 @@ const PathEntry* Index::peek(FolderId folder, std::string_view path) const {
 }
 
 void Index::put(FolderId folder, std::string_view path, const PathEntry& entry) {
-  assert(is_canonical_path(path) &&
-         (!entry.live || (entry.live->folder == folder && entry.live->path == path)));
+  CHECK(is_canonical_path(path), path);
+  CHECK(!entry.live || (entry.live->folder == folder && entry.live->path == path), path);
   impl_->replace(folder, path, entry);
 }
 

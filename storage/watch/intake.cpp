@@ -1,9 +1,9 @@
 #include "storage/watch/intake.h"
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
+#include "protocol/check.h"
 #include "protocol/record.h"
 
 namespace syncline {
@@ -31,7 +31,7 @@ bool is_temporary(std::string_view path) {
 
 Intake::Intake(IntakeDelays delays, std::size_t paths_max)
     : delays_(delays), paths_max_(paths_max) {
-  assert(paths_max > 1);
+  CHECK(paths_max > 1);
 }
 
 void Intake::clear() {

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
+#include "protocol/check.h"
 #include "protocol/limits.h"
 #include "storage/disk/attributes.h"
 #include "storage/index/codec.h"
@@ -45,13 +45,13 @@ bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& tr
 
 Scanner::Scanner(FileSystem& fs, const IndexReader& index, ScanOptions options)
     : fs_(fs), index_(index), options_(std::move(options)) {
-  assert(options_.check_marker);
+  CHECK(options_.check_marker);
   walk_.emplace(fs_, options_.subtree, options_.ignore.get());
   believed_ = options_.accept_deletions || !options_.subtree.empty();
 }
 
 ScanSlice Scanner::step(std::size_t budget) {
-  assert(!ended_ && budget > 0);
+  CHECK(!ended_ && budget > 0);
   ScanSlice slice;
   if (!begun_) begin(slice);
   std::size_t spent = 0;

@@ -5,11 +5,11 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
-#include <cassert>
 #include <cerrno>
 #include <climits>
 #include <cstring>
 
+#include "protocol/check.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -46,7 +46,7 @@ int TrackingInotify::add(int directory_fd, bool is_root) {
 }
 
 int TrackingInotify::read(std::span<char> into) {
-  assert(into.size() >= limits::watch_read_bytes);
+  CHECK(into.size() >= limits::watch_read_bytes);
   const std::lock_guard lock(mutex_);
   if (backlog_.empty()) return read_kernel(into);
   const std::size_t size = backlog_.front().copy(into.data(), into.size());

@@ -1,7 +1,8 @@
 #include "storage/watch/watcher_tree.h"
 
 #include <algorithm>
-#include <cassert>
+
+#include "protocol/check.h"
 
 namespace syncline {
 
@@ -41,7 +42,7 @@ bool WatchTree::is_below(Id id, Id ancestor) const {
 }
 
 void WatchTree::link(Id id, Id parent, std::string_view name) {
-  assert(find(parent, name) == none);
+  CHECK(find(parent, name) == none);
   Node& node = nodes_[id];
   node.parent = parent;
   node.name = name;
@@ -74,7 +75,7 @@ WatchTree::Id WatchTree::add(Id parent, std::string_view name) {
 }
 
 void WatchTree::move(Id id, Id parent, std::string_view name) {
-  assert(id != root && !is_below(parent, id));
+  CHECK(id != root && !is_below(parent, id));
   unlink(id);
   link(id, parent, name);
 }
@@ -88,7 +89,7 @@ void WatchTree::release(Id id) {
 }
 
 void WatchTree::remove(Id id, const std::function<void(Id, int)>& each) {
-  assert(id != root);
+  CHECK(id != root);
   unlink(id);
   std::vector<Id> doomed{id};
   while (!doomed.empty()) {

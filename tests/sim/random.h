@@ -1,8 +1,9 @@
 #pragma once
-#include <cassert>
 #include <cstdint>
 #include <string_view>
 #include <vector>
+
+#include "protocol/check.h"
 
 namespace syncline::sim {
 
@@ -24,7 +25,7 @@ class Random {
     return z ^ (z >> 31);
   }
   std::uint64_t below(std::uint64_t n) {
-    assert(n > 0);
+    CHECK(n > 0);
     return next() % n;
   }
   std::uint64_t between(std::uint64_t low, std::uint64_t high) {

@@ -1,9 +1,8 @@
 #include "node/replica/applier/applier.h"
 
-#include <cassert>
-
 #include "node/replica/applier/lost_content.h"
 #include "node/replica/observer/displaced_writes.h"
+#include "protocol/check.h"
 
 namespace syncline::core {
 
@@ -34,7 +33,7 @@ Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& co
 
 void Applier::begin(const Record& version, Payload payload, TransferGrant grant,
                     std::uint64_t since_ms) {
-  assert(!tasks_.contains(version.path));
+  CHECK(!tasks_.contains(version.path), version.path);
   Task& task =
       tasks_.try_emplace(version.path, budget_, version, std::move(payload), grant, since_ms)
           .first->second;

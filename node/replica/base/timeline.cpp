@@ -1,7 +1,6 @@
 #include "node/replica/base/timeline.h"
 
 #include <algorithm>
-#include <cassert>
 
 namespace syncline::core {
 
@@ -20,7 +19,7 @@ void Timeline::keep_only(const Period& period) {
 // A slow burst may have longer pauses. A busy site never pauses, so there is a limit.
 Period Timeline::burst(std::uint64_t files, std::uint64_t bytes) const {
   constexpr std::uint64_t kMinPauseMs = 2'000, kMinLeadMs = 1'000, kLeadFactor = 10;
-  assert(!slots_.empty());
+  if (slots_.empty()) return {0, 0};
   auto slot = slots_.rbegin();
   Slot core = slot->second;
   while (++slot != slots_.rend() && core.files < files && core.bytes < bytes) {

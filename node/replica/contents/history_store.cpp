@@ -1,8 +1,7 @@
 #include "node/replica/contents/history_store.h"
 
-#include <cassert>
-
 #include "protocol/arrival.h"
+#include "protocol/check.h"
 
 namespace syncline::core {
 
@@ -89,7 +88,7 @@ Footprint HistoryStore::unwritten() const {
 }
 
 void HistoryStore::flush(std::function<void(bool)> done) {
-  assert(!flushing_);
+  CHECK(!flushing_);
   flushing_ = true;
   dropping_ = std::exchange(unclaimed_, {});
   std::erase_if(dropping_, [&](const Hash128& content) { return table.keeps(content); });

@@ -1,9 +1,9 @@
 #include "node/replica/ledger/ledger.h"
 
 #include <algorithm>
-#include <cassert>
 
 #include "protocol/arrival.h"
+#include "protocol/check.h"
 #include "protocol/former_directory.h"
 #include "protocol/member.h"
 #include "protocol/merge.h"
@@ -192,7 +192,8 @@ bool Ledger::merge_into(PathEntry& entry, const Record& record) {
 }
 
 void Ledger::store(const Record& record, const PathEntry& entry) {
-  assert(entry.live && !newer(record, *entry.live) && is_consistent(entry));
+  CHECK(entry.live && !newer(record, *entry.live), record.path);
+  CHECK(is_consistent(entry), record.path);
   index_.put(record.folder, record.path, entry);
   if (record.folder != kClusterFolder) return;
   value_paths.on_stored(record.path, entry);

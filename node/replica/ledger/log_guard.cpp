@@ -1,8 +1,8 @@
 #include "node/replica/ledger/log_guard.h"
 
 #include <algorithm>
-#include <cassert>
 
+#include "protocol/check.h"
 #include "protocol/key.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
@@ -22,7 +22,7 @@ LogGuard::LogGuard(Index& index, const ReplicaOptions& options)
       cluster_(options.cluster),
       max_actors_(options.gossip.actors),
       signer_(self_, options.actor_secret) {
-  assert(options.actor == own_actor_);
+  CHECK(options.actor == own_actor_);
   for (const auto& entry : index.vector().entries()) logs_.try_emplace(entry.actor);
   for (const auto& [name, value] : index.metas(kLogHeadPrefix)) {
     Reader key(BytesView(name).substr(kLogHeadPrefix.size())), r(value);

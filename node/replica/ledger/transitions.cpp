@@ -1,7 +1,6 @@
 #include "node/replica/ledger/transitions.h"
 
-#include <cassert>
-
+#include "protocol/check.h"
 #include "protocol/metadata.h"
 
 namespace syncline::core {
@@ -16,7 +15,7 @@ PathEntry Transitions::get(const std::string& path) const {
 }
 
 PathEntry Transitions::store(const std::string& path, PathEntry entry) {
-  assert(is_consistent(entry));
+  CHECK(is_consistent(entry), path);
   index_.put(folder_, path, entry);
   return entry;
 }
@@ -34,7 +33,7 @@ PathEntry Transitions::vacate(const std::string& path) {
 }
 
 PathEntry Transitions::show_placeholder(const std::string& path, const DiskState& found) {
-  assert(found.present());
+  CHECK(found.present(), path);
   PathEntry entry = get(path);
   if (entry.disk == placeholder(found)) return entry;
   entry.disk = placeholder(found);
@@ -43,7 +42,7 @@ PathEntry Transitions::show_placeholder(const std::string& path, const DiskState
 
 PathEntry Transitions::show_version(const std::string& path, const DiskState& found,
                                     const Record& version) {
-  assert(found.present());
+  CHECK(found.present(), path);
   PathEntry entry = get(path);
   entry.disk = as_version_if_equal(found, version);
   return store(path, std::move(entry));
@@ -51,14 +50,14 @@ PathEntry Transitions::show_version(const std::string& path, const DiskState& fo
 
 PathEntry Transitions::refresh(const std::string& path, const DiskState& found) {
   PathEntry entry = get(path);
-  assert(entry.disk && found.present());
+  CHECK(entry.disk && found.present(), path);
   entry.disk->state = found;
   return store(path, std::move(entry));
 }
 
 PathEntry Transitions::clear_hold(const std::string& path) {
   PathEntry entry = get(path);
-  assert(state_of(entry) == PathState::held);
+  CHECK(state_of(entry) == PathState::held, path);
   entry.held = Held::no;
   return store(path, std::move(entry));
 }
@@ -84,7 +83,7 @@ void Transitions::record_recreated(const std::string& path) {
 
 void Transitions::record_moved(const std::string& from, const std::string& to, OnDisk shown) {
   PathEntry source = get(from), target = get(to);
-  assert(target.live);
+  CHECK(target.live, to);
   source.disk.reset();
   target.disk = std::move(shown);
   store_and_post(from, std::move(source));
@@ -103,7 +102,8 @@ void Transitions::record_implicit_directory(const std::string& path) {
 
 void Transitions::adopt_live(const std::string& path, const DiskState& found) {
   PathEntry entry = get(path);
-  assert(state_of(entry) == PathState::pending && same_data(entry.live->content, found.content));
+  CHECK(state_of(entry) == PathState::pending && same_data(entry.live->content, found.content),
+        path);
   if (!entry.disk || entry.live->content == found.content)
     entry.disk = as_version_if_equal(found, *entry.live);
   entry.disk->state = found;
@@ -112,15 +112,15 @@ void Transitions::adopt_live(const std::string& path, const DiskState& found) {
 
 void Transitions::drop_placeholder(const std::string& path) {
   const PathEntry entry = get(path);
-  assert(shown(entry) == Shown::placeholder);
+  CHECK(shown(entry) == Shown::placeholder, path);
   store_and_post(path, {.live = entry.live});
 }
 
 // The context keeps the version, so an edit before the next apply is listed as a conflict.
 void Transitions::take_for_placeholder(const std::string& path, PathEntry entry) {
-  assert(state_of(entry) == PathState::current);
+  CHECK(state_of(entry) == PathState::current, path);
   entry.disk->context.raise(std::exchange(entry.disk->dot, {}));
-  assert(state_of(entry) == PathState::pending);
+  CHECK(state_of(entry) == PathState::pending, path);
   store_and_post(path, std::move(entry));
 }
 
@@ -134,7 +134,7 @@ void Transitions::mark_damaged(const std::string& path, const Hash128& found) {
 void Transitions::mark_ownerless(const std::string& path) { take_for_placeholder(path, get(path)); }
 
 void Transitions::hold(const std::string& path, Held why) {
-  assert(why == Held::unapplied || why == Held::kept);
+  CHECK(why == Held::unapplied || why == Held::kept, path);
   PathEntry entry = get(path);
   entry.held = why;
   store_and_post(path, std::move(entry));
@@ -167,7 +167,7 @@ static Revision held_revision(const OnDisk& before, const Content& found) {
 }
 
 void Transitions::hold_unpublished(const std::string& path, const DiskState& found, Hlc seen) {
-  assert(policy_.receive_only() && path != kRootPath);
+  CHECK(policy_.receive_only() && path != kRootPath, path);
   PathEntry entry = get(path);
   const OnDisk before = entry.disk.value_or(OnDisk{});
   entry.disk = placeholder(found);
@@ -185,7 +185,7 @@ void Transitions::hold_unpublished(const std::string& path, const DiskState& fou
 
 void Transitions::revert(const std::string& path) {
   PathEntry entry = get(path);
-  assert(entry.held == Held::unpublished);
+  CHECK(entry.held == Held::unpublished, path);
   entry.held = Held::no;
   // A tombstone without a dot removes what only this node has. It never leaves this node.
   if (!entry.live) entry.live = Record{.folder = folder_, .path = path};
