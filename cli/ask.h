@@ -14,10 +14,18 @@ inline constexpr std::uint64_t kAnswerMs = 30'000;
 // or the node's own.
 template <class Request>
 Result<typename Request::Reply> ask(const std::string& home, const Request& request,
-                                    std::uint64_t timeout_ms = kAnswerMs) {
+                                    std::uint64_t timeout_ms) {
   const auto line = ask_node(home, encode_request(request), timeout_ms);
   if (!line) return tl::unexpected(line.error());
   return decode_reply<typename Request::Reply>(*line);
+}
+
+// Waits for kAnswerMs, and for the request's own time-out if it has one.
+template <class Request>
+Result<typename Request::Reply> ask(const std::string& home, const Request& request) {
+  std::uint64_t timeout_ms = kAnswerMs;
+  if constexpr (requires { request.timeout_ms; }) timeout_ms += request.timeout_ms;
+  return ask(home, request, timeout_ms);
 }
 
 }  // namespace syncline

@@ -4,6 +4,10 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cli/commands.h"
+#include "cli/lb/lb.h"
+#include "cli/output.h"
+#include "cli/parse_time.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 
@@ -93,61 +97,93 @@ void add_check_options(CLI::App* c, LbCommands& lb) {
       ->capture_default_str();
 }
 
-}  // namespace
-
-void add_lb_commands(CLI::App& app, LbCommands& lb, bool& json) {
-  auto* group =
-      app.add_subcommand("lb", "print a balancer configuration, or check a running balancer");
-  group->require_subcommand(1)->fallthrough();
-  for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
-    auto* command = group->add_subcommand(
-        std::string(kLbPrograms[i]), fmt::format("print a configuration for {}", kLbPrograms[i]));
-    add_print_options(command, lb);
-    lb.programs[i] = command;
+int print_lb_parts(const Context& context, const PrintLb& print_lb) {
+  const auto members = ask(context.home, MembersRequest{});
+  if (!members) return failed(members.error());
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return failed(status.error());
+  const auto plan = make_lb_plan(print_lb.options, *members, *status);
+  if (!plan) return failed(plan.error());
+  auto parts = make_lb_parts(*plan, print_lb.explain);
+  if (!print_lb.part.empty()) {
+    const auto part = find_lb_part(parts, print_lb.part);
+    if (!part) return failed(part.error());
+    parts = {*part};
   }
-  lb.check =
-      group->add_subcommand("check", "test a balancer; takes this server out for a few seconds");
-  add_check_options(lb.check, lb);
-  lb.import = app.add_subcommand("import", "translate an rsyncd.conf and rsync command lines");
-  lb.import->add_option("FILE", lb.imported.file,
-                        "the rsyncd.conf, if there is one; - reads standard input");
-  lb.import->callback([&lb] {
-    if (lb.imported.file.empty() && lb.imported.clients.empty())
-      throw CLI::RequiredError("FILE or --client");
-  });
-  lb.import
-      ->add_option("--client", lb.imported.clients,
-                   "an rsync command line, quoted, or a .bat or .cmd file; may be repeated")
-      ->expected(1)
-      ->take_all();
-  for (auto* command : lb.programs) command->fallthrough()->add_flag("--json", json, "print JSON");
-  for (auto* command : {lb.check, lb.import})
-    command->fallthrough()->add_flag("--json", json, "print JSON");
+  std::string text = render(parts);
+  if (!print_lb.output_dir.empty()) {
+    const auto written = write_lb_parts(parts, print_lb.output_dir);
+    if (!written) return failed(written.error());
+    text = fmt::format("{}\nThe head of each file says how to install it.\n",
+                       fmt::join(*written, "\n"));
+  } else if (parts.size() > 1 && !context.json && writes_to_file()) {
+    fmt::print(stderr,
+               "syncline: this output holds {} parts; for one of them add --part balancer, for all "
+               "--output-dir DIR\n",
+               parts.size());
+  }
+  print(context.json ? lb_json(*plan, parts) + "\n" : text);
+  return kDone;
 }
 
-bool take_lb_command(const LbCommands& lb, Command& out) {
-  for (std::size_t i = 0; i < lb.programs.size(); ++i) {
-    if (!lb.programs[i]->parsed()) continue;
-    PrintLb print = lb.print;
-    print.options.balancer = static_cast<LbProgram>(i);
-    if (!lb.app_server.empty()) print.options.app_server = lb_program(lb.app_server);
-    if (lb.checks == "node") print.options.checks = LbChecks::node;
-    out.what = print;
-    return true;
+int check_lb(const Context& context, const CheckLb& check) {
+  LbCheckOptions options = check.options;
+  if (const auto status = ask(context.home, StatusRequest{})) {  // else this is no member
+    const auto folder = check.folder.empty()
+                            ? status->folders.begin()
+                            : std::ranges::find(status->folders, check.folder, &FolderStatus::name);
+    if (folder != status->folders.end()) options.member = LbMember{context.home, *status, *folder};
   }
-  if (lb.check->parsed()) {
-    CheckLb check = lb.checked;
-    check.options.timeout_ms = parse_duration_ms(lb.timeout).value_or(0);
+  if (!check.folder.empty() && !options.member)
+    return failed(
+        {Error::Code::not_found,
+         fmt::format("--folder {}: no running node here has it; see: syncline folder list",
+                     check.folder)});
+  catch_interrupts();
+  const auto seen = observe(options);
+  if (!seen) return failed(seen.error());
+  const auto findings = judge(options, *seen);
+  print(context.json ? lb_check_json(*seen, findings) + "\n" : render(findings));
+  const bool bad = std::ranges::any_of(
+      findings, [](const LbFinding& f) { return f.grade == LbFinding::Grade::bad; });
+  return bad ? kFailed : kDone;
+}
+
+void hide_rare_options(CLI::App& command) {
+  constexpr std::string_view kRareOptions[] = {"--agent-port", "--checks",       "--explain",
+                                               "--http-port",  "--probes",       "--read-path",
+                                               "--ready-path", "--server-header"};
+  for (CLI::Option* option : command.get_options())
+    if (std::ranges::count(kRareOptions, option->get_name()) > 0) option->group("");
+}
+
+}  // namespace
+
+void add_lb_command(Command above) {
+  Command group =
+      above.add_group("lb", "print a balancer configuration, or check a running balancer");
+  auto& lb = group.values<LbCommands>();
+  for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
+    Command command = group.add(std::string(kLbPrograms[i]),
+                                fmt::format("print a configuration for {}", kLbPrograms[i]));
+    add_print_options(&command.app(), lb);
+    hide_rare_options(command.app());
+    command.with_json().runs([&lb, i](const Context& context) {
+      lb.print.options.balancer = static_cast<LbProgram>(i);
+      if (!lb.app_server.empty()) lb.print.options.app_server = lb_program(lb.app_server);
+      if (lb.checks == "node") lb.print.options.checks = LbChecks::node;
+      return print_lb_parts(context, lb.print);
+    });
+  }
+  Command check = group.add("check", "test a balancer; takes this server out for a few seconds");
+  add_check_options(&check.app(), lb);
+  hide_rare_options(check.app());
+  check.with_json().runs([&lb, check](const Context& context) {
+    lb.checked.options.timeout_ms = parse_duration_ms(lb.timeout).value_or(0);
     for (const char* option : {"--method", "--form", "--upload-path"})
-      if (lb.check->count(option) > 0) check.options.upload_is_described = true;
-    out.what = check;
-    return true;
-  }
-  if (lb.import->parsed()) {
-    out.what = lb.imported;
-    return true;
-  }
-  return false;
+      if (check.app().count(option) > 0) lb.checked.options.upload_is_described = true;
+    return check_lb(context, lb.checked);
+  });
 }
 
 }  // namespace syncline

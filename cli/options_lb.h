@@ -1,29 +1,25 @@
 #pragma once
-#include <array>
+#include "cli/lb/check.h"
+#include "cli/lb/plan.h"
 
-#include "cli/options.h"
-
-namespace CLI {
-class App;
-}
-
-// Private to cli/options*.cpp: `syncline lb ...` and `syncline import`.
 namespace syncline {
 
-struct LbCommands {
-  std::array<CLI::App*, std::size(kLbPrograms)> programs{};
-  CLI::App *check = nullptr, *import = nullptr;
-  // Filled in while the command line is parsed.
-  PrintLb print;
-  CheckLb checked;
-  ImportRsync imported;
-  std::string app_server, checks, timeout = "5s";
+struct PrintLb {
+  LbOptions options;
+  bool explain = false;
+  std::string part;        // print only this one; empty: all
+  std::string output_dir;  // write files there; empty: print
+};
+struct CheckLb {
+  LbCheckOptions options;
+  std::string folder;  // name; empty: the node's first
 };
 
-// Declares the commands. `commands` and `json` must outlive the parsing.
-void add_lb_commands(CLI::App& app, LbCommands& commands, bool& json);
-
-// Call after parsing. Returns whether one of these commands was given, and then sets `out.what`.
-bool take_lb_command(const LbCommands& commands, Command& out);
+// Filled in while the command line is parsed.
+struct LbCommands {
+  PrintLb print;
+  CheckLb checked;
+  std::string app_server, checks, timeout = "5s";
+};
 
 }  // namespace syncline

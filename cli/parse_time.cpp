@@ -3,9 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <ctime>
-
-#include "cli/options.h"
 
 namespace syncline {
 
@@ -36,6 +35,19 @@ static std::optional<std::int64_t> utc_ms(std::string_view date, std::string_vie
   const auto time =
       parse_iso8601(fmt::format("{}T{}{}Z", date, clock, midnight.substr(clock.size())));
   return time ? std::optional(static_cast<std::int64_t>(time->ms)) : std::nullopt;
+}
+
+std::optional<std::uint64_t> parse_duration_ms(std::string_view text) {
+  std::uint64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc{} || value > 1'000'000'000) return std::nullopt;
+  const std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
+  if (unit == "ms") return value;
+  if (unit.empty() || unit == "s") return value * 1000;
+  if (unit == "m") return value * 60'000;
+  if (unit == "h") return value * 3'600'000;
+  if (unit == "d") return value * 86'400'000;
+  return std::nullopt;
 }
 
 std::optional<WallTime> parse_time(std::string_view text, WallTime now) {

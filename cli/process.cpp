@@ -43,8 +43,10 @@ int spawn_and_wait(uv_loop_t& loop, char** argv) {
       {static_cast<uv_stdio_flags>(UV_CREATE_PIPE | UV_WRITABLE_PIPE), {.stream = output}},
       {UV_INHERIT_FD, {.fd = 2}}};
   uv_process_options_t options{};
-  options.file = argv[0], options.args = argv;
-  options.stdio = streams, options.stdio_count = 3;
+  options.file = argv[0];
+  options.args = argv;
+  options.stdio = streams;
+  options.stdio_count = 3;
   options.exit_cb = [](uv_process_t* ended, std::int64_t status, int signal) {
     ChildState::of(ended->loop).result.status = static_cast<int>(status);
     ChildState::of(ended->loop).signal = signal;
@@ -90,6 +92,12 @@ std::string synclined_program() {
   const auto beside = self.parent_path() / ("synclined" + self.extension().string());
   std::error_code error;
   return std::filesystem::exists(beside, error) ? beside.string() : "synclined";
+}
+
+std::string absolute_path(const std::string& path) {
+  std::error_code error;
+  const auto absolute = std::filesystem::absolute(path, error);
+  return error ? path : absolute.lexically_normal().generic_string();
 }
 
 }  // namespace syncline

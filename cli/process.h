@@ -18,4 +18,7 @@ Result<ProcessResult> run_process(std::vector<std::string> words);
 // Returns the path of the synclined beside this program, else just that name, for a search in PATH.
 std::string synclined_program();
 
+// Returns the path as an absolute one, for a process that has another working directory.
+std::string absolute_path(const std::string& path);
+
 }  // namespace syncline

@@ -1,0 +1,172 @@
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "cli/ask.h"
+#include "cli/output.h"
+#include "cli/process.h"
+#include "cli/service.h"
+#include "cli/setup/setup.h"
+#include "cli/status/status.h"
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+std::string held_table(const FolderStatus& f) {
+  Table table({{"kept back", kLeft}, {"path", kLeft}});
+  for (const HeldStatus& h : f.held)
+    table.row({h.here ? "changed here" : "changed elsewhere", h.path});
+  std::string out = table.text();
+  const std::uint64_t all = f.unpublished + f.unapplied;
+  if (all > f.held.size()) out += fmt::format("and {} more\n", human_count(all - f.held.size()));
+  return out;
+}
+
+std::string render_folders(const StatusReply& s) {
+  std::string out = render_folder_table(s);
+  for (const FolderStatus& f : s.folders)
+    if (!f.held.empty()) out += "\n" + held_table(f);
+  return out;
+}
+
+int list_folders(const Context& context) {
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return failed(status.error());
+  print(context.json ? folders_json(*status) + "\n" : render_folders(*status));
+  return kDone;
+}
+
+std::string render_folder(const FolderReply& reply) {
+  const std::string line = fmt::format("{}: {}{}\n", printable(reply.name), printable(reply.path),
+                                       reply.founded ? "; new to the cluster" : "");
+  return reply.note.empty() ? line : line + printable(reply.note) + "\n";
+}
+
+std::string render_reverted(const RevertReply& reply) {
+  return fmt::format("reverting {} path{}\n", reply.paths, reply.paths == 1 ? "" : "s");
+}
+
+// A dry run never restarts the service.
+Result<PreviewReply> preview_folder_on_node(const std::string& home,
+                                            const FolderAddRequest& request) {
+  constexpr std::uint64_t kWalkMs = 3'600'000;  // millions of files on a slow disk
+  auto reply = ask(home, FolderPreviewRequest{request}, kWalkMs);
+  std::error_code missing;
+  const std::string folder = std::filesystem::canonical(request.path, missing).string();
+  if (reply || missing || !is_sandbox_refusal(folder, reply.error()) || !service_manages(home))
+    return reply;
+  return fail(Error::Code::refused,
+              "the service's sandbox hides " + folder +
+                  " until it is added; for a dry run, name it in BindReadOnlyPaths= with "
+                  "`systemctl edit synclined`, and restart");
+}
+
+// Restarts the service if its sandbox has to be widened.
+Result<FolderReply> add_folder_to_node(const std::string& home, const FolderAddRequest& request) {
+  auto reply = ask(home, request);
+  std::error_code missing;
+  const std::string folder = std::filesystem::canonical(request.path, missing).string();
+  if (reply || missing || !is_sandbox_refusal(folder, reply.error()) || !service_manages(home))
+    return reply;
+  const auto status = ask(home, StatusRequest{});
+  if (!status) return reply;
+  std::vector<std::string> folders;
+  for (const FolderStatus& known : status->folders) folders.push_back(known.path);
+  folders.push_back(folder);
+  fmt::print(stderr, "Restarting the service, so that it may write to {}.\n", printable(folder));
+  const Status widened = allow_service_folders(home, folders).and_then(start_service);
+  reply = widened.and_then([&] { return ask(home, request); });
+  folders.pop_back();
+  if (!reply) (void)allow_service_folders(home, folders).and_then(start_service);
+  (void)await_first_sync(home);  // a script may go on to restart the next server
+  return reply;
+}
+
+int run_folder_add(const Context& context, FolderAddRequest request, bool dry_run) {
+  request.path = absolute_path(request.path);
+  warn_of_rsync_jobs(request.path);
+  if (dry_run) {
+    const auto preview = preview_folder_on_node(context.home, request);
+    return preview ? tell(context, *preview, render_preview(*preview)) : failed(preview.error());
+  }
+  const auto added = add_folder_to_node(context.home, request);
+  return added ? tell(context, *added, render_folder(*added)) : failed(added.error());
+}
+
+void declare_folder_add(Command add) {
+  auto& request = add.values<FolderAddRequest>();
+  auto& dry_run = add.values<bool>();
+  add.option("PATH", request.path, "where it is on this machine").required();
+  add.option("--name", request.name, "its name on all nodes (default: the last part of PATH)");
+  add.flag("--dry-run", dry_run, "only show what would happen to the files");
+  add.option("--mode", request.mode, "the direction of syncing (default: send-receive)")
+      .one_of({"send-receive", "receive-only", "send-only"});
+  add.option("--durability", request.durability,
+             "strict: flush a received file to disk before showing it (default: group)")
+      .one_of({"group", "strict"})
+      .hidden();
+  add.runs([&request, &dry_run](const Context& context) {
+    return run_folder_add(context, request, dry_run);
+  });
+}
+
+constexpr const char* kOptionalName = "as listed; optional if the node has only one folder";
+
+void declare_folder_pause(Command pause) {
+  auto& request = pause.values<FolderPauseRequest>();
+  pause.option("NAME", request.name, kOptionalName);
+  pause.runs(
+      [&request](const Context& context) { return ask_and_tell(context, request, render_folder); });
+}
+
+void declare_folder_resume(Command resume) {
+  auto& request = resume.values<FolderResumeRequest>();
+  resume.option("NAME", request.name, kOptionalName);
+  resume.flag("--accept-deletions", request.accept_deletions,
+              "the missing files were deleted on purpose: delete them on all nodes");
+  resume
+      .flag("--refill", request.refill,
+            "the disk is new: fetch the missing files from the other nodes")
+      .excludes("--accept-deletions");
+  resume.runs(
+      [&request](const Context& context) { return ask_and_tell(context, request, render_folder); });
+}
+
+void declare_folder_remove(Command remove) {
+  auto& request = remove.values<FolderRemoveRequest>();
+  remove.option("NAME", request.name, "as listed").required();
+  remove.runs(
+      [&request](const Context& context) { return ask_and_tell(context, request, render_folder); });
+}
+
+void declare_folder_revert(Command revert) {
+  auto& request = revert.values<RevertRequest>();
+  revert.option("PATH", request.path,
+                "only this path and all below, absolute or relative to the folder");
+  revert.option("--folder", request.folder, "the folder of this name");
+  revert.runs([&request](const Context& context) {
+    return ask_and_tell(context, request, render_reverted);
+  });
+}
+
+}  // namespace
+
+void add_folder_command(Command above) {
+  Command folder =
+      above.add_group("folder", "sync several folders: list, add, pause, resume, remove, revert");
+  const auto add = [&](const char* name, const char* help) {
+    return folder.add(name, help).with_json();
+  };
+  add("list", "list the cluster's folders, and the paths that a one-way mode holds back")
+      .runs(list_folders);
+  declare_folder_add(
+      add("add", "sync another folder; the same name on other nodes means the same folder"));
+  declare_folder_pause(
+      add("pause", "stop syncing a folder until it is resumed, also across restarts"));
+  declare_folder_resume(add("resume", "continue with a paused or stopped folder"));
+  declare_folder_remove(add("remove", "stop syncing a folder on this node; its files stay"));
+  declare_folder_revert(add("revert", "undo local changes in a receive-only folder"));
+}
+
+}  // namespace syncline

@@ -1,0 +1,57 @@
+#include <fmt/format.h>
+
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+std::string render_verified(const VerifyReply& v) {
+  std::string out = fmt::format("read {} file{} ({}) and {} kept version{}\n", human_count(v.files),
+                                v.files == 1 ? "" : "s", human_size(v.bytes), human_count(v.kept),
+                                v.kept == 1 ? "" : "s");
+  if (v.changed > 0)
+    out += fmt::format("skipped because they are being changed: {}\n", human_count(v.changed));
+  if (v.pending > 0) out += fmt::format("on their way to this node: {}\n", human_count(v.pending));
+  for (const std::string& path : v.damaged) out += fmt::format("damaged: {}\n", printable(path));
+  for (const std::string& path : v.unreadable)
+    out += fmt::format("cannot be read: {}\n", printable(path));
+  if (v.repair && v.damaged_count > 0)
+    out +=
+        fmt::format("repaired: {} of {}\n", human_count(v.repaired), human_count(v.damaged_count));
+  return out + name_line("nodes with the same versions", v.agree) +
+         name_line("nodes that differ at this moment", v.differ) +
+         name_line("not linked", v.absent);
+}
+
+// The node reports its progress regularly, so that a dead node is noticed.
+int run_verify(const Context& context, VerifyRequest request) {
+  for (;;) {
+    const auto reply = ask(context.home, request);
+    if (!reply) return failed(reply.error());
+    request.run = reply->run;
+    if (!reply->done) continue;
+    tell(context, *reply, render_verified(*reply));
+    const std::uint64_t left = reply->damaged_count + reply->unreadable_count - reply->repaired;
+    if (left == 0) return kDone;
+    fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left,
+               left == 1 ? " is" : "s are",
+               request.repair ? "; `syncline status` says what keeps them from being repaired"
+                              : "; repair with: syncline verify --repair");
+    return kFailed;
+  }
+}
+
+}  // namespace
+
+void add_verify_command(Command above) {
+  Command command =
+      above.add("verify", "hash everything again, compare with the cluster").with_json();
+  auto& request = command.values<VerifyRequest>();
+  command.flag("--repair", request.repair, "fetch what is damaged from another node");
+  command.runs([&request](const Context& context) { return run_verify(context, request); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,30 @@
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/recover/run_rewind.h"
+
+namespace syncline {
+
+void add_approve_command(Command above) {
+  Command command = above.add("approve", "accept a mass change, and end its alarm").with_json();
+  auto& request = command.values<ApproveRequest>();
+  command.option("--folder", request.folder, kFolderHelp);
+  command.option("--server", request.server, "the server that made the change");
+  command.runs(
+      [&request](const Context& context) { return ask_and_tell(context, request, order_line); });
+}
+
+void add_reject_command(Command above) {
+  Command command = above.add("reject", "undo a mass change, and end its alarm").with_json();
+  auto& options = command.values<RewindOptions>();
+  RewindRequest& request = options.request;
+  request.action = RewindRequest::Action::reject;
+  command.option("--folder", request.folder, kFolderHelp);
+  command.flag("--remove-new", request.remove_new, "also remove that server's new files");
+  command.option("--server", request.server, "the server that made the change");
+  command.flag("--dry-run", request.dry_run, kDryRunHelp);
+  command.flag("--yes", options.yes, "do not ask");
+  command.runs(
+      [&options](const Context& context) { return exit_status(run_rewind(context, options)); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,69 @@
+#include <fmt/format.h>
+
+#include "cli/output.h"
+#include "cli/recover/rewind_report.h"
+#include "cli/recover/run_rewind.h"
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+std::string fate_of(const VersionEntry& v) {
+  if (v.live) return "live";
+  const std::string what = v.conflict                       ? "lost a conflict"
+                           : v.replaced_by == Kind::deleted ? "deleted"
+                           : v.replaced_by == v.kind
+                               ? "changed"
+                               : fmt::format("became a {}", kind_name(v.replaced_by));
+  return fmt::format("{} {} on {}", what, iso8601(v.replaced), v.replaced_on);
+}
+
+std::string render_history(const HistoryReply& history) {
+  Table table({{"version"}, {"written"}, {"on"}, {"size", kRight}, {"then"}, {"kept on"}});
+  for (const VersionEntry& v : history.versions)
+    table.row({v.id, iso8601(v.time), v.node,
+               v.kind == Kind::file ? human_size(v.size) : std::string(kind_name(v.kind)),
+               fate_of(v),
+               v.restorable ? fmt::format("{}", fmt::join(v.kept_on, " ")) : "no server"});
+  std::string out =
+      history.versions.empty() ? "no version of " + printable(history.path) + '\n' : table.text();
+  if (history.more) out += "and older ones: syncline restore PATH --at TIME\n";
+  out += history.since.ms == 0 ? "no server keeps a history\n"
+                               : "the history reaches back to " + iso8601(history.since) + '\n';
+  return out + without_answer(history.absent);
+}
+
+int run_purge(const Context& context, const PurgeRequest& request, bool yes) {
+  if (!yes) {
+    const Status confirmed = confirm(
+        fmt::format("Erase the past of {} on all servers, for good?", printable(request.path)));
+    if (!confirmed) return failed(confirmed.error());
+  }
+  return ask_and_tell(context, request, order_line);
+}
+
+}  // namespace
+
+void add_history_command(Command above) {
+  Command command =
+      above.add("history", "list the versions of a path that any server still has").with_json();
+  auto& request = command.values<HistoryRequest>();
+  command.option("--folder", request.folder, kFolderHelp);
+  command.option("PATH", request.path, kPathHelp);
+  command.runs([&request](const Context& context) {
+    if (request.path.empty()) return usage_error("PATH is required");
+    return ask_and_tell(context, request, render_history);
+  });
+
+  Command purge = command.add("purge", "erase the past of a path and all below it, on every server")
+                      .with_json();
+  auto& yes = purge.values<bool>();
+  purge.option("--folder", request.folder, kFolderHelp);
+  purge.option("PATH", request.path, kPathHelp).required();
+  purge.flag("--yes", yes, "do not ask");
+  purge.runs([&request, &yes](const Context& context) {
+    return run_purge(context, {request.folder, request.path}, yes);
+  });
+}
+
+}  // namespace syncline

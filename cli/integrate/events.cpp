@@ -1,0 +1,70 @@
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdio>
+#include <thread>
+#include <utility>
+
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::uint64_t kFollowTimeoutMs = 10'000;
+constexpr std::chrono::milliseconds kReconnectPause{500};
+
+struct ShowEvents {
+  std::optional<std::uint64_t> since;
+  bool follow = false;
+};
+
+std::string event_line(const NodeEvent& e) {
+  std::string line = fmt::format("{}  {}  {:<8}", e.cursor, iso8601(e.time), e.type);
+  for (const std::string& part :
+       {e.server, e.path.empty() ? e.folder : e.folder + "/" + e.path, e.text})
+    if (!part.empty()) line += "  " + part;
+  return printable(line);
+}
+
+// Prints events, one a line. With `follow` it outlasts restarts of the node, and returns only if
+// the output is closed or the cursor is refused.
+Status show_events(const std::string& home, const ShowEvents& show, bool json) {
+  EventsRequest request{.since = show.follow ? show.since : show.since.value_or(0)};
+  for (bool connected = false, warned = false;;) {
+    const auto reply = ask(home, request);
+    if (!reply) {
+      if (!show.follow || !connected || reply.error().code == Error::Code::invalid)
+        return tl::unexpected(reply.error());
+      if (!std::exchange(warned, true)) fmt::print(stderr, "syncline: waiting for the node\n");
+      std::this_thread::sleep_for(kReconnectPause);
+      continue;
+    }
+    connected = true;
+    warned = false;
+    for (const NodeEvent& event : reply->events)
+      std::puts((json ? json_text(event) : event_line(event)).c_str());
+    if (std::fflush(stdout) != 0 || std::ferror(stdout))
+      return fail(Error::Code::io, "cannot write to standard output");
+    if (!show.follow && reply->events.size() < limits::events_listed) return {};
+    request = {.since = reply->cursor, .timeout_ms = show.follow ? kFollowTimeoutMs : 0};
+  }
+}
+
+}  // namespace
+
+void add_events_command(Command above) {
+  Command command = above.add("events", "list arrived files, conflicts and unwell servers");
+  auto& show = command.values<ShowEvents>();
+  command.flag("--follow", show.follow, "go on with new events, until Ctrl-C");
+  command.option("--since", show.since, "begin after the event with this cursor")
+      .value_name("CURSOR");
+  command.with_json();
+  command.runs([&show](const Context& context) {
+    return exit_status(show_events(context.home, show, context.json));
+  });
+}
+
+}  // namespace syncline

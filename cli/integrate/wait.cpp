@@ -1,0 +1,77 @@
+#include <fmt/format.h>
+
+#include "cli/ask.h"
+#include "cli/output.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+struct WaitOptions {
+  WaitRequest request;
+  std::string nodes = "all";
+  bool strict = false;  // fail unless every member has confirmed
+};
+
+std::string render_confirmed(const WaitReply& wait) {
+  return name_line("confirmed by", wait.have) + name_line("not confirmed yet", wait.lacking) +
+         name_line("NOT confirmed (down, cut off or catching up)", wait.absent);
+}
+
+int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
+  if (context.json) print(json_text(reply) + "\n");
+  if (reply.done) {
+    if (!context.json) print(render_confirmed(reply));
+    if (!strict || (reply.absent.empty() && reply.lacking.empty())) return kDone;
+    auto names = reply.lacking;
+    names.insert(names.end(), reply.absent.begin(), reply.absent.end());
+    return failed({Error::Code::refused, fmt::format("not confirmed by {}; see: syncline status",
+                                                     fmt::join(names, ", "))});
+  }
+  if (!reply.never.empty())
+    return failed({Error::Code::refused,
+                   fmt::format("never there: {} cannot hold this path; see: syncline status",
+                               fmt::join(reply.never, ", "))});
+  std::string why = reply.lacking.empty()
+                        ? "too few nodes are in service"
+                        : fmt::format("not confirmed by {}", fmt::join(reply.lacking, ", "));
+  if (!reply.have.empty())
+    why += fmt::format("; {} ha{} it", fmt::join(reply.have, ", "),
+                       reply.have.size() == 1 ? "s" : "ve");
+  if (!reply.absent.empty())
+    why += fmt::format("; out of service: {}", fmt::join(reply.absent, ", "));
+  fmt::print(stderr, "syncline: timed out: {}\n", printable(why));
+  return kTimedOut;
+}
+
+int run_wait(const Context& context, WaitOptions options) {
+  options.request.nodes = parse_wait_for(options.nodes).value_or(WaitFor{});
+  const auto reply = ask(context.home, options.request);
+  return reply ? tell_waited(context, *reply, options.strict) : failed(reply.error());
+}
+
+std::string check_node_count(const std::string& text) {
+  const auto nodes = parse_wait_for(text);
+  return nodes ? "" : nodes.error().message;
+}
+
+}  // namespace
+
+void add_wait_command(Command above) {
+  Command command =
+      above.add("wait", "wait until other nodes have this version of a file").with_json();
+  auto& options = command.values<WaitOptions>();
+  WaitRequest& request = options.request;
+  command.option("PATH", request.path, "absolute, or relative to the folder").required();
+  command.option("--nodes", options.nodes, "how many; `all` means all that are in service")
+      .check(check_node_count, "all|majority|N")
+      .shows_default();
+  command.flag("--strict", options.strict,
+               "exit 1 unless every member confirms, also one that is down");
+  command.flag("--durable", request.durable, "also wait until it is flushed to their disks");
+  command.duration("--timeout", request.timeout_ms, "5s", limits::wait_timeout_ms, "time limit");
+  command.option("--folder", request.folder, "the folder of this name");
+  command.runs([&options](const Context& context) { return run_wait(context, options); });
+}
+
+}  // namespace syncline

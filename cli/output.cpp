@@ -1,0 +1,55 @@
+#include "cli/output.h"
+
+#include <fmt/format.h>
+
+#include <cstdio>
+#include <iostream>
+
+#include "cli/system.h"
+
+namespace syncline {
+
+int failed(const Error& error) {
+  fmt::print(stderr, "syncline: {}\n", printable(error.message));
+  return error.code == Error::Code::timed_out ? kTimedOut : kFailed;
+}
+
+int usage_error(std::string_view what) {
+  fmt::print(stderr, "syncline: {}; see --help\n", printable(what));
+  return kUsageError;
+}
+
+int exit_status(const Status& status) { return status ? kDone : failed(status.error()); }
+
+bool print(std::string_view text) {
+  return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() &&
+         std::fflush(stdout) == 0;
+}
+
+int tell(const Context& context, const ControlReply& reply, std::string_view text) {
+  print(context.json ? json_text(reply) + "\n" : std::string(text));
+  return kDone;
+}
+
+Status confirm(const std::string& question) {
+  if (writes_to_terminal()) std::cout << question << " [y/N] ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  if (answer == "y" || answer == "Y" || answer == "yes") return {};
+  return fail(Error::Code::refused, "nothing was changed; confirm with y, or add --yes");
+}
+
+std::string name_line(const char* head, const std::vector<std::string>& names) {
+  return names.empty()
+             ? std::string()
+             : fmt::format("{}: {}\n", head, printable(fmt::format("{}", fmt::join(names, ", "))));
+}
+
+std::string order_line(const OrderReply& order) {
+  if (order.absent.empty()) return "sent to all servers\n";
+  return printable(
+             fmt::format("sent; {} will follow when linked again", fmt::join(order.absent, ", "))) +
+         '\n';
+}
+
+}  // namespace syncline

@@ -1,0 +1,42 @@
+#pragma once
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/ask.h"
+#include "cli/command.h"
+#include "cli/exit_status.h"
+
+// What the commands share to print their results. A text for people ends with a newline. Pass file
+// names, and whatever other nodes have sent, through printable().
+
+namespace syncline {
+
+// Print one line on standard error, and return the exit status.
+int failed(const Error& error);
+int usage_error(std::string_view what);
+// Returns kDone, or acts like failed().
+int exit_status(const Status& status);
+
+// Returns false if the reader has gone (`syncline status --watch | head`).
+bool print(std::string_view text);
+
+// Prints the reply for --json, else the text. Returns kDone.
+int tell(const Context& context, const ControlReply& reply, std::string_view text);
+
+// Is all of a command that sends one request. `render` turns the reply into a text.
+template <class Request, class Render>
+int ask_and_tell(const Context& context, const Request& request, Render render) {
+  const auto reply = ask(context.home, request);
+  return reply ? tell(context, *reply, render(*reply)) : failed(reply.error());
+}
+
+// Reads an answer from standard input. Error::refused unless it is yes.
+Status confirm(const std::string& question);
+
+// Returns "HEAD: a, b\n", or "" without names.
+std::string name_line(const char* head, const std::vector<std::string>& names);
+// Says which servers have got an order.
+std::string order_line(const OrderReply& order);
+
+}  // namespace syncline

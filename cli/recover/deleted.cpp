@@ -1,0 +1,65 @@
+#include <algorithm>
+#include <iostream>
+
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/recover/run_rewind.h"
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+std::string render_deleted(const DeletedReply& deleted, bool names_folders) {
+  if (deleted.files.empty())
+    return deleted.since.ms == 0
+               ? "this server keeps no history\n"
+               : "nothing found; this server's history begins at " + iso8601(deleted.since) + '\n';
+  Table table({{"when"}, {"on"}, {"what"}, {"size", kRight}, {"version"}, {"path"}});
+  for (const DeletedEntry& file : deleted.files)
+    table.row({iso8601(file.time), file.server, file.replaced ? "replaced" : "deleted",
+               human_size(file.size), file.id,
+               names_folders ? file.folder + '/' + file.path : file.path});
+  return table.text() + "to bring one back: syncline restore PATH --version VERSION\n";
+}
+
+// Without a folder and a pattern, lists all folders.
+Status show_deleted(const Context& context, const DeletedRequest& wanted) {
+  std::vector<DeletedRequest> requests{wanted};
+  if (wanted.folder.empty() && wanted.pattern.empty()) {
+    const auto status = ask(context.home, StatusRequest{});
+    if (!status) return tl::unexpected(status.error());
+    requests.clear();
+    for (const FolderStatus& folder : status->folders)
+      requests.push_back({folder.name, "", wanted.since});
+  }
+  DeletedReply all;
+  for (DeletedRequest& request : requests) {
+    do {
+      const auto page = ask(context.home, request);
+      if (!page) return tl::unexpected(page.error());
+      all.files.insert(all.files.end(), page->files.begin(), page->files.end());
+      all.since.ms = std::max(all.since.ms, page->since.ms);
+      request.after = page->next;
+    } while (!request.after.empty());
+  }
+  std::ranges::stable_sort(all.files, {}, [](const DeletedEntry& file) { return file.time.ms; });
+  std::cout << (context.json ? json_text(all.files) + "\n"
+                             : render_deleted(all, requests.size() > 1));
+  return {};
+}
+
+}  // namespace
+
+void add_deleted_command(Command above) {
+  Command command =
+      above.add("deleted", "list the files that were deleted or replaced").with_json();
+  auto& request = command.values<DeletedRequest>();
+  command.option("--folder", request.folder, kFolderHelp);
+  command.option("PATTERN", request.pattern, kPatternHelp);
+  command.time("--since", request.since);
+  command.runs(
+      [&request](const Context& context) { return exit_status(show_deleted(context, request)); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,23 @@
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/recover/run_rewind.h"
+
+namespace syncline {
+
+void add_rewind_command(Command above) {
+  Command command =
+      above.add("rewind", "put a folder back as it was at some time, on all servers").with_json();
+  auto& options = command.values<RewindOptions>();
+  RewindRequest& request = options.request;
+  request.action = RewindRequest::Action::rewind;
+  command.option("--folder", request.folder, kFolderHelp);
+  command.option("PATH", request.path, kPathHelp).required();
+  command.time("--to", request.to).required();
+  command.flag("--remove-new", request.remove_new, "also remove what was uploaded since");
+  command.flag("--dry-run", request.dry_run, kDryRunHelp);
+  command.flag("--yes", options.yes, "do not ask");
+  command.runs(
+      [&options](const Context& context) { return exit_status(run_rewind(context, options)); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,74 @@
+#include "cli/recover/rewind_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+std::string room_lines(const std::vector<RewindReply::Room>& rooms) {
+  std::string out;
+  for (const auto& [server, needed, free, replaced] : rooms) {
+    if (needed <= free) continue;
+    const bool may_fit = needed - free <= replaced;
+    out += fmt::format("{} on {}: it needs up to {}, and has {} free{}\n",
+                       may_fit ? "little room" : "NO ROOM", printable(server), human_size(needed),
+                       human_size(free),
+                       may_fit ? "; the rest must come from the files that are replaced" : "");
+  }
+  const bool needs_any = std::ranges::any_of(rooms, &RewindReply::Room::needed_bytes);
+  return out.empty() && needs_any ? "there is room on every server that answered\n" : out;
+}
+
+std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_t total,
+                       bool lists_all, const char* hint) {
+  constexpr std::size_t kFew = 10;
+  const std::size_t shown = lists_all ? lines.size() : std::min(lines.size(), kFew);
+  std::string out;
+  for (std::size_t i = 0; i < shown; ++i)
+    out += fmt::format("  {}: {}\n", printable(lines[i].path), printable(lines[i].what));
+  return total > shown ? out + fmt::format("  and {} more{}\n", human_count(total - shown), hint)
+                       : out;
+}
+
+}  // namespace
+
+std::string without_answer(const std::vector<std::string>& absent) {
+  if (absent.empty()) return "";
+  return printable(fmt::format("no answer from {}, where more versions may be",
+                               fmt::join(absent, ", "))) +
+         '\n';
+}
+
+std::string render_rewind(const RewindReply& r, bool lists_all) {
+  const auto some_paths = [&](const auto& lines, std::uint64_t total) {
+    return path_lines(lines, total, lists_all, r.dry_run ? "; --dry-run lists all" : "");
+  };
+  std::string out;
+  if (!r.server.empty())
+    out = fmt::format("the changes of {} in {} since {}:\n", printable(r.server),
+                      printable(r.folder), iso8601(r.since));
+  out += fmt::format("{}: {} file{} back, {} changed back, {} removed",
+                     r.dry_run ? "would do" : "done", human_count(r.restored),
+                     r.restored == 1 ? "" : "s", human_count(r.reverted), human_count(r.removed));
+  if (r.directories > 0)
+    out += fmt::format("; {} director{}", human_count(r.directories),
+                       r.directories == 1 ? "y" : "ies");
+  out += '\n' + some_paths(r.changes, r.restored + r.reverted + r.removed);
+  if (r.kept > 0)
+    out += fmt::format("newer files that stay: {} (see `{} --remove-new`)\n", human_count(r.kept),
+                       r.server.empty() ? "rewind" : "reject");
+  if (r.spared > 0)
+    out +=
+        fmt::format("spared, and maybe still damaged: {} (see `restore PATH --at {}`)\n{}",
+                    human_count(r.spared), iso8601(r.since), some_paths(r.spared_paths, r.spared));
+  if (r.failed > 0)
+    out += fmt::format("cannot be restored: {}\n{}", human_count(r.failed),
+                       some_paths(r.failures, r.failed));
+  return out + room_lines(r.room) + without_answer(r.absent);
+}
+
+}  // namespace syncline

@@ -1,0 +1,74 @@
+#include "cli/recover/run_rewind.h"
+
+#include <algorithm>
+#include <iostream>
+
+#include "cli/ask.h"
+#include "cli/output.h"
+#include "cli/recover/rewind_report.h"
+#include "cli/system.h"
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+// Puts the lines of the earlier replies in front of the latest reply's.
+void keep_lines(RewindReply& earlier, RewindReply& latest) {
+  for (const auto list :
+       {&RewindReply::changes, &RewindReply::failures, &RewindReply::spared_paths}) {
+    std::ranges::move(latest.*list, std::back_inserter(earlier.*list));
+    latest.*list = std::move(earlier.*list);
+  }
+}
+
+// The node answers now and then, so that a dead one is noticed.
+Result<RewindReply> follow_rewind(const Context& context, RewindRequest request) {
+  for (RewindReply earlier;;) {
+    auto reply = ask(context.home, request);
+    if (!reply) return reply;
+    keep_lines(earlier, *reply);
+    if (reply->done) {  // directories come first: their modes matter for newer files too
+      std::ranges::stable_partition(reply->changes,
+                                    [](const auto& line) { return line.path.ends_with('/'); });
+      return reply;
+    }
+    request.run = reply->run;
+    if (!context.json && !request.all && writes_to_terminal())
+      std::cout << human_count(reply->restored + reply->reverted) << " files so far" << std::endl;
+    earlier = *std::move(reply);
+  }
+}
+
+}  // namespace
+
+Status run_rewind(const Context& context, const RewindOptions& options) {
+  const bool asks = !options.yes && !options.request.dry_run;
+  RewindRequest request = options.request;
+  request.all = request.dry_run;
+  request.dry_run |= asks;
+  if (!context.json && request.to.ms > 0 && request.dry_run)
+    std::cout << printable(request.path) << " as it was at " << iso8601(request.to) << ":\n";
+  const auto reply = follow_rewind(context, request);
+  if (!reply) return tl::unexpected(reply.error());
+  std::cout << (context.json ? json_text(*reply) + "\n" : render_rewind(*reply, request.all))
+            << std::flush;
+  const bool has_work = request.action == RewindRequest::Action::reject ||
+                        !reply->changes.empty() || reply->directories > 0;
+  if (asks && has_work) {
+    request.dry_run = false;
+    if (!reply->server.empty()) {  // the answer is about the alarm that was shown
+      request.folder = reply->folder;
+      request.server = reply->server;
+      request.to = reply->since;
+    }
+    return confirm("Do this on all servers?").and_then([&] {
+      return run_rewind(context, {.request = request, .yes = true});
+    });
+  }
+  if (reply->failed == 0 || options.request.dry_run) return {};
+  return fail(Error::Code::not_found,
+              "not everything was restored; for other versions see: syncline history " +
+                  shell_word(reply->failures.at(0).path));
+}
+
+}  // namespace syncline

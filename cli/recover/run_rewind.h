@@ -1,0 +1,23 @@
+#pragma once
+#include "cli/command.h"
+#include "protocol/control/control.h"
+
+// What the commands share that bring files back.
+
+namespace syncline {
+
+inline constexpr const char* kFolderHelp = "the folder of this name";
+inline constexpr const char* kPathHelp = "absolute, FOLDER/PATH, or relative to the folder";
+inline constexpr const char* kPatternHelp = "a path, or a pattern like '*.jpg'";
+inline constexpr const char* kDryRunHelp = "only print what would happen";
+
+struct RewindOptions {
+  RewindRequest request;
+  bool yes = false;  // else a dry run is shown first, and the user must confirm it
+};
+
+// Carries out the request and prints its result. Fails if any path cannot be restored, and with
+// Error::refused if the user does not confirm.
+Status run_rewind(const Context& context, const RewindOptions& options);
+
+}  // namespace syncline

@@ -1,0 +1,47 @@
+#include <fmt/format.h>
+
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+
+namespace syncline {
+namespace {
+
+int tell_evicted(const Context& context, const EvictReply& reply) {
+  print(context.json ? json_text(reply) + "\n"
+                     : fmt::format("{} is not a member any more; its files stay on its disk\n",
+                                   printable(reply.name)));
+  if (!context.json && !reply.open_keys.empty())
+    fmt::print(stderr,
+               "! It can come back with an open key. To prevent that, run `syncline key revoke ID` "
+               "for: {}\n",
+               printable(fmt::format("{}", fmt::join(reply.open_keys, " "))));
+  if (context.json) return kDone;
+  if (!reply.awaited.empty())
+    print(
+        "It wrote these files, and they have not arrived here. If no other server has them, they "
+        "are missing\nuntil it joins again with its folder:\n");
+  for (const std::string& path : reply.awaited) print("  " + printable(path) + "\n");
+  if (reply.admitted.empty()) return kDone;
+  print(
+      "It may have admitted these members. Remove any that you do not know: syncline cluster evict "
+      "ID\n");
+  for (const auto& member : reply.admitted)
+    print(fmt::format("  {:.16}  {}\n", to_hex(member.id), printable(member.name)));
+  return kDone;
+}
+
+}  // namespace
+
+void add_evict_command(Command above) {
+  Command command =
+      above.add("evict", "remove another node for good, even one that is down").with_json();
+  auto& request = command.values<EvictRequest>();
+  command.option("NODE", request.node, "its name, or the start of its id").required();
+  command.runs([&request](const Context& context) {
+    const auto reply = ask(context.home, request);
+    return reply ? tell_evicted(context, *reply) : failed(reply.error());
+  });
+}
+
+}  // namespace syncline

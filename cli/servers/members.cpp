@@ -1,0 +1,35 @@
+#include "cli/servers/members.h"
+
+#include <fmt/format.h>
+
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/table.h"
+
+namespace syncline {
+
+std::string render_members(const MembersReply& reply) {
+  Table table({{"member", kLeft},
+               {"state", kLeft},
+               {"link", kLeft},
+               {"addresses", kLeft},
+               {"admitted by", kLeft},
+               {"id", kLeft}});
+  for (const MemberStatus& m : reply.members)
+    table.row({m.name, m.ephemeral ? m.state + ", ephemeral" : m.state,
+               m.self     ? "this node"
+               : m.linked ? "up"
+                          : "DOWN",
+               fmt::format("{}", fmt::join(m.addresses, " ")),
+               m.admitted_by.empty() ? "(founder)" : m.admitted_by, to_hex(m.id).substr(0, 16)});
+  return table.text();
+}
+
+void add_members_command(Command above) {
+  Command command = above.add("members", "list the members").with_json();
+  command.runs([](const Context& context) {
+    return ask_and_tell(context, MembersRequest{}, render_members);
+  });
+}
+
+}  // namespace syncline

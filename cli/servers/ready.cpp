@@ -1,0 +1,42 @@
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+
+namespace syncline {
+namespace {
+
+std::string render_ready(const ReadyReply& r) {
+  return (r.ready ? "" : "NOT READY: ") + printable(state_text(state_name(r.state), r.reason)) +
+         "\n";
+}
+
+int check_ready(const Context& context) {
+  const auto reply = ask(context.home, ReadyRequest{});
+  if (!reply) return failed(reply.error());
+  tell(context, *reply, render_ready(*reply));
+  return reply->ready ? kDone : kFailed;
+}
+
+}  // namespace
+
+void add_ready_command(Command above) {
+  Command command =
+      above.add("ready", "exit 0 if this server should get visitors, else 1").with_json();
+  command.runs(check_ready);
+}
+
+// `resume` and `begin` have done their work even if the node must still catch up.
+void add_resume_command(Command above) {
+  Command command = above.add("resume", "put this node back into service after drain").with_json();
+  command.runs(
+      [](const Context& context) { return ask_and_tell(context, ResumeRequest{}, render_ready); });
+}
+
+void add_begin_command(Command above) {
+  Command command =
+      above.add("begin", "declare this node's folder complete, if no other one is").with_json();
+  command.runs(
+      [](const Context& context) { return ask_and_tell(context, BeginRequest{}, render_ready); });
+}
+
+}  // namespace syncline

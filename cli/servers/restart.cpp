@@ -1,0 +1,39 @@
+#include <sstream>
+
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/process.h"
+#include "cli/service.h"
+#include "cli/setup/setup.h"
+
+namespace syncline {
+namespace {
+
+// Checks config.toml, fits the service's sandbox to it, and restarts the service.
+int restart_node(const std::string& home) {
+  if (!service_manages(home))
+    return failed({Error::Code::refused,
+                   "no service looks after " + home + "; stop the node and run it again"});
+  const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
+  if (!needs) return failed(needs.error());
+  if (needs->status != 0) return needs->status;  // synclined has said why
+  std::istringstream fields(needs->output);
+  std::string hook;
+  std::getline(fields, hook, '\0');
+  std::vector<std::string> folders;
+  for (std::string folder; std::getline(fields, folder, '\0');) folders.push_back(folder);
+  const auto status = allow_service_hook(home, hook)
+                          .and_then([&] { return allow_service_folders(home, folders); })
+                          .and_then(start_service)
+                          .and_then([&] { return await_first_sync(home); });
+  return status ? kDone : failed(status.error());
+}
+
+}  // namespace
+
+void add_restart_command(Command above) {
+  Command command = above.add("restart", "restart the service after a change of config.toml");
+  command.runs([](const Context& context) { return restart_node(context.home); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,42 @@
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/setup/import/batch.h"
+#include "cli/setup/import/import.h"
+
+namespace syncline {
+namespace {
+
+struct ImportRsync {
+  std::string file;  // - is standard input; empty for none
+  std::vector<std::string> clients;
+};
+
+int run_import(const Context& context, const ImportRsync& import) {
+  if (import.file.empty() && import.clients.empty())
+    return usage_error("FILE or --client is required");
+  const auto text = import.file.empty() ? Result<std::string>("") : read_import_file(import.file);
+  if (!text) return failed(text.error());
+  const auto clients = expand_batch_files(import.clients);
+  if (!clients) return failed(clients.error());
+  const ImportResult result =
+      import_rsync(*text, import.file == "-" ? "standard input" : import.file, *clients);
+  print(context.json ? import_json(result) + "\n" : render(result));
+  if (result.doubts.empty()) return kDone;
+  return failed({Error::Code::unsupported,
+                 "no commands, because they might sync other files than the job does; see what is "
+                 "not understood"});
+}
+
+}  // namespace
+
+void add_import_command(Command above) {
+  Command command = above.add("import", "translate an rsyncd.conf and rsync command lines");
+  auto& options = command.values<ImportRsync>();
+  command.option("FILE", options.file, "the rsyncd.conf, if there is one; - reads standard input");
+  command.repeated("--client", options.clients,
+                   "an rsync command line, quoted, or a .bat or .cmd file; may be repeated");
+  command.with_json();
+  command.runs([&options](const Context& context) { return run_import(context, options); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,171 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "cli/setup/import/batch.h"
+#include "cli/setup/import/tables.h"
+#include "cli/table.h"
+#include "protocol/address.h"
+#include "protocol/control/native_path.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+namespace {
+
+constexpr unsigned kUdpPort = 7440;
+
+// A server's system shows in its path. Windows gets commands for cmd.exe.
+std::string path_word(const std::string& path) {
+  return has_drive(path) ? cmd_word(path) : shell_word(path);
+}
+std::string comment(const std::string& path, const std::string& text) {
+  return (has_drive(path) ? "rem " : "# ") + printable(text);
+}
+
+// Returns the prefix length that "24" or "255.255.255.0" means; nullopt for any other mask.
+std::optional<unsigned> prefix_length(std::string_view mask, bool v6) {
+  for (unsigned bits = 0; bits <= (v6 ? 128u : 32u); ++bits) {
+    if (mask == std::to_string(bits)) return bits;
+    if (v6) continue;
+    const auto m = static_cast<std::uint32_t>(UINT64_MAX << (32 - bits));
+    if (mask == fmt::format("{}.{}.{}.{}", m >> 24, m >> 16 & 255, m >> 8 & 255, m & 255))
+      return bits;
+  }
+  return std::nullopt;
+}
+
+// Returns an item of `hosts allow` as nft takes it; nullopt for a name, a wildcard or an odd mask.
+std::optional<std::string> nft_network(const std::string& text) {
+  const std::string host = text.substr(0, text.find('/'));
+  const bool v4 = parse_address(host + ":1") && host.find_first_not_of("0123456789.") == host.npos;
+  if (!v4 && !parse_address("[" + host + "]:1")) return std::nullopt;
+  if (host == text) return host;
+  const auto bits = prefix_length(text.substr(host.size() + 1), !v4);
+  if (!bits) return std::nullopt;
+  return fmt::format("{}/{}", host, *bits);
+}
+
+// Returns the allowed hosts of all modules, because the folders share a port. Empty means any host.
+std::vector<std::string> allowed(const ImportResult& result) {
+  std::vector<std::string> out;
+  for (const ImportFolder& folder : result.folders) {
+    if (folder.allow.empty()) return {};
+    for (const std::string& item : folder.allow)
+      if (std::ranges::find(out, item) == out.end()) out.push_back(item);
+  }
+  return out;
+}
+
+void firewall(const ImportResult& result, std::vector<std::string>& out) {
+  const std::vector<std::string> allow = allowed(result);
+  for (const bool six : {false, true}) {
+    std::string list;
+    for (const std::string& item : allow)
+      if (const auto network = nft_network(item);
+          network && (item.find(':') != std::string::npos) == six)
+        list += (list.empty() ? "" : ", ") + *network;
+    if (!list.empty())
+      out.push_back(
+          fmt::format("nft add rule inet filter input {} saddr '{{ {} }}' udp dport {} accept",
+                      six ? "ip6" : "ip", list, kUdpPort));
+  }
+  for (const std::string& item : allow)
+    if (!nft_network(item))
+      out.push_back(
+          fmt::format("# hosts allow {}: put its address into a rule like these", printable(item)));
+  if (allow.empty()) out.push_back(fmt::format("# open UDP port {} between the servers", kUdpPort));
+}
+
+// Narrows the rule that the installer has made.
+void windows_firewall(const ImportResult& result, std::vector<std::string>& out) {
+  std::vector<std::string> networks;
+  for (const std::string& item : allowed(result)) {
+    if (item == "*") return;
+    if (const auto network = nft_network(item))
+      networks.push_back(*network);
+    else
+      out.push_back("rem hosts allow " + printable(item) +
+                    ": add its address to the rule Syncline");
+  }
+  if (!networks.empty())
+    out.push_back(fmt::format("netsh advfirewall firewall set rule name=Syncline new remoteip={}",
+                              fmt::join(networks, ",")));
+}
+
+// Appends, so that no rule that is there already gets lost.
+void write_ignore_file(const ImportFolder& folder, const std::string& path,
+                       std::vector<std::string>& out) {
+  if (folder.rules.empty()) return;
+  if (has_drive(path)) return cmd_append_lines(path + "\\.synclineignore", folder.rules, out);
+  std::string write = "printf '%s\\n'";
+  for (const std::string& rule : folder.rules) write += " " + shell_word(rule);
+  out.push_back(write + " >> " + shell_word(path + "/.synclineignore"));
+}
+
+// The node is made with the first folder; the others are added to it.
+void set_up(const ImportResult& result, const ImportFolder& folder, const std::string& path,
+            bool is_source, std::vector<std::string>& out) {
+  const bool is_first = &folder == &result.folders.front(), is_cmd = has_drive(path);
+  out.push_back(comment(
+      path, fmt::format("{}: on {}{}", folder.name,
+                        is_source ? "the server that has the files"
+                                  : "each server that has its copy in " + path,
+                        is_cmd ? ", in cmd.exe as administrator, after the installer" : "")));
+  if (is_first && is_cmd) windows_firewall(result, out);
+  if (is_first && !is_cmd) firewall(result, out);
+  write_ignore_file(folder, path, out);
+  if (!is_first)
+    out.push_back("syncline folder add " + path_word(path) + " --name " +
+                  (is_cmd ? cmd_word(folder.name) : shell_word(folder.name)));
+  else if (is_source)
+    out.push_back("syncline init " + path_word(path));
+  else
+    out.push_back("syncline cluster join - " + path_word(path) + (is_cmd ? "   & " : "   ") +
+                  comment(path, "paste the token"));
+}
+
+}  // namespace
+
+std::vector<std::string> import_commands(const ImportResult& result) {
+  std::vector<std::string> out;
+  for (const ImportFolder& folder : result.folders) {
+    set_up(result, folder, folder.path, true, out);
+    for (const std::string& copy : folder.copies) set_up(result, folder, copy, false, out);
+  }
+  return out;
+}
+
+std::string render(const ImportResult& result) {
+  Table table({{"where"}, {"option"}, {"value"}, {"answer"}, {"why"}});
+  for (const ImportAnswer& a : result.answers)
+    table.row({a.where, a.option, a.value.empty() ? "-" : a.value,
+               std::string(verdict_name(a.verdict)), a.text});
+  std::string out = result.answers.empty() ? "" : "== Every option\n" + table.text();
+  for (const std::string& note : result.notes) out += "Note: " + note + ".\n";
+  out += result.doubts.empty() ? "\n== Commands\n" : "\n== Not understood\n";
+  for (const std::string& doubt : result.doubts) out += doubt + ".\n";
+  for (const std::string& line : import_commands(result)) out += line + "\n";
+  return out;
+}
+
+std::string import_json(const ImportResult& result) {
+  using Json = nlohmann::ordered_json;
+  Json out{{"answers", Json::array()},
+           {"not_understood", result.doubts},
+           {"folders", Json::array()},
+           {"commands", import_commands(result)},
+           {"notes", result.notes}};
+  for (const ImportAnswer& a : result.answers)
+    out["answers"].push_back({{"where", a.where},
+                              {"option", a.option},
+                              {"value", a.value},
+                              {"answer", verdict_name(a.verdict)},
+                              {"why", a.text}});
+  for (const ImportFolder& f : result.folders)
+    out["folders"].push_back(
+        {{"name", f.name}, {"path", f.path}, {"copies", f.copies}, {"rules", f.rules}});
+  return out.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+}  // namespace syncline

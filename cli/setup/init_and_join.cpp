@@ -1,0 +1,181 @@
+#include <fmt/format.h>
+#include <uv.h>
+
+#include <algorithm>
+
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/process.h"
+#include "cli/service.h"
+#include "cli/setup/setup.h"
+#include "cli/system.h"
+#include "cli/table.h"
+#include "protocol/address.h"
+#include "protocol/limits.h"
+#include "protocol/member.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::uint32_t kFirstTokenUses = 10;
+
+struct SetupOptions {
+  std::string folder, name, listen, http;
+  bool joins = false;
+  std::string token;  // "-": read it from standard input
+  bool dry_run = false;
+};
+
+void print_manual_start(const SetupReport& node) {
+  const bool usual =
+      node.home == default_home(user_is_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"));
+  const std::string option = usual ? "" : " --home " + shell_word(printable(node.home));
+  fmt::print("{} as {}, with the folder {}.\n",
+             node.inviter.empty() ? "Founded a cluster" : "Joined " + node.inviter, node.node,
+             printable(node.folder));
+  fmt::print("No service looks after {}. Start the node, and keep it running:\n  syncline run{}\n",
+             printable(node.home), option);
+  if (node.inviter.empty())
+    fmt::print("Then, for each further server:\n  syncline invite{}\n", option);
+}
+
+Status print_founded(const SetupReport& node, const StatusReply& status) {
+  const std::string folder = printable(node.folder), files = human_count(status.totals.files);
+  if (!status.ready)
+    fmt::print("Syncline runs. It is reading {}: {} files so far.\n", folder, files);
+  else if (status.totals.files == 1)
+    fmt::print("Syncline runs. 1 file in {} is ready to be shared.\n", folder);
+  else
+    fmt::print("Syncline runs. {} files in {} are ready to be shared.\n", files, folder);
+  warn_of_rsync_jobs(node.folder);
+  const auto invite = ask(node.home, InviteRequest{.uses = kFirstTokenUses});
+  if (!invite) return tl::unexpected(invite.error());
+  fmt::print("On each further server, within the hour:\n  {}\n",
+             join_command(invite->token, node.folder));
+  return {};
+}
+
+void print_joined(const SetupReport& node, const StatusReply& status) {
+  const std::uint64_t files = status.totals.files;
+  fmt::print("Joined {}. {} of {} files are here.\n", node.inviter,
+             human_count(files - std::min(files, status.totals.pending)), human_count(files));
+  if (!status.ready)
+    fmt::print("Not ready yet: {}. Follow it with: syncline status --watch\n",
+               printable(status.reason));
+  for (const PeerStatus& peer : status.peers)
+    if (!peer.linked)
+      fmt::print("! No link to {}. Does it run, and is UDP open to {}?\n", printable(peer.name),
+                 printable(peer.address));
+  for (const std::string& name : status.elsewhere)
+    fmt::print("The cluster has another folder. To get it: syncline folder add PATH --name {}\n",
+               shell_word(printable(name)));
+}
+
+Status start_new_node(const SetupReport& node, bool quiet) {
+  const bool managed = service_manages(node.home), founded = node.inviter.empty();
+  const Status allowed = allow_service_folders(node.home, {node.folder});
+  if (founded && (quiet || !managed)) warn_of_rsync_jobs(node.folder);
+  if (!managed) {
+    if (!quiet) print_manual_start(node);
+    return {};
+  }
+  if (const Status started = allowed.and_then(start_service); !started || quiet) return started;
+  const auto status = await_first_sync(node.home);
+  if (!status) return tl::unexpected(status.error());
+  if (founded) return print_founded(node, *status);
+  print_joined(node, *status);
+  return {};
+}
+
+std::vector<std::string> synclined_words(const std::string& home, const SetupOptions& setup) {
+  std::vector<std::string> words{synclined_program(), setup.joins ? "join" : "init",
+                                 "--home=" + home};
+  if (!setup.name.empty()) words.push_back("--name=" + setup.name);
+  if (!setup.listen.empty()) words.push_back("--listen=" + setup.listen);
+  if (!setup.http.empty()) words.push_back("--http=" + setup.http);
+  if (setup.dry_run) words.push_back("--dry-run");
+  words.push_back("--");  // the remaining words are not options
+  words.push_back(setup.folder);
+  return words;
+}
+
+// Has synclined make the home, starts the service if there is one, and prints what to do next.
+int set_up_node(const Context& context, const SetupOptions& setup) {
+  const std::string folder = absolute_path(setup.folder);
+  if (setup.joins) warn_of_rsync_jobs(folder);
+  if (setup.token == "-") {
+    const Status asked = prompt_for_secret_input("Token from `syncline invite` (not shown): ");
+    if (!asked) return failed(asked.error());
+  }
+  if (setup.joins) uv_os_setenv("SYNCLINE_JOIN_TOKEN", setup.token.c_str());
+  const auto made = run_process(synclined_words(context.home, setup));
+  uv_os_unsetenv("SYNCLINE_JOIN_TOKEN");
+  if (!made) return failed(made.error());
+  if (made->status != 0) return made->status;  // synclined has said why
+  if (setup.joins && setup.token != "-")
+    fmt::print(stderr,
+               "syncline: warning: other users can read a token in a command line; check `syncline "
+               "members`, and next time run: {}\n",
+               join_command("TOKEN", folder));
+  if (setup.dry_run) {
+    const auto preview = decode_reply<PreviewReply>(made->output);
+    if (!preview) return failed(preview.error());
+    return tell(context, *preview, render_preview(*preview));
+  }
+  const auto node = parse_setup_report(made->output);
+  if (!node) return failed(node.error());
+  if (context.json) fmt::print("{}", made->output);
+  if (!node->changed) {
+    if (!context.json)
+      fmt::print("Nothing to do: {} is set up already, with the folder {}. See: syncline status\n",
+                 node->node, printable(node->folder));
+    return kDone;
+  }
+  return exit_status(start_new_node(*node, context.json));
+}
+
+std::string check_host_port(const std::string& text) {
+  const auto address = parse_address(text);
+  return address ? "" : address.error().message;
+}
+
+std::string check_node_name(const std::string& text) {
+  if (valid_node_name(text)) return "";
+  return fmt::format("\"{}\": use 1 to {} letters, digits, '.', '-' or '_'", printable(text),
+                     limits::node_name_bytes);
+}
+
+void declare_setup(Command command, SetupOptions& setup) {
+  command.option("FOLDER", setup.folder, "the folder to sync").required();
+  command.option("--name", setup.name, "this node's name (default: the host name)")
+      .check(check_node_name, "NODE");
+  command.option("--listen", setup.listen, "UDP, for the links (default: [::]:7440, IPv4 and IPv6)")
+      .check(check_host_port, "HOST:PORT");
+  command
+      .option("--http", setup.http, "TCP, for health checks and metrics (default: 127.0.0.1:7441)")
+      .check(check_host_port, "HOST:PORT");
+  command.with_json();
+  command.runs([&setup](const Context& context) { return set_up_node(context, setup); });
+}
+
+}  // namespace
+
+void add_init_command(Command above) {
+  Command init = above.add("init", "create a cluster with this folder, and start the service");
+  declare_setup(init, init.values<SetupOptions>());
+}
+
+void add_join_command(Command above) {
+  Command join = above.add("join", "join a cluster with this folder, and start the service");
+  auto& setup = join.values<SetupOptions>();
+  setup.joins = true;
+  join.option("TOKEN", setup.token,
+              "-: read the token of `invite` from standard input; or the token itself")
+      .required()
+      .secret();
+  declare_setup(join, setup);
+  join.flag("--dry-run", setup.dry_run, "only show what would happen to the files");
+}
+
+}  // namespace syncline

@@ -1,0 +1,40 @@
+#include <fmt/format.h>
+
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/setup/setup.h"
+#include "cli/system.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+int run_invite(const Context& context, const InviteRequest& request) {
+  const auto reply = ask(context.home, request);
+  if (!reply) return failed(reply.error());
+  // The token alone on standard output, so that it can be piped.
+  if (context.json || !writes_to_terminal())
+    return tell(context, *reply, printable(reply->token) + "\n");
+  const auto status = ask(context.home, StatusRequest{});
+  const std::string folder =
+      status && !status->folders.empty() ? status->folders.front().path : "FOLDER";
+  print(fmt::format("On the new server, run this line. It is a secret.\n  {}\n",
+                    join_command(reply->token, folder)));
+  return kDone;
+}
+
+}  // namespace
+
+void add_invite_command(Command above) {
+  Command command =
+      above.add("invite", "print the command with which another server joins").with_json();
+  auto& request = command.values<InviteRequest>();
+  command.option("--uses", request.uses, "how many nodes may use it")
+      .between(1, limits::invite_uses);
+  command.duration("--ttl", request.ttl_ms, "1h", limits::invite_ttl_ms,
+                   "how long the token is valid");
+  command.runs([&request](const Context& context) { return run_invite(context, request); });
+}
+
+}  // namespace syncline

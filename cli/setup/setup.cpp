@@ -1,0 +1,74 @@
+#include "cli/setup/setup.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <thread>
+
+#include "cli/ask.h"
+#include "cli/output.h"
+#include "cli/setup/import/rsync_jobs.h"
+#include "cli/system.h"
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::chrono::seconds kFirstSyncPatience{15};  // a large folder goes on in the background
+
+std::string preview_lines(const PreviewGroup& group, std::string_view outcome,
+                          std::size_t examples = 5) {
+  if (group.files == 0) return "";
+  std::string text = fmt::format("{} file{} ({}) {}\n", human_count(group.files),
+                                 group.files == 1 ? "" : "s", human_size(group.bytes), outcome);
+  examples = std::min(examples, group.paths.size());
+  for (std::size_t i = 0; i < examples; ++i) text += "  " + printable(group.paths[i]) + "\n";
+  return examples > 0 && examples < group.files ? text + "  ... (--json lists more)\n" : text;
+}
+
+}  // namespace
+
+std::string join_command(const std::string& token, const std::string& folder) {
+  return with_secret_input("syncline join - " + shell_word(printable(folder)), printable(token));
+}
+
+void warn_of_rsync_jobs(const std::string& folder) {
+  std::fflush(stdout);
+  const auto jobs = find_rsync_jobs(folder);
+  for (const std::string& job : jobs) fmt::print(stderr, "! {}\n", printable(job));
+  if (!jobs.empty())
+    fmt::print(stderr,
+               "  Comment that out, or stop it, on every server before they join: it can delete\n"
+               "  new uploads everywhere. To keep it for now, see from-rsync.md in the manual.\n");
+}
+
+Result<StatusReply> await_first_sync(const std::string& home) {
+  const auto until = std::chrono::steady_clock::now() + kFirstSyncPatience;
+  for (;;) {
+    auto status = ask(home, StatusRequest{});
+    if (status && status->state == NodeState::stopped)
+      return fail(Error::Code::refused,
+                  "the node runs, but does not sync: " + status->reason + "; see: syncline doctor");
+    if (!status || status->ready || std::chrono::steady_clock::now() > until) return status;
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+}
+
+std::string render_preview(const PreviewReply& preview) {
+  const std::string lines =
+      preview_lines(preview.equal, "would stay: equal here and in the cluster", 0) +
+      preview_lines(preview.incoming, "would come from the cluster") +
+      preview_lines(preview.added, "would go to all servers: only here") +
+      preview_lines(preview.newer, "would replace the cluster's version: newer here") +
+      preview_lines(preview.older, "would be replaced: older here") +
+      preview_lines(preview.deleted, "would be removed: deleted in the cluster") +
+      preview_lines(preview.held, "would stay different, because of the folder's mode");
+  const bool loses = preview.newer.files + preview.older.files + preview.deleted.files > 0;
+  return (lines.empty() ? "There are no files to sync.\n" : lines) +
+         (loses ? "A version that loses is kept as a conflict, if its bytes differ.\n" : "") +
+         "This was a dry run, by sizes and times. Nothing was changed.\n";
+}
+
+}  // namespace syncline

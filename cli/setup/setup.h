@@ -1,0 +1,22 @@
+#pragma once
+#include <string>
+
+#include "protocol/control/control.h"
+
+// What the commands share that bring a folder into a cluster.
+
+namespace syncline {
+
+// Returns the line to paste on a new server. It keeps the token out of the list of processes.
+std::string join_command(const std::string& token, const std::string& folder);
+
+// Names the rsync jobs that touch this absolute folder, on standard error.
+void warn_of_rsync_jobs(const std::string& folder);
+
+// Blocks until the node is ready, for at most 15 s. Returns its latest status.
+Result<StatusReply> await_first_sync(const std::string& home);
+
+// Returns the text of a dry run.
+std::string render_preview(const PreviewReply& preview);
+
+}  // namespace syncline

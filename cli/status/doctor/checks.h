@@ -1,0 +1,34 @@
+#pragma once
+#include <optional>
+
+#include "cli/status/doctor/finding.h"
+#include "protocol/control/status.h"
+#include "protocol/error.h"
+
+// The checks of `syncline doctor`. They block, and leave the machine as it was. The site's user may
+// have written anything into a folder, and may run processes with any name.
+namespace syncline {
+
+// These three judge what the node says, without IO.
+Findings check_node(const StatusReply& status);
+Findings check_links(const StatusReply& status);
+Findings check_clocks(const StatusReply& status);
+
+// Judges the free bytes and inodes of the disk that holds the directory.
+Findings check_room(const std::string& directory);
+
+// Has synclined try what the folder's disk can do, in a directory that it removes again. Returns a
+// finding for each experiment, or an error if it cannot work there.
+Result<Findings> try_disk(const std::string& folder);
+
+// Compares the number of synced directories with the limit of inotify. Empty on Windows.
+Findings check_watches(const StatusReply& status);
+
+// Asks the system whether the site may write to the folder and the directories in it. If `user` is
+// empty, takes the user of the web server's workers, or else the folder's owner.
+Finding check_site_user(const std::string& folder, const std::string& user);
+
+// Looks for the lines of `syncline lb` in the web server's configuration. `port` is the node's.
+Finding check_web_server(std::optional<std::uint16_t> port);
+
+}  // namespace syncline

@@ -1,0 +1,112 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/status/doctor/checks.h"
+#include "cli/table.h"
+#include "protocol/address.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::size_t kProblemsShown = 10;
+constexpr std::uint64_t kClockNoiseMs = 3000;  // a busy node reads a report that late
+constexpr const char* kLookItUp = "look these words up in it-says.md in the manual";
+
+Finding state_finding(const StatusReply& s) {
+  using enum Finding::Grade;
+  const std::string text = s.node + " is " + state_text(state_name(s.state), s.reason);
+  switch (s.state) {
+    case NodeState::ready:
+      return {ok, "node", text};
+    case NodeState::draining:
+    case NodeState::drained:
+      return {note, "node", text, {"when the maintenance is over: syncline resume"}};
+    case NodeState::paused:
+      return {note, "node", text, {"syncline folder list", "syncline folder resume NAME"}};
+    case NodeState::starting:
+    case NodeState::catching_up:
+      return {note, "node", text, {"syncline status --watch"}};
+    case NodeState::cut_off:
+    case NodeState::stopped:
+      break;
+  }
+  return {bad, "node", text, {kLookItUp}};
+}
+
+// Names only our own port: behind NAT the peer's address may have another one than it listens on.
+Finding link_finding(const PeerStatus& peer, std::uint16_t own_port) {
+  using enum Finding::Grade;
+  const std::string where = fmt::format("{} at {}", peer.name, peer.address);
+  if (peer.linked) return {ok, "UDP", where + " answers in " + human_rtt(peer.rtt_us)};
+  const std::string name = shell_word(peer.name);
+  return {bad,
+          "UDP",
+          where + ": " + peer.reason,
+          {fmt::format("on {}, check the node and its port: syncline doctor", name),
+           fmt::format("open the port here: ufw allow {0}/udp, or firewall-cmd --permanent "
+                       "--add-port={0}/udp && firewall-cmd --reload",
+                       own_port),
+           fmt::format("if it has moved: syncline cluster address {} HOST", name),
+           fmt::format("if it is gone for good: syncline cluster evict {}", name)}};
+}
+
+}  // namespace
+
+Findings check_node(const StatusReply& s) {
+  using enum Finding::Grade;
+  Findings found{state_finding(s)};
+  const std::size_t shown = std::min(s.problems.size(), kProblemsShown);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const ProblemStatus& p = s.problems[i];
+    found.push_back({note, "problem", p.path.empty() ? p.problem : p.path + ": " + p.problem});
+  }
+  if (shown > 0) found.back().cures = {kLookItUp};
+  if (s.totals.problems > shown) {
+    found.push_back(
+        {note, "problem", human_count(s.totals.problems - shown) + " more", {"syncline status"}});
+  }
+  if (s.totals.conflicts > 0) {
+    found.push_back(
+        {note, "conflicts", human_count(s.totals.conflicts) + " open", {"syncline conflicts"}});
+  }
+  return found;
+}
+
+Findings check_links(const StatusReply& s) {
+  Findings found;
+  const std::uint16_t own_port = parse_address(s.listen).value_or(Address{}).port;
+  for (const PeerStatus& peer : s.peers) found.push_back(link_finding(peer, own_port));
+  if (found.empty())
+    found.push_back({Finding::Grade::note, "UDP", "there is no other server", {"syncline invite"}});
+  return found;
+}
+
+Findings check_clocks(const StatusReply& s) {
+  using enum Finding::Grade;
+  Findings found;
+  std::vector<std::string> agreeing;
+  for (const PeerStatus& peer : s.peers) {
+    if (peer.now.ms == 0) continue;
+    const std::uint64_t apart_ms = std::max(peer.now, s.now).ms - std::min(peer.now, s.now).ms;
+    if (apart_ms <= kClockNoiseMs) {
+      agreeing.push_back(peer.name);
+      continue;
+    }
+    const bool refused = apart_ms > limits::clock_ahead_ms;
+    found.push_back(
+        {refused ? bad : note,
+         "clock",
+         fmt::format("{} is {} {} this server, so {}", peer.name,
+                     human_duration((apart_ms + 500) / 1000),
+                     peer.now > s.now ? "ahead of" : "behind",
+                     refused ? "changes are refused" : "the earlier change may win a conflict"),
+         {"on both: timedatectl set-ntp true (or install chrony; on Windows: w32tm /resync)"}});
+  }
+  if (!agreeing.empty())
+    found.push_back({ok, "clock", fmt::format("agrees with {}", fmt::join(agreeing, ", "))});
+  return found;
+}
+
+}  // namespace syncline

@@ -1,0 +1,72 @@
+#include <fmt/format.h>
+#include <uv.h>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/process.h"
+#include "cli/status/doctor/checks.h"
+#include "cli/table.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::uint64_t kPlentyOfBytes = 1 << 30, kPlentyOfInodes = 100'000;
+
+// A small share of a large disk is no emergency.
+Finding::Grade grade_of_room(std::uint64_t free, std::uint64_t total, std::uint64_t plenty) {
+  if (total == 0) return Finding::Grade::ok;  // unknown
+  if (free <= total / 50 && free < plenty) return Finding::Grade::bad;
+  return free < total / 10 ? Finding::Grade::note : Finding::Grade::ok;
+}
+
+Finding::Grade grade_named(const std::string& name) {
+  using enum Finding::Grade;
+  return name == "ok" ? ok : name == "note" ? note : bad;
+}
+
+}  // namespace
+
+Findings check_room(const std::string& directory) {
+  using enum Finding::Grade;
+  uv_fs_t request;
+  const int error = uv_fs_statfs(nullptr, &request, directory.c_str(), nullptr);
+  const uv_statfs_t disk = error == 0 ? *static_cast<uv_statfs_t*>(request.ptr) : uv_statfs_t{};
+  uv_fs_req_cleanup(&request);
+  if (error != 0)
+    return {{bad, "disk space", directory + ": " + uv_strerror(error), {"mount its disk"}}};
+
+  const std::uint64_t free = disk.f_bavail * disk.f_bsize, total = disk.f_blocks * disk.f_bsize;
+  Findings found{
+      {grade_of_room(free, total, kPlentyOfBytes), "disk space",
+       fmt::format("{}: {} of {} free", directory, human_size(free), human_size(total))}};
+  if (disk.f_files > 0) {  // btrfs and NTFS have no fixed number
+    found.push_back({grade_of_room(disk.f_ffree, disk.f_files, kPlentyOfInodes), "inodes",
+                     fmt::format("{}: {} of {} free", directory, human_count(disk.f_ffree),
+                                 human_count(disk.f_files))});
+  }
+  for (Finding& finding : found) {
+    if (finding.grade == ok) continue;
+    finding.cures = {"enlarge the disk, or remove files from it",
+                     "to see what the history takes: syncline status"};
+  }
+  return found;
+}
+
+Result<Findings> try_disk(const std::string& folder) {
+  const auto tried = run_process({synclined_program(), "try-disk", "--", folder});
+  if (!tried) return tl::unexpected(tried.error());
+  const auto list = nlohmann::json::parse(tried->output, nullptr, /*allow_exceptions=*/false);
+  if (tried->status != 0 || !list.is_array())
+    return fail(Error::Code::io, "cannot try the disk of " + folder + ": " + tried->output);
+  Findings found;
+  for (const auto& item : list) {
+    Finding& finding =
+        found.emplace_back(Finding{grade_named(item.value("grade", "")), item.value("question", ""),
+                                   item.value("answer", "")});
+    if (finding.grade == Finding::Grade::bad)
+      finding.cures = {"move the folder to a local disk with ext4, XFS or NTFS"};
+  }
+  return found;
+}
+
+}  // namespace syncline

@@ -1,0 +1,36 @@
+#include <algorithm>
+
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/process.h"
+#include "cli/status/doctor/bug_report.h"
+#include "cli/status/doctor/doctor.h"
+
+namespace syncline {
+namespace {
+
+// A report is written on bad days, so its exit status says only that it was written.
+int run_doctor(const Context& context, RunDoctor doctor) {
+  if (!doctor.folder.empty()) doctor.folder = absolute_path(doctor.folder);
+  const auto findings = examine(context.home, doctor);
+  if (!findings) return failed(findings.error());
+  if (doctor.report) return print(bug_report(context.home, *findings)) ? kDone : kFailed;
+  print(context.json ? findings_json(*findings) : render(*findings));
+  if (std::ranges::count(*findings, Finding::Grade::bad, &Finding::grade) == 0) return kDone;
+  return failed({Error::Code::refused, "something does not work; see the lines marked bad"});
+}
+
+}  // namespace
+
+void add_doctor_command(Command above) {
+  Command command =
+      above.add("doctor", "check this server in one go, and say what to type").with_json();
+  auto& options = command.values<RunDoctor>();
+  command.option("FOLDER", options.folder, "check only this directory; needs no node");
+  command.option("--user", options.user, "the user that the site runs as (default: found)");
+  command.flag("--report", options.report, "print what a bug report needs, without secrets")
+      .excludes("--json");
+  command.runs([&options](const Context& context) { return run_doctor(context, options); });
+}
+
+}  // namespace syncline

@@ -1,0 +1,112 @@
+#include "cli/status/doctor/doctor.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <sstream>
+
+#include "cli/ask.h"
+#include "cli/process.h"
+#include "cli/setup/import/rsync_jobs.h"
+#include "cli/status/doctor/checks.h"
+#include "protocol/address.h"
+
+namespace syncline {
+namespace {
+
+void append(Findings& all, const Findings& more) {
+  all.insert(all.end(), more.begin(), more.end());
+}
+
+Findings check_rsync(const std::string& folder) {
+  Findings found;
+  for (const std::string& job : find_rsync_jobs(folder))
+    found.push_back({Finding::Grade::note, "rsync", job});
+  if (found.empty()) return {{Finding::Grade::ok, "rsync", "no job names " + folder}};
+  found.back().cures = {
+      "unless that is a backup, comment it out or stop it: it can delete new uploads everywhere"};
+  return found;
+}
+
+// On a running server only the experiments with a remark get a line of their own.
+Findings check_disk_briefly(const std::string& folder, bool lists_all) {
+  using enum Finding::Grade;
+  auto tried = try_disk(folder);
+  if (!tried) return {{bad, "disk", tried.error().message, {"as root: syncline doctor"}}};
+  if (!lists_all) std::erase_if(*tried, [](const Finding& f) { return f.grade == ok; });
+  for (Finding& finding : *tried) finding.text = folder + ": " + finding.text;
+  if (tried->empty()) tried->push_back({ok, "disk", folder + " can do all that Syncline needs"});
+  return *tried;
+}
+
+Result<Findings> examine_directory(const RunDoctor& options) {
+  auto found = try_disk(options.folder);
+  if (!found) return found;
+  append(*found, check_room(options.folder));
+  found->push_back(check_site_user(options.folder, options.user));
+  append(*found, check_rsync(options.folder));
+  return found;
+}
+
+// synclined reads the folders from the home, or says on standard error what is wrong with it.
+Findings examine_stopped(const std::string& home, const RunDoctor& options, const Error& why) {
+  Findings found{{Finding::Grade::bad, "node", why.message}};
+  append(found, check_room(home));
+  const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
+  std::istringstream fields(needs ? needs->output : "");
+  std::string hook;
+  std::getline(fields, hook, '\0');
+  for (std::string folder; std::getline(fields, folder, '\0');) {
+    append(found, check_room(folder));
+    found.push_back(check_site_user(folder, options.user));
+    append(found, check_rsync(folder));
+  }
+  found.push_back(check_web_server(std::nullopt));
+  return found;
+}
+
+// Such a node has no links, and no firewall is to blame.
+bool is_former_member(const std::string& home) {
+  return std::ranges::any_of(
+      ask(home, MembersRequest{}).value_or(MembersReply{}).members,
+      [](const MemberStatus& m) { return m.self && (m.state == "left" || m.state == "evicted"); });
+}
+
+Findings examine_running(const std::string& home, const RunDoctor& options, const StatusReply& s) {
+  if (is_former_member(home)) {
+    return {{Finding::Grade::bad,
+             "node",
+             s.reason,
+             {"to let it join again, see servers.md in the manual"}}};
+  }
+  Findings found;
+  for (const auto check : {check_node, check_links, check_clocks, check_watches})
+    append(found, check(s));
+  append(found, check_room(home));
+  for (const FolderStatus& folder : s.folders) {
+    append(found, check_room(folder.path));
+    // The disk of such a folder may not be mounted, and its path may lead anywhere.
+    if (folder.state != FolderState::stopped && folder.state != FolderState::paused) {
+      append(found, check_disk_briefly(folder.path, options.report));
+      if (folder.mode != "receive-only")
+        found.push_back(check_site_user(folder.path, options.user));
+    }
+    append(found, check_rsync(folder.path));
+  }
+  const auto http = parse_address(s.http);
+  found.push_back(check_web_server(http ? std::optional(http->port) : std::nullopt));
+  return found;
+}
+
+}  // namespace
+
+Result<Findings> examine(const std::string& home, const RunDoctor& options) {
+  if (!options.folder.empty()) return examine_directory(options);
+  const auto status = ask(home, StatusRequest{});
+  if (status) return examine_running(home, options, *status);
+  std::error_code unreadable;
+  if (!std::filesystem::exists(home + "/cluster", unreadable))
+    return tl::unexpected(status.error());
+  return examine_stopped(home, options, status.error());
+}
+
+}  // namespace syncline

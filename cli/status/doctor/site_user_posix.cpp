@@ -1,0 +1,172 @@
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <deque>
+#include <filesystem>
+#include <set>
+
+#include "cli/status/doctor/checks.h"
+#include "cli/status/doctor/web_workers.h"
+#include "protocol/control/text.h"
+#include "protocol/ignore.h"
+
+namespace syncline {
+namespace {
+
+constexpr const char* kSiteUser = "site's user";
+constexpr std::size_t kMaxEntries = 100'000, kMaxDirectories = 10'000;
+
+std::string name_of_user(uid_t uid) {
+  const passwd* user = ::getpwuid(uid);
+  return user ? user->pw_name : std::to_string(uid);
+}
+
+// Gives this process the rights of a user while it lives. So the kernel judges, with ACLs and
+// mounts, and no link in the folder leads to what that user could not see. The real user stays
+// root, which keeps the other from sending signals.
+class ActingAs {
+ public:
+  explicit ActingAs(uid_t uid) : active_(uid == own_uid_) {
+    if (active_ || own_uid_ != 0) return;
+    own_groups_.resize(static_cast<std::size_t>(::getgroups(0, nullptr)));
+    if (::getgroups(static_cast<int>(own_groups_.size()), own_groups_.data()) < 0) return;
+    const passwd* user = ::getpwuid(uid);
+    const gid_t gid = user ? user->pw_gid : uid;
+    changed_ = (user ? ::initgroups(user->pw_name, gid) : ::setgroups(0, nullptr)) == 0;
+    active_ = changed_ && ::setegid(gid) == 0 && ::seteuid(uid) == 0;
+  }
+  ~ActingAs() {
+    if (changed_ && (::seteuid(own_uid_) != 0 || ::setegid(own_gid_) != 0 ||
+                     ::setgroups(own_groups_.size(), own_groups_.data()) != 0))
+      std::abort();
+  }
+  ActingAs(const ActingAs&) = delete;
+  ActingAs& operator=(const ActingAs&) = delete;
+  bool is_active() const { return active_; }
+
+ private:
+  const uid_t own_uid_ = ::geteuid();
+  const gid_t own_gid_ = ::getegid();
+  std::vector<gid_t> own_groups_;
+  bool active_, changed_ = false;
+};
+
+// A directory that has gone meanwhile, or whose path is too long, is not denied.
+bool is_denied(const std::string& directory, int rights) {
+  return ::faccessat(AT_FDCWD, directory.c_str(), rights, AT_EACCESS) != 0 &&
+         (errno == EACCES || errno == EPERM || errno == EROFS);
+}
+
+// What keeps one user from writing.
+struct Obstacle {
+  enum class Kind : std::uint8_t { none, below, folder, above };  // from harmless to worst
+  Kind kind = Kind::none;
+  std::string directory{};
+};
+
+// Goes breadth first, so that the bounds leave out the deepest directories.
+Obstacle find_obstacle_below(const std::string& folder) {
+  std::deque<std::string> waiting{folder};
+  std::size_t entries = 0, directories = 0;
+  for (; !waiting.empty(); waiting.pop_front()) {
+    std::error_code error;
+    for (std::filesystem::directory_iterator it(waiting.front(), error), end; it != end;
+         it.increment(error)) {
+      if (++entries > kMaxEntries || directories > kMaxDirectories) return {};
+      const std::string name = it->path().filename();
+      if (it->is_symlink(error) || !it->is_directory(error)) continue;
+      if (name.starts_with(kOwnDirectory) || name == "lost+found") continue;
+      if (is_denied(it->path(), W_OK | X_OK)) return {Obstacle::Kind::below, it->path()};
+      waiting.push_back(it->path());
+      ++directories;
+    }
+  }
+  return {};
+}
+
+// Returns nullopt if this process may not act as the user.
+std::optional<Obstacle> find_obstacle(const std::string& folder, uid_t uid) {
+  const ActingAs user(uid);
+  if (!user.is_active()) return std::nullopt;
+  std::filesystem::path above;
+  for (const auto& name : std::filesystem::path(folder).parent_path()) {
+    above /= name;
+    if (is_denied(above, X_OK)) return Obstacle{Obstacle::Kind::above, above};
+  }
+  if (is_denied(folder, W_OK | X_OK)) return Obstacle{Obstacle::Kind::folder, folder};
+  return find_obstacle_below(folder);
+}
+
+// Where PHP has workers of its own, the web server only reads.
+std::set<uid_t> users_of_the_site() {
+  std::set<uid_t> php, others;
+  for (const WebWorker& worker : find_web_workers())
+    (worker.program == "php-fpm" ? php : others).insert(worker.uid);
+  return php.empty() ? others : php;
+}
+
+// The commands name no path inside the folder: the site could put a link in its place.
+Finding describe(const Obstacle& obstacle, const std::string& folder, const std::string& user) {
+  using enum Finding::Grade;
+  if (obstacle.kind == Obstacle::Kind::none)
+    return {ok, kSiteUser, fmt::format("{} can write to {}", user, folder)};
+  if (obstacle.kind == Obstacle::Kind::above) {
+    return {
+        bad,
+        kSiteUser,
+        fmt::format("{} cannot enter {}", user, obstacle.directory),
+        {fmt::format("setfacl -P -m u:{}:x {}", shell_word(user), shell_word(obstacle.directory))}};
+  }
+  return {obstacle.kind == Obstacle::Kind::folder ? bad : note,
+          kSiteUser,
+          fmt::format("{} cannot write to {}", user, obstacle.directory),
+          {fmt::format("chown -hR {0} {1} && runuser -u {0} -- chmod -R u+rwX {1}",
+                       shell_word(user), shell_word(folder))}};
+}
+
+Finding ask_for_the_user(std::string why) {
+  return {Finding::Grade::note,
+          kSiteUser,
+          std::move(why),
+          {"as root, name the user that the site runs as: syncline doctor --user NAME"}};
+}
+
+Finding check_user(const std::string& folder, uid_t uid) {
+  const auto obstacle = find_obstacle(folder, uid);
+  if (!obstacle) return ask_for_the_user("cannot try the rights of " + name_of_user(uid));
+  return describe(*obstacle, folder, name_of_user(uid));
+}
+
+}  // namespace
+
+Finding check_site_user(const std::string& path, const std::string& user) {
+  // The site may have put a link into the path. Whoever is told to type chown must see where.
+  std::error_code error;
+  const std::string folder = std::filesystem::canonical(path, error);
+  if (error) return {Finding::Grade::note, kSiteUser, path + ": " + error.message()};
+  if (!user.empty()) {
+    const passwd* known = ::getpwnam(user.c_str());
+    return known ? check_user(folder, known->pw_uid) : ask_for_the_user("there is no user " + user);
+  }
+  struct stat root {};
+  if (::stat(folder.c_str(), &root) != 0) return ask_for_the_user("cannot see " + folder);
+  const std::set<uid_t> users = users_of_the_site();
+  if (users.empty() && root.st_uid != 0) return check_user(folder, root.st_uid);
+  if (users.empty()) return ask_for_the_user(folder + " belongs to root, and no web server runs");
+  if (users.size() == 1 && (root.st_uid == 0 || users.contains(root.st_uid)))
+    return check_user(folder, *users.begin());
+  // There are several sites, or an application server. Giving the folder to the wrong one is
+  // harmful.
+  for (const uid_t uid : users)
+    if (Finding finding = check_user(folder, uid); finding.grade != Finding::Grade::bad)
+      return finding;
+  return ask_for_the_user(fmt::format("no worker of the web server can write to {}, which {} owns",
+                                      folder, name_of_user(root.st_uid)));
+}
+
+}  // namespace syncline
