@@ -22,6 +22,16 @@ static bool is_in_tree(const Index& index, FolderId id, Folder& folder, const Ha
   return false;
 }
 
+void undo_forgotten_applies(const Index& index, FolderId id, Folder& folder) {
+  const std::size_t undone = folder.undo_forgotten([&](const std::string& path) -> std::uint64_t {
+    const auto entry = index.get(id, path);
+    const bool has_file = entry && entry->disk && entry->disk->state.content.kind == Kind::file;
+    return has_file ? entry->disk->state.print.inode : 0;
+  });
+  if (undone > 0)
+    spdlog::info("{} files are back as they were at the last sync before the power loss", undone);
+}
+
 void clean_store(const FolderContext& context, Folder& folder) {
   const Index& index = context.index;
   const FolderId id = context.options.id;
@@ -30,8 +40,9 @@ void clean_store(const FolderContext& context, Folder& folder) {
     const auto entry = index.get(id, path);
     if (entry && entry->live) wanted.insert(entry->live->content.hash);
   }
-  folder.clean_staging([&](const Hash128& hash) { return wanted.contains(hash); });
   const bool recovering = index.is_recovering(id);
+  if (recovering) undo_forgotten_applies(index, id, folder);
+  folder.clean_staging([&](const Hash128& hash) { return wanted.contains(hash); });
   // These writes may be torn, so they must be reported before the recovery ends. No writer has
   // outlived the power loss.
   if (recovering) {

@@ -8,4 +8,7 @@ namespace syncline {
 // the tree has their bytes, and else reported by a KeptFound event. Blocks the loop's thread.
 void clean_store(const FolderContext& context, Folder& folder);
 
+// The first step of clean_store() after a power loss: see Folder::undo_forgotten().
+void undo_forgotten_applies(const Index& index, FolderId id, Folder& folder);
+
 }  // namespace syncline

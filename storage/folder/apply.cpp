@@ -201,8 +201,18 @@ std::optional<FileOwner> PathWriter::fallback_owner(const FileStat& current) {
   return gets_owner ? f_.owner_in(parent_path(r_.path)) : FileOwner{current.uid, current.gid};
 }
 
+// True if a power loss could leave a torn file in the place of `replaced`, unless the new file is
+// synced. A file with other names does not stay in staging, so nothing could bring it back.
+bool PathWriter::may_tear(const FileStat& replaced) const {
+  if (r_.content.size == 0) return false;
+  if (same_data(r_.content, r_.expect.content)) return true;  // a copy of the visible file
+  if (r_.undoable) return replaced.links > 1;
+  return !std::holds_alternative<FromStaging>(r_.source);
+}
+
 void PathWriter::replace(Current& current) {
   Built built;
+  built.needs_sync = may_tear(current.stat);
   if (build(built, fallback_owner(current.stat))) swap_in(built, current);
 }
 

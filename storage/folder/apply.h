@@ -49,6 +49,7 @@ class PathWriter {
     std::optional<LocalAttributes> local;
     bool was_staged = false;  // if unused, returns to its staged name
     bool was_taken = false;   // if unused, returns to its old path
+    bool needs_sync = false;  // before it becomes visible
   };
 
   void apply_present();
@@ -61,6 +62,7 @@ class PathWriter {
   Result<AttributePlan> plan_in_place(const FileStat& current);
   void change_file_attributes();
   bool may_have_other_names(const FileStat& stat) const;
+  bool may_tear(const FileStat& replaced) const;
   void replace(Current& current);
 
   // Steps that return false have set the outcome.

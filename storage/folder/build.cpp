@@ -130,8 +130,7 @@ Result<LocalAttributes> PathWriter::set_metadata(const std::string& at, Kind kin
 bool PathWriter::finish_file(Built& built, const AttributePlan& plan) {
   // A file that moves has its attributes already.
   Result<FileStat> stat = built.was_taken ? FileStat{} : set_metadata(built, plan);
-  const bool may_tear = r_.expect.present() && r_.content.size > 0 && !built.was_staged;
-  if (stat && (f_.strict || may_tear)) {
+  if (stat && (f_.strict || built.needs_sync)) {
     if (Status synced = built.file->sync(); !synced) stat = tl::unexpected(synced.error());
     hold_.renew();  // directories may have been renamed during the sync
   }

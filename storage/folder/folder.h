@@ -88,6 +88,9 @@ struct ApplyRequest {
   // If an application's write races with the apply, restores that write and returns
   // Outcome::changed. For receive-only folders, which cannot publish a displaced version.
   bool yields = false;
+  // Nothing has been synced for this apply. The file that it replaces or removes stays in staging
+  // until the next Folder::sync(), for Folder::undo_forgotten(). Needs can_undo_at() of its paths.
+  bool undoable = false;
 
   bool moves_directory() const { return std::holds_alternative<MovedDirectory>(source); }
   // Returns the old path of a rename and its state; null for any other request.
@@ -96,6 +99,9 @@ struct ApplyRequest {
     return std::get_if<MovedDirectory>(&source);
   }
 };
+
+// False for a path that is too long for the name of a staging file.
+bool can_undo_at(std::string_view path);
 
 struct ApplyResult {
   enum class Outcome : std::uint8_t {
@@ -173,7 +179,8 @@ class Folder {
   Observation observe_moved(std::string_view path, const std::string& from, const DiskState& known);
 
   // Makes a version visible. Readers see the old version or the new one, never a part. A file that
-  // replaces another is synced first; for a staged file the caller must have done that.
+  // replaces another is synced first, unless the request is `undoable`; for a staged file the
+  // caller must have done that.
   ApplyResult apply(const ApplyRequest& request);
   // Fails with Error::unsupported if another spelling of the path is in its place.
   Status check_name(std::string_view path);
@@ -198,6 +205,10 @@ class Folder {
                            const Signature* own, const Hash128& base_hash, const Hash128& hash,
                            std::size_t max_bytes);
 
+  // Takes back the undoable applies that a power loss has made the index forget: their files may be
+  // torn. `known_inode` returns the inode of the file that the index has at a path, or 0. Call it
+  // only after a power loss, before clean_staging(). Returns the number of files that are back.
+  std::size_t undo_forgotten(const std::function<std::uint64_t(const std::string&)>& known_inode);
   // Removes what a crash left in staging/, except the contents that `keep` accepts. Writes to
   // replaced files are reported by the next settle_retired(). A file that an unfinished swap had
   // moved aside goes back.

@@ -208,7 +208,7 @@ Status Folder::check_marker() {
   return check_identity(impl_->fs, impl_->identity);
 }
 
-Status Folder::sync() { return impl_->fs.sync_all(); }
+Status Folder::sync() { return impl_->retired.sync_disk(); }
 FileSystem& Folder::file_system() { return impl_->fs; }
 
 bool Folder::Impl::is_tree_path(std::string_view path) {

@@ -66,11 +66,17 @@ static std::string unescape(std::string_view text) {
 
 std::string swap(const Swap& swap) {
   const char fate = swap.keep_old ? 'k' : swap.to_history ? 'h' : 'd';
-  const std::string name = fmt::format("swap-{:x}-{}-{:x}-{}-{}-", swap.n, fate, swap.new_inode,
-                                       to_hex(swap.new_hash), to_hex(swap.old_hash));
+  const std::string name =
+      fmt::format("swap-{:x}-{}{}-{:x}-{}-{}-", swap.n, fate, swap.undoable ? "u" : "",
+                  swap.new_inode, to_hex(swap.new_hash), to_hex(swap.old_hash));
   const std::string path = escape(swap.path);
   return fmt::format("{}/{}{}", kStaging, name,
                      name.size() + path.size() <= limits::name_bytes ? path : "");
+}
+
+bool fits_every_swap(std::string_view path) {
+  constexpr std::size_t kLongestStart = 108;  // of a name from swap(), with numbers of 16 digits
+  return kLongestStart + escape(path).size() <= limits::name_bytes;
 }
 
 std::optional<Hash128> parse_hash(std::string_view hex) {
@@ -109,15 +115,18 @@ std::string_view next_field(std::string_view& rest) {
 
 std::optional<Found> parse_swap(std::string_view rest) {
   const auto n = parse_number(next_field(rest));
-  const std::string_view keep = next_field(rest);
+  std::string_view keep = next_field(rest);
+  const bool undoable = keep.ends_with('u');
+  if (undoable) keep.remove_suffix(1);
   const auto inode = parse_number(next_field(rest));
   const auto new_hash = parse_hash(next_field(rest));
   const auto old_hash = parse_hash(next_field(rest));
   if (!n || (keep != "k" && keep != "h" && keep != "d") || !inode || !new_hash || !old_hash)
     return std::nullopt;
-  return Found{Found::What::swap,
-               {},
-               {*n, keep == "k", *inode, *new_hash, *old_hash, unescape(rest), keep == "h"}};
+  return Found{
+      Found::What::swap,
+      {},
+      {*n, keep == "k", *inode, *new_hash, *old_hash, unescape(rest), keep == "h", undoable}};
 }
 
 }  // namespace

@@ -42,8 +42,10 @@ struct Swap {
   Hash128 new_hash, old_hash;   // for a symlink, the hash of its target
   std::string path;             // in the tree; "" if it does not fit into the name
   bool to_history = false;      // the old content belongs in history/
+  bool undoable = false;        // see ApplyRequest; a moving file is then named by its old path
 };
 std::string swap(const Swap& swap);
+bool fits_every_swap(std::string_view path);  // true if no swap() would leave the path out
 
 // A parsed name from staging/.
 struct Found {

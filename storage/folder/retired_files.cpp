@@ -25,6 +25,8 @@ DiskState RetiredFiles::describe(File& file, const FileStat& stat, const Hash128
 void RetiredFiles::add(Entry entry) {
   entry.since_ns = fs_.now_ns();
   if (entry.to_history) history_.expect(entry.known, entry.at);
+  if (const auto name = folder_names::parse(entry.at); name && name->swap.undoable)
+    entry.awaited_sync = last_begun_sync_ + 1;
   // Another write in this clock tick would not change the timestamps, so settle() must hash the
   // file.
   if (entry.print.mtime_ns >= entry.print.ctime_ns &&
@@ -63,6 +65,20 @@ bool RetiredFiles::has_capacity() {
   return entries_.size() < limits::retired_files && orphans_.size() < limits::retired_files;
 }
 
+Status RetiredFiles::sync_disk() {
+  const std::uint64_t number = ++last_begun_sync_;
+  const Status synced = fs_.sync_all();
+  const std::lock_guard lock(mutex_);
+  if (synced) last_good_sync_ = std::max(last_good_sync_.load(), number);
+  return synced;
+}
+
+bool RetiredFiles::is_due(const Entry& entry, std::int64_t now_ns) const {
+  const std::int64_t age_ns = now_ns - entry.since_ns;
+  if (entry.awaited_sync > last_good_sync_ && age_ns < kSyncAwaitedNs) return false;
+  return age_ns >= (entry.unguarded ? kUnguardedGraceNs : kGraceNs);
+}
+
 std::vector<OrphanedWrite> RetiredFiles::settle(bool at_once) {
   std::deque<Entry> due;
   std::vector<OrphanedWrite> orphans;
@@ -75,15 +91,15 @@ std::vector<OrphanedWrite> RetiredFiles::settle(bool at_once) {
     for (Entry& entry : entries_) {
       // Restarts the wait if the clock was set back.
       entry.since_ns = std::min(entry.since_ns, now);
-      const bool waits =
-          !at_once && now - entry.since_ns < (entry.unguarded ? kUnguardedGraceNs : kGraceNs);
-      (waits ? later : due).push_back(std::move(entry));
+      (at_once || is_due(entry, now) ? due : later).push_back(std::move(entry));
     }
     entries_ = std::move(later);
   }
+  const auto awaits_sync = [this](const Entry& e) { return e.awaited_sync > last_good_sync_; };
+  if (std::ranges::any_of(due, awaits_sync)) (void)sync_disk();  // they stay if this fails
   std::deque<Entry> still_open;
   for (Entry& entry : due) {
-    if (settle_one(entry, orphans) == Verdict::waits)
+    if (awaits_sync(entry) || settle_one(entry, orphans) == Verdict::waits)
       still_open.push_back(std::move(entry));
     else if (entry.to_history)
       history_.forget(entry.known, entry.at);

@@ -1,4 +1,5 @@
 #pragma once
+#include <atomic>
 #include <deque>
 #include <mutex>
 #include <vector>
@@ -14,11 +15,14 @@ namespace syncline {
 // writers. Such writes are saved and reported. Thread-safe.
 //
 // A file stays for as long as it is known to have a writer. A write is lost only if its writer goes
-// unnoticed for the whole grace period.
+// unnoticed for the whole grace period. The file of an undoable apply also stays until the disk has
+// been synced: see undo.cpp.
 class RetiredFiles {
  public:
   static constexpr std::int64_t kGraceNs = 1'000'000'000;
   static constexpr std::int64_t kUnguardedGraceNs = 60'000'000'000;
+  // The file of an undoable apply waits this long for somebody else to sync the disk.
+  static constexpr std::int64_t kSyncAwaitedNs = 10'000'000'000;
   // A note must last until the index has committed the write that it describes.
   static constexpr std::int64_t kNoteAgeNs = 5'000'000'000;
 
@@ -32,6 +36,8 @@ class RetiredFiles {
     std::int64_t since_ns = 0;
     bool unguarded = false;   // the system cannot report this file's writers
     bool to_history = false;  // goes to history/ if unchanged
+    // Set by add(): the number of the sync that the file has to outlast, or 0.
+    std::uint64_t awaited_sync = 0;
   };
 
   // The arguments must outlive this object.
@@ -43,6 +49,8 @@ class RetiredFiles {
   DiskState describe(File& file, const FileStat& stat, const Hash128& hash);
   void add(Entry entry);
   void report(OrphanedWrite orphan);  // queues the write for the next settle()
+  // Syncs the whole file system, and notes which files need not wait for that any more.
+  Status sync_disk();
   // Checks the files whose grace period is over, or all with `at_once`. Removes the unchanged ones
   // and returns the writes found in the others.
   std::vector<OrphanedWrite> settle(bool at_once);
@@ -64,6 +72,7 @@ class RetiredFiles {
  private:
   enum class Verdict { done, waits };
   bool is_whole(File& file, const FileStat& stat, const Hash128& hash) const;
+  bool is_due(const Entry& entry, std::int64_t now_ns) const;
   Verdict settle_one(const Entry& entry, std::vector<OrphanedWrite>& orphans);
   Verdict settle_changed(const Entry& entry, File& file, const FileStat& stat,
                          std::vector<OrphanedWrite>& orphans);
@@ -77,6 +86,8 @@ class RetiredFiles {
   mutable std::mutex mutex_;
   std::deque<Entry> entries_;           // oldest first
   std::vector<OrphanedWrite> orphans_;  // not reported yet
+  // Syncs are numbered from 1, in the order in which they begin.
+  std::atomic<std::uint64_t> last_begun_sync_ = 0, last_good_sync_ = 0;
   struct Note {
     std::string at;
     std::int64_t since_ns = 0;

@@ -14,9 +14,10 @@ Hash128 hash_for_name(const Content& content, const HashKey& key) {
 }
 
 std::string PathWriter::swap_name(std::uint64_t new_inode) {
+  const std::string& path = r_.undoable && r_.moved() ? r_.moved()->path : r_.path;
   return names::swap({f_.staging.next_number(), r_.keep == Keep::for_conflict, new_inode,
                       hash_for_name(r_.content, f_.key), hash_for_name(r_.expect.content, f_.key),
-                      r_.path, r_.keep == Keep::in_history});
+                      path, r_.keep == Keep::in_history, r_.undoable});
 }
 
 // Returns whether the entry that left the tree is the expected old version. Sets `came` to its

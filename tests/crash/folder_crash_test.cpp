@@ -120,6 +120,33 @@ void staged_over_old(Machine& m) {
   m.group();
 }
 
+constexpr Machine::How kUndoable{.undoable = true};
+
+void undoable_chain(Machine& m) {
+  old_file(m);
+  m.apply_file("p", bytes_of('a'), kUndoable);
+  m.apply_file("p", bytes_of('b'), kUndoable);
+  m.group();
+  m.apply_file("p", bytes_of('c'), kUndoable);
+  m.settle();  // must sync first
+  m.group();
+}
+
+void undoable_by_steps(Machine& m) {
+  m.disk().without_exchange();
+  old_file(m);
+  stage(m, bytes_of('s'));
+  m.apply_file("p", bytes_of('s'), {.inline_bytes = false, .undoable = true});
+  m.group();
+}
+
+void undoable_removal(Machine& m) {
+  old_file(m);
+  m.apply_file("p", bytes_of('a'), kUndoable);
+  m.remove_undoably("p");
+  m.group();
+}
+
 const Scenario kScenarios[] = {
     {"new file", [](Machine& m) { m.apply_file("p", bytes_of('n')), m.group(); }},
     {"empty file", [](Machine& m) { m.apply_file("p", ""), m.group(); }},
@@ -166,6 +193,9 @@ const Scenario kScenarios[] = {
     {"new directory", a_new_directory},
     {"copies", copies},
     {"staged", staged_over_old},
+    {"undoable chain", undoable_chain},
+    {"undoable by steps", undoable_by_steps},
+    {"undoable removal", undoable_removal},
 };
 
 struct Count {

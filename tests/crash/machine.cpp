@@ -102,6 +102,8 @@ void Machine::apply_file(const std::string& path, const std::string& bytes, How 
   request.content = file(bytes);
   if (how.inline_bytes) request.source = SharedBytes(bytes);
   if (how.keep_displaced) request.keep = Keep::for_conflict;
+  request.undoable = how.undoable;
+  if (how.undoable) undoable_.insert(request.content.hash);
   run(std::move(request), bytes);
 }
 
@@ -112,10 +114,17 @@ void Machine::apply(const std::string& path, const Content& content) {
   run(std::move(request), std::nullopt);
 }
 
+void Machine::remove_undoably(const std::string& path) {
+  ApplyRequest request;
+  request.path = path;
+  request.undoable = true;
+  run(std::move(request), std::nullopt);
+}
+
 void Machine::run(ApplyRequest request, std::optional<std::string> bytes) {
   std::vector<ApplyRequest> one{std::move(request)};
   intend(one);
-  if (one.front().expect.present()) group();
+  if (one.front().expect.present() && !one.front().undoable) group();
   shows(one.front().path, std::move(bytes));
   applied(one.front(), folder_->apply(one.front()));
   forget_intents(1);

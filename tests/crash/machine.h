@@ -23,8 +23,8 @@ struct Verdict {
 
 // Drives a folder and an index as a node does. The index gets an intent before each apply, and the
 // outcome after it. A group syncs the files before the index, and comes before each apply that
-// replaces something. Records all operations, and the
-// contents that each path may show.
+// replaces something and is not undoable. Records all operations, and the contents that each path
+// may show.
 class Machine {
  public:
   Machine();
@@ -37,12 +37,14 @@ class Machine {
   struct How {
     bool inline_bytes = true;  // else what is staged
     bool keep_displaced = false;
+    bool undoable = false;  // no group comes first
   };
   void apply_file(const std::string& path, const std::string& bytes, How how);
   void apply_file(const std::string& path, const std::string& bytes) {
     apply_file(path, bytes, How{});
   }
   void apply(const std::string& path, const Content& content);  // a directory, a link, or nothing
+  void remove_undoably(const std::string& path);
   void conflict_over(const std::string& path,
                      const std::string& loser);  // its bytes are claimed to be in versions/
   void group();
@@ -99,6 +101,7 @@ class Machine {
   std::vector<Moment> moments_;  // of the index, oldest first
   std::map<std::string, std::vector<Shown>> shown_;
   std::set<Hash128> by_application_;
+  std::set<Hash128> undoable_;       // the contents of undoable applies
   std::vector<std::size_t> groups_;  // operations at which everything was durable
 };
 

@@ -59,6 +59,12 @@ class Recovery {
     folder_ = std::move(*folder);
     for (const std::string& path : index_->pending(kFolder, "", SIZE_MAX))
       wanted_.insert(index_->get(kFolder, path)->live->content.hash);
+    if (crash_.power) {
+      folder_->undo_forgotten([this](const std::string& path) {
+        const auto entry = index_->get(kFolder, path);
+        return entry && entry->disk ? entry->disk->state.print.inode : 0;
+      });
+    }
     folder_->clean_staging([this](const Hash128& hash) { return wanted_.contains(hash); });
     late_ = folder_->settle_retired(true);
     return {};
@@ -152,9 +158,14 @@ class Recovery {
     return bytes && m_.key_.hash(*bytes) == content.hash && stat->mode == content.mode;
   }
 
+  // Nobody can tell a torn file of an undoable apply from an edit. The replica lets it lose.
+  bool may_be_torn(const OrphanedWrite& late) const {
+    return crash_.power && m_.undoable_.contains(late.replaced);
+  }
+
   void judge_orphaned_writes() {
     for (const OrphanedWrite& late : late_) {
-      if (!m_.by_application_.contains(late.disk.content.hash))
+      if (!m_.by_application_.contains(late.disk.content.hash) && !may_be_torn(late))
         fault("bytes that no application wrote count as written late to " + late.path);
     }
   }
@@ -198,6 +209,8 @@ class Recovery {
         const bool content = found && (found->what == names::Found::What::staged ||
                                        found->what == names::Found::What::part ||
                                        found->what == names::Found::What::progress);
+        // The note of a reported write stays for some seconds.
+        if (found && found->what == names::Found::What::orphan_note && !late_.empty()) continue;
         if (!content || !wanted_.contains(found->hash)) fault("left behind: " + path);
       } else if (path.starts_with(names::kVersions)) {
         if (!names::parse_hash(name)) fault("left behind: " + path);

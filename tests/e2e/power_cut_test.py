@@ -206,7 +206,7 @@ class Farm:
             thread.start()
         try:
             self.await_uploads(self.random.randrange(15, 40))
-            if ends_with_new_files:  # each overwrite syncs the disk, and so leaves less to tear
+            if ends_with_new_files:  # a large overwrite syncs the disk: less would be torn
                 only_new.set()
                 self.await_uploads(12)
             for server in victims:
@@ -260,6 +260,8 @@ class Farm:
         final = self.settle()
         faults = [f"{server.name} has not logged its recovery" for server in victims
                   if "recovering from a power loss" not in server.log.read_text()]
+        counts["undone"] = sum(int(number) for server in victims for number in
+                               re.findall(r"(\d+) files are back", server.log.read_text()))
         for visitor in self.visitors:
             for path, allowed in list(visitor.allowed.items()):
                 is_torn = path in final and final[path] not in whole

@@ -218,6 +218,7 @@ class Node {
   bool died_in_call();
   void die();
   void lose_power();
+  void check_as_after_start();
   std::set<std::size_t> all_bytes() const;
   bool is_recorded(const Write& write) const;  // as long as it is there
   bool is_unknown_removal(const Index& index, const Write& write) const;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/folder/store_cleanup.h"
 #include "protocol/limits.h"
 #include "protocol/log_head.h"
 #include "protocol/member.h"
@@ -237,7 +238,18 @@ void Node::lose_power() {
     return only_alike ? others_know(w) : anyone_knows(w);
   };
   world_.history.lose(number_, is_lost, is_known);
+  check_as_after_start();
+}
+
+// The next start takes back the applies that were not synced. Applications may come first, so the
+// check gets a copy of the disk.
+void Node::check_as_after_start() {
+  auto real = std::exchange(disk_, disk_->copy(disk_clock()));
+  auto folder = Folder::open(*disk_, world_.hash_key, folder_identity());
+  if (folder && sleeping_) undo_forgotten_applies(*sleeping_, 1, **folder);
   on_power_loss();
+  if (folder) folder->reset();
+  disk_ = std::move(real);
 }
 
 MemoryFileSystem::ClockNs Node::disk_clock() {

@@ -13,6 +13,8 @@ constexpr unsigned kFailuresUntilScan = 3, kFailuresUntilStuck = 7;
 // After a rename that changes only the case, the old name is in the way for a moment.
 constexpr unsigned kFailuresUntilUnholdable = 4;
 constexpr unsigned kFailuresUntilCopy = 2;
+// So many removals and changes of attributes run like uploads. Further ones are bulk jobs.
+constexpr std::size_t kMaxPromptLightJobs = 16;
 
 using Outcome = ApplyResult::Outcome;
 
@@ -210,18 +212,6 @@ void Applier::apply(Task& task) {
   await_sync(task, entry);
 }
 
-bool Applier::needs_sync(const Task& task, const PathEntry& entry) const {
-  // A receive-only folder cannot publish a torn file and let it lose. So its new paths wait, too.
-  if (is_on_disk(entry) || !task.moved_from.empty() || folder_.policy.receive_only()) return true;
-  // An upload must not overtake the change that closes its directory.
-  for (auto above = parent_path(task.target.path); !above.empty() && !awaiting_sync_.empty();
-       above = parent_path(above)) {
-    const auto other = tasks_.find(std::string(above));
-    if (other != tasks_.end() && other->second.intent && !other->second.applying) return true;
-  }
-  return false;
-}
-
 void Applier::await_sync(Task& task, const PathEntry& entry) {
   const Content &content = task.target.content, old = disk_state(entry).content;
   if (task.payload.bytes && needs_bytes(content) && !same_bytes(old, content))
@@ -271,14 +261,15 @@ static DiskState state_to_expect(const PathEntry& entry, const Content& target) 
   return state;
 }
 
-// `chmod -R` and `rm -r` make thousands of jobs that no visitor waits for.
-static bool can_wait(const Task& task) {
+// True for the jobs that `chmod -R` and `rm -r` make by the thousand.
+static bool is_light(const Task& task) {
   const Content &old = task.expected.content, &content = task.target.content;
   return old.kind == Kind::file && (content.kind == Kind::deleted || same_bytes(old, content));
 }
 
 void Applier::start_job(Task& task, const PathEntry& entry) {
   const Record& target = task.target;
+  const bool undoable = is_undoable(task, entry);
   task.expected = disk_state(entry);
   const Content& old = task.expected.content;
   const bool loses_bytes = needs_bytes(old) && !same_bytes(old, target.content);
@@ -295,7 +286,8 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
                        .keep = task.keep_displaced ? Keep::for_conflict
                                : task.to_history   ? Keep::in_history
                                                    : Keep::nothing,
-                       .yields = folder_.policy.receive_only()};
+                       .yields = folder_.policy.receive_only(),
+                       .undoable = undoable};
   if (!task.moved_from.empty()) {
     request.source = MovedFile{{task.moved_from, tasks_.at(task.moved_from).expected}};
   } else if (const auto& bytes = task.payload.bytes) {
@@ -303,11 +295,14 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
     if (!bytes->empty()) task.writing_bytes.set(kApplyOverheadBytes + bytes->size());
   }
   task.applying = true;
-  folder_.jobs.start<ApplyResult>(target.path, can_wait(task), ApplyJob{std::move(request)},
+  if (is_light(task)) ++light_jobs_;
+  const bool bulk = is_light(task) && light_jobs_ > kMaxPromptLightJobs;
+  folder_.jobs.start<ApplyResult>(target.path, bulk, ApplyJob{std::move(request)},
                                   [this, &task](const auto& result) { on_job_done(task, result); });
 }
 
 void Applier::on_job_done(Task& task, const ApplyResult& result) {
+  if (is_light(task)) --light_jobs_;
   const std::string source = std::exchange(task.moved_from, {});
   if (source.empty()) return finish(task, result);
   if (result.outcome == Outcome::applied) {
@@ -365,7 +360,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
       const std::string known(folder_.problems.text(path));
       folder_.look_at(path);
       // The look begins the next attempt. An earlier one would fail again, and spoil that look.
-      if (can_wait(task) && retries.failures(path) == 0) {
+      if (is_light(task) && retries.failures(path) == 0) {
         retries.add(path, kMaxRetryMs);
         break;
       }

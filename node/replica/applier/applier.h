@@ -10,9 +10,9 @@ namespace syncline::core {
 // Runs the tasks of one folder: finds the bytes, starts the apply job, and records its outcome.
 // Posts TaskEnded for every task. The Scheduler decides when a task begins.
 //
-// A job that replaces, moves or removes something waits for a group commit, which makes its intent
-// and its staged bytes durable. So no power loss can leave a torn file in a whole one's place, or
-// a change that the index cannot explain. A new path does not wait: see PowerLoss.
+// No power loss may leave a torn file in a whole one's place. So a job that replaces, moves or
+// removes something is either undoable (see is_undoable()), or it waits for a group commit, which
+// makes its intent and its staged bytes durable. A new path does not wait: see PowerLoss.
 class Applier {
  public:
   Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& contents, Observer& observer,
@@ -53,6 +53,7 @@ class Applier {
   void retry(Task& task, std::uint64_t min_delay_ms = kMinRetryMs);
   void end(Task& task);
 
+  bool is_undoable(const Task& task, const PathEntry& entry) const;
   bool needs_sync(const Task& task, const PathEntry& entry) const;
   bool is_move_source(const std::string& path, const Content& content);
   void end_intent(Task& task);
@@ -72,6 +73,7 @@ class Applier {
   Durability& durability_;
   const Peers& peers_;
   std::deque<std::pair<Durability::Ticket, Task*>> awaiting_sync_;  // at most one for each task
+  std::size_t light_jobs_ = 0;  // running jobs that remove a file or change its attributes
 };
 
 }  // namespace syncline::core

@@ -155,6 +155,19 @@ set sync_ms 5000
 )");
 }
 
+// The same with a small file, which does not wait for the disk. The old file's grace period ends.
+Schedule small_overwrite_then_power_cut(std::uint64_t seed) {
+  return *parse_schedule("seed " + std::to_string(seed) + R"(
+nodes 2
+set sync_ms 5000
+   0 n0 settle
+1000 n0 write a 500
+1300 n0 wait a 12
+7000 n0 write a 600
+10500 n1 power 0
+)");
+}
+
 // An application races with every second apply.
 Schedule ambushes(std::uint64_t seed) {
   Schedule out = fair(seed);
@@ -248,6 +261,9 @@ constexpr Planted kPlanted[] = {
     {"known_is_had", Fault::known_is_had, "honest answers", 300, with_requests},
     {"durable_at_once", Fault::durable_at_once, "durability", 300, with_requests_power_cuts},
     {"replaced_unsynced", Fault::replaced_unsynced, "durability", 300, overwrite_then_power_cut},
+    {"torn_not_undone", Fault::torn_not_undone, "durability", 300, small_overwrite_then_power_cut},
+    {"old_file_not_kept", Fault::old_file_not_kept, "durability", 300,
+     small_overwrite_then_power_cut},
     {"torn_file_is_news", Fault::torn_file_is_news, "no torn file wins", 300, power_cuts},
     {"records_are_enough", Fault::records_are_enough, "honest answers", 1000, with_requests},
     {"receiver_publishes", Fault::receiver_publishes, "a receiver publishes nothing", 100, held},

@@ -44,6 +44,8 @@ enum class Fault : std::uint8_t {
   absent_still_count,          // a silent ephemeral member never stops counting
   // power loss
   replaced_unsynced,  // an apply replaces a file before the new bytes are synced
+  torn_not_undone,    // an undoable apply stays after a power loss
+  old_file_not_kept,  // its old file goes before the disk is synced
   torn_file_is_news,  // what a power loss has left is published like an edit
   // what is damaged
   rot_published,     // bit rot is published as an edit

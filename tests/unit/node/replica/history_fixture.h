@@ -30,7 +30,10 @@ class HistoryTest : public ::testing::Test {
   void pass(std::uint64_t ms) {
     farm.advance(ms);
     for (int second = 0; second < 3; ++second) {
-      for (auto& machine : farm.machines) machine.folder->settle_retired();
+      for (auto& machine : farm.machines) {
+        EXPECT_TRUE(machine.folder->sync());
+        machine.folder->settle_retired();
+      }
       farm.advance(1000);
     }
   }

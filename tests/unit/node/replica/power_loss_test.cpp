@@ -1,12 +1,15 @@
 // Tests which applies wait for the disk, and what becomes of the files that a power loss leaves.
 #include <gtest/gtest.h>
 
+#include "node/folder/store_cleanup.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::power_loss_cases {
 namespace {
 
 using Farm = testing::ReplicaFarm;
+
+constexpr std::int64_t kSomeMtimeNs = 1'600'000'000'000'000'000;
 
 // Both nodes have the file "old", and have synced it.
 class PowerLossTest : public ::testing::Test {
@@ -29,6 +32,15 @@ class PowerLossTest : public ::testing::Test {
     farm_.now_ms += 60'000;
     disk(1).app_write(path, bytes), disk(1).app_set_mtime(path, mtime_ns);
   }
+  // Starts node 1 as after a power loss, up to its first scan.
+  void restart_and_undo() {
+    farm_.advance(100);
+    farm_.restart_after_power_loss(1);
+    Farm::Machine& m = farm_.machines[1];
+    m.folder = *Folder::open(*m.disk, HashKey(Key32{}), {});
+    undo_forgotten_applies(*m.index, 1, *m.folder);
+    m.folder->clean_staging([](const Hash128&) { return false; });
+  }
   void scan(const std::string& path) {
     farm_.observe(1, path), farm_.feed(1, ScanFinished{1});
     farm_.link_all();
@@ -44,19 +56,77 @@ class PowerLossTest : public ::testing::Test {
   Farm farm_;
 };
 
-TEST_F(PowerLossTest, OnlyANewFileAppearsBeforeTheDiskIsSynced) {
-  upload(0, "gone", "removed");
+TEST_F(PowerLossTest, SmallChangesOfFilesAppearBeforeTheDiskIsSynced) {
+  for (const char* path : {"gone", "touched", "from"}) upload(0, path, path);
   farm_.machines[1].never_syncs = true;
   upload(0, "old", "replaced");
-  disk(0).app_remove("gone"), farm_.observe(0, "gone");
   upload(0, "new", "new");
+  disk(0).app_remove("gone");
+  disk(0).app_set_mtime("touched", kSomeMtimeNs);
+  disk(0).app_rename("from", "to");
+  for (const char* path : {"gone", "touched", "to", "from"}) farm_.observe(0, path);
+  farm_.run();
+  farm_.advance(1000);
   EXPECT_EQ(farm_.shown(1, "new"), "new");
+  EXPECT_EQ(farm_.shown(1, "old"), "replaced");
+  EXPECT_EQ(farm_.shown(1, "to"), "from");
+  EXPECT_EQ(disk(1).app_stat("touched")->print.mtime_ns, kSomeMtimeNs);
+  EXPECT_FALSE(disk(1).app_stat("gone"));
+  EXPECT_FALSE(disk(1).app_stat("from"));
+  EXPECT_FALSE(farm_.machines[1].flushing);
+}
+
+TEST_F(PowerLossTest, WhatCannotBeUndoneWaitsForTheDisk) {
+  const std::string large(1 << 20, 'x');
+  const std::string long_name(200, 'n');
+  upload(0, long_name, "first");
+  farm_.machines[1].never_syncs = true;
+  upload(0, "old", large);
+  upload(0, long_name, "second");
   EXPECT_EQ(farm_.shown(1, "old"), "synced");
-  EXPECT_EQ(farm_.shown(1, "gone"), "removed");
+  EXPECT_EQ(farm_.shown(1, long_name), "first");
   farm_.machines[1].never_syncs = false;
   farm_.run();
-  EXPECT_EQ(farm_.shown(1, "old"), "replaced");
-  EXPECT_FALSE(disk(1).app_stat("gone"));
+  EXPECT_EQ(farm_.shown(1, "old"), large);
+  EXPECT_EQ(farm_.shown(1, long_name), "second");
+}
+
+TEST_F(PowerLossTest, AForgottenOverwriteIsUndoneAndComesAgain) {
+  upload(0, "old", "second");
+  upload(0, "old", "third");
+  tear("old", "");
+  restart_and_undo();
+  EXPECT_EQ(farm_.shown(1, "old"), "synced");
+  EXPECT_TRUE(farm_.machines[1].folder->settle_retired(true).empty());
+  scan("old");
+  expect_everywhere("old", "third", 0);
+}
+
+TEST_F(PowerLossTest, AnEditOfAnUndoneFileIsReported) {
+  upload(0, "old", "second");
+  disk(1).app_write("old", "edited");
+  restart_and_undo();
+  EXPECT_EQ(farm_.shown(1, "old"), "synced");
+  const auto writes = farm_.machines[1].folder->settle_retired(true);
+  ASSERT_EQ(writes.size(), 1u);
+  EXPECT_EQ(writes[0].path, "old");
+  EXPECT_EQ(writes[0].disk.content.hash, HashKey(Key32{}).hash("edited"));
+}
+
+TEST_F(PowerLossTest, AForgottenRemovalIsUndone) {
+  disk(0).app_remove("old");
+  farm_.observe(0, "old");
+  farm_.run();
+  ASSERT_FALSE(disk(1).app_stat("old"));
+  restart_and_undo();
+  EXPECT_EQ(farm_.shown(1, "old"), "synced");
+}
+
+TEST_F(PowerLossTest, AnOverwriteThatTheIndexRemembersStays) {
+  upload(0, "old", "second");
+  farm_.machines[1].kv->make_durable();
+  restart_and_undo();
+  EXPECT_EQ(farm_.shown(1, "old"), "second");
 }
 
 TEST_F(PowerLossTest, ANewFileDoesNotOvertakeTheChmodOfItsDirectory) {

@@ -1,0 +1,103 @@
+// Takes back the applies that did not wait for the disk, after a power loss.
+//
+// Such an apply leaves the old file in staging, under a name that has its path, until the disk has
+// been synced. If the index still has that very inode at the path, the index has forgotten the
+// apply. The old file goes back then, as if the power had gone a little earlier.
+#include <algorithm>
+#include <map>
+
+#include "storage/folder/impl.h"
+#include "storage/folder/names.h"
+
+namespace syncline {
+
+namespace names = folder_names;
+
+namespace {
+
+// An entry of staging that an undoable apply has left.
+struct LeftFile {
+  std::string at;
+  names::Swap swap;
+  FileStat stat;
+
+  bool was_never_visible() const { return stat.print.inode == swap.new_inode; }
+  bool was_moving() const { return was_never_visible() && swap.old_hash.is_zero(); }
+};
+using LeftFiles = std::vector<LeftFile>;  // of one path
+
+std::map<std::string, LeftFiles> list_left_files(Folder::Impl& folder) {
+  std::map<std::string, LeftFiles> by_path;
+  for (const std::string& at : folder.staging.list().value_or(std::vector<std::string>{})) {
+    const auto found = names::parse(at);
+    if (!found || !found->swap.undoable || !Folder::Impl::is_tree_path(found->swap.path) ||
+        !folder.staging.is_from_earlier_run(found->swap.n))
+      continue;
+    const auto stat = folder.fs.stat(at);
+    if (stat && stat->type == FileType::file)
+      by_path[found->swap.path].push_back({at, found->swap, *stat});
+  }
+  for (auto& [path, files] : by_path)
+    std::ranges::sort(files, std::greater(), [](const LeftFile& file) { return file.swap.n; });
+  return by_path;
+}
+
+// Empties the path, unless an application has put another file there, or has removed ours. The file
+// gets the name of a deleted one, so that another crash leaves a state that this function accepts.
+// If it differs from what was applied, it is torn or edited: RetiredFiles reports it then.
+bool vacate(Folder::Impl& folder, const std::string& path, LeftFiles& files) {
+  const auto visible = folder.fs.stat(path);
+  if (!visible) {
+    return std::ranges::any_of(
+        files, [](const LeftFile& file) { return file.swap.new_inode == 0 || file.was_moving(); });
+  }
+  const auto apply = std::ranges::find(files, visible->print.inode,
+                                       [](const LeftFile& file) { return file.swap.new_inode; });
+  if (apply == files.end() || visible->type != FileType::file) return false;
+  names::Swap removal;
+  removal.n = apply->swap.n;
+  removal.old_hash = apply->swap.new_hash;
+  removal.path = path;
+  removal.undoable = true;
+  const std::string at = names::swap(removal);
+  if (!folder.fs.rename_new(path, at)) return false;
+  files.push_back({at, removal, *visible});
+  return true;
+}
+
+// Returns whether the file with the inode `known` is back at the path.
+bool undo_path(Folder::Impl& folder, const std::string& path, std::uint64_t known,
+               LeftFiles& files) {
+  const auto old = std::ranges::find_if(files, [known](const LeftFile& file) {
+    return file.stat.print.inode == known && (!file.was_never_visible() || file.was_moving());
+  });
+  if (old == files.end()) return false;
+  const std::string at = old->at;  // vacate() adds to the list
+  return vacate(folder, path, files) && folder.fs.rename_new(at, path);
+}
+
+// File systems store a name before its bytes, so an empty file is the usual torn one. It is no
+// write that would be worth a conflict.
+void remove_if_emptied(FileSystem& fs, const LeftFile& left) {
+  if (left.stat.print.size > 0 || left.was_never_visible()) return;
+  auto file = fs.open(left.at).value_or(nullptr);
+  if (!file || file->open_for_writing().value_or(false)) return;
+  file.reset();
+  (void)fs.remove_file(left.at);
+}
+
+}  // namespace
+
+bool can_undo_at(std::string_view path) { return names::fits_every_swap(path); }
+
+std::size_t Folder::undo_forgotten(
+    const std::function<std::uint64_t(const std::string&)>& known_inode) {
+  std::size_t undone = 0;
+  for (auto& [path, files] : list_left_files(*impl_)) {
+    if (undo_path(*impl_, path, known_inode(path), files)) ++undone;
+    for (const LeftFile& file : files) remove_if_emptied(impl_->fs, file);
+  }
+  return undone;
+}
+
+}  // namespace syncline
