@@ -69,8 +69,8 @@ void FarmSettings::update() {
     if (folder->home.removing) continue;
     const FarmValues values = in_force(*folder, texts_).values;
     driver_.replica().set_history(folder->id(), values.history, current_time());
-    folder->runner->set_options(values.attributes,
-                                static_cast<std::uint32_t>(values.mass_delete_percent),
+    const auto missing_percent = values.history.disposable ? 100 : values.mass_delete_percent;
+    folder->runner->set_options(values.attributes, static_cast<std::uint32_t>(missing_percent),
                                 std::chrono::seconds(values.rescan_seconds));
     links_.set_bandwidth(values.bandwidth);  // the same for every folder
   }

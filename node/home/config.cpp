@@ -273,7 +273,8 @@ Keys folder_keys(FolderSettings& folder) {
           {"protect_after_seconds", within(0, kMaxCount, history.protect_after_seconds)},
           {"brake", [&](Node n) { return word(n, kBrakeModes, history.brake); }},
           {"brake_files", within(1, kMaxCount, history.brake_files)},
-          {"brake_percent", within(0, 100, history.brake_percent)}};
+          {"brake_percent", within(0, 100, history.brake_percent)},
+          {"disposable", [&](Node n) { return flag(n, history.disposable); }}};
 }
 
 Keys limits_keys(Config& c) {

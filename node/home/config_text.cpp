@@ -74,11 +74,14 @@ max_versions = {}
 brake = {}
 brake_files = {}
 brake_percent = {}
+# For sessions: drops the loser of a conflict, and accepts that most files vanish at once.
+disposable = {}
 )",
       folder_heading(name), path_line(folder.path), quoted_word(folder.durability, kDurabilities),
       quoted_word(folder.mode, kModes), quoted_word(a.owners, kOwners), a.acls, a.xattrs, a.holes,
       a.safe_links, h.days, h.protect_after_seconds, h.max_disk_percent, h.min_free_percent,
-      h.max_versions, quoted_word(h.brake, kBrakeModes), h.brake_files, h.brake_percent);
+      h.max_versions, quoted_word(h.brake, kBrakeModes), h.brake_files, h.brake_percent,
+      h.disposable);
 }
 
 static std::string list_text(const std::vector<std::string>& items) {

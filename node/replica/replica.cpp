@@ -40,7 +40,9 @@ void Replica::add_folder(FolderId folder, const FolderSettings& settings, Now no
 }
 void Replica::set_history(FolderId folder, const HistoryPolicy& policy, Now now) {
   core::FolderHistory* history = at(now).histories.find(folder);
-  if (history && std::exchange(history->store.policy, policy) != policy) history->brake.load();
+  if (!history) return;
+  history->folder.ledger.conflicts.set_disposable(folder, policy.disposable);
+  if (std::exchange(history->store.policy, policy) != policy) history->brake.load();
 }
 void Replica::remove_folder(FolderId folder, Now now) { at(now).remove_folder(folder); }
 bool Replica::is_busy(FolderId folder) const { return core_->is_busy(folder); }

@@ -16,6 +16,9 @@ struct HistoryPolicy {
   BrakeMode brake = BrakeMode::alarm;
   // A mass change destroys at least so many files, and this share of the folder's bytes.
   std::uint64_t brake_files = 200, brake_percent = 30;
+  // The files are worth little, like sessions. The loser of a conflict is dropped, and a scan that
+  // misses most of the files does not stop the folder.
+  bool disposable = false;
   bool operator==(const HistoryPolicy&) const = default;
 };
 

@@ -22,8 +22,17 @@ std::optional<Conflict> Conflicts::find_open(FolderId folder, const std::string&
   return conflict && !conflict->resolved ? conflict : std::nullopt;
 }
 
+void Conflicts::set_disposable(FolderId folder, bool disposable) {
+  if (disposable)
+    disposable_.insert(folder);
+  else
+    disposable_.erase(folder);
+}
+
 void Conflicts::open(const Record& loser, const Dot& winner) {
-  if (loser.folder == kClusterFolder || was_overwritten_here(loser)) return;
+  if (loser.folder == kClusterFolder || disposable_.contains(loser.folder) ||
+      was_overwritten_here(loser))
+    return;
   // The loser may arrive after its own successor, which may have lost as well.
   for (const Conflict& known : index_.conflicts_of(loser.folder, loser.path)) {
     if (known.loser.dot == loser.dot || overwrites(known.loser, loser)) return;
@@ -72,7 +81,7 @@ void Conflicts::accept(const Conflict& conflict) {
   if (known && (known->resolved || !conflict.resolved)) return;
   env_.post(loser.folder, loser.path, ConflictChanged{conflict, !conflict.resolved});
   if (conflict.resolved) return;
-  if (was_overwritten_here(loser)) return resolve(conflict);
+  if (disposable_.contains(loser.folder) || was_overwritten_here(loser)) return resolve(conflict);
   // The version that makes the conflict void may have arrived first.
   const auto entry = index_.get(loser.folder, loser.path);
   if (entry && entry->live) resolve_overwritten_by(*entry->live);

@@ -1,5 +1,6 @@
 #pragma once
 #include <deque>
+#include <set>
 
 #include "node/replica/ledger/member_ids.h"
 #include "node/replica/ledger/own_log.h"
@@ -15,6 +16,9 @@ class Conflicts {
   // Returns the open conflict that `loser` has lost, if any.
   std::optional<Conflict> find_open(FolderId folder, const std::string& path,
                                     const Dot& loser) const;
+
+  // In a disposable folder no conflict is opened, and those that peers open are resolved at once.
+  void set_disposable(FolderId folder, bool disposable);
 
   // Lists `loser`, unless it is listed or somebody has overwritten it knowingly.
   void open(const Record& loser, const Dot& winner);
@@ -42,6 +46,7 @@ class Conflicts {
   OwnLog& log_;
   const MemberIds& members_;
   std::deque<Dot> overwritten_;  // origins, the latest last
+  std::set<FolderId> disposable_;
 };
 
 }  // namespace syncline::core
