@@ -193,6 +193,7 @@ class PosixFile : public File {
   }
 
   Status write_at(std::uint64_t offset, BytesView data) override {
+    const std::uint64_t first = offset;
     while (!data.empty()) {
       const ssize_t put = ::pwrite(fd_.get(), data.data(), data.size(), static_cast<off_t>(offset));
       if (put < 0 && errno == EINTR) continue;
@@ -200,7 +201,20 @@ class PosixFile : public File {
       data.remove_prefix(static_cast<std::size_t>(put));
       offset += static_cast<std::uint64_t>(put);
     }
+    start_writeback(first, offset);
     return {};
+  }
+
+  // Sends the stretches that a write has completed to the disk, without waiting for them. Left to
+  // the next syncfs(), a video fills the disk's queue at once. Ext4's journal then holds up every
+  // small write, the application's too, for up to 600 ms. The sync reports any error.
+  void start_writeback(std::uint64_t first, std::uint64_t end) {
+    constexpr std::uint64_t kStretchBytes = 4 << 20;
+    const std::uint64_t from = first - first % kStretchBytes;
+    const std::uint64_t to = end - end % kStretchBytes;
+    if (to == from) return;
+    (void)::sync_file_range(fd_.get(), static_cast<off_t>(from), static_cast<off_t>(to - from),
+                            SYNC_FILE_RANGE_WRITE);
   }
 
   Status write_hole(std::uint64_t offset, std::size_t size) override {
