@@ -13,6 +13,8 @@ constexpr std::chrono::seconds kIdleTime{130};
 constexpr std::chrono::seconds kRequestTime{3};     // from its first byte to its last
 constexpr std::chrono::seconds kHalfClosedTime{3};  // `nc -N` ends its input, and still listens
 constexpr std::chrono::seconds kWriteTime{10};      // for each piece of a response
+constexpr std::chrono::seconds kLingerTime{1};
+constexpr std::size_t kMaxLingerBytes = 2 * 1024 * 1024;  // Caddy passes on 1 MiB of headers
 constexpr std::size_t kWritePieceBytes = 64 * 1024;
 constexpr std::size_t kReadPieceBytes = 4096;
 constexpr std::size_t kMaxSurplusBytes = 32 * 1024;
@@ -105,7 +107,7 @@ void HttpConnection::on_bytes(std::string_view bytes) {
   if (state_ == State::reading) return parse(bytes);
   keep_alive_ = false;
   surplus_bytes_ += bytes.size();
-  if (surplus_bytes_ > kMaxSurplusBytes) close();
+  if (surplus_bytes_ > (is_refused_ ? kMaxLingerBytes : kMaxSurplusBytes)) close();
 }
 
 void HttpConnection::on_end_of_input() {
@@ -139,6 +141,7 @@ void HttpConnection::refuse(int status, Error::Code code, const char* why) {
   http::Response response;
   http_reply_error(response, status, code, why);
   keep_alive_ = false;
+  is_refused_ = true;
   respond(response, parser_->request().method != "HEAD");
 }
 
@@ -175,7 +178,15 @@ void HttpConnection::write_rest() {
   if (uv_write(&write_, stream(), &buffer, 1, written) != 0) close();
 }
 
+// Discards the rest of a refused request. Closing now would reset the connection. Caddy takes that
+// for a dead node, so one visitor with long headers could take the server out.
+void HttpConnection::linger() {
+  enter(State::lingering, kLingerTime);
+  if (uv_shutdown(&shutdown_, stream(), nullptr) != 0) close();
+}
+
 void HttpConnection::finish_response() {
+  if (is_refused_) return linger();
   if (!keep_alive_) return close();
   std::string().swap(output_);  // an idle connection holds no buffer
   enter(State::idle, kIdleTime);

@@ -39,7 +39,15 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool is_busy() const;
 
  private:
-  enum class State : std::uint8_t { idle, reading, waiting, half_closed, writing, closed };
+  enum class State : std::uint8_t {
+    idle,
+    reading,
+    waiting,
+    half_closed,
+    writing,
+    lingering,
+    closed
+  };
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&socket_); }
   void enter(State state, std::chrono::milliseconds limit);
   void start_reading();
@@ -50,17 +58,20 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   std::size_t try_write(std::string_view bytes);
   void write_rest();
   void finish_response();
+  void linger();
 
   Owner& owner_;
   uv_tcp_t socket_{};
   uv_timer_t deadline_{};
   uv_write_t write_{};
+  uv_shutdown_t shutdown_{};
   int open_handles_ = 2;
   std::shared_ptr<HttpConnection> self_;
   std::string client_;
   State state_ = State::idle;
   std::optional<http::RequestParser> parser_;
   bool keep_alive_ = false;
+  bool is_refused_ = false;        // the rest of the request has not been read
   std::size_t surplus_bytes_ = 0;  // received while a request waited
   std::string output_;
   std::size_t written_ = 0;  // of output_
