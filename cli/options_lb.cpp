@@ -51,6 +51,7 @@ void add_print_options(CLI::App* c, LbCommands& lb) {
   c->add_flag("--serve-files", o.serve_files,
               "that site serves the folders itself, every file to everybody")
       ->needs(backend);
+  c->add_flag("--no-affinity", o.no_affinity, "do not keep one client's uploads on one server");
   c->add_option("--part", lb.print.part, "print one part only: balancer, route, snippet, ...");
   c->add_option("--output-dir", lb.print.output_dir, "write each file below this directory");
   c->add_option("--checks", lb.checks, "app: ask through the app server; node: ask the node's port")
@@ -77,6 +78,9 @@ void add_check_options(CLI::App* c, LbCommands& lb) {
   c->add_option("--upload-path", o.upload_path, "relative to URL, or absolute")
       ->capture_default_str();
   c->add_option("--read-path", o.read_path, "relative to URL, or absolute")->capture_default_str();
+  c->add_option("--app-path", o.app_path,
+                "a page that the application answers, to test the barrier")
+      ->capture_default_str();
   c->add_option("--server-header", o.server_header, "response header that names the server")
       ->capture_default_str();
   c->add_option("--ready-path", o.ready_path, "where an app server tells whether it is ready")

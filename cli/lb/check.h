@@ -31,6 +31,7 @@ struct LbCheckOptions {
   std::string upload_path = "{name}";  // relative to url, or absolute
   bool upload_is_described = false;    // the user gave one of the three above
   std::string read_path = "{name}";
+  std::string app_path = "/";                 // a page of the application
   std::string server_header = "X-Served-By";  // the response header that names the server
   std::string ready_path = "/syncline-readyz";
   std::uint32_t probes = 12;
@@ -68,8 +69,15 @@ struct LbRotation {
   std::string drain_error;         // why it could not be drained
   std::string resume_error;        // why it is still drained
 };
+// What one address answered to requests for a page of the application.
+struct LbBarrierProbe {
+  std::string server;                   // the app server's name; empty for the balancer
+  int plain = -1;                       // status of an ordinary request
+  std::map<int, std::size_t> refusals;  // statuses of requests that every node refuses
+};
 struct LbObservation {
   LbRotation rotation;
+  std::vector<LbBarrierProbe> barriers;
   std::vector<LbCheckServer> servers;
   // The first upload, if the site took it and never served it by its name. No other one was made.
   std::optional<LbProbe> renamed;

@@ -60,6 +60,7 @@ class SiteProber {
       return fail(Error::Code::io,
                   fmt::format("cannot write into {}; run this as root", o_.member->folder.path));
     probe_fetch_on_miss();
+    probe_barriers();
     return std::move(seen_);
   }
 
@@ -135,6 +136,14 @@ class SiteProber {
     if (const auto after = miss_counters()) seen_.misses_reach_node = after != before;
   }
 
+  void probe_barriers() {
+    seen_.barriers.push_back(probe_barrier(o_, balancer_, turns_for_all(o_)));
+    for (std::size_t i = 0; i < servers_.size(); ++i) {
+      seen_.barriers.push_back(probe_barrier(o_, servers_[i], 1));
+      seen_.barriers.back().server = seen_.servers[i].name;
+    }
+  }
+
   void look_at_server(std::size_t i) {
     LbCheckServer server{o_.servers[i], o_.servers[i], -1};
     // Any response may carry the server's name.
@@ -169,7 +178,10 @@ class SiteProber {
   }
 
   void upload(LbProbe& probe) {
-    auto client = balancer_.client();
+    // Each probe comes from a client of its own: the balancer may keep one client on one server.
+    const auto given = balancer_.headers.find("User-Agent");
+    const std::string agent = given == balancer_.headers.end() ? "" : given->second + " ";
+    auto client = balancer_.with_agent(agent + probe.name).client();
     const std::string path = balancer_.path_of(o_.upload_path, probe.name);
     constexpr const char* type = "application/octet-stream";
     const httplib::MultipartFormDataItems form{{o_.form, bytes_of(probe), probe.name, type}};

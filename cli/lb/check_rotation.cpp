@@ -47,9 +47,8 @@ class RotationWatcher {
   }
 
   LbTurns take_turns(std::string_view method) {
-    const std::size_t servers = o_.member ? o_.member->status.peers.size() + 1 : o_.servers.size();
     LbTurns turns;
-    for (std::size_t i = 0; i < kTurnsPerServer * std::max<std::size_t>(servers, 2); ++i) {
+    for (std::size_t i = 0; i < turns_for_all(o_); ++i) {
       if (is_interrupted()) break;
       auto client = balancer_.client();
       const auto answer = method == "GET" ? client.Get(fresh_path()) : client.Post(fresh_path());
@@ -105,6 +104,11 @@ class RotationWatcher {
 };
 
 }  // namespace
+
+std::size_t turns_for_all(const LbCheckOptions& o) {
+  const std::size_t servers = o.member ? o.member->status.peers.size() + 1 : o.servers.size();
+  return kTurnsPerServer * std::max<std::size_t>(servers, 2);
+}
 
 Result<LbRotation> observe_rotation(const LbCheckOptions& options, const LbSite& balancer) {
   return RotationWatcher(options, balancer).run();

@@ -25,6 +25,12 @@ using Values = nlohmann::json;
 // the site this name. A longer one would not fit nginx's smallest server_names_hash_bucket_size.
 constexpr const char* kCheckHost = "syncline-check";
 
+// Matches "METHOD LENGTH TYPE" of a request that the node takes for an upload, unless it is a read:
+// a length of 65536 or more or "chunked", or the type of a form with files or of raw bytes.
+constexpr const char* kUploadRegex =
+    "^[^ ]+ (?:chunked|[0-9]{6}|[7-9][0-9]{4}|6[6-9][0-9]{3}|65[6-9][0-9]{2}|655[4-9][0-9]|"
+    "6553[6-9]|[0-9]* (?:multipart/|.*octet-stream))";
+
 std::string_view program_name(LbProgram program) {
   return kLbPrograms[static_cast<std::size_t>(program)];
 }
@@ -51,6 +57,7 @@ Values common_values(const LbOptions& o, bool explain) {
           {"check_host", o.site.empty() ? kCheckHost : o.site},
           {"ready_path", "/syncline-readyz"},
           {"healthy_path", kLbHealthyPath},
+          {"upload_regex", kUploadRegex},
           {"explain", explain},
           {"why_pin", "every server may take an upload"},
           {"why_affinity", "a client need not return to the server that took its upload"},
@@ -65,6 +72,7 @@ Values balancer_values(const LbPlan& plan, bool explain) {
   values.update({{"listen", o.listen},
                  {"listen_is_80", o.listen == 80},
                  {"agent_port", o.agent_port},
+                 {"affinity", !o.no_affinity},
                  {"one_site", !o.site.empty() && !o.is_whole()}});
   for (const LbServer& server : plan.servers) {
     const Address node = parse_address(server.node_outside).value_or(Address{});
@@ -104,13 +112,13 @@ Values app_values(const LbOptions& o, const LbServer& server, bool explain) {
 }
 
 // Returns nullopt if the program has no part of this name.
-std::optional<LbPart> make_part(LbProgram program, std::string_view name, std::string_view machine,
-                                const Values& values) {
-  const auto text = render_template(fmt::format("{}-{}", program_name(program), name), values);
+std::optional<LbPart> make_part(std::string_view program, std::string_view name,
+                                std::string_view machine, const Values& values) {
+  const auto text = render_template(fmt::format("{}-{}", program, name), values);
   if (!text) return std::nullopt;
   LbPart part;
   part.name = name;
-  part.title = fmt::format("{} ({})", machine, program_name(program));
+  part.title = fmt::format("{} ({})", machine, program);
   std::istringstream lines(*text);
   std::getline(lines, part.file);
   for (std::string line; std::getline(lines, line) && line != "---";) part.notes.push_back(line);
@@ -126,7 +134,7 @@ std::vector<LbPart> balancer_parts(const LbPlan& plan, bool explain) {
   const auto parts_named = [&](std::initializer_list<std::string_view> names) {
     std::vector<LbPart> parts;
     for (const std::string_view name : names)
-      if (auto part = make_part(o.balancer, name, "the balancer", values))
+      if (auto part = make_part(program_name(o.balancer), name, "the balancer", values))
         parts.push_back(*std::move(part));
     return parts;
   };
@@ -198,13 +206,14 @@ std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain) {
   std::vector<LbPart> parts = balancer_parts(plan, explain);
   const auto groups = group_servers(plan.servers);
   for (const ServerGroup& group : groups) {
-    const Values values = app_values(o, group.example, explain);
+    Values values = app_values(o, group.example, explain);
+    values["question"] = make_part("caddy", "question", "", values).value().text;
     const std::string machine = fmt::format("{}app server: {}", groups.size() == 1 ? "every " : "",
                                             fmt::join(group.names, ", "));
-    for (const std::string_view name : {"script", "http", "snippet", "checks", "site"}) {
+    for (const std::string_view name : {"script", "http", "barrier", "snippet", "checks", "site"}) {
       if (name == "checks" && !o.site.empty()) continue;
       if (name == "site" && o.app_backend.empty()) continue;
-      auto part = make_part(*o.app_server, name, machine, values);
+      auto part = make_part(program_name(*o.app_server), name, machine, values);
       if (!part) continue;
       part->nodes = group.names;
       // IIS has the folders in its script. A comment in XML could not name an option, either.
@@ -214,6 +223,10 @@ std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain) {
       }
       parts.push_back(*std::move(part));
     }
+    if (o.app_server == LbProgram::iis) continue;  // the part names a path of Linux
+    LbPart& php = parts.emplace_back(make_part("php", "barrier", machine, values).value());
+    php.name = "php";
+    php.nodes = group.names;
   }
   return parts;
 }
@@ -263,11 +276,13 @@ std::string render(const std::vector<LbPart>& parts) {
   std::string out;
   for (const LbPart& part : parts) {
     const std::string rule(72, '=');
-    out += (out.empty() ? "" : "\n") + comment_of(part, rule) +
+    // PHP would send a comment before its opening tag to the visitor.
+    const std::string opening = part.text.starts_with("<?php\n") ? "<?php\n" : "";
+    out += (out.empty() ? "" : "\n") + opening + comment_of(part, rule) +
            comment_of(part, "For " + part.title) + comment_of(part, "File: " + part.file) +
            comment_of(part, "Part: " + part.name);
     for (const std::string& note : part.notes) out += comment_of(part, note);
-    out += comment_of(part, rule) + part.text;
+    out += comment_of(part, rule) + part.text.substr(opening.size());
   }
   return out;
 }

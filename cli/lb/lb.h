@@ -9,7 +9,8 @@
 //
 // The app servers' lines never send a file themselves. They make the node fetch a missing upload
 // and leave the request to the site, so that what the site denied or executed stays denied or
-// executed. tests/e2e/lb_site_rules_test.py checks this with the real web servers.
+// executed. The same holds for the barrier, at which a request waits before the application gets
+// it. tests/e2e/lb_site_rules_test.py checks this with the real web servers.
 namespace syncline {
 
 // One configuration file, or lines to add to one.

@@ -38,6 +38,7 @@ struct LbOptions {
   std::uint16_t app_port = 80;   // the port of the app servers' web server
   std::uint16_t http_port = 0;   // the nodes' HTTP port; 0: as each node reports, else 7441
   std::uint16_t agent_port = 0;  // the nodes' port for HAProxy's agent-check; 0: not used
+  bool no_affinity = false;      // a client's uploads go to the servers in turn, too
   // URL prefixes and paths of folders, each "NAME=VALUE". A bare VALUE is for the first folder, and
   // leaves out every folder that is not named.
   std::vector<std::string> uris, paths;

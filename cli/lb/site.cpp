@@ -53,6 +53,13 @@ httplib::Client LbSite::client() const {
   return made;
 }
 
+LbSite LbSite::with_agent(const std::string& agent) const {
+  LbSite site = *this;
+  site.headers.erase("User-Agent");
+  site.headers.emplace("User-Agent", agent);
+  return site;
+}
+
 bool poll_site(std::uint64_t timeout_ms, const std::function<bool()>& done) {
   using std::chrono::steady_clock;
   const auto until = steady_clock::now() + std::chrono::milliseconds(timeout_ms);

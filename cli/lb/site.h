@@ -18,6 +18,8 @@ struct LbSite {
   std::string path_of(const std::string& pattern, const std::string& name) const;
   // Makes a new connection for each request, because a balancer may choose by connection.
   httplib::Client client() const;
+  // Returns the same site for a client with this User-Agent.
+  LbSite with_agent(const std::string& agent) const;
 };
 
 // `headers` are "NAME: VALUE". Error::invalid: a malformed URL or header.
@@ -30,5 +32,12 @@ bool poll_site(std::uint64_t timeout_ms, const std::function<bool()>& done);
 // Sees where the balancer sends requests. On a member, drains it meanwhile if another server gets
 // requests. Error::io: the balancer does not answer.
 Result<LbRotation> observe_rotation(const LbCheckOptions& options, const LbSite& balancer);
+
+// Asks `site` for the application's page: once as a visitor, and `count` times as the client that a
+// node refuses at the barrier.
+LbBarrierProbe probe_barrier(const LbCheckOptions& options, const LbSite& site, std::size_t count);
+
+// Returns how many requests reach every server behind the balancer, almost surely.
+std::size_t turns_for_all(const LbCheckOptions& options);
 
 }  // namespace syncline

@@ -34,7 +34,7 @@ def picture(rng):
 
 
 class Client:
-    """A browser behind the balancer."""
+    """Browsers behind the balancer."""
 
     def __init__(self, port):
         self.port = port
@@ -46,7 +46,8 @@ class Client:
             if fresh:
                 self.connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
             try:
-                self.connection.request(method, path, body)
+                # Each picture has a visitor of its own: one visitor's uploads stay on one server.
+                self.connection.request(method, path, body, {"User-Agent": f"visitor of {path}"})
                 answer = self.connection.getresponse()
                 return answer.status, answer.getheader("X-Served-By"), answer.read()
             except (http.client.RemoteDisconnected, ConnectionResetError, BrokenPipeError):
@@ -90,7 +91,7 @@ class Demo:
             wait_until(self.balancer_answers, "the balancer and its servers answer", 15)
         self.arrivals = {node.name: Arrivals(node.folder) for node in nodes}
         say(f"Each server has an upload application behind nginx. One more nginx balances on port {self.port}.")
-        say("All four run on what `syncline lb nginx` prints.\n")
+        say("All four run on what `syncline lb nginx` prints, with the barrier before the application.\n")
 
     def print_configuration(self, node, *options):
         servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.site_ports.items()]

@@ -80,7 +80,7 @@ class Application(http.server.BaseHTTPRequestHandler):
         self.reply(200, b"removed\n")
 
     def do_GET(self):
-        if self.path == "/":
+        if urllib.parse.urlsplit(self.path).path == "/":
             self.reply(200, self.listing(), "text/html; charset=utf-8")
             return
         path = self.path_of_request()

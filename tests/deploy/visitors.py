@@ -57,9 +57,11 @@ class Visitors:
     def _upload(self, file):
         head = ('--boundary\r\nContent-Disposition: form-data; name="file"; '
                 f'filename="{file.path.rpartition("/")[2]}"\r\n\r\n')
+        # Each file has a visitor of its own: one whose server was killed is refused for minutes.
         status, body = self.request(
             "POST", "/upload.php", head.encode() + file.content() + b"\r\n--boundary--\r\n",
-            {"Content-Type": "multipart/form-data; boundary=boundary"})
+            {"Content-Type": "multipart/form-data; boundary=boundary",
+             "User-Agent": f"visitor {self.uploads.total()}"})
         self.uploads[status] += 1
         if status == 201:
             self.confirmed.append((body.decode().strip().removeprefix("/uploads/"), file))

@@ -210,6 +210,25 @@ class Printed(e2e_case.ClusterTest):
             self.assertEqual({200, 503}, {self.request(kind, "POST", "/upload/a.jpg")[0] for _ in range(6)},
                              f"{kind} sends a POST once")
 
+    def test_the_uploads_of_one_client_stay_on_one_server(self):
+        servers = [ReadyServer(status) for status in (200, 201, 202)]
+        self.running += servers
+        options = [f"--server=web{n}=127.0.0.1:{server.server_port}" for n, server in enumerate(servers, 1)]
+
+        def takers(kind, media_type, agents):
+            return {self.request(kind, "POST", "/", b"", {"Content-Type": media_type, "User-Agent": agent})[0]
+                    for agent in agents}
+
+        for kind, switch in itertools.product(filter(installed, ("nginx", "haproxy", "caddy")), ([], ["--no-affinity"])):
+            self.ports = {kind: free_port()}
+            printed = self.lb(kind, *options, *switch, "--listen", self.ports[kind])
+            balancer = self.run_server(kind, f"{kind}{len(switch)}", parts_of(printed))
+            e2e_case.wait_until(balancer.listening(self.ports[kind]), balancer.log, self.deadline(15))
+            self.assertEqual(3 if switch else 1, len(takers(kind, "multipart/form-data", 6 * ["ann"])), kind)
+            self.assertEqual(3, len(takers(kind, "text/plain", 6 * ["ann"])), f"{kind}: this is no upload")
+            self.assertEqual(3, len(takers(kind, "multipart/form-data", map(str, range(30)))), kind)
+            self.running.pop().stop()
+
     def test_fallbacks_keep_the_visitors_address(self):
         checks = ["/syncline-readyz", "/syncline-healthz"]
         for kind, count in itertools.product(filter(installed, ("apache", "caddy")), (1, 2)):
@@ -236,9 +255,9 @@ class Printed(e2e_case.ClusterTest):
         self.assertIn("user haproxy", text)
         self.assert_accepted("haproxy", "part", [{"file": "haproxy.cfg", "text": text}])
         for each in self.farm.nodes:
-            self.assertIn(f":{each.http_port}/readyz", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
+            self.assertIn(f":{each.http_port}/healthz", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
         self.assert_refused(node.cli(*command, "--part", "snippet"), 1, "--output-dir")
-        self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, http, snippet")
+        self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, barrier, http, php, snippet")
         node.command(*command, "--output-dir", out)
         mine = out / "app/web3/etc/nginx/snippets/syncline.conf"
         mine.write_text("edited")
@@ -258,7 +277,7 @@ class Printed(e2e_case.ClusterTest):
                 e2e_case.wait_until(lambda: self.takers(kind, method, 9) == everyone,
                                     lambda: f"{kind} spreads {method}; it went to {self.takers(kind, method, 9)}", self.deadline(15))
             name = f"{kind} read back.txt".replace(" ", "%20")
-            self.assertEqual(201, self.request(kind, "POST", f"/upload/{name}", b"x" * 70000)[0])
+            self.assertEqual(201, self.request(kind, "POST", f"/upload/{name}", b"x" * 70000, {"User-Agent": "photographer"})[0])
             first.command("wait", f"{kind} read back.txt")
             for _ in range(4):
                 status, _, body = self.request(kind, "GET", f"/upload/{name}")
@@ -274,10 +293,10 @@ class Printed(e2e_case.ClusterTest):
         second.kill9()
         self.served_by(everyone, "no node at all: whoever answers")
 
-    def request(self, kind, method, path, body=None):
+    def request(self, kind, method, path, body=None, headers=None):
         connection = http.client.HTTPConnection("127.0.0.1", self.ports[kind], timeout=20)
         try:
-            connection.request(method, path, body)
+            connection.request(method, path, body, headers or {})
             answer = connection.getresponse()
             return answer.status, answer.getheader("X-Served-By"), answer.read()
         finally:

@@ -116,7 +116,7 @@ class Doubt(e2e_case.ClusterTest):
         self.assert_answers(lambda site, usual, status, kept: status == 503)
         self.say("its node is stopped")
         self.node.stop()
-        self.assert_answers(lambda site, usual, status, kept: status == (502 if "caddy" in site else 503))
+        self.assert_answers(lambda site, usual, status, kept: status == 503)
 
 
 if __name__ == "__main__":

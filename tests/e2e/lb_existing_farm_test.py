@@ -20,6 +20,7 @@ APP_SERVERS = {
 server { listen PORT; server_name shop.example.com; return 200 shop; }
 server {
     listen PORT; server_name www.example.com; root ROOT;
+    location = /who { include snippets/syncline-barrier.conf; }
     include snippets/syncline.conf;
 }"""),
     "apache": ("sites-available/site.conf", """Listen PORT
@@ -166,7 +167,7 @@ class ExistingFarm(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: users() == names, lambda: f"{names} answer at {port}, not {users()}", self.deadline(20))
 
     def check_of(self, port, *options):
-        return ["lb", "check", f"http://127.0.0.1:{port}/uploads/", f"--header=Host: {SITE}", *options]
+        return ["lb", "check", f"http://127.0.0.1:{port}/uploads/", f"--header=Host: {SITE}", "--app-path=/who", *options]
 
     def assert_nothing_is_left(self):
         def left():
@@ -241,8 +242,8 @@ class ExistingFarm(e2e_case.ClusterTest):
         page, port = RenamingPage(first.folder / "2026"), self.places["web1"]
         self.addCleanup(page.server_close)
         self.addCleanup(page.shutdown)
-        location = f"location ~ ^/(upload|login)$ {{ proxy_pass http://127.0.0.1:{page.server_port}; }} include"
-        self.start_app_server(first, "nginx", lambda text: text.replace("include", location))
+        location = f"location ~ ^/(upload|login)$ {{ proxy_pass http://127.0.0.1:{page.server_port}; }} location"
+        self.start_app_server(first, "nginx", lambda text: text.replace("location", location))
         done = first.cli(*self.check_of(port, "--upload-path=/upload", "--timeout=1ms"))
         self.assertEqual(0, done.returncode, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"(?m)^ok +an upload \(POST\) was taken, and stored as 2026/\w+\.dat$")

@@ -1,15 +1,19 @@
-"""What stands behind the web servers in the tests of `syncline lb`: a slow node, an application."""
+"""What stands behind the web servers in the tests of `syncline lb`: nodes and applications."""
+import contextlib
 import http.client
 import http.server
 import shutil
+import socket
 import subprocess
 import sys
 import threading
+import time
 import urllib.parse
 
 import e2e_case
 from farm.cluster import die_with_parent
 from farm.ports import free_port
+from farm.web_server import program
 
 
 class SlowNode(http.server.ThreadingHTTPServer):
@@ -58,6 +62,66 @@ class SlowNode(http.server.ThreadingHTTPServer):
     def stop(self):
         self.shutdown()
         self.server_close()
+
+
+class ScriptedNode(http.server.ThreadingHTTPServer):
+    """Answers /v1/barrier with the statuses `short` and `long`. None: it is frozen."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def do_GET(self):
+            node = self.server
+            node.asked.append((self.command, self.path.rstrip("?"), self.headers))
+            node.connections.add(self.connection)
+            is_long = self.path.endswith("?long=1")
+            status = node.long if is_long else node.short
+            if status is None:
+                node.stopped.wait()
+                return
+            time.sleep(node.long_seconds if is_long else 0)
+            self.send_response(status)
+            step = {202: "@syncline_long", 204: self.headers["Syncline-Resume"]}.get(status)
+            if step and self.headers["Syncline-Resume"]:
+                self.send_header("X-Accel-Redirect", step)
+            reason = b"secret reason\n" if status >= 400 else b""
+            self.send_header("Content-Length", str(len(reason)))
+            self.end_headers()
+            self.wfile.write(reason)
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", free_port()), self.Handler)
+        self.short, self.long, self.long_seconds = 204, 204, 0
+        self.asked, self.connections, self.stopped = [], set(), threading.Event()
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def handle_error(self, *_):
+        """A hook may close its connection after the status line."""
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
+        for connection in self.connections:
+            with contextlib.suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
+        self.stopped.set()
+
+
+class Php:
+    """PHP behind FastCGI, on the loopback port `port`."""
+
+    def __init__(self, settings=(), **env):
+        self.port = free_port()
+        self.process = subprocess.Popen(
+            [program("php-cgi"), "-n", "-b", f"127.0.0.1:{self.port}", *(f"-d{each}" for each in settings)],
+            env={"PHP_FCGI_MAX_REQUESTS": "0", **env}, preexec_fn=die_with_parent)
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
 
 
 class Application:

@@ -5,15 +5,13 @@ whether a file is on the disk, is fetched on a miss, or exists nowhere.
 """
 import http.client
 import shutil
-import subprocess
 import urllib.parse
 
 import e2e_case
 import needs
-from farm.cluster import die_with_parent
 from farm.ports import free_port
-from farm.web_server import WebServer, installed, parts_of, program
-from lb_farm import SlowNode
+from farm.web_server import WebServer, installed, parts_of
+from lb_farm import Php, SlowNode
 
 PHP = b"<?php /* secret */ echo 'ran ', $_SERVER['REQUEST_URI'], ' ', $_SERVER['QUERY_STRING'];"
 UPLOADS = {
@@ -42,6 +40,7 @@ NGINX = r"""server {
     location / { try_files $uri /index.php?$args; }
     location ~ \.jpg$ { expires 1d; }
     location ~ \.php$ {
+        BARRIER
         include /etc/nginx/fastcgi.conf; fastcgi_pass 127.0.0.1:FASTCGI; try_files $uri =404;
     }
     location ~ (\.sql|/\.env)$ { deny all; }
@@ -135,11 +134,9 @@ class SiteRules(e2e_case.ClusterTest):
         write_files(self.node.folder, UPLOADS)
         self.slow = SlowNode(self.node, self.uploads)
         self.addCleanup(self.slow.stop)
-        self.fastcgi = free_port()
-        php = subprocess.Popen([program("php-cgi"), "-n", "-b", f"127.0.0.1:{self.fastcgi}"],
-                               env={"PHP_FCGI_MAX_REQUESTS": "0"}, preexec_fn=die_with_parent)
-        self.addCleanup(php.wait)
-        self.addCleanup(php.kill)
+        php = Php()
+        self.addCleanup(php.stop)
+        self.fastcgi = php.port
 
     def printed(self, kind, *options):
         return parts_of(self.node.json("lb", kind, "--http-port", self.slow.port, *options), "web1")
@@ -152,10 +149,12 @@ class SiteRules(e2e_case.ClusterTest):
             e2e_case.wait_until(server.listening(needed), server.log, self.deadline(15))
         return port
 
-    def site(self, kind, text, ours=()):
+    def site(self, kind, text, *options):
+        """Starts the site. With options for `syncline lb`, the site has our lines."""
         (file, include), port = INSTALL[kind], free_port()
+        ours = self.printed(kind, "--app-port", port, *options) if options else []
         words = {"PORT": port, "FASTCGI": self.fastcgi, "OURS": include if ours else "",
-                 "ROOT": self.root}
+                 "BARRIER": "include snippets/syncline-barrier.conf;" if ours else "", "ROOT": self.root}
         for word, value in words.items():
             text = text.replace(word, str(value))
         return self.serve(kind, port, [*ours, {"file": file, "text": text}])
@@ -184,7 +183,7 @@ class SiteRules(e2e_case.ClusterTest):
 
     def check(self, kind, text, unavailable=503):
         before = self.site(kind, text)
-        after = self.site(kind, text, self.printed(kind, "--folder", self.uploads))
+        after = self.site(kind, text, "--folder", self.uploads)
         self.compare(before, after)
         self.put_on_disk({})
         self.slow.status_of = lambda name: 504  # a member is down
@@ -216,13 +215,13 @@ class SiteRules(e2e_case.ClusterTest):
 
     def test_caddy(self):
         needs.program("caddy")
-        self.check("caddy", CADDY)
+        self.check_without_node(*self.check("caddy", CADDY))
 
     def test_a_synced_document_root_gets_no_second_address(self):
         for kind, text in (("nginx", NGINX), ("apache", APACHE), ("caddy", CADDY)):
             if installed(kind):
                 self.put_on_disk(UPLOADS)
-                port = self.site(kind, text, self.printed(kind, "--folder", self.root, "--uri", "/html/"))
+                port = self.site(kind, text, "--folder", self.root, "--uri", "/html/")
                 for target in ("/html/index.php", "/html/uploads/private/2026/invoice.txt"):
                     self.assertNotIn(b"secret", ask(port, target)[1], f"{kind}: {target}")
 

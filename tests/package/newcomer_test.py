@@ -8,7 +8,9 @@ NGINX_SITE = r"""server {
     listen 80;
     server_name www.example.com;
     root /srv;
-    location = /upload.php {
+    index index.php;
+    location ~ \.php$ {
+        include snippets/syncline-barrier.conf;
         include snippets/fastcgi-php.conf;
         fastcgi_pass unix:/run/php/php-fpm.sock;
     }
@@ -36,7 +38,8 @@ class Newcomer(web_farm.WebFarmTest):
     def upload_and_read(self, names):
         for name in names:
             data = web_farm.picture(100)
-            self.browser.text("/upload.php", file=(name, data))
+            # One visitor's uploads would stay on one server.
+            web_farm.Browser().text("/upload.php", file=(name, data))
             for _ in self.web:
                 self.assertEqual((200, data), self.browser.ask(f"/uploads/{name}"))
 
@@ -49,6 +52,7 @@ class Newcomer(web_farm.WebFarmTest):
         for server in self.web:
             server.write("/etc/nginx/sites-enabled/www", NGINX_SITE)
             server.write("/srv/upload.php", UPLOAD)
+            server.write("/srv/index.php", "<?php echo 'welcome';")
         self.install_balancer()
         self.check_balancer("/uploads/")
         self.upload_and_read(f"before-{i}.png" for i in range(30))

@@ -31,7 +31,8 @@ SITES = {
     server_name {HOST};
     root /srv;
     if ($http_x_forwarded_proto != https) {{ return 301 https://$host$request_uri; }}
-    location = /upload.php {{
+    index index.php;
+    location ~ [.]php$ {{
         include snippets/fastcgi-php.conf;
         fastcgi_pass unix:/run/php/php-fpm.sock;
     }}
@@ -138,6 +139,7 @@ def prepare(server):
     for name, text in SITES.items():
         server.write(f"/etc/nginx/sites-enabled/{name}", text)
     server.write("/srv/upload.php", UPLOAD)
+    server.write("/srv/index.php", "<?php echo 'welcome';")
     with open(server.path("/etc/ssl/certs/ca-certificates.crt"), "a") as trusted:
         trusted.write(certificate())
     if server.name == "web1":
@@ -177,6 +179,7 @@ class OlderFarm(containers.ServerTest):
         web_farm.hand_out([*self.web, self.balancer])
         for server in self.web:
             edit(server, "/etc/nginx/sites-enabled/www", "\n}\n", "\n    include snippets/syncline.conf;\n}\n")
+            edit(server, "/etc/nginx/sites-enabled/www", "php$ {\n", "php$ {\n        include snippets/syncline-barrier.conf;\n")
         edit(self.balancer, web_farm.HAPROXY, OLD_ROUTE, self.balancer.path("lb/balancer/frontend.cfg").read_text())
         web_farm.switch_balancer(self.reader, self.balancer)
 

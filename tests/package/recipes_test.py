@@ -22,6 +22,8 @@ class Recipes(web_farm.WebFarmTest):
             server.install()
             pages.write_files(page, "Prepare each server", server)
         self.reader.follow(pages.steps(page, "Sync the uploads"))
+        # Without affinity, each chunk of the one browser goes to another server.
+        self.web[0].run("sed -i '/ stick on /d' lb/balancer/backends.cfg")
         self.install_balancer()
         self.check_balancer(prefix)
 

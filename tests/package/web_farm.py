@@ -32,6 +32,7 @@ class Browser:
     def __init__(self):
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
                                                    urllib.request.HTTPCookieProcessor())
+        self._opener.addheaders = [("User-Agent", f"browser {os.urandom(8).hex()}")]
 
     def ask(self, url, **form):
         """Returns (status, body). Posts the form, if any; a value (name, bytes) is a file."""

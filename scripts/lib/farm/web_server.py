@@ -74,7 +74,7 @@ class WebServer:
             text = text.replace("include snippets/", f"include {self.directory}/snippet-")
             if "snippets" in file:
                 self._write("snippet-" + pathlib.Path(file).name, text)
-            else:
+            elif not file.endswith(".php"):
                 includes.append(f"include {self._write(pathlib.Path(file).name, text)};")
         user = "user root; " if os.geteuid() == 0 else ""
         config = self._write("nginx.conf", _NGINX_FRAME.format(user=user, directory=self.directory, includes="\n".join(includes)))
@@ -98,6 +98,7 @@ class WebServer:
                   if f"mod_{name}.c" not in built_in]
         for file, text in self.files.items():
             text = text.replace("Include conf-available/", f"Include {self.directory}/").replace("/etc/syncline/", f"{self.directory}/")
+            text = text.replace('"/tmp/syncline-apache-', f'"{self.directory}/')
             path = self._write(pathlib.Path(file).name, text)
             if "sites-available" in file:
                 lines.append(f"Include {path}")

@@ -250,7 +250,7 @@ TEST(Lb, json_has_every_part) {
   const auto json = nlohmann::json::parse(lb_json(p, make_lb_parts(p, false)));
   EXPECT_EQ(json["balancer"], "nginx");
   EXPECT_EQ(json["servers"].size(), 3u);
-  ASSERT_EQ(json["parts"].size(), 4u);
+  ASSERT_EQ(json["parts"].size(), 6u);
   EXPECT_EQ(json["parts"][0]["nodes"].size(), 0u);
   EXPECT_EQ(json["parts"][3]["nodes"], (std::vector<std::string>{"web1", "web2", "web3"}));
 }
