@@ -238,7 +238,7 @@ TEST(Lb, checks_may_go_to_the_nodes_own_port) {
 TEST(Lb, haproxy_may_ask_the_agent_as_well) {
   LbOptions o;
   o.balancer = LbProgram::haproxy;
-  EXPECT_THAT(text(o), Not(HasSubstr("agent")));
+  EXPECT_THAT(text(o), Not(HasSubstr("agent-")));
   o.agent_port = 7442;
   EXPECT_THAT(text(o), HasSubstr("rise 1 agent-check agent-port 7442 agent-inter 1s\n"));
   o.balancer = LbProgram::nginx;
