@@ -106,6 +106,10 @@ bool ChangeTranslator::report_if_closed(std::string path, Unclosed& state) {
   return true;
 }
 
+void ChangeTranslator::end_backoff() {
+  for (auto& [path, state] : unclosed_) state.due = {};
+}
+
 DWORD ChangeTranslator::probe() {
   const auto now = Clock::now();
   auto next = Clock::time_point::max();

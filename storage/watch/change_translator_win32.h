@@ -19,6 +19,8 @@ class ChangeTranslator {
   void translate(std::span<const DirectoryChanges::Change> changes, bool of_directories);
   // Probes the files that are due. Returns the milliseconds until the next call, or INFINITE.
   DWORD probe();
+  // Makes all files due that may have been closed.
+  void end_backoff();
 
  private:
   using Clock = std::chrono::steady_clock;

@@ -175,6 +175,18 @@ bool Intake::hurry(TimePoint now) {
   return !hurried_.empty();
 }
 
+bool Intake::expedite(const std::string& path, TimePoint now, bool even_slow) {
+  const auto found = entries_.find(path);
+  if (found == entries_.end()) return false;
+  Entry& entry = found->second;
+  if (entry.due <= now && !(even_slow && slow_.contains({entry.due, entry.order, &found->first})))
+    return false;
+  entry.lazy_since.reset();
+  deferred_.erase(path);
+  reschedule(*found, now);
+  return true;
+}
+
 // Usually a close follows and makes the look due. A look that waits already keeps its time, so that
 // a long write does not undo the back-off of again().
 void Intake::on_modified(const WatchEvent& event, TimePoint now) {

@@ -59,6 +59,11 @@ class Intake {
   // Makes all deferred looks due and defers none for a minute, for a drain. Returns true until
   // was_read() has reported each of them, or the minute is over.
   bool hurry(TimePoint now);
+  // Makes the path's look due at once, if it waits for its time. With `even_slow` also if it waits
+  // for take_slow(). Returns whether it has changed anything.
+  bool expedite(const std::string& path, TimePoint now, bool even_slow);
+  // Returns whether a look at the path, or a scan that stands for it, is waiting.
+  bool contains(const std::string& path) const { return entries_.contains(path) || covered(path); }
   // Removes and returns at most `max` looks that are due, oldest first.
   std::vector<Look> take(TimePoint now, std::size_t max);
   // Removes and returns the oldest slow look.

@@ -58,6 +58,12 @@ class Watcher {
   // Passes events to `sink` in order, for about `budget` events or directory entries. Never blocks.
   // Returns true if it must be called again before waiting on fd(). Call it once after opening.
   virtual bool drain(const Sink& sink, std::size_t budget) = 0;
+  // Returns true if the last drain() has reported all events, and wants another call only to list
+  // directories that are not new.
+  virtual bool is_only_listing() const { return false; }
+  // Makes the following calls of drain() report all that applications have finished by now. Needed
+  // where the system reports late. Returns false if that has taken too long.
+  virtual bool catch_up() { return true; }
   // Returns whether all watchable directories are watched and no work is left. If both this and
   // drain() return false, the process is out of descriptors: call drain() again within seconds.
   virtual bool settled() const = 0;

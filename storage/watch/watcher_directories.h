@@ -50,7 +50,9 @@ class DirectoryWatches {
 
   // Works on the queued listings for about `budget` entries. Returns true if work is left.
   bool walk(std::size_t budget, const Sink& sink);
-  bool settled() const { return started_ && !active_ && queue_.empty(); }
+  bool settled() const { return started_ && !has_listings(); }
+  // True while the entries of a new directory have yet to be reported.
+  bool lists_new_directory() const;
   const std::string& problem() const { return problem_; }
   std::uint64_t unwatched() const { return tree_.unwatchable() + (starved_ ? 1 : 0); }
 
@@ -62,6 +64,7 @@ class DirectoryWatches {
     int parent_fd;
   };
 
+  bool has_listings() const { return active_ || !new_queue_.empty() || !queue_.empty(); }
   void queue_walk(Id id, WatchTree::Walk walk);
   void starve(Id id, WatchTree::Walk walk, int error);
   posix::Fd open_verified(Id id);
@@ -84,7 +87,8 @@ class DirectoryWatches {
   // The device, if the link count of a directory on it reveals the number of subdirectories.
   const std::optional<dev_t> counted_;
   WatchTree tree_;
-  std::deque<Id> queue_;  // to be listed; an id may be stale: its node's `walk` decides
+  std::deque<Id> queue_;      // to be listed; an id may be stale: its node's `walk` decides
+  std::deque<Id> new_queue_;  // the same for new directories, which go first: they hold uploads
   std::unique_ptr<Listing> active_;
   std::uint32_t listings_ = 0;
   bool started_ = false;  // The first rescan event was sent.

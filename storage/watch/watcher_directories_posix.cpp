@@ -137,7 +137,10 @@ void DirectoryWatches::queue_walk(Id id, Walk walk) {
   const Walk before = tree_.node(id).walk;
   if (walk <= before) return;
   tree_.set_walk(id, walk);
-  if (before == Walk::none) queue_.push_back(id);
+  if (walk == Walk::fresh && before != Walk::fresh)
+    new_queue_.push_back(id);
+  else if (before == Walk::none)
+    queue_.push_back(id);
 }
 
 // This process, or the machine, has too many files open.
@@ -333,8 +336,9 @@ void DirectoryWatches::heal(Id id, Walk walk, int error, const Sink& sink) {
 }
 
 void DirectoryWatches::open_next(const Sink& sink) {
-  const Id id = queue_.front();
-  queue_.pop_front();
+  std::deque<Id>& queue = new_queue_.empty() ? queue_ : new_queue_;
+  const Id id = queue.front();
+  queue.pop_front();
   Walk walk = tree_.node(id).walk;
   if (walk == Walk::none) return;
   tree_.set_walk(id, Walk::none);
@@ -418,7 +422,7 @@ std::size_t DirectoryWatches::list_some(std::size_t budget, const Sink& sink) {
 
 bool DirectoryWatches::walk(std::size_t budget, const Sink& sink) {
   starved_ = false;
-  while (budget > 0 && !starved_ && (active_ || !queue_.empty())) {
+  while (budget > 0 && !starved_ && has_listings()) {
     if (!active_) {
       open_next(sink);
       budget -= std::min(budget, kDirectoryCost);
@@ -432,7 +436,11 @@ bool DirectoryWatches::walk(std::size_t budget, const Sink& sink) {
     sink(event(EventKind::rescan, "", true,
                tree_.unwatchable() > 0 ? problem_ : "watching has begun"));
   }
-  return !starved_ && (active_ || !queue_.empty());
+  return !starved_ && has_listings();
+}
+
+bool DirectoryWatches::lists_new_directory() const {
+  return !new_queue_.empty() || (active_ && active_->walk == Walk::fresh);
 }
 
 }  // namespace syncline

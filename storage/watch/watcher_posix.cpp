@@ -87,6 +87,9 @@ class InotifyWatcher final : public Watcher {
 
   int fd() const override { return calls_->fd(); }
   bool drain(const Sink& sink, std::size_t budget) override;
+  bool is_only_listing() const override {
+    return has_read_all_ && !directories_.lists_new_directory();
+  }
   bool settled() const override {
     return directories_.settled() && open_renames_.empty() && at_ == end_;
   }
@@ -134,6 +137,7 @@ class InotifyWatcher final : public Watcher {
   DirectoryWatches directories_;
   alignas(inotify_event) std::array<char, limits::watch_read_bytes> buffer_;
   std::size_t at_ = 0, end_ = 0;
+  bool has_read_all_ = false;                     // the last drain() has emptied the kernel's queue
   std::map<std::uint32_t, Origin> open_renames_;  // by cookie; in the order of the renames
   std::vector<Later> later_;
 };
@@ -178,6 +182,7 @@ bool InotifyWatcher::drain(const Sink& sink, std::size_t budget) {
   }
   if (empty || open_renames_.size() + later_.size() > limits::watch_open_renames)
     end_of_events(sink);
+  has_read_all_ = empty;
   const bool more = directories_.walk(std::max(budget, kWalkMin), sink);
   return more || !empty;
 }

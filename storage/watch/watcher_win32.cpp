@@ -1,5 +1,6 @@
 // The Watcher of Windows. A thread of its own reads the changes, so that the kernel's buffer does
 // not overflow while the loop is busy.
+#include <condition_variable>
 #include <deque>
 #include <thread>
 
@@ -10,6 +11,7 @@ namespace syncline::win32 {
 namespace {
 
 constexpr std::size_t kQueuedEventsMax = 65'536;
+constexpr std::chrono::milliseconds kCatchUpTimeout{100};  // the loop's thread waits
 
 WatchEvent whole_folder(WatchEvent::Kind kind, std::string reason) {
   return {kind, "", {}, true, true, std::move(reason)};
@@ -39,6 +41,7 @@ class WindowsWatcher final : public Watcher {
 
   int fd() const override { return ready_.fd(); }
   bool drain(const Sink& sink, std::size_t budget) override;
+  bool catch_up() override;
   bool settled() const override { return true; }
   WatchHealth health() const override { return {1, 0, ""}; }
   void refresh() override {}
@@ -47,13 +50,19 @@ class WindowsWatcher final : public Watcher {
   void run();
   Status watch();
   void publish(std::vector<WatchEvent> events);
+  std::uint64_t take_catch_up_request();
+  void confirm_catch_up(std::uint64_t request);
 
   const std::string root_;
   const std::shared_ptr<Resolver> paths_;
   const UdpSocket ready_;
   const Handle stopping_ = make_event();
-  std::mutex mutex_;  // protects queue_
+  const Handle catch_up_wanted_ = make_event();
+  std::mutex mutex_;  // protects the next three
   std::deque<WatchEvent> queue_;
+  std::uint64_t catch_ups_requested_ = 0;
+  std::uint64_t catch_ups_done_ = 0;
+  std::condition_variable caught_up_;
   std::thread thread_{[this] { run(); }};
 };
 
@@ -76,14 +85,21 @@ Status WindowsWatcher::watch() {
 
   std::vector<WatchEvent> events{whole_folder(WatchEvent::Kind::rescan, "start")};
   ChangeTranslator translator(*paths_, [&](WatchEvent&& e) { events.push_back(std::move(e)); });
-  const HANDLE awaited[] = {stopping_.get(), (*directories)->event(), (*files)->event()};
+  const HANDLE awaited[] = {stopping_.get(), (*directories)->event(), (*files)->event(),
+                            catch_up_wanted_.get()};
+  std::uint64_t answered = 0;
   for (;;) {
     const DWORD timeout_ms = translator.probe();
     publish(std::exchange(events, {}));
+    confirm_catch_up(answered);
     const DWORD woken = ::WaitForMultipleObjects(std::size(awaited), awaited, FALSE, timeout_ms);
     if (woken == WAIT_OBJECT_0) return {};
     if (woken == WAIT_FAILED) return os_error(::GetLastError(), "watch", root_);
-    for (DirectoryChanges* source : {directories->get(), files->get()}) {
+    const std::uint64_t requested = take_catch_up_request();
+    if (std::exchange(answered, requested) != requested) translator.end_backoff();
+    // Twice each: what came after a request had completed is in the next one.
+    for (DirectoryChanges* source :
+         {directories->get(), files->get(), directories->get(), files->get()}) {
       const auto changes = source->take();
       if (changes)
         translator.translate(*changes, source == directories->get());
@@ -106,6 +122,25 @@ void WindowsWatcher::publish(std::vector<WatchEvent> events) {
   std::ranges::move(events, std::back_inserter(queue_));
   lock.unlock();
   if (was_empty) ready_.wake();
+}
+
+bool WindowsWatcher::catch_up() {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t request = ++catch_ups_requested_;
+  ::SetEvent(catch_up_wanted_.get());
+  return caught_up_.wait_for(lock, kCatchUpTimeout, [&] { return catch_ups_done_ >= request; });
+}
+
+std::uint64_t WindowsWatcher::take_catch_up_request() {
+  const std::lock_guard lock(mutex_);
+  ::ResetEvent(catch_up_wanted_.get());
+  return catch_ups_requested_;
+}
+
+void WindowsWatcher::confirm_catch_up(std::uint64_t request) {
+  const std::lock_guard lock(mutex_);
+  catch_ups_done_ = request;
+  caught_up_.notify_all();
 }
 
 bool WindowsWatcher::drain(const Sink& sink, std::size_t budget) {
