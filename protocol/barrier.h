@@ -18,6 +18,20 @@ struct Visit {
   bool may_wait_long = false;  // the web server asks again, after Outcome::ask_again
 };
 
+// What a client's requests wait for. The roles keep one visitor's video from stopping the site.
+enum class ClientRole : std::uint8_t {
+  reader,    // small files, directories and deletions, for a moment
+  writer,    // large files too, for a moment; it has lately sent a write
+  uploader,  // everything, for long; it sends an upload, or has lately sent one
+};
+
+// How much of a server's disk its position vouches for.
+enum class Coverage : std::uint8_t {
+  complete,
+  partial,  // some changes take too long to become versions
+  none,     // a folder is stopped or paused
+};
+
 struct BarrierResult {
   enum class Outcome : std::uint8_t {
     current,    // the disk shows what the request must see

@@ -82,17 +82,23 @@ inline constexpr std::size_t status_held = 1000;  // paths held by a folder's mo
 inline constexpr std::size_t conflicts_listed = 100'000;
 inline constexpr std::uint64_t wait_timeout_ms = 3600ull * 1000;
 
-// HTTP. Waits and fetches each get a share of the threads, so that health checks always find one.
-inline constexpr std::size_t http_threads = 512;  // started on demand
+// HTTP: requests that wait at once.
 inline constexpr std::size_t http_waits = 256;    // enough for 100 uploads/s that wait 2 s
 inline constexpr std::size_t http_finds = 128;    // for fetch on miss
-inline constexpr std::size_t http_queue = 64;     // connections waiting for a thread
 inline constexpr std::size_t agent_clients = 64;  // HAProxy's agent-check
 
 // Fetch on miss: the members' answers, the whole fetch, and HTTP's wait for the result.
 inline constexpr std::uint64_t lookup_timeout_ms = 2'000;
 inline constexpr std::uint64_t find_timeout_ms = 8'000;
 inline constexpr std::uint64_t find_patience_ms = find_timeout_ms + 1'000;
+
+// Barriers. A hook gives its first question one second, and the second one 35 s.
+inline constexpr std::uint64_t barrier_short_ms = 850;
+inline constexpr std::uint64_t barrier_long_ms = 30'000;
+inline constexpr std::size_t barriers = 8192;            // waiting at once
+inline constexpr std::size_t barriers_per_client = 256;  // a browser has about 100 requests open
+inline constexpr std::size_t barrier_clients = 65'536;   // whose writes are remembered
+inline constexpr std::size_t barrier_changes = 16'384;   // per folder, queue and size
 
 // The history.
 inline constexpr std::size_t history_page = 512;  // versions in one HistoryPage

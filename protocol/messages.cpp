@@ -279,11 +279,46 @@ void get(Reader& r, HistoryPage& m) {
   m.pending_bytes = r.varint();
 }
 
-constexpr const char* kNames[] = {"Hello",        "Announce",     "Digest",      "AskVector",
-                                  "Need",         "Entries",      "Want",        "Piece",
-                                  "Unavailable",  "Probe",        "ProbeAnswer", "ClockRefusal",
-                                  "Lookup",       "LookupAnswer", "Settle",      "Settled",
-                                  "HistoryQuery", "HistoryPage",  "VectorPage"};
+template <class Enum>
+Enum get_enum(Reader& r, Enum last) {
+  return static_cast<Enum>(r.count(static_cast<std::size_t>(last)));
+}
+
+void put(Writer& w, const PositionQuery& m) {
+  w.varint(m.id), w.u64(m.client), w.u8(static_cast<std::uint8_t>(m.kind));
+  w.u8(static_cast<std::uint8_t>(m.role)), w.u8(m.uploaded_there);
+}
+void get(Reader& r, PositionQuery& m) {
+  m.id = r.varint();
+  m.client = r.u64();
+  m.kind = get_enum(r, Visit::Kind::upload);
+  m.role = get_enum(r, ClientRole::uploader);
+  m.uploaded_there = r.u8() != 0;
+}
+
+void put(Writer& w, const PositionReply& m) {
+  w.varint(m.id), write(w, m.position), w.u8(static_cast<std::uint8_t>(m.coverage));
+  w.varint(m.uploads.size());
+  for (const auto& upload : m.uploads) w.id(upload.server), w.varint(upload.age_ms);
+  w.varint(m.since_power_loss_ms ? *m.since_power_loss_ms + 1 : 0);
+}
+void get(Reader& r, PositionReply& m) {
+  m.id = r.varint();
+  m.position = read_dot(r);
+  m.coverage = get_enum(r, Coverage::none);
+  for (std::size_t n = r.count(limits::members); n > 0 && r.ok(); --n) {
+    auto& upload = m.uploads.emplace_back();
+    upload.server = r.id<NodeId>();
+    upload.age_ms = r.varint();
+  }
+  if (const std::uint64_t since = r.varint(); since > 0) m.since_power_loss_ms = since - 1;
+}
+
+constexpr const char* kNames[] = {
+    "Hello",      "Announce",      "Digest",       "AskVector", "Need",         "Entries",
+    "Want",       "Piece",         "Unavailable",  "Probe",     "ProbeAnswer",  "ClockRefusal",
+    "Lookup",     "LookupAnswer",  "Settle",       "Settled",   "HistoryQuery", "HistoryPage",
+    "VectorPage", "PositionQuery", "PositionReply"};
 static_assert(std::size(kNames) == std::variant_size_v<Message>);
 
 template <std::size_t... I>

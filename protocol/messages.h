@@ -4,6 +4,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/barrier.h"
 #include "protocol/codec.h"
 #include "protocol/error.h"
 #include "protocol/log_head.h"
@@ -219,9 +220,36 @@ struct HistoryPage {
   bool operator==(const HistoryPage&) const = default;
 };
 
-using Message = std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece,
-                             Unavailable, Probe, ProbeAnswer, ClockRefusal, Lookup, LookupAnswer,
-                             Settle, Settled, HistoryQuery, HistoryPage, VectorPage>;
+// Asks how far the receiver's log must reach to hold what its applications have written so far.
+// Sent for each barrier, and only on links of kBarrierProtocolVersion or later.
+struct PositionQuery {
+  std::uint64_t id = 0;  // chosen by the sender
+  std::uint64_t client = 0;
+  Visit::Kind kind = Visit::Kind::read;  // of the request, which the sender's server takes
+  ClientRole role = ClientRole::reader;  // as far as the sender knows
+  bool uploaded_there = false;           // the receiver has lately taken an upload of the client
+  bool operator==(const PositionQuery&) const = default;
+};
+struct PositionReply {
+  // The client's latest upload on one server.
+  struct Upload {
+    NodeId server;
+    std::uint64_t age_ms = 0;
+    bool operator==(const Upload&) const = default;
+  };
+  std::uint64_t id = 0;  // of the PositionQuery
+  Dot position{};        // the end of the sender's log; seq is 0 if it has written nothing
+  Coverage coverage = Coverage::complete;
+  std::vector<Upload> uploads{};  // the receiver may have missed their queries
+  // The sender's uptime, if it has started after a power loss. Older uploads may be lost.
+  std::optional<std::uint64_t> since_power_loss_ms{};
+  bool operator==(const PositionReply&) const = default;
+};
+
+using Message =
+    std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece, Unavailable, Probe,
+                 ProbeAnswer, ClockRefusal, Lookup, LookupAnswer, Settle, Settled, HistoryQuery,
+                 HistoryPage, VectorPage, PositionQuery, PositionReply>;
 
 Bytes encode(const Message& message);
 // Like encode(), but shares large contents instead of copying them.

@@ -129,6 +129,18 @@ std::string problem_lines(const std::vector<PeerStatus>& servers, bool name_fold
   return out;
 }
 
+// Returns "" while no web server asks this node.
+std::string barrier_lines(const BarrierStatus& b) {
+  if (b.total() == 0) return "";
+  std::string out = fmt::format(
+      "requests: {} saw the latest files, {} went on without them, {} got 503; {:.1f} ms in a "
+      "barrier on average\n",
+      human_count(b.current), human_count(b.stale + b.off), human_count(b.refused),
+      static_cast<double>(b.waited_ms) / static_cast<double>(b.total()));
+  if (!b.last_failure.empty()) out += "  last failure: " + printable(b.last_failure) + "\n";
+  return out;
+}
+
 struct ShowStatus {
   bool watch = false;
   bool verbose = false;
@@ -195,9 +207,10 @@ std::string render_status(const StatusReply& s, bool verbose) {
   out += name_line("absent", s.absent);
   if (s.peers.empty() && !s.ephemeral && s.state != NodeState::stopped)
     out += "To add a server: syncline invite\n";
-  for (const std::string& part : {progress_table(servers, s.transfers), render_folder_table(s),
-                                  problem_lines(servers, s.folders.size() + s.elsewhere.size() > 1),
-                                  verbose ? link_table(s) : ""})
+  for (const std::string& part :
+       {progress_table(servers, s.transfers), render_folder_table(s), barrier_lines(s.barriers),
+        problem_lines(servers, s.folders.size() + s.elsewhere.size() > 1),
+        verbose ? link_table(s) : ""})
     if (!part.empty()) out += "\n" + part;
   if (s.totals.conflicts > 0)
     out += fmt::format("\n{} open conflict{}: syncline conflicts\n",

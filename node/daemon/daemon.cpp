@@ -3,6 +3,7 @@
 #include "node/daemon/addresses.h"
 #include "node/daemon/alarms.h"
 #include "node/daemon/availability.h"
+#include "node/daemon/barrier_requests.h"
 #include "node/daemon/client_requests.h"
 #include "node/daemon/conflict_commands.h"
 #include "node/daemon/deleted_files.h"
@@ -84,6 +85,7 @@ class Daemon final : private ControlHandler {
   FarmSettings settings_{home_, driver_, members_, folders_, links_};
   SyncRecovery recovery_{scheduler_, driver_, folders_};
   ClientRequests clients_{home_, loop_, driver_, members_, folders_};
+  BarrierRequests barriers_{driver_, members_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
   ConflictCommands conflicts_{driver_, members_, folders_};
@@ -132,7 +134,7 @@ Status Daemon::start_servers() {
   if (!token) return tl::unexpected(token.error());
   auto http = HttpServer::start(
       {home_.config.http, *token, to_hex(home_.identity.node).substr(0, 8)}, *this,
-      [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, &clients_);
+      [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, &clients_, &barriers_);
   if (!http) return tl::unexpected(http.error());
   http_ = std::move(*http);
   if (home_.config.balancer.agent.empty()) return {};
@@ -204,7 +206,7 @@ void Daemon::turn() {
     loop_.stop();
   }
   watch_.poll([this] { return status(false); });
-  links_.flush(clients_.need_every_member());
+  links_.flush(clients_.need_every_member() || barriers_.is_waiting());
   activity_.poll(), events_.poll(), alarm_hook_.poll(), hook_.poll();  // uploads have gone first
   if (driver_.has_events() || driver_.has_deferred() || members_.dirty()) loop_.post([] {});
   const std::uint64_t now = current_time().mono_ms, due = driver_.replica().next_tick_ms();
@@ -261,6 +263,10 @@ void Daemon::execute(Effect& effect) {
       [&](MembersChanged&) { members_.mark_dirty(), settings_.mark_dirty(); },
       [&](WaitOver& e) { clients_.end_wait(e.wait), activity_.end_wait(e.wait); },
       [&](FindOver& e) { clients_.end_find(e.find); },
+      [&](FlushChanges& e) {
+        if (FolderRunner* runner = folders_.runner(e.folder)) runner->flush(e);
+      },
+      [&](BarrierOver& e) { barriers_.on(e); },
       [&](LogLine& e) { e.warning ? spdlog::warn(e.text) : spdlog::info(e.text); }};
   std::visit(handlers, effect);
 }
@@ -268,9 +274,13 @@ void Daemon::execute(Effect& effect) {
 StatusReply Daemon::status(bool thorough) {
   StatusReply reply = status_.report(
       availability_.ready(), http_->local_address(),
-      {recovery_.problem(), hook_.problem(), alarm_hook_.problem(), discovery_.problem()},
+      {recovery_.problem(), hook_.problem(), alarm_hook_.problem(), discovery_.problem(),
+       barriers_.upgrade_problem(), barriers_.refusal_problem()},
       thorough);
   reply.disk = disks_.read();
+  reply.barriers = barriers_.status();
+  reply.barriers.stale += http_->unanswered_barriers().stale;
+  reply.barriers.refused += http_->unanswered_barriers().refused;
   return reply;
 }
 

@@ -331,6 +331,16 @@ void ChangeDetector::look_now(const std::string& path, LookQueue::Done done) {
   looks_.start(look_at(path, true), LookQueue::Cause::change, std::move(done));
 }
 
+void ChangeDetector::flush(const FlushChanges& order) {
+  if (watcher_ && !watcher_->catch_up())
+    return context_.tell(ChangesFlushed{order.folder, order.round, false});
+  looks_.unread().flush(order);
+  if (!watcher_)
+    looks_.unread().on_watcher_drained();
+  else if (drains_planned_ == 0)
+    drain_watcher();
+}
+
 void ChangeDetector::applied(const std::vector<std::string>& paths) {
   looks_.applied(paths);
   if (const auto folder = open(); folder && folder->folder->retired_count() > 0) check_up_soon();
@@ -371,8 +381,15 @@ std::size_t ChangeDetector::drain_watcher() {
     ++events;
     on_event(std::move(event));
   };
-  if (watcher_->drain(take, kEventsAtOnce))
-    context_.scheduler.next_turn([this] { drain_watcher(); });
+  const bool has_more = watcher_->drain(take, kEventsAtOnce);
+  if (has_more) {
+    ++drains_planned_;
+    context_.scheduler.next_turn([this] {
+      --drains_planned_;
+      drain_watcher();
+    });
+  }
+  if (!has_more || watcher_->is_only_listing()) looks_.unread().on_watcher_drained();
   looks_.pump();
   return events;
 }
@@ -462,6 +479,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
 
 void ChangeDetector::on_progress() {
   scans_.advance();
+  looks_.unread().poll();
   if (!scanning() || watcher_starting_ || !scans_.empty() || looks_.scan_backlog() > 0) return;
   if (marker_.delays_scans()) return;
   condition_.scanning = accept_deletions_ = false;
@@ -470,6 +488,7 @@ void ChangeDetector::on_progress() {
   if (const Status marked = marker_.on_scans_ended(); !marked) return stop(marked.error().message);
   if (!scanning() && stopped().empty() && std::exchange(condition_.scan_awaited, false))
     context_.tell(ScanFinished{options().id});
+  looks_.unread().poll();
 }
 
 }  // namespace syncline

@@ -54,6 +54,8 @@ class ChangeDetector {
   void look_asked(const std::string& path);
   // Reads `path` without waiting for the watcher. Calls `done` once the result is queued.
   void look_now(const std::string& path, LookQueue::Done done);
+  // Carries out the replica's FlushChanges effect.
+  void flush(const FlushChanges& order);
   // To be called when Options::is_ahead has become false.
   void go_on() { looks_.pump(); }
 
@@ -134,8 +136,9 @@ class ChangeDetector {
   bool accept_deletions_ = false;  // until the scans have ended
 
   Watcher* watcher_ = nullptr;
-  std::string watch_error_;        // why there is no watcher
-  bool watcher_starting_ = false;  // a full scan waits until all directories are watched
+  std::string watch_error_;         // why there is no watcher
+  std::size_t drains_planned_ = 0;  // for the next turn of the loop
+  bool watcher_starting_ = false;   // a full scan waits until all directories are watched
 
   const WorkScheduler::Timer period_timer_, check_timer_, forget_timer_, configure_timer_;
   std::chrono::seconds reopen_delay_;

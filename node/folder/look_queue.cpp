@@ -50,6 +50,7 @@ struct LookQueue::Order {
   bool owed = false;   // the file must be read, whatever its timestamps say
   bool doubts_absences = false;
   std::uint64_t number = 0, as_of = 0;
+  ChangeTicket reads_upto = 0;  // the changes that were reported before it began
 
   // After `chmod -R` thousands of photos are read again, although nobody has written to them. That
   // must leave a worker for uploads. And a peer gives its question only two seconds.
@@ -86,7 +87,22 @@ LookQueue::LookQueue(const FolderContext& context, const FolderCondition& condit
                     recheck(path);
                     context_.scheduler.set_timer(timer_, context_.scheduler.now());
                   }),
-      owed_(context) {}
+      owed_(context),
+      unread_(context, condition, intake_,
+              {.has_work_at = std::bind_front(&LookQueue::has_work_at, this),
+               .is_running = [this](const std::string& path) { return running_.contains(path); },
+               .looks_due =
+                   [this] { context_.scheduler.set_timer(timer_, context_.scheduler.now()); }}) {}
+
+void LookQueue::clear_events() {
+  intake_.clear();
+  unread_.clear();
+}
+
+bool LookQueue::has_work_at(const std::string& path) const {
+  return intake_.contains(path) || running_.contains(path) || own_changes_.is_under_way(path) ||
+         comparisons_running_ > 0;
+}
 
 std::shared_ptr<OpenFolder> LookQueue::folder() const {
   return condition_.pause == FolderCondition::Pause::paused ? nullptr
@@ -104,6 +120,7 @@ void LookQueue::add_event(const WatchEvent& event) {
     running_.refill(event.path, true);
   owed_.on_event(event, running_.last_number());
   intake_.on_event(event, context_.scheduler.now());
+  unread_.on_event(event);
   if (event.kind != WatchEvent::Kind::vanished && event.kind != WatchEvent::Kind::moved) return;
   // Windows may report a name that is gone in the application's spelling.
   const std::string& gone = event.kind == WatchEvent::Kind::moved ? event.from : event.path;
@@ -275,14 +292,16 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->number = running_.begin(look.path);
   if (order->moved) running_.expect_vacancy(order->number, look.moved_from);
   order->as_of = context_.options.looks_as_of();
+  order->reads_upto = unread_.last_ticket();
   order->look = std::move(look);
   scan_looks_running_ += cause == Cause::scan;
   context_.scheduler.run(
       order->look.path, order->queue(), [open, order] { return observe(*open, *order); },
       [this, order, done = std::move(done)](Finding finding) {
-        const bool conclusive = finding.seen.state != Observation::State::busy &&
-                                finding.seen.state != Observation::State::failed;
+        const bool is_busy = finding.seen.state == Observation::State::busy;
+        const bool conclusive = !is_busy && finding.seen.state != Observation::State::failed;
         finish(*order, std::move(finding));
+        unread_.on_look(order->look.path, order->reads_upto, is_busy);
         if (done) done(conclusive);
         pump();
       });
@@ -412,6 +431,7 @@ bool LookQueue::look_at_new_directory(const Look& look) {
   seen.unordered = true;
   owed_.on_look(running_.last_number() + 1, {}, seen);
   report(look, Cause::change, std::move(seen), context_.options.looks_as_of());
+  unread_.on_look(look.path, unread_.last_ticket(), false);
   return true;
 }
 
@@ -435,19 +455,23 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
     }
     return all;
   };
-  context_.scheduler.run("", WorkScheduler::Queue::normal, read,
-                         [this, batch, first, as_of](auto all) {
-                           for (std::size_t i = 0; i < all.size(); ++i) {
-                             if (!running_.end(first + i)) continue;
-                             if (all[i]) {
-                               owed_.on_look(first + i, {}, *all[i]);
-                               report((*batch)[i], Cause::change, *std::move(all[i]), as_of);
-                             } else {
-                               intake_.put_back_as_slow((*batch)[i], context_.scheduler.now());
-                             }
-                           }
-                           pump();
-                         });
+  const auto take = [this, batch, first, as_of, reads_upto = unread_.last_ticket()](auto all) {
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      const Look& look = (*batch)[i];
+      if (!running_.end(first + i)) continue;
+      if (all[i]) {
+        owed_.on_look(first + i, {}, *all[i]);
+        report(look, Cause::change, *std::move(all[i]), as_of);
+        unread_.on_look(look.path, reads_upto, false);
+      } else if (unread_.do_readers_await(look.path)) {
+        start(look, Cause::change);
+      } else {
+        intake_.put_back_as_slow(look, context_.scheduler.now());
+      }
+    }
+    pump();
+  };
+  context_.scheduler.run("", WorkScheduler::Queue::normal, read, take);
 }
 
 void LookQueue::applying(const std::string& path) {
@@ -482,9 +506,13 @@ void LookQueue::look_at_own_changes(std::vector<Look> looks) {
   std::vector<KnownFile> known;
   for (const Look& look : looks) known.push_back({look.path, known_at(look.path)});
   auto compare = [open, known = std::move(known)] { return open->folder->are_unchanged(known); };
+  ++comparisons_running_;
   auto follow_up = [this, looks = std::move(looks)](const std::vector<bool>& unchanged) {
     for (std::size_t i = 0; i < looks.size(); ++i)
       if (!unchanged[i] && !own_changes_.puts_off(looks[i])) start(looks[i], Cause::change);
+    --comparisons_running_;
+    for (std::size_t i = 0; i < looks.size(); ++i)
+      if (unchanged[i]) unread_.on_own_change(looks[i].path);
   };
   if (few) return follow_up(compare());
   context_.scheduler.run("", WorkScheduler::Queue::normal, std::move(compare),

@@ -8,6 +8,7 @@
 #include "node/folder/owed_writes.h"
 #include "node/folder/own_changes.h"
 #include "node/folder/running_looks.h"
+#include "node/folder/unread_changes.h"
 #include "storage/watch/intake.h"
 
 namespace syncline {
@@ -41,7 +42,7 @@ class LookQueue {
   void add_scan_looks(std::vector<Look> looks);
   // Has the path read for the replica, at once unless many such looks are running.
   void add_ordered(const std::string& path);
-  void clear_events() { intake_.clear(); }
+  void clear_events();
   void clear_scan_looks() { scan_looks_.clear(); }
   // Starts the looks that are due, as far as there is room: the watcher's first, then the scans'.
   void pump();
@@ -55,6 +56,7 @@ class LookQueue {
   // Looks again at the paths that had a problem. A scan skips them if their stamps are unchanged.
   void retry_problems();
 
+  UnreadChanges& unread() { return unread_; }
   OwnChanges& own_changes() { return own_changes_; }
   // Bracket an apply. applied() starts the looks that have waited for it.
   void applying(const std::string& path);
@@ -80,6 +82,7 @@ class LookQueue {
 
   std::shared_ptr<OpenFolder> folder() const;
   DiskState known_at(const std::string& path) const;
+  bool has_work_at(const std::string& path) const;
   void recheck(const std::string& path);
   void recheck_below(const std::string& directory);
   void start_due(Clock::time_point now);
@@ -106,6 +109,7 @@ class LookQueue {
   OwedWrites owed_;
   OwnChanges own_changes_;
   RunningLooks running_;
+  UnreadChanges unread_;
   std::deque<std::string> just_found_;  // reported as present, and perhaps not in the index yet
   std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
@@ -113,6 +117,7 @@ class LookQueue {
   std::deque<std::string> ordered_, ordered_large_;
   std::set<std::string> ordered_paths_;
   std::size_t scan_looks_running_ = 0, slow_looks_running_ = 0, ordered_looks_running_ = 0;
+  std::size_t comparisons_running_ = 0;  // see look_at_own_changes()
   bool leader_running_ = false;  // a new or renamed directory is reported before its entries
   bool missed_ = false;
   bool has_leases_ = true;  // until a look finds otherwise

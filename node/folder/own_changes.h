@@ -21,6 +21,7 @@ class OwnChanges {
   std::optional<Look> end(const std::string& path);
   // Keeps `look` until end() and returns true, if its path is being changed.
   [[nodiscard]] bool puts_off(const Look& look);
+  bool is_under_way(const std::string& path) const { return under_way_.contains(path); }
   bool any_under_way() const { return !under_way_.empty(); }
   // Returns the paths below `directory` that are being changed.
   std::vector<std::string> below(const std::string& directory) const;

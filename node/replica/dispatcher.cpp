@@ -23,6 +23,8 @@ void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
   if (more) return;
   tick();
   gossip.flush();
+  positions.tick();
+  barriers.tick();
   lookups.flush();
   ask_for_contents();
   ledger.clock.save();
@@ -90,6 +92,7 @@ void Replica::Dispatcher::dispatch(const Event& event) {
         for (auto& [id, each] : trees) each.on_durable();
         probes.check_all();
       },
+      [&](const ChangesFlushed& e) { positions.on(e); },
       [](const Tick&) {},
       to_its_tree,
   };
@@ -128,10 +131,15 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       [&](LookupAnswer& m) {
         if (!health.take_confirmation(peer, m)) finds.on_answer(peer.node, m);
       },
-      [&](Settle& m) { drain.on(peer, std::move(m)); },
+      [&](Settle& m) {
+        barriers.on_handover(peer);
+        drain.on(peer, std::move(m));
+      },
       [&](Settled& m) { drain.on(peer, m); },
       [&](HistoryQuery& m) { histories.on_query(peer.node, m); },
       [&](HistoryPage& m) { histories.on_page(peer.node, m); },
+      [&](PositionQuery& m) { positions.on_query(peer.node, m); },
+      [&](PositionReply& m) { barriers.on_reply(peer, m); },
   };
   std::visit(handlers, message);
 }
@@ -149,6 +157,8 @@ void Replica::Dispatcher::on_greeted(Peer& peer) {
 void Replica::Dispatcher::on_link_down(const LinkDown& event) {
   const NodeId& peer = event.peer;
   if (!gossip.peers.find(peer)) return;
+  barriers.on_link_down(peer);
+  positions.on_link_down(peer);
   gossip.on(event);
   shared.wants.on_link_down(peer);
   for (auto& [id, each] : trees) each.on_link_down(peer);
@@ -204,7 +214,8 @@ void Replica::Dispatcher::tick() {
 std::uint64_t Replica::Dispatcher::next_tick_ms() const {
   std::uint64_t due = env.ticked_ms + kIdleTickMs;
   due = std::min({due, gossip.next_tick_ms(), health.next_tick_ms(), waits.next_tick_ms(),
-                  finds.next_tick_ms(), drain.next_tick_ms(), histories.next_tick_ms()});
+                  finds.next_tick_ms(), drain.next_tick_ms(), histories.next_tick_ms(),
+                  positions.next_tick_ms(), barriers.next_tick_ms()});
   for (const auto& [id, each] : trees) due = std::min(due, each.next_tick_ms());
   return std::max(due, env.ticked_ms + 1);
 }

@@ -3,8 +3,10 @@
 
 #include "node/replica/health/health.h"
 #include "node/replica/history/histories.h"
+#include "node/replica/queries/barriers.h"
 #include "node/replica/queries/drain.h"
 #include "node/replica/queries/finds.h"
+#include "node/replica/queries/positions.h"
 #include "node/replica/queries/waits.h"
 #include "node/replica/replica.h"
 
@@ -29,6 +31,9 @@ class Replica::Dispatcher {
   core::Lookups lookups{env, ledger, trees};
   core::Finds finds{env, gossip, trees, lookups};
   core::Drain drain{env, ledger, gossip, trees};
+  core::RecentClients clients{env};
+  core::Positions positions{env, ledger, gossip, trees, lookups, clients};
+  core::Barriers barriers{env, ledger.members, gossip, trees, health, clients};
 
   // See the methods of Replica with these names.
   void step(const Event& event, Now now, bool more);

@@ -185,6 +185,13 @@ Result<std::uint64_t> Replica::start_find(FolderId folder, const std::string& pa
 FindView Replica::find_state(std::uint64_t find) const { return core_->finds.view(find); }
 void Replica::end_find(std::uint64_t find) { core_->finds.end(find); }
 
+std::uint64_t Replica::start_barrier(const Visit& visit, Now now) {
+  return at(now).barriers.start(visit);
+}
+std::optional<NodeId> Replica::peer_without_barriers() const {
+  return core_->barriers.peer_without_barriers();
+}
+
 Status Replica::drain(Now now, bool for_good) { return at(now).drain.start(for_good); }
 void Replica::resume(Now now) { at(now).drain.resume(); }
 DrainView Replica::drain_view() const { return core_->drain.view(); }

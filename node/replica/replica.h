@@ -126,6 +126,13 @@ class Replica {
   // Frees a find after its FindOver.
   void end_find(std::uint64_t find);
 
+  // Waits until this disk shows what the visit's request must see: see "Barriers" in PROTOCOL.md.
+  // Returns an id. BarrierOver follows within limits::barrier_short_ms, or barrier_long_ms if the
+  // visit may wait long. Keeps nothing after that.
+  std::uint64_t start_barrier(const Visit& visit, Now now);
+  // Returns a linked member whose release has no barriers, or nullopt.
+  std::optional<NodeId> peer_without_barriers() const;
+
   // Takes this node out of service until resume(), across restarts. See DrainView for the phases.
   // A second call asks the members again. Error::refused: there is no other member.
   // `for_good`: its copy is about to go, so it does not count for others' drains and for waits.

@@ -84,6 +84,17 @@ void add_upload_metrics(Families& out, const UploadTotals& uploads) {
                 uploads.arrival);
 }
 
+void add_barrier_metrics(Families& out, const BarrierStatus& b) {
+  out.push_back(
+      {"syncline_barriers_total",
+       "Requests that have asked /v1/barrier, by result.",
+       kCounter,
+       {sample({{"result", "current"}}, b.current), sample({{"result", "stale"}}, b.stale),
+        sample({{"result", "refused"}}, b.refused), sample({{"result", "off"}}, b.off)}});
+  add_histogram(out, "syncline_barrier_wait_seconds", "Time that requests have spent in barriers.",
+                b.waits);
+}
+
 void add_peer_metrics(Families& out, const StatusReply& s) {
   using P = const PeerStatus&;
   each(out, s.peers, "syncline_peer_linked", kGauge, "1 while a link is up.",
@@ -137,6 +148,7 @@ std::string metrics_text(const StatusReply& status, const std::vector<FileReques
   Families out;
   add_node_metrics(out, status);
   if (status.uploads) add_upload_metrics(out, *status.uploads);
+  add_barrier_metrics(out, status.barriers);
   add_peer_metrics(out, status);
   add_folder_metrics(out, status);
   each(out, requests, "syncline_file_requests_total", kCounter, "Requests of /v1/fetch, by result.",

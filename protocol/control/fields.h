@@ -125,6 +125,11 @@ void fields(Io& io, T& v) {
       io("problems", v.problems);
 }
 
+template <class Io, json::Is<BarrierStatus> T>
+void fields(Io& io, T& v) {
+  io("current", v.current), io("stale", v.stale), io("refused", v.refused), io("off", v.off);
+  io("waited_ms", v.waited_ms), io("last_failure", v.last_failure, limits::control_path_bytes);
+}
 template <class Io, json::Is<StatusReply> T>
 void fields(Io& io, T& v) {
   io("node", v.node, limits::node_name_bytes), io("id", v.id), io("cluster", v.cluster);
@@ -141,6 +146,7 @@ void fields(Io& io, T& v) {
   io("minutes", v.minutes, MinuteStatus::kKept), io("median_us", v.median_us), io("disk", v.disk);
   io("ephemeral", v.ephemeral), io("complete", v.complete), io("absent", v.absent, limits::members);
   io("complete_copies", v.complete_copies), io("lasting_copies", v.lasting_copies);
+  io("barriers", v.barriers);
 }
 
 template <class Io, json::Is<FolderBehind> T>

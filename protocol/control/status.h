@@ -146,6 +146,19 @@ struct UploadTotals {
   bool operator==(const UploadTotals&) const = default;
 };
 
+// The requests that this server's web server has held back for a barrier, since the node started.
+struct BarrierStatus {
+  std::uint64_t current = 0;    // went on with the latest files
+  std::uint64_t stale = 0;      // went on without them
+  std::uint64_t refused = 0;    // got 503
+  std::uint64_t off = 0;        // went on at once, because a server runs an older release
+  std::uint64_t waited_ms = 0;  // all together
+  std::string last_failure{};   // the reason of the latest stale or refused one
+  LatencyHistogram waits{};     // only for /metrics: not part of the JSON
+  std::uint64_t total() const { return current + stale + refused + off; }
+  bool operator==(const BarrierStatus&) const = default;
+};
+
 struct StatusTotals {
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
@@ -189,6 +202,7 @@ struct StatusReply {
   std::vector<std::string> absent{};
   std::uint64_t complete_copies = 0;  // on this node and its peers
   std::uint64_t lasting_copies = 0;   // those of them that are not ephemeral
+  BarrierStatus barriers{};
   bool operator==(const StatusReply&) const = default;
 };
 

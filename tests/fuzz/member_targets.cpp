@@ -50,6 +50,7 @@ Seeds message_seeds() {
   LogSigner signer({}, {});
   const std::vector<Message> messages{
       Hello{kProtocolVersion, "web1", kNowMs, kSender, true, vector},
+      Hello{5, "web1", kNowMs, kSender, true, vector},  // as 1.0 writes it
       Announce{kSender, true, vector},
       VectorPage{VectorPage::Of::horizon, vector},
       Digest{old},
@@ -69,6 +70,8 @@ Seeds message_seeds() {
       LookupAnswer{1, LookupAnswer::What::live, {kSender, 1}},
       Settle{1, {1}},
       Settled{1},
+      PositionQuery{1, 2, Visit::Kind::upload, ClientRole::uploader, true},
+      PositionReply{1, {kSender, 7}, Coverage::partial, {{NodeId{}, 5}}, 3},
       HistoryQuery{1, 1, "d", true, {1, kNowMs}, "d"},
       HistoryPage{1, 1, {{.record = {.folder = 1, .path = "f", .dot = {kSender, 1}}}}, "f"}};
   Seeds seeds;
@@ -144,6 +147,7 @@ Seeds membership_seeds() {
           encode_revocation(member.node),
           encode_folder({folder_id_of("media"), "media"}),
           encode_join_request({kProtocolVersion, member}),
+          encode_join_request({5, member}),  // as 1.0 writes it
           encode_preview_query({"web2", {"a/b.jpg"}}),
           encode_preview_answer({1, 9, {{Kind::file, 9, 5, 7}}}),
           encode_join_reply(reply)};

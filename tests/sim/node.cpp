@@ -144,6 +144,10 @@ void Node::carry_out(std::vector<Effect> effects) {
       start_job(std::move(job->job));
     else if (auto* at = std::get_if<LookAt>(&effect); at && p->detector)
       at->asked ? p->detector->look_asked(at->path) : p->detector->look(at->path, at->subtree);
+    else if (const auto* flush = std::get_if<FlushChanges>(&effect); flush && p->detector)
+      p->detector->flush(*flush);
+    else if (const auto* over = std::get_if<BarrierOver>(&effect))
+      barrier_over(*over);
     else if (std::holds_alternative<FlushIndex>(effect))
       plan_group(1000);
     else if (const auto* line = std::get_if<LogLine>(&effect)) {

@@ -149,6 +149,7 @@ class Node {
 
   // Callbacks that the Simulator sets. `answered` receives WaitOver and FindOver.
   std::function<void(const Effect& effect)> answered;
+  std::function<void(const BarrierOver& effect)> barrier_over;  // must not call the node
   std::function<void()> on_power_loss;
   History::Known anyone_knows;                               // knows() of all nodes
   History::Known others_know;                                // of all but this one

@@ -73,6 +73,8 @@ enum class Verb : std::uint8_t {
   // requests
   wait,     // PATH N    N nodes must have PATH (0: all, -1: a majority); add 10 for durable
   find,     // PATH      fetch on miss
+  request,  // N         a barrier for a request of a new client: 0 reads, 1 writes, 2 uploads
+  chunk,    // PATH SIZE the path's client appends after a barrier, unless that refuses
   drain,    //
   resume,   //
   pause,    //           the folder
@@ -150,6 +152,8 @@ Schedule make_wide_schedule(std::uint64_t seed);
 Schedule make_rare_schedule(std::uint64_t seed);
 // Adds waits, fetches on miss, drains and pauses.
 Schedule make_requests_schedule(std::uint64_t seed);
+// Has requests right after writes on other nodes, and uploads in chunks that go from node to node.
+Schedule make_barrier_schedule(std::uint64_t seed);
 // Adds ignore rules, and send-only and receive-only nodes.
 Schedule make_held_schedule(std::uint64_t seed);
 // Files of this size are texts with a small difference in every line.

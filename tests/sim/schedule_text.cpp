@@ -78,6 +78,8 @@ constexpr std::array kVerbs = {
     VerbForm{"verify", Operands::none},
     VerbForm{"wait", Operands::path_number},
     VerbForm{"find", Operands::path},
+    VerbForm{"request", Operands::number},
+    VerbForm{"chunk", Operands::path_number},
     VerbForm{"drain", Operands::none},
     VerbForm{"resume", Operands::none},
     VerbForm{"pause", Operands::none},

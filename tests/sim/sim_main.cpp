@@ -21,8 +21,12 @@ struct Totals {
   std::uint64_t runs = 0, failures = 0, steps = 0, writes = 0, conflicts = 0, crashes = 0,
                 ambushes = 0, renames = 0, messages = 0, losses = 0, kept_versions = 0, rewinds = 0,
                 holds = 0, enlarged_disks = 0, doubted_disks = 0;
+  std::uint64_t seen_after_barriers = 0, chunks = 0, refused_chunks = 0;
 
   void add(const Outcome& o) {
+    seen_after_barriers += o.stats.seen_after_barriers;
+    chunks += o.stats.chunks;
+    refused_chunks += o.stats.refused_chunks;
     ++runs;
     kept_versions += o.stats.kept_versions, rewinds += o.stats.rewinds;
     holds += o.stats.holds, enlarged_disks += o.stats.enlarged_disks;
@@ -92,6 +96,9 @@ int run_many(const Run& run, std::uint64_t first, std::uint64_t count, double mi
       totals.conflicts, totals.crashes, totals.ambushes, totals.renames, totals.messages);
   if (totals.kept_versions > 0)
     fmt::print("checked {} kept versions and {} rewinds\n", totals.kept_versions, totals.rewinds);
+  if (totals.seen_after_barriers > 0)
+    fmt::print("checked {} paths after barriers and {} appended chunks; {} chunks were refused\n",
+               totals.seen_after_barriers, totals.chunks, totals.refused_chunks);
   if (totals.holds > 0)
     fmt::print(
         "{} nodes held changes; dry runs asked for {} larger disks; {} that they doubted ran "
@@ -130,6 +137,7 @@ int main(int argc, char** argv) {
   std::uint64_t seed = 0, first = 1, count = 2000, failures = 10, rewinds = 0;
   double minutes = 0;
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
+  bool barriers = false;
   bool bursts = false, hostile = false, elastic = false, many_logs = false;
   std::size_t events = 1000, replacements = 0;
   std::string file;
@@ -145,6 +153,7 @@ int main(int argc, char** argv) {
   app.add_flag("--mixed", mixed, "each of these profiles, and the common one, in turn");
   app.add_flag("--bursts", bursts,
                "instead of a profile: no faults, but more than any queue holds");
+  app.add_flag("--barriers", barriers, "instead of a profile: requests and uploads in chunks");
   app.add_flag("--hostile", hostile, "only this: small disks, and one hostile application");
   app.add_flag("--elastic", elastic, "only this: ephemeral servers that come and go");
   app.add_option("--events", events, "with --elastic: how many scale events each seed has");
@@ -175,6 +184,7 @@ int main(int argc, char** argv) {
   const auto chosen = std::ranges::find(profiles, true, &Choice::chosen);
   const Make make = [&](std::uint64_t number) {
     if (bursts) return make_burst_schedule(number);
+    if (barriers) return make_barrier_schedule(number);
     if (hostile) return make_hostile_schedule(number);
     const std::size_t turn = mixed ? number % (profiles.size() + 1)
                                    : static_cast<std::size_t>(chosen - profiles.begin());

@@ -56,6 +56,21 @@ TEST_P(HeldSeedTest, EveryInvariantHolds) {
 INSTANTIATE_TEST_SUITE_P(Sim, HeldSeedTest,
                          testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
 
+TEST(BarrierSeedTest, ARequestSeesWhatWasWrittenBeforeIt) {
+  Stats all;
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+    const Schedule schedule = make_barrier_schedule(seed);
+    const Outcome outcome = simulate(schedule);
+    ASSERT_TRUE(outcome.violations.empty()) << report(schedule);
+    all.seen_after_barriers += outcome.stats.seen_after_barriers;
+    all.chunks += outcome.stats.chunks;
+    all.refused_chunks += outcome.stats.refused_chunks;
+  }
+  // A barrier that always gave up would keep the promise, too.
+  EXPECT_GT(all.seen_after_barriers, 5000u);
+  EXPECT_GT(all.chunks, 2 * all.refused_chunks);
+}
+
 TEST(HistorySeedTest, EveryInvariantHolds) {
   expect_all_hold(
       1, [](std::uint64_t seed) { return with_history(make_schedule(seed)); }, "--history ");

@@ -98,6 +98,7 @@ Simulator::Simulator(const Schedule& schedule, bool trace)
   };
   for (std::size_t n = 0; n < schedule.nodes; ++n) {
     nodes_[n]->answered = [this, n](const Effect& effect) { requests_.answered(n, effect); };
+    nodes_[n]->barrier_over = [this, n](const BarrierOver& over) { barriers_.on(n, over); };
     nodes_[n]->on_power_loss = [this, n] { requests_.check_durable(n); };
     nodes_[n]->anyone_knows = [this](const Write& write) {
       return std::any_of(nodes_.begin(), nodes_.end(),
@@ -117,6 +118,7 @@ Simulator::Simulator(const Schedule& schedule, bool trace)
 
 void Simulator::link_up(std::size_t node, std::size_t peer) {
   debts_.forget(node, peer);
+  barriers_.on_link_changed(node, peer);
   if (nodes_[node]->running()) nodes_[node]->feed(LinkUp{node_id(peer)});
   // Every second schedule leaves the round trip unknown, which gives the largest credit.
   if (nodes_[node]->running() && world_.schedule.seed % 2 == 1)
@@ -124,6 +126,7 @@ void Simulator::link_up(std::size_t node, std::size_t peer) {
 }
 
 void Simulator::link_down(std::size_t node, std::size_t peer) {
+  barriers_.on_link_changed(node, peer);
   if (nodes_[node]->running()) nodes_[node]->feed(LinkDown{node_id(peer)});
 }
 
@@ -179,6 +182,7 @@ void Simulator::received(std::size_t node, std::size_t peer, Lane, Bytes message
     const bool handshake = decoded && (clock || std::holds_alternative<Lookup>(*decoded) ||
                                        std::holds_alternative<LookupAnswer>(*decoded) ||
                                        std::holds_alternative<Settled>(*decoded) ||
+                                       std::holds_alternative<PositionReply>(*decoded) ||
                                        std::holds_alternative<ProbeAnswer>(*decoded));
     if (quiescent_ && !handshake &&
         !((search || (decoded && ends_searches(*decoded))) && bytes_gone_)) {
@@ -206,6 +210,7 @@ void Simulator::perform(const Step& step) {
       std::ranges::any_of(nodes_, [&](const auto& n) { return n->touches_rot(step.path); }))
     return;
   if (Application::does(step.verb)) return node.run_application(step);
+  if (BarrierChecker::does(step.verb)) return barriers_.perform(step);
   if (Requests::does(step.verb)) return requests_.perform(step);
   if (Membership::does(step.verb)) return membership_.perform(step);
   const auto ms = static_cast<std::uint64_t>(std::max<std::int64_t>(step.number, 0));
@@ -348,6 +353,7 @@ bool Simulator::together() const {
 void Simulator::heal() {
   world_.trace("==== heal");
   network_.heal();
+  barriers_.end_uploads();
   requests_.heal();
   for (const auto& node : nodes_) {
     if (world_.conditions.modes_end != 0) node->end_mode();

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/barriers.h"
 #include "tests/sim/idleness.h"
 #include "tests/sim/membership.h"
 #include "tests/sim/node.h"
@@ -54,6 +55,7 @@ class Simulator : private Network::User {
   Network network_;
   std::vector<std::unique_ptr<Node>> nodes_;
   Requests requests_;
+  BarrierChecker barriers_{world_, nodes_};
   Membership membership_;
   Siege siege_{world_, nodes_};
   DotRegister dots_;

@@ -69,6 +69,13 @@ struct MessageText {
   std::string operator()(const ClockRefusal& m) const {
     return fmt::format("ClockRefusal, ahead {} ms", m.ahead_ms);
   }
+  std::string operator()(const PositionQuery& m) const {
+    return fmt::format("PositionQuery #{} role {}", m.id, static_cast<int>(m.role));
+  }
+  std::string operator()(const PositionReply& m) const {
+    return fmt::format("PositionReply #{} {} coverage {}", m.id, dot_text(m.position),
+                       static_cast<int>(m.coverage));
+  }
   template <class M>
   std::string operator()(const M&) const {
     return "other message";
@@ -239,6 +246,9 @@ std::string to_text(const Event& event, const World&) {
     std::string operator()(const KeptFound& e) const {
       return fmt::format("kept versions found: {}", e.contents.size());
     }
+    std::string operator()(const ChangesFlushed& e) const {
+      return fmt::format("round {} flushed{}", e.round, e.complete ? "" : " in part");
+    }
     std::string operator()(const Tick&) const { return "tick"; }
   };
   return std::visit(Text{}, event);
@@ -256,6 +266,13 @@ std::string to_text(const Effect& effect, const World&) {
       return fmt::format("look at {}{}", e.path, e.subtree ? " and below" : "");
     }
     std::string operator()(const LogLine& e) const { return "log: " + e.text; }
+    std::string operator()(const FlushChanges& e) const {
+      return fmt::format("flush the changes for round {}", e.round);
+    }
+    std::string operator()(const BarrierOver& e) const {
+      return fmt::format("barrier {} over: outcome {} {}", e.barrier,
+                         static_cast<int>(e.result.outcome), e.result.reason);
+    }
     std::string operator()(const FlushIndex&) const { return "flush"; }
     std::string operator()(const MembersChanged&) const { return "members changed"; }
     std::string operator()(const WaitOver& e) const { return fmt::format("wait {} over", e.wait); }

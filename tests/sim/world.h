@@ -73,8 +73,9 @@ struct Stats {
   std::uint64_t relayed_extensions = 0;  // entries of the next release that an older node sent
   std::uint64_t converged_us = 0;        // from the end of the schedule
   std::uint64_t writes = 0, conflicts = 0;
-  std::uint64_t kept_versions = 0, rewinds = 0;                    // that were checked
-  std::uint64_t holds = 0, enlarged_disks = 0, doubted_disks = 0;  // at the end of a Siege
+  std::uint64_t kept_versions = 0, rewinds = 0;                           // that were checked
+  std::uint64_t holds = 0, enlarged_disks = 0, doubted_disks = 0;         // at the end of a Siege
+  std::uint64_t seen_after_barriers = 0, chunks = 0, refused_chunks = 0;  // that were checked
   // Counts unsynced writes that were lost after a power loss, although the disk had kept them.
   std::uint64_t losses = 0;
 };

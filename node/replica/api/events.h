@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/barrier.h"
 #include "protocol/ids.h"
 #include "protocol/ignore.h"
 #include "protocol/lane.h"
@@ -213,11 +214,17 @@ struct KeptFound {
   FolderId folder = 0;
   std::vector<Hash128> contents;
 };
+// Answers FlushChanges. The Observed events of the changes have come before it.
+struct ChangesFlushed {
+  FolderId folder = 0;
+  std::uint64_t round = 0;
+  bool complete = true;  // false: some changes have not been read in time
+};
 struct Tick {};
 
 using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable,
                            Observed, FileDone, Durable, FolderStopped, ScanFinished, DiskOpened,
-                           IgnoreChanged, OrphanedWriteFound, KeptFound, Tick>;
+                           IgnoreChanged, OrphanedWriteFound, KeptFound, Tick, ChangesFlushed>;
 
 // Effects. The caller commits the index first, and then carries them out in order.
 
@@ -249,12 +256,24 @@ struct WaitOver {
 struct FindOver {
   std::uint64_t find = 0;
 };
+// Orders the changes to be read that applications have finished by now, as far as the role waits
+// for them. ChangesFlushed must follow.
+struct FlushChanges {
+  FolderId folder = 0;
+  std::uint64_t round = 0;
+  ClientRole role = ClientRole::reader;
+};
+// The end of Replica::start_barrier().
+struct BarrierOver {
+  std::uint64_t barrier = 0;
+  BarrierResult result;
+};
 struct LogLine {
   bool warning = false;
   std::string text;
 };
 
-using Effect =
-    std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver, LogLine>;
+using Effect = std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver,
+                            LogLine, FlushChanges, BarrierOver>;
 
 }  // namespace syncline

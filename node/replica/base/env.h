@@ -34,9 +34,10 @@ class Env {
   const ReplicaOptions options;
   std::mt19937_64 random;
   Now now;
-  std::uint64_t started_ms = 0;  // of the first step
-  std::uint64_t ticked_ms = 0;   // of the last tick
-  std::uint64_t look_stamp = 0;  // see Replica::looks_as_of() and Races
+  std::uint64_t started_ms = 0;   // of the first step
+  std::uint64_t ticked_ms = 0;    // of the last tick
+  std::uint64_t look_stamp = 0;   // see Replica::looks_as_of() and Races
+  std::uint64_t last_change = 0;  // the latest ticket of any tree's OutstandingChanges
 
   void emit(Effect effect) { effects_.push_back(std::move(effect)); }
   void info(std::string text) { emit(LogLine{false, std::move(text)}); }
@@ -67,6 +68,11 @@ class Env {
   void save(std::string_view name, BytesView value) { store_.put_meta(name, value); }
   void discard(std::string_view name) { store_.drop_meta(name); }
   Bytes load(std::string_view name) const { return index.meta(name).value_or(Bytes{}); }
+
+  // Returns the uptime if this run has begun after a power loss.
+  std::optional<std::uint64_t> since_power_loss_ms() const {
+    return index.after_power_loss() ? std::optional(now.mono_ms - started_ms) : std::nullopt;
+  }
 
   JobId new_job_id() { return ++last_job_id_; }
   std::uint64_t new_lookup_id() { return ++last_lookup_id_; }

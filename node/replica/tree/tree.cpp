@@ -14,7 +14,8 @@ Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, 
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
                shared.durability, peers),
       scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
-                 peers) {
+                 peers),
+      changes_(folder_, peers, tasks_, observer_, applier_.retries) {
   contents_.kept.recheck();
 }
 
@@ -31,10 +32,12 @@ void Tree::deliver(Note& note) {
   const Overloaded handlers{
       [&](PathChanged&) {
         scheduler_.on_changed(path);
+        changes_.on_entry(path);
         observer_.holds.release_below(path);
       },
       [&](VersionArrived& arrival) {
         scheduler_.on(path, std::move(arrival));
+        changes_.on_entry(path);
         observer_.holds.release_below(path);
       },
       [&](ChildRemoved&) {
@@ -43,7 +46,10 @@ void Tree::deliver(Note& note) {
         folder_.paths.release(path, Held::kept);
       },
       [&](PathInspected& body) { scheduler_.on(path, body); },
-      [&](TaskEnded& body) { scheduler_.on(path, body); },
+      [&](TaskEnded& body) {
+        scheduler_.on(path, body);
+        changes_.on_entry(path);
+      },
       [&](LockGranted&) { applier_.on_lock_granted(path); },
       [&](RenameEnded& body) { scheduler_.on(path, body); },
       [&](ContentSuperseded& body) {
@@ -77,6 +83,7 @@ void Tree::observe(const Observation& seen, std::uint64_t as_of) {
   Renames& renames = applier_.renames;
   if (!renames.defers_look(seen.path))
     observer_.observe(seen, as_of, renames.is_moving_below(seen.path));
+  changes_.on_look(seen);
 }
 
 void Tree::on(const FolderStopped& event) {
@@ -134,6 +141,7 @@ void Tree::tick() {
   applier_.space.tick();
   scheduler_.tick();
   applier_.renames.tick();
+  changes_.tick();
 }
 
 std::uint64_t Tree::next_tick_ms() const {

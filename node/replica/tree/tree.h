@@ -2,6 +2,7 @@
 #include <map>
 
 #include "node/replica/applier/scheduler.h"
+#include "node/replica/tree/outstanding_changes.h"
 
 namespace syncline::core {
 
@@ -29,6 +30,7 @@ class Tree {
   const FolderScope& folder() const { return folder_; }
   Contents& contents() { return contents_; }
   const Contents& contents() const { return contents_; }
+  OutstandingChanges& changes() { return changes_; }
 
   void on(const Observed& event);
   void on(const FolderStopped& event);
@@ -93,6 +95,7 @@ class Tree {
   Observer observer_;
   Applier applier_;
   Scheduler scheduler_;
+  OutstandingChanges changes_;
   bool clock_wrong_ = false;
 };
 

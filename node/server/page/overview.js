@@ -181,6 +181,21 @@ function folderRow(folder) {
     }));
 }
 
+// Returns nothing while no web server asks this node.
+function barrierRow({current, stale, refused, off, waited_ms, last_failure}) {
+  const all = current + stale + refused + off;
+  return all > 0 && el("li.line.folder",
+    el("div.grow",
+      el("h3", `${number(all)} since this server started`),
+      last_failure && el("p.quiet", `Last failure: ${last_failure}`)),
+    facts({
+      "Saw the latest files": number(current),
+      "Went on without them": number(stale + off),
+      "Refused with 503": number(refused),
+      "Average wait": latency(waited_ms * 1000 / all),
+    }));
+}
+
 function showOverview(status) {
   const servers = serversOf(status);
   $("about").textContent = `on ${status.node} · version ${status.version}`;
@@ -189,6 +204,7 @@ function showOverview(status) {
   show("servers", servers.map(serverCard));
   show("problems", problemRows(servers));
   show("transfers", transferRows(status, servers));
+  show("barriers", [barrierRow(status.barriers)]);
   show("charts", charts(status));
   show("folders", status.folders.map(folderRow));
 }

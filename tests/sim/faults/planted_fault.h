@@ -37,6 +37,10 @@ enum class Fault : std::uint8_t {
   members_miscounted,  // linked members are not recounted when the membership changes
   admission_ignored,   // a node believes only the members that its inviter has named
   departed_is_ready,   // a node that has left takes readers
+  // barriers
+  watcher_not_flushed,  // a peer names its position without reading what was closed
+  log_is_enough,        // a barrier ends when the versions are known, not when they are on disk
+  lost_chunk_forgiven,  // an uploader goes on although the server of its last chunk is gone
   // servers that come and go
   empty_is_ready,              // a new node is ready without having met a complete one
   leavers_confirm_each_other,  // a node that goes for good answers a Settle

@@ -43,6 +43,8 @@ class ReplicaFarm {
     std::deque<LookAt> looks;
     std::deque<FileDone> done;
     std::set<std::uint64_t> over;
+    std::deque<FlushChanges> flushes;  // answered after the looks
+    std::map<std::uint64_t, BarrierResult> barriers;
     std::size_t asked_looks = 0;
     bool blind = false;         // looks are not made
     bool slow = false;          // job results are held back
@@ -170,6 +172,12 @@ class ReplicaFarm {
           more = true;
         }
         while (!machines[n].blind && !machines[n].looks.empty()) more = true, look_once(n);
+        while (!machines[n].blind && !machines[n].flushes.empty()) {
+          const FlushChanges order = machines[n].flushes.front();
+          machines[n].flushes.pop_front();
+          feed(n, ChangesFlushed{order.folder, order.round});
+          more = true;
+        }
         if (!machines[n].never_syncs && std::exchange(machines[n].flushing, false)) {
           more = true;
           machines[n].kv->make_durable();
@@ -278,6 +286,10 @@ class ReplicaFarm {
         if (!look->subtree) m.looks.push_back(std::move(*look));
       } else if (std::holds_alternative<FlushIndex>(effect)) {
         m.flushing = true;
+      } else if (auto* flush = std::get_if<FlushChanges>(&effect)) {
+        m.flushes.push_back(*flush);
+      } else if (auto* barrier = std::get_if<BarrierOver>(&effect)) {
+        m.barriers[barrier->barrier] = barrier->result;
       } else if (auto* over = std::get_if<FindOver>(&effect)) {
         m.over.insert(over->find);
       }

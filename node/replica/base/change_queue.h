@@ -1,0 +1,159 @@
+#pragma once
+#include <array>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "protocol/barrier.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+
+// Numbers the changes in the order in which they became known. A barrier takes the latest ticket,
+// and waits only for the changes up to it. So new changes cannot starve it.
+using ChangeTicket = std::uint64_t;
+
+enum class ChangeSize : std::uint8_t { small, large };
+inline constexpr std::array kChangeSizes{ChangeSize::small, ChangeSize::large};
+
+// A small file travels with its record, so waiting for it is cheap.
+inline ChangeSize size_of_change(std::uint64_t file_bytes) {
+  return file_bytes > limits::inline_content_bytes ? ChangeSize::large : ChangeSize::small;
+}
+inline bool waits_for(ClientRole role, ChangeSize size) {
+  return size == ChangeSize::small || role != ClientRole::reader;
+}
+
+// What keeps a barrier from passing a ChangeQueue.
+struct Obstacle {
+  enum class Kind : std::uint8_t {
+    none,
+    overdue,  // changes are left, but the role does not wait for them any longer
+    awaited,
+  } kind = Kind::none;
+  std::string_view path{};  // valid until the queue changes; empty if it has overflowed
+};
+
+// The unfinished changes of one folder, oldest first. `Goal` tells their owner when one is
+// finished. Each call costs O(log n), and O(k) more for a path with k changes. One thread.
+template <class Goal>
+class ChangeQueue {
+ public:
+  struct Change {
+    std::string path;
+    std::uint64_t since_ms = 0;  // monotonic
+    Goal goal;
+  };
+  using Changes = std::map<ChangeTicket, Change>;
+
+  // Tickets and times must ascend. A full queue overflows instead of taking the change.
+  void add(ChangeTicket ticket, ChangeSize size, Change change) {
+    if (of(size).size() >= limits::barrier_changes) return overflow(size);
+    by_path_.emplace(change.path, ticket);
+    edit(size).emplace_hint(of(size).end(), ticket, std::move(change));
+  }
+  // Makes the queue an obstacle for unknown changes, until end_overflow().
+  void overflow(ChangeSize size) { overflowed_[static_cast<std::size_t>(size)] = true; }
+  bool has_overflowed() const { return overflowed_[0] || overflowed_[1]; }
+  void end_overflow() { overflowed_ = {}; }
+
+  // Removes the path's changes for which `is_finished(ticket, goal)` is true.
+  template <class Predicate>
+  void finish(std::string_view path, Predicate is_finished) {
+    for (auto at = first_of(path); at != by_path_.end() && at->first == path;) {
+      const ChangeTicket ticket = at->second;
+      Changes& changes = edit(size_of(ticket));
+      if (!is_finished(ticket, changes.at(ticket).goal)) {
+        ++at;
+        continue;
+      }
+      changes.erase(ticket);
+      at = by_path_.erase(at);
+    }
+  }
+  // Removes the oldest changes of each size for as long as `is_finished(change)` is true.
+  template <class Predicate>
+  void sweep(Predicate is_finished) {
+    for (Changes& changes : changes_) {
+      while (!changes.empty() && is_finished(changes.begin()->second)) {
+        by_path_.erase({changes.begin()->second.path, changes.begin()->first});
+        changes.erase(changes.begin());
+      }
+    }
+  }
+  // Makes all changes of the path large: none of them ends before the large one.
+  void make_large(std::string_view path) {
+    for (auto at = first_of(path); at != by_path_.end() && at->first == path; ++at)
+      edit(ChangeSize::large).insert(edit(ChangeSize::small).extract(at->second));
+  }
+
+  const Changes& of(ChangeSize size) const { return changes_[static_cast<std::size_t>(size)]; }
+  // Returns the ticket of the path's oldest or latest change; 0 if it has none.
+  ChangeTicket first_ticket(std::string_view path) const {
+    const auto at = first_of(path);
+    return at != by_path_.end() && at->first == path ? at->second : 0;
+  }
+  ChangeTicket last_ticket(std::string_view path) const {
+    auto at = by_path_.upper_bound(Key{path, UINT64_MAX});
+    return at != by_path_.begin() && (--at)->first == path ? at->second : 0;
+  }
+  ChangeSize size_of(ChangeTicket ticket) const {
+    return of(ChangeSize::large).contains(ticket) ? ChangeSize::large : ChangeSize::small;
+  }
+  // The change must be in the queue.
+  Goal& goal(ChangeTicket ticket) { return edit(size_of(ticket)).at(ticket).goal; }
+
+  // Returns the worst obstacle among the changes up to `upto`.
+  Obstacle obstacle(ClientRole role, ChangeTicket upto, std::uint64_t now_ms) const {
+    Obstacle worst;
+    for (const ChangeSize size : kChangeSizes) {
+      const Obstacle found = waits_for(role, size) ? obstacle(size, upto, now_ms) : Obstacle{};
+      if (found.kind > worst.kind) worst = found;
+    }
+    if (role == ClientRole::uploader && worst.kind == Obstacle::Kind::overdue)
+      worst.kind = Obstacle::Kind::awaited;
+    return worst;
+  }
+
+ private:
+  // With so many overdue changes, a new one will be overdue too. Nobody should wait to see that.
+  static constexpr std::size_t kOverdueUntilOverloaded = 64;
+
+  using Key = std::pair<std::string_view, ChangeTicket>;
+  struct ByPathAndTicket {
+    using is_transparent = void;
+    bool operator()(const auto& a, const auto& b) const {
+      return Key{a.first, a.second} < Key{b.first, b.second};
+    }
+  };
+
+  Changes& edit(ChangeSize size) { return changes_[static_cast<std::size_t>(size)]; }
+  auto first_of(std::string_view path) const { return by_path_.lower_bound(Key{path, 0}); }
+
+  // One change that hangs must not slow every request down. So only young changes are awaited.
+  Obstacle obstacle(ChangeSize size, ChangeTicket upto, std::uint64_t now_ms) const {
+    if (overflowed_[static_cast<std::size_t>(size)]) return {Obstacle::Kind::overdue};
+    const Changes& changes = of(size);
+    const auto end = changes.upper_bound(upto);
+    if (end == changes.begin()) return {};
+    auto young = changes.begin();
+    std::size_t overdue = 0;
+    while (young != end && overdue < kOverdueUntilOverloaded &&
+           now_ms >= young->second.since_ms + limits::barrier_short_ms) {
+      ++young;
+      ++overdue;
+    }
+    if (young == end || overdue == kOverdueUntilOverloaded)
+      return {Obstacle::Kind::overdue, changes.begin()->second.path};
+    return {Obstacle::Kind::awaited, young->second.path};
+  }
+
+  std::array<Changes, 2> changes_;  // by ChangeSize
+  std::array<bool, 2> overflowed_{};
+  std::set<std::pair<std::string, ChangeTicket>, ByPathAndTicket> by_path_;
+};
+
+}  // namespace syncline

@@ -1,0 +1,139 @@
+#include "node/replica/tree/outstanding_changes.h"
+
+namespace syncline::core {
+
+// After this many further looks, the Observer has its reasons not to publish what is there.
+constexpr unsigned kMaxLooksAtUnpublished = 4;
+constexpr std::size_t kUnpublishedLookedAtOnce = 8;
+
+OutstandingChanges::OutstandingChanges(FolderScope& folder, const Peers& peers, const Tasks& tasks,
+                                       const Observer& observer, const Retries& retries)
+    : folder_(folder), peers_(peers), tasks_(tasks), observer_(observer), retries_(retries) {
+  // The queue does not have what was pending before this start.
+  if (folder_.counts().pending > 0) unapplied_.overflow(ChangeSize::large);
+}
+
+// A change that comes after a large one at the same path cannot end before it.
+template <class Goal>
+static void add_change(ChangeQueue<Goal>& queue, Env& env, const std::string& path,
+                       std::uint64_t file_bytes, Goal goal) {
+  ChangeSize size = size_of_change(file_bytes);
+  if (size == ChangeSize::large)
+    queue.make_large(path);
+  else
+    size = queue.size_of(queue.last_ticket(path));
+  queue.add(++env.last_change, size, {path, env.now.mono_ms, std::move(goal)});
+}
+
+bool OutstandingChanges::is_in_index(const std::string& path, const Content& content) const {
+  const PathEntry& entry = folder_.peek(path);
+  return same_data(entry.disk ? entry.disk->state.content : Content{}, content);
+}
+
+void OutstandingChanges::on_look(const Observation& seen) {
+  const std::string& path = seen.path;
+  const Content& content = seen.disk.content;
+  const bool is_conclusive =
+      seen.state == Seen::present || seen.state == Seen::unchanged || seen.state == Seen::absent;
+  if (!is_conclusive || is_in_index(path, content) || !folder_.problems.text(path).empty() ||
+      folder_.policy.ignores(seen, folder_.get(path))) {
+    if (!observer_.is_publishing(path))
+      return unpublished_.finish(path, [](ChangeTicket, const SeenData&) { return true; });
+  } else if (const ChangeTicket last = unpublished_.last_ticket(path);
+             last == 0 || !same_data(unpublished_.goal(last).content, content)) {
+    add_change(unpublished_, folder_.env, path, content.size, SeenData{content});
+  }
+  unpublished_.finish(path, [](ChangeTicket, SeenData& data) {
+    data.is_looking = false;
+    return data.looks >= kMaxLooksAtUnpublished;
+  });
+}
+
+void OutstandingChanges::on_entry(const std::string& path) {
+  ChangeTicket published = 0;
+  unpublished_.finish(path, [&](ChangeTicket ticket, const SeenData& data) {
+    if (is_in_index(path, data.content)) published = ticket;
+    return false;
+  });
+  unpublished_.finish(path,
+                      [&](ChangeTicket ticket, const SeenData&) { return ticket <= published; });
+
+  const bool is_behind = lacks_data(path);
+  const PathEntry& entry = folder_.peek(path);
+  unapplied_.finish(path, [&](ChangeTicket, const Origin& version) {
+    return !is_behind || (shows_version(entry) && version <= origin_of(*entry.disk));
+  });
+  if (!is_behind || folder_.problems.is_stuck(path)) return;
+  const Origin version = origin_of(*entry.live);
+  const ChangeTicket last = unapplied_.last_ticket(path);
+  if (last == 0 || unapplied_.goal(last) != version)
+    add_change(unapplied_, folder_.env, path, entry.live->content.size, version);
+}
+
+// A deleted path that is not on disk may still appear: the task of an older version may be running.
+bool OutstandingChanges::lacks_data(const std::string& path) const {
+  const PathEntry& entry = folder_.peek(path);
+  if (entry.pending())
+    return !(entry.live->revision && entry.disk &&
+             same_data(entry.disk->state.content, entry.live->content));
+  if (!has_tombstone(entry) || entry.held != Held::no) return false;
+  const auto creates = [](const Task& task) { return task.target.content.kind != Kind::deleted; };
+  const auto task = tasks_.find(path);
+  return (task != tasks_.end() && creates(task->second)) || any_task_below(tasks_, path, creates);
+}
+
+// Nobody waits for a path that `status` lists as stuck, or for bytes that left with their writer.
+bool OutstandingChanges::is_hopeless(const std::string& path, const Origin& version) const {
+  if (folder_.problems.is_stuck(path)) return true;
+  return retries_.failures(path) > 0 &&
+         !peers_.greeted(folder_.ledger.members.node_of(version.dot.actor));
+}
+
+void OutstandingChanges::tick() {
+  unpublished_.sweep([this](const auto& change) {
+    return folder_.stopped() || is_in_index(change.path, change.goal.content);
+  });
+  if (unpublished_.has_overflowed() && unpublished_.of(ChangeSize::small).empty() &&
+      !observer_.is_publishing())
+    unpublished_.end_overflow();
+  unapplied_.sweep([this](const auto& change) {
+    return !lacks_data(change.path) || is_hopeless(change.path, change.goal);
+  });
+  if (unapplied_.has_overflowed() && folder_.counts().pending <= folder_.problems.stuck_count())
+    unapplied_.end_overflow();
+}
+
+Obstacle OutstandingChanges::unpublished(ClientRole role, ChangeTicket upto) const {
+  return unpublished_.obstacle(role, upto, folder_.now_ms());
+}
+
+Obstacle OutstandingChanges::unapplied(ClientRole role, ChangeTicket upto) const {
+  return unapplied_.obstacle(role, upto, folder_.now_ms());
+}
+
+std::vector<std::string> OutstandingChanges::take_paths_to_look_at(ClientRole role,
+                                                                   ChangeTicket upto) {
+  std::vector<std::string> paths;
+  for (const ChangeSize size : kChangeSizes) {
+    std::size_t count = 0;
+    for (const auto& [ticket, change] : unpublished_.of(size)) {
+      if (!waits_for(role, size) || ticket > upto || ++count > kUnpublishedLookedAtOnce) break;
+      if (change.goal.is_looking || observer_.is_busy(change.path) ||
+          ticket != unpublished_.first_ticket(change.path))
+        continue;
+      SeenData& data = unpublished_.goal(ticket);
+      data.is_looking = true;
+      ++data.looks;
+      paths.push_back(change.path);
+    }
+  }
+  return paths;
+}
+
+bool OutstandingChanges::awaits_bytes_from(const NodeId& writer) const {
+  return std::ranges::any_of(unapplied_.of(ChangeSize::large), [&](const auto& item) {
+    return folder_.ledger.members.node_of(item.second.goal.dot.actor) == writer;
+  });
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,53 @@
+#pragma once
+#include <vector>
+
+#include "node/replica/applier/retries.h"
+#include "node/replica/base/change_queue.h"
+#include "node/replica/observer/observer.h"
+
+namespace syncline::core {
+
+// What barriers wait for in one folder. An *unpublished* change was seen by a look and is no
+// version yet: its delta is being made, or the look has raced and is repeated. An *unapplied*
+// change is a version that the disk does not show yet. Changes of attributes are neither, so nobody
+// waits for a `chown -R`. Tickets come from Env::last_change.
+class OutstandingChanges {
+ public:
+  OutstandingChanges(FolderScope& folder, const Peers& peers, const Tasks& tasks,
+                     const Observer& observer, const Retries& retries);
+
+  // Call after the Observer has had the look.
+  void on_look(const Observation& seen);
+  // Call when the path's entry has changed, or its task has ended.
+  void on_entry(const std::string& path);
+  void tick();
+
+  Obstacle unpublished(ClientRole role, ChangeTicket upto) const;
+  Obstacle unapplied(ClientRole role, ChangeTicket upto) const;
+  // Returns unpublished paths that need a look whose result is always reported. The Observer's own
+  // repetition may wait behind a back-off, and reports nothing if the file is open again.
+  std::vector<std::string> take_paths_to_look_at(ClientRole role, ChangeTicket upto);
+  // True if a large file of this writer has yet to arrive.
+  bool awaits_bytes_from(const NodeId& writer) const;
+
+ private:
+  struct SeenData {
+    Content content;
+    unsigned looks = 0;  // ordered by take_paths_to_look_at()
+    bool is_looking = false;
+  };
+
+  bool is_in_index(const std::string& path, const Content& content) const;
+  bool lacks_data(const std::string& path) const;
+  bool is_hopeless(const std::string& path, const Origin& version) const;
+
+  FolderScope& folder_;
+  const Peers& peers_;
+  const Tasks& tasks_;
+  const Observer& observer_;
+  const Retries& retries_;
+  ChangeQueue<SeenData> unpublished_;
+  ChangeQueue<Origin> unapplied_;
+};
+
+}  // namespace syncline::core

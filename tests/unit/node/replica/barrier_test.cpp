@@ -1,0 +1,193 @@
+// Who waits for what in a barrier, and who is refused. The simulator checks the promise itself.
+#include "tests/unit/node/replica/ready_support.h"
+
+namespace syncline::barrier_cases {
+namespace {
+
+using Farm = testing::ReplicaFarm;
+using Kind = Visit::Kind;
+using Outcome = BarrierResult::Outcome;
+
+constexpr std::uint64_t kAnn = 1, kBob = 2;
+
+class BarrierTest : public testing::Ready {
+ protected:
+  BarrierTest() : Ready(3) { start(); }
+
+  std::uint64_t enter(std::size_t n, const Visit& visit) {
+    const std::uint64_t id = replica(n).start_barrier(visit, farm_.now());
+    farm_.feed(n, Tick{});
+    farm_.run();
+    return id;
+  }
+  // Returns nullopt while the barrier waits.
+  std::optional<Outcome> outcome(std::size_t n, std::uint64_t id) {
+    const auto& over = farm_.machines[n].barriers;
+    return over.contains(id) ? std::optional(over.at(id).outcome) : std::nullopt;
+  }
+  std::optional<Outcome> ask(std::size_t n, const Visit& visit) {
+    return outcome(n, enter(n, visit));
+  }
+  void pass_time(std::uint64_t seconds) {
+    for (std::uint64_t i = 0; i < seconds; ++i) farm_.advance(1000);
+  }
+  void start_video(std::size_t n) {
+    hold_contents();
+    farm_.upload(n, "video", std::string(1 << 20, 'v'));
+  }
+  void lose(std::size_t n) {
+    for (std::size_t other = 0; other < 3; ++other) {
+      if (other != n) farm_.cut(n, other);
+    }
+  }
+  void freeze(std::size_t n) {
+    farm_.held = [n](const Farm::Packet& p) { return p.to == n || p.from == n; };
+  }
+};
+
+TEST_F(BarrierTest, AReaderWaitsUntilASmallFileIsOnTheDisk) {
+  farm_.machines[1].slow = true;
+  farm_.upload(0, "session", "1");
+  const auto id = enter(1, {kAnn, Kind::read});
+  EXPECT_EQ(outcome(1, id), std::nullopt);
+  farm_.machines[1].slow = false;
+  farm_.run();
+  EXPECT_EQ(outcome(1, id), Outcome::current);
+  EXPECT_EQ(farm_.shown(1, "session"), "1");
+}
+
+TEST_F(BarrierTest, LaterChangesDoNotHoldABarrierUp) {
+  start_video(0);
+  const auto id = enter(1, {kAnn, Kind::upload});
+  farm_.held = nullptr;
+  farm_.machines[1].slow = true;
+  farm_.run();
+  // Only what node 1 had begun before the second video may end now.
+  farm_.held = [](const Farm::Packet& p) { return p.from == 2 && p.is<Piece>(); };
+  farm_.upload(2, "later", std::string(1 << 20, 'l'));
+  farm_.machines[1].slow = false;
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "later"), "(nothing)");
+  EXPECT_EQ(outcome(1, id), Outcome::current);
+}
+
+TEST_F(BarrierTest, OnlyThoseWhoMayHaveWrittenAVideoWaitForIt) {
+  ASSERT_EQ(ask(0, {kAnn, Kind::write}), Outcome::current);
+  start_video(0);
+  EXPECT_EQ(ask(1, {kBob, Kind::read}), Outcome::current);
+  EXPECT_EQ(ask(1, {kBob, Kind::write}), Outcome::current);
+  const auto writer = enter(1, {kAnn, Kind::read});
+  EXPECT_EQ(outcome(1, writer), std::nullopt);
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_EQ(outcome(1, writer), Outcome::current);
+}
+
+TEST_F(BarrierTest, AfterItsTimeAnUploadIsRefusedAndAReadGoesOn) {
+  start_video(0);
+  const auto first = enter(1, {kAnn, Kind::upload});
+  const auto upload = enter(1, {kAnn, Kind::upload, true});
+  const auto read = enter(1, {kAnn, Kind::read, true});
+  pass_time(1);
+  EXPECT_EQ(outcome(1, first), Outcome::ask_again);
+  EXPECT_EQ(outcome(1, upload), std::nullopt);
+  farm_.advance(limits::barrier_long_ms);
+  EXPECT_EQ(outcome(1, upload), Outcome::refused);
+  EXPECT_EQ(outcome(1, read), Outcome::stale);
+  EXPECT_THAT(farm_.machines[1].barriers.at(upload).reason, ::testing::HasSubstr("video"));
+}
+
+TEST_F(BarrierTest, NobodyWaitsForAChmod) {
+  farm_.upload(0, "photo", "p");
+  farm_.run();
+  farm_.machines[1].slow = true;
+  farm_.machines[0].disk->app_chmod("photo", 0600);
+  farm_.observe(0, "photo");
+  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
+  EXPECT_EQ(farm_.machines[1].index->counts(1).pending, 1u);
+}
+
+TEST_F(BarrierTest, APeerThatHangsCostsReadersOnePause) {
+  freeze(2);
+  const auto first = enter(0, {kAnn, Kind::read});
+  EXPECT_EQ(outcome(0, first), std::nullopt);
+  farm_.advance(limits::barrier_short_ms);
+  EXPECT_EQ(outcome(0, first), Outcome::stale);
+  EXPECT_EQ(ask(0, {kBob, Kind::read}), Outcome::stale);
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_EQ(ask(0, {kBob, Kind::read}), Outcome::current);
+}
+
+TEST_F(BarrierTest, OnlyTheUploaderOfALostServerIsRefused) {
+  ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
+  lose(0);
+  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::refused);
+  EXPECT_EQ(ask(2, {kAnn, Kind::write}), Outcome::refused);
+  EXPECT_EQ(ask(1, {kAnn, Kind::read}), Outcome::stale);
+  EXPECT_EQ(ask(1, {kBob, Kind::upload}), Outcome::current);
+  farm_.link(0, 1);
+  farm_.run();
+  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
+}
+
+TEST_F(BarrierTest, TheRefusalEndsAlthoughTheClientKeepsTrying) {
+  ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
+  lose(0);
+  for (int minute = 0; minute < 5; ++minute) {
+    EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::refused);
+    pass_time(60);
+  }
+  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
+}
+
+TEST_F(BarrierTest, AnUploadLongBeforeTheLossIsNotInDoubt) {
+  ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
+  pass_time(31);
+  lose(0);
+  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
+}
+
+TEST_F(BarrierTest, ADrainedServerLeavesNoDoubt) {
+  ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
+  drain(0);
+  pass_time(5);
+  ASSERT_EQ(phase(0), testing::Phase::drained);
+  lose(0);
+  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
+}
+
+TEST_F(BarrierTest, ANodeThatMissedTheUploadHearsOfItFromAnother) {
+  farm_.cut(0, 1);
+  ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
+  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::refused);
+}
+
+TEST_F(BarrierTest, ACutOffNodeRefusesUploadsAndLetsReadersGoOn) {
+  lose(0);
+  EXPECT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::refused);
+  EXPECT_EQ(ask(0, {kBob, Kind::read}), Outcome::stale);
+}
+
+TEST_F(BarrierTest, OneClientCannotTakeAllPlaces) {
+  start_video(0);
+  for (std::size_t i = 0; i < limits::barriers_per_client; ++i)
+    ASSERT_EQ(ask(1, {kBob, Kind::upload, true}), std::nullopt);
+  EXPECT_EQ(ask(1, {kBob, Kind::upload, true}), Outcome::refused);
+  const auto honest = enter(1, {kAnn, Kind::upload, true});
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_EQ(outcome(1, honest), Outcome::current);
+  EXPECT_EQ(ask(1, {kBob, Kind::upload}), Outcome::current);
+}
+
+TEST_F(BarrierTest, BesideVersion1Point0EveryRequestGoesOnAtOnce) {
+  farm_.cut(0, 1);
+  farm_.feed(0, LinkUp{Farm::node(1)});
+  farm_.feed(0, Received{Farm::node(1), encode(Hello{5, "n1", farm_.now().wall_ms, {}, true, {}})});
+  EXPECT_EQ(replica(0).peer_without_barriers(), Farm::node(1));
+  EXPECT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::off);
+}
+
+}  // namespace
+}  // namespace syncline::barrier_cases
