@@ -258,6 +258,27 @@ void judge_fetch_on_miss(const LbObservation& seen, Findings& out) {
                    "the web server's lines again with --uri and this URL's prefix"});
 }
 
+LbFinding judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
+  constexpr const char* kAdvice =
+      "install the parts that `syncline lb` prints, and reload; with nginx, begin the "
+      "application's location with `include snippets/syncline-barrier.conf;`";
+  const std::string where = probe.server.empty() ? "through the balancer" : "on " + probe.server;
+  std::size_t asked = 0;
+  for (const auto& [status, count] : probe.refusals) asked += count;
+  const std::size_t refused = probe.refusals.contains(503) ? probe.refusals.at(503) : 0;
+  // An error page need not come from the application, and a 503 for everybody proves nothing.
+  const bool is_page = probe.plain >= 200 && probe.plain < 400;
+  if (probe.plain == 503 || (refused == 0 && !is_page))
+    return {unknown, fmt::format("barrier: {} gives {} {}; name a page of the application with "
+                                 "--app-path",
+                                 o.app_path, status_text(probe.plain), where)};
+  if (refused == asked)
+    return {good, fmt::format("barrier: requests {} ask the node before the application", where)};
+  return {bad, fmt::format("barrier: {} of {} requests for {} {} did not wait for a node of 1.1 or "
+                           "later; {}; if that page is a plain file, name another with --app-path",
+                           asked - refused, asked, o.app_path, where, kAdvice)};
+}
+
 void judge_rest(const LbObservation& seen, Findings& out) {
   std::vector<std::string> left;
   for (const LbProbe& p : seen.probes)
@@ -289,6 +310,7 @@ std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation&
   if (!seen.written_locally && !seen.renamed) judge_uploads(options, seen, out);
   // Otherwise no request can have reached the node, whatever the web server's lines are.
   if (is_used && seen.is_served) judge_fetch_on_miss(seen, out);
+  for (const LbBarrierProbe& probe : seen.barriers) out.push_back(judge_barrier(options, probe));
   judge_first_reads(options, seen, out);
   judge_servers(options, seen, out);
   judge_health(options, seen, out);

@@ -68,6 +68,8 @@ class LbCheck(e2e_case.ClusterTest):
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
             self.assertRegex(done.stdout, r"(?m)^ok +no method pinning: POST went to web1 \d+, web2 \d+, web3 \d+$")
             self.assertRegex(done.stdout, r"(?m)^ok +12 of 12 uploads were there when read back at once")
+            for where in ("through the balancer", "on web1", "on web2", "on web3"):
+                self.assertRegex(done.stdout, rf"(?m)^ok +barrier: requests {where} ask the node")
             self.assertNotIn("problem", done.stdout)
             self.assertNotIn("could not be removed", done.stdout)
             e2e_case.wait_until(lambda: not any(path.is_file() for node in self.farm.nodes for path in node.folder.iterdir()),
@@ -92,11 +94,21 @@ class LbCheck(e2e_case.ClusterTest):
 
     def test_two_servers_in_turn_are_not_pinned(self):
         port = free_port()
-        text = NGINX.format(first=self.apps[0], servers=in_turn(self.apps[:2]), port=port, more="")
+        fronts = [urllib.parse.urlsplit(front).netloc for front in self.fronts]
+        text = NGINX.format(first=self.apps[0], servers=in_turn(fronts[:2]), port=port, more="")
         self.serve("nginx", "two", [{"file": "two.conf", "text": text.replace("POST pinned;", "")}])
         url = f"http://127.0.0.1:{port}/upload/"
         self.wait_for(url)
         self.assertRegex(self.check(url, servers=[]).stdout, r"no method pinning: POST went to web1 \d+, web2 \d+\n")
+
+        self.say("one of two servers lacks the barrier")
+        port, servers = free_port(), in_turn([fronts[0], self.apps[1]])
+        text = NGINX.format(first=self.apps[0], servers=servers, port=port, more="").replace("POST pinned;", "")
+        self.serve("nginx", "half", [{"file": "half.conf", "text": text}])
+        e2e_case.wait_until(self.running[-1].listening(port), "nginx listens", self.deadline(15))
+        done = self.check(f"http://127.0.0.1:{port}/upload/", servers=[])
+        self.assertEqual(1, done.returncode, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"(?m)^problem +barrier: 12 of 24 requests .* snippets/syncline-barrier.conf")
 
     def test_a_server_that_is_not_ready_and_asked_nevertheless(self):
         apps = [Application(node) for node in self.farm.nodes]
@@ -138,6 +150,7 @@ class LbCheck(e2e_case.ClusterTest):
             done = node.cli("lb", "check", f"http://127.0.0.1:{port}/uploads/", "--header", "Cookie: user=ann", "--timeout=1ms")
             self.assertEqual(status, done.returncode, done.stdout + done.stderr)
             self.assertRegex(done.stdout, rf"(?m)^{verdict} +fetch on miss")
+            self.assertRegex(done.stdout, r"(?m)^unclear +barrier: / gives status 403 .* --app-path")
             self.assertIn("12 of 12 uploads were there", done.stdout)
             self.assertEqual([], list(node.folder.glob("syncline-check-*")))
 
