@@ -27,11 +27,34 @@ function store_uploads(string $folder): void
     http_response_code(201);
 }
 
-function show_page(string $folder, int $page): void
+// Appends to whatever is on this disk, as the usual handlers for Plupload do.
+function append_chunk(string $folder): void
+{
+    $path = "$folder/{$_FILES['files']['full_path'][0]}";
+    $chunk = file_get_contents($_FILES['files']['tmp_name'][0]);
+    in_directory(dirname($path), fn() => file_put_contents($path, $chunk, FILE_APPEND));
+    http_response_code(201);
+    echo filesize($path);
+}
+
+function open_session(string $folder): void
 {
     in_directory("$folder/sessions", fn() => session_start([
         'save_path' => "$folder/sessions", 'gc_probability' => 1, 'gc_maxlifetime' => 20,
     ]));
+}
+
+function count_step(string $folder): void
+{
+    open_session($folder);
+    $steps = $_SESSION['steps'] = ($_SESSION['steps'] ?? 0) + 1;
+    session_write_close();
+    echo $steps;
+}
+
+function show_page(string $folder, int $page): void
+{
+    open_session($folder);
     $_SESSION['pages'][$page] = microtime(true);
     session_write_close();
 
@@ -44,8 +67,14 @@ function show_page(string $folder, int $page): void
     echo "page $page";
 }
 
-if ($_SERVER['REQUEST_METHOD'] === 'POST') {
+if (isset($_GET['append'])) {
+    append_chunk($folder);
+} elseif ($_SERVER['REQUEST_METHOD'] === 'POST') {
     store_uploads($folder);
+} elseif (isset($_GET['size'])) {
+    echo @filesize("$folder/{$_GET['size']}") ?: 'no such file';
+} elseif (isset($_GET['count'])) {
+    count_step($folder);
 } elseif (isset($_GET['page'])) {
     show_page($folder, (int) $_GET['page']);
 } else {

@@ -4,10 +4,16 @@ Visitors upload and read all the time. Exit status 0 says that no request failed
 was held and no alarm needed a command, that the history kept the optimiser's originals, and that
 the trees are equal. Only the replacement of a server types commands. Needs root.
 
+It also says that no upload in chunks came out short, and that no request missed its visitor's last
+upload or session step while the servers were linked. A chunk may get 503 while a server is down or
+cut off. A whole upload may get it only during the kill and the cut, or if one outage follows
+another within seconds.
+
 Each disk is 60 % full at the start. The folder is so small a part of that, that what the month
 replaces fits the history's default quota. With a larger --folder-percent, expect an alarm.
 """
 import argparse
+import json
 import os
 import pathlib
 import shutil
@@ -82,11 +88,14 @@ def summarise(farm, visitors, watch):
     for kind, seconds in sorted(visitors.seconds.items()):
         times = ", ".join(f"{name} {percentile(seconds, share) * 1000:.0f} ms" for name, share in (("p50", 50), ("p99", 99), ("most", 100)))
         print(f"{kind}s: {len(seconds):,} good; {times}")
+    print("excused: " + (", ".join(f"{kind} {count:,}" for kind, count in sorted(visitors.excused.items())) or "nothing"))
     print("answered by: " + ", ".join(f"{name} {count:,}" for name, count in sorted(visitors.served_by.items())))
     print("unready while in service: " + (", ".join(f"{name} {s:.1f} s" for name, s in watch.unready_s.items()) or "none"))
     print(disks(farm))
     for server in filter(lambda server: server.running(), farm.nodes):
-        folder = server.status()["folders"][0]
+        status = json.loads(server.http("/v1/status")[1])
+        folder = status["folders"][0]
+        print(f"{server.name}: barriers since its start: {status['barriers']}")
         print(f"{server.name}: {folder['files']:,} files, {folder['conflicts']:,} conflicts, history of "
               f"{folder['history']['versions']:,} versions and {100 * folder['history']['bytes'] / farm.disk_bytes:.1f} % of the disk")
 
@@ -100,13 +109,15 @@ def soak(arguments, diary):
     if not diary.play(f"three servers get {len(site.at_start()):,} files, {folder_bytes >> 20:,} MiB", month.set_up):
         return
     diary.say(disks(farm))
-    visitors = month.visitors = Visitors(month.catalogue, site.uploads(), seconds, diary.fail)
+    excusable_barriers = farm.stale_barriers if arguments.busy_machine else lambda: 0
+    visitors = month.visitors = Visitors(month.catalogue, site.uploads(), seconds, diary.fail, excusable_barriers)
     watch = Watch(farm, diary.fail)
     watch.start()
     visitors.start()
     play_month(month, diary)
     visitors.stop()
     diary.play("the history has the album's originals", month.check_history)
+    diary.play("the uploads in chunks are whole", month.check_appended)
     diary.play("the trees are equal", month.check_trees)
     diary.play("all is well", watch.check_all_is_well)
     watch.stop()
@@ -143,6 +154,7 @@ def arguments_of():
     parser.add_argument("--photos", type=int, help=f"in the folder at the start (default: {PHOTOS_A_MINUTE} a minute)")
     parser.add_argument("--folder-percent", type=int, default=10, metavar="N", help="the folder's share of each disk (default: 10)")
     parser.add_argument("--patience", type=float, default=300, metavar="SECONDS", help="for the farm to digest an event (default: 300)")
+    parser.add_argument("--busy-machine", action="store_true", help="excuse a lost session step if a node has counted a stale barrier meanwhile")
     parser.add_argument("--directory", help="where the disks' images go (default: TMPDIR)")
     parser.add_argument("--output", type=pathlib.Path, default=ROOT / "build" / "soak", help="where the logs of a failed run go")
     parser.add_argument("--inside", help=argparse.SUPPRESS)

@@ -5,6 +5,7 @@ machine. So whatever is made here ends with the caller.
 """
 import contextlib
 import ctypes
+import json
 import os
 import pathlib
 import pwd
@@ -21,6 +22,7 @@ SITE_USER = "www-data"
 AS_SITE_USER = ["setpriv", f"--reuid={SITE_USER}", f"--regid={SITE_USER}", "--clear-groups"]
 URI = "/wp-content/uploads/"
 NETWORK = "10.78.0"
+NOBODY = "02:00:00:00:00:99"  # a MAC address that no interface has
 FULL_PERCENT = 60
 # This server's folder is a mount of its own. The others have the home and the site on one disk.
 OWN_MOUNT = 1
@@ -42,6 +44,7 @@ http {{
         add_header X-Served-By {name} always;
         location / {{ try_files $uri /index.php$is_args$args; }}
         location = /index.php {{
+            include snippets/syncline-barrier.conf;
             include /etc/nginx/fastcgi.conf;
             fastcgi_pass 127.0.0.1:9000;
         }}
@@ -181,6 +184,18 @@ class Server(Node):
         self.start()
         self.start_site()
 
+    @contextlib.contextmanager
+    def cut_off(self):
+        """Loses every packet between this server and the others. The balancer still reaches it."""
+        ways = [way for other in self.cluster.nodes if other is not self for way in ((self, other), (other, self))]
+        for sender, receiver in ways:
+            run("ip", "-n", sender.name, "neigh", "replace", receiver.host.address, "lladdr", NOBODY, "dev", "eth0")
+        try:
+            yield
+        finally:
+            for sender, receiver in ways:
+                run("ip", "-n", sender.name, "neigh", "del", receiver.host.address, "dev", "eth0")
+
     def set_address(self, address):
         self.host.address = address
         run("ip", "-n", self.name, "addr", "flush", "dev", "eth0")
@@ -253,12 +268,18 @@ class Farm(Cluster):
         server.start()
         self.nodes = [*self.nodes, server]
 
+    def stale_barriers(self):
+        """Returns how many barriers the running nodes have given up since their start."""
+        answers = [server.http("/v1/status") for server in self.nodes if server.in_service]
+        return sum(json.loads(text)["barriers"]["stale"] for code, text in answers if code == 200)
+
     def put_behind_balancer(self, servers):
         """Follows the README, once the servers are ready."""
         self.wait_linked(self.patience)
         for server in servers:  # each prints its own lines, because the folder's path differs
             printed = server.directory / "lb"
-            server.command("lb", "haproxy", "--uri", URI, "--listen", "80", "--output-dir", printed)
+            # With affinity, chunks would meet on one server and test no barrier.
+            server.command("lb", "haproxy", "--uri", URI, "--listen", "80", "--no-affinity", "--output-dir", printed)
             server.install(printed)
             server.start_site()
             server.in_service = True

@@ -1,4 +1,5 @@
 """What happens to the model site in a month. Each event ends when the farm has digested it."""
+import contextlib
 import dataclasses
 import datetime
 import os
@@ -14,6 +15,7 @@ from soak_farm import AS_SITE_USER, NETWORK, OWN_MOUNT, SITE_USER, as_site_user
 from soak_visitors import PAGES, Catalogue
 
 DAYS = 30
+SEARCH_S = 3  # so long after its start, a node that misses a member is not ready
 RULES = "/local.php\n"
 # What the site's cleaning jobs spare. They know nothing of Syncline's working files.
 _TOP_NAMES = ("20*", "documents", "assets", "local.php", ".synclineignore")
@@ -82,7 +84,9 @@ class Month:
 
     def events(self):
         """Returns (day, title, function) in order."""
-        return [(2, "web2 imports an album", self.import_album),
+        return [(1, "web3's node is killed", lambda: self.kill(self.farm.nodes[2])),
+                (2, "web2 imports an album", self.import_album),
+                (4, "web1 is cut off", lambda: self.cut(self.farm.nodes[0])),
                 (5, "web1 regenerates all thumbnails", self.regenerate_thumbnails),
                 (8, "web2 optimises the album", self.optimise),
                 (11, "a deployment", self.deploy),
@@ -148,7 +152,9 @@ class Month:
     def cron_jobs(self):
         for command in ROOTS_JOBS:
             for server in self.farm.nodes:
-                with self.visitors.no_uploads:  # an upload is empty at first, with or without us
+                # An upload is empty at first, with or without us.
+                no_chunks = self.visitors.no_chunks if "-empty" in command else contextlib.nullcontext()
+                with self.visitors.no_uploads, no_chunks, self.visitors.cleaning.during():
                     _job(server, command)
         self._wait_everywhere(self.catalogue.newest())
 
@@ -163,15 +169,59 @@ class Month:
 
     # The machines.
 
+    def kill(self, server):
+        """The web server stays up, and goes on getting visitors until the balancer notices."""
+        with self._accident(server):
+            with self._uploads_are_everywhere():
+                server.kill9()
+            self._wait_given_up(server)
+            server.start()
+
+    def cut(self, server):
+        with self._accident(server), contextlib.ExitStack() as line:
+            with self._uploads_are_everywhere():
+                line.enter_context(server.cut_off())
+            self._wait_given_up(server)
+
+    @contextlib.contextmanager
+    def _accident(self, server):
+        with self.visitors.outage.during(), self.visitors.accident.during():
+            server.in_service = False
+            yield
+            self.farm.wait_linked(self.farm.patience)
+            server.in_service = True
+            self._wait_for_visitors(server)
+
+    @contextlib.contextmanager
+    def _planned_outage(self):
+        """Fails no whole upload, unless the month is so short that a node has just started."""
+        is_hasty = self.visitors.outage.since(time.perf_counter() - SEARCH_S)
+        with self.visitors.outage.during(), self.visitors.accident.during() if is_hasty else contextlib.nullcontext():
+            yield
+
+    @contextlib.contextmanager
+    def _uploads_are_everywhere(self):
+        """Readers must find every file that the site links to. Chunks and sessions go on."""
+        with self.visitors.no_uploads:
+            self._wait_everywhere(self.catalogue.newest()[-50:])
+            yield
+
+    def _wait_given_up(self, server):
+        time.sleep(self.day_s / 4)
+        wait_until(lambda: self.farm.balancer.has_given_up(server), f"the balancer misses {server.name}", self.farm.patience)
+
     def reboot(self, server, new_address=None):
+        with self._planned_outage():
+            self._reboot(server, new_address)
+
+    def _reboot(self, server, new_address):
         old_address = server.host.address
         self._stop_site(server)
         status = server.stop(self.farm.patience)
         server.power_off()
         server.set_address(new_address or old_address)
-        time.sleep(self.day_s / 4)
         # No real machine boots between two checks. One that did would get visitors while unready.
-        wait_until(lambda: self.farm.balancer.has_given_up(server), f"the balancer misses {server.name}", self.farm.patience)
+        self._wait_given_up(server)
         server.power_on()
         self.farm.wait_linked(self.farm.patience)
         server.in_service = True
@@ -186,7 +236,10 @@ class Month:
 
     def replace(self):
         """The only event with commands: `cluster evict`, `invite`, `join` and `lb`."""
-        lost = self.farm.nodes[0]
+        with self._planned_outage():
+            self._replace(self.farm.nodes[0])
+
+    def _replace(self, lost):
         self._stop_site(lost)
         self.farm.nodes = self.farm.nodes[1:]
         lost.kill9()
@@ -202,7 +255,7 @@ class Month:
 
     def _stop_site(self, server):
         # nginx resets the connections that it has not accepted yet, and no POST is sent twice.
-        with self.visitors.no_uploads:
+        with self.visitors.no_uploads, self.visitors.no_chunks:
             server.stop_site()
         # The site does not wait for its uploads, and a node that is stopped without `drain` hands
         # nothing over. An upload of the last instant would be out of reach while its server is.
@@ -219,6 +272,10 @@ class Month:
         lost = [photo.path for photo in album
                 if not (copy := server.folder / "restored" / os.path.basename(photo.path)).exists() or copy.read_bytes() != photo.content()]
         assert not lost, f"the history has lost {len(lost)} of {len(album)} originals, the first: {lost[0]}"
+
+    def check_appended(self):
+        assert self.visitors.appended, "no upload in chunks has come to its end"
+        self._wait_everywhere(self.visitors.appended)
 
     def check_trees(self):
         for server in self.farm.nodes:

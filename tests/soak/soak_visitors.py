@@ -1,6 +1,10 @@
-"""The site's visitors: uploads, reads and page views through the balancer. None tries twice."""
+"""The site's visitors: uploads, reads and page views through the balancer.
+
+None tries twice, except with a chunk that was refused.
+"""
 import collections
 import contextlib
+import functools
 import http.client
 import itertools
 import random
@@ -10,6 +14,7 @@ import time
 from farm import model_site
 from farm.model_site import KB
 from soak_farm import URI
+from soak_promise import Period, append_chunks, count_in_session, form, look_again
 
 READERS = 2
 # Pauses between two requests of one visitor, in seconds.
@@ -18,6 +23,8 @@ PAGES = 200
 SESSIONS_AT_ONCE, VIEWS_A_SESSION = 10, 5
 REDIRECTS = 5  # each server may fetch the file and redirect once; browsers follow twenty
 REQUEST_S = 90  # longer than the balancer's own limit
+
+Answer = collections.namedtuple("Answer", "status content server")
 
 
 class Catalogue:
@@ -59,27 +66,29 @@ class Catalogue:
             self._versions[file.path] = [file]
 
 
-def _form(files):
-    boundary = "a-boundary-that-noise-does-not-contain"
-    head = '--{}\r\nContent-Disposition: form-data; name="files[]"; filename="{}"\r\n\r\n'
-    body = b"".join(head.format(boundary, file.path).encode() + file.content() + b"\r\n" for file in files)
-    return body + f"--{boundary}--\r\n".encode(), {"Content-Type": f"multipart/form-data; boundary={boundary}"}
-
-
 class Visitors:
     """Threads that run from start() to stop(). `fail(text)` is called for each failed request.
 
-    `media` are uploaded evenly over `seconds`, and small documents in between.
+    `media` are uploaded evenly over `seconds`, and small documents in between. A lost session step
+    is excused if `excusable_barriers()` has grown meanwhile.
     """
 
-    def __init__(self, catalogue, media, seconds, fail):
+    def __init__(self, catalogue, media, seconds, fail, excusable_barriers):
         self.seconds = collections.defaultdict(list)  # of each good request, by kind
         self.served_by = collections.Counter()
         self.no_uploads = threading.Lock()  # whoever holds it delays the next upload
+        self.no_chunks = threading.Lock()
+        self.outage = Period()  # a server is down or cut off
+        self.accident = Period()  # an outage without notice
+        self.cleaning = Period()  # cron jobs delete sessions
+        self.excusable_barriers = excusable_barriers
+        self.appended = []  # the files whose every chunk was taken
+        self.excused = collections.Counter()  # refusals and outdated answers, by kind
         self._catalogue, self._media, self._month_s, self._fail = catalogue, media, seconds, fail
         self._stopped = threading.Event()
         self._began = {}  # by thread: perf_counter() at the start of its latest request
-        works = [self._upload, self._view_pages, *[self._read_around] * READERS]
+        works = [self._upload, self._view_pages, *[self._read_around] * READERS,
+                 functools.partial(append_chunks, self), functools.partial(count_in_session, self)]
         self._threads = [threading.Thread(target=self._guarded, args=(work, random.Random(number)), daemon=True)
                          for number, work in enumerate(works)]
 
@@ -96,14 +105,25 @@ class Visitors:
         """Returns whether no request from before that perf_counter() is still open."""
         return all(began > moment for began in list(self._began.values()))
 
+    def ends_within(self, seconds):
+        """Pauses a visitor. Returns True if it shall go home."""
+        return self._stopped.wait(seconds)
+
+    def judge(self, kind, is_excused, text):
+        if is_excused:
+            self.excused[kind] += 1
+        else:
+            self._fail(f"{kind}: {text}")
+
     def _guarded(self, work, source):
         try:
             work(source)
         except Exception as error:  # a visitor that has gone must not pass for a content one
             self._fail(f"a visitor has ended: {error!r}")
 
-    def _request(self, kind, target, is_good, body=None, headers={}):
-        """Returns whether `is_good(status, content)` holds. Follows the redirect of fetch on miss.
+    def request(self, kind, target, is_good, body=None, headers={}, may_refuse=lambda: False):
+        """Returns the Answer if `is_good(status, content)` holds, or if it is 503 and
+        `may_refuse()` holds. Else fails, and returns None. Follows the redirect of fetch on miss.
         """
         started = self._began[threading.get_ident()] = time.perf_counter()
         try:
@@ -116,20 +136,23 @@ class Visitors:
                     break
         except (OSError, http.client.HTTPException) as error:
             self._fail(f"{kind} {target}: {error!r}")
-            return False
+            return None
         server = answer.getheader("X-Served-By", "the balancer")
+        if answer.status == 503 and may_refuse():
+            self.excused[f"refused {kind}"] += 1
+            return Answer(answer.status, content, server)
         if not is_good(answer.status, content):
             said = content[:200].decode(errors="replace") if answer.status == 500 else f"{len(content)} bytes"
             self._fail(f"{kind} {target}: {answer.status} from {server}, {said}")
-            return False
+            return None
         self.seconds[kind].append(time.perf_counter() - started)
         self.served_by[server] += 1
-        return True
+        return Answer(answer.status, content, server)
 
     def read(self, path):
         with self._catalogue.reading(path) as versions:
-            self._request("read", URI + path,
-                          lambda status, content: status == 200 and any(content == file.content() for file in versions))
+            self.request("read", URI + path,
+                         lambda status, content: status == 200 and any(content == file.content() for file in versions))
 
     def _read_around(self, source):
         while not self._stopped.wait(READ_PAUSE_S):
@@ -140,8 +163,8 @@ class Visitors:
             if self._stopped.wait(PAGE_PAUSE_S):
                 return
             visitor = view // VIEWS_A_SESSION + source.randrange(SESSIONS_AT_ONCE)
-            self._request("page", f"/?page={source.randrange(PAGES)}", lambda status, _: status == 200,
-                          headers={"Cookie": f"PHPSESSID=visitor{visitor}"})
+            self.request("page", f"/?page={source.randrange(PAGES)}", lambda status, _: status == 200,
+                         headers={"Cookie": f"PHPSESSID=visitor{visitor}"})
 
     def _upload(self, source):
         started, done = time.monotonic(), 0
@@ -153,10 +176,18 @@ class Visitors:
                 done += 1
             else:
                 files = [model_site.File(f"documents/{number // 100}/{number}.pdf", source.randrange(10 * KB, 120 * KB))]
-            with self.no_uploads:
-                if not self._request("upload", f"/?upload={files[0].path}", lambda status, _: status == 201, *_form(files)):
-                    continue
-                self._catalogue.add(files)
-            # The browser shows the upload at once, and the balancer picks other servers for that.
-            self.read(files[-1].path)
-            self.read(files[0].path)
+            self._upload_and_show(files, {"User-Agent": f"uploader {number}"}, source)
+
+    def _upload_and_show(self, files, visitor, source):
+        body, headers = form([(file.path, file.content()) for file in files])
+        with self.no_uploads:
+            began = time.perf_counter()
+            answer = self.request("upload", f"/?upload={files[0].path}", lambda status, _: status == 201, body, headers | visitor,
+                                  may_refuse=lambda: self.accident.since(began))
+            if not answer or answer.status != 201:
+                return
+            self._catalogue.add(files)
+        # The browser shows the upload at once, and the balancer picks other servers for that.
+        steps = [lambda: look_again(self, files[0], visitor, began), lambda: self.read(files[-1].path), lambda: self.read(files[0].path)]
+        for step in source.sample(steps, len(steps)):  # only the first one races with the upload
+            step()

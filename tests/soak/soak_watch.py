@@ -20,8 +20,11 @@ def _needs_administrator(status):
 
 
 def _is_well(status):
-    """The warning of a mass change may stand: it ends by itself, unless _needs_administrator()."""
-    return status["ready"] and all(entry["problem"].startswith("mass change: ") for entry in status["problems"])
+    """The warning of a mass change may stand: it ends by itself, unless _needs_administrator().
+    So may the minute's notice of refused uploads, which the visitors have judged.
+    """
+    problems = [entry["problem"] for entry in status["problems"]]
+    return status["ready"] and all(problem.startswith("mass change: ") or " in the last minute: " in problem for problem in problems)
 
 
 class Watch:
