@@ -30,6 +30,7 @@ class Sizes:
     join_photos: int = 5_000
     idle_peers: int = 4
     idle_s: float = 20
+    barriers_s: float = 5  # for their rate, and after a fault
     row_s: float = 300  # what one contestant may take for one measurement
     all_s: float = float("inf")  # no measurement begins after that time
 
@@ -37,7 +38,7 @@ class Sizes:
     def quick():
         return Sizes(runs=1, uploads=50, upload_s=3, small_files=1_000, renamed_files=500, big_bytes=64 * MIB,
                      busy_bytes=256 * MIB, resident_files=5_000, million=5_000, album_photos=30,
-                     grid_bytes=16 * MIB, join_photos=100, idle_s=3, row_s=20, all_s=260)
+                     grid_bytes=16 * MIB, join_photos=100, idle_s=3, barriers_s=3, row_s=20, all_s=260)
 
     def scaled(self, factor):
         def count(value, unit):

@@ -2,6 +2,7 @@
 import shutil
 
 import network
+import rows_barrier
 import rows_site
 from contestant import Failed
 from contestant_rsync import Lsyncd, Rsync, RsyncCompressed, RsyncPull, RsyncSsh
@@ -9,9 +10,10 @@ from contestant_syncline import OldSyncline, Syncline
 from contestant_syncthing import Syncthing
 from contestant_unison import Unison
 from inputs import KIB
-from rows_barrier import Barrier
+from rows_barrier_trouble import ON_LOOPBACK
 from rows_limits import Machine
 from rows_links import GIGABIT, RTT_MS, FanOut, FanOutGigabit, Wan, WanLoss
+from rows_wait import Wait
 
 CONTESTANTS = {c.name: c for c in (Syncline, OldSyncline, Rsync, RsyncPull, RsyncCompressed, RsyncSsh, Lsyncd,
                                    Syncthing, Unison, Machine)}
@@ -46,6 +48,8 @@ class Stages:
         self._number += 1
         directory = self.scratch / f"{self._number}-{stage}-{name.replace(' ', '')}"
         options = {"binaries": self.binaries[name]} if issubclass(make, Syncline) else {}
+        if stage == rows_barrier.OWN_DISKS:
+            options["disk_bytes"] = rows_barrier.disk_bytes(self.sizes)
         try:
             contestant = make(wire, directory, self._fill(stage), **options)
         except BaseException:
@@ -71,8 +75,10 @@ class Stages:
         if stage in (FanOutGigabit.stage, FanOutGigabit.beside):
             self._need_namespaces()
             return network.Namespaces(FAN_HOSTS if stage == FanOutGigabit.stage else 2, GIGABIT)
-        count = {FanOut.stage: FAN_HOSTS, Barrier.stage: 3, "million-farm": 1 + self.sizes.idle_peers,
-                 **rows_site.FARMS, **rows_site.JOINS}.get(stage, 2)
+        if stage == ON_LOOPBACK:
+            return network.Loopback(3)
+        count = {FanOut.stage: FAN_HOSTS, Wait.stage: 3, "million-farm": 1 + self.sizes.idle_peers,
+                 rows_barrier.TEN: 10, rows_barrier.OWN_DISKS: 3, **rows_site.FARMS, **rows_site.JOINS}.get(stage, 2)
         return network.Namespaces(count) if self.namespaces else network.Loopback(count)
 
     def _wan_line(self):

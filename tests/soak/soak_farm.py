@@ -13,9 +13,9 @@ import re
 import shutil
 import signal
 import socket
-import subprocess
 
 from farm.cluster import Cluster, Node, wait_until
+from farm.disk import LoopDisk, run
 from farm.host import LOOPBACK, NamespaceHost
 
 SITE_USER = "www-data"
@@ -55,12 +55,6 @@ http {{
 _libc = ctypes.CDLL(None)
 
 
-def run(*words):
-    done = subprocess.run([str(word) for word in words], capture_output=True, text=True)
-    if done.returncode != 0:
-        raise OSError(f"{' '.join(done.args)}: {done.stderr.strip()}")
-
-
 @contextlib.contextmanager
 def as_site_user():
     """This thread uses files with the rights of the site's user."""
@@ -86,23 +80,8 @@ def _children(parent):
     return found
 
 
-class Disk:
-    """An ext4 file system on a loop device."""
-
-    def __init__(self, image, size, mount_point):
-        self.image, self.mount_point = image, mount_point
-        with open(image, "wb") as file:
-            file.truncate(size)
-        run("mkfs.ext4", "-q", "-m", "0", "-b", "4096", "-E", "lazy_journal_init=1", image)
-        mount_point.mkdir(parents=True)
-        self.mount()
-        (mount_point / "lost+found").rmdir()
-
-    def mount(self):
-        run("mount", "-o", "loop,noinit_itable", self.image, self.mount_point)
-
-    def unmount(self):
-        run("umount", self.mount_point)
+class Disk(LoopDisk):
+    """A disk that also holds data of others."""
 
     def used_percent(self):
         usage = shutil.disk_usage(self.mount_point)
