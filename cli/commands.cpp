@@ -31,6 +31,7 @@ void add_all_commands(Command program) {
   add_reject_command(program);
   add_wait_command(program);
   add_verify_command(program);
+  add_explain_command(program);
   add_doctor_command(program);
   add_folder_command(program);
   add_drain_command(program);
@@ -44,7 +45,7 @@ std::span<const HelpGroup> help_groups() {
   // The first three have the twelve commands that a newcomer needs.
   static constexpr HelpGroup kGroups[] = {
       {"Set up", "init invite join import lb"},
-      {"See how it goes", "status ui doctor conflicts"},
+      {"See how it goes", "status ui explain doctor conflicts"},
       {"Get files back", "deleted undelete rewind"},
       {"Look after servers", "drain resume restart cluster key"},
       {"Look after folders", "folder config verify"},

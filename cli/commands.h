@@ -28,6 +28,7 @@ void add_lb_command(Command above);
 // status/
 void add_status_command(Command above);
 void add_ui_command(Command above);
+void add_explain_command(Command above);
 void add_doctor_command(Command above);
 void add_conflicts_command(Command above);
 

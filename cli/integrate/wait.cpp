@@ -40,6 +40,7 @@ int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
                        reply.have.size() == 1 ? "s" : "ve");
   if (!reply.absent.empty())
     why += fmt::format("; out of service: {}", fmt::join(reply.absent, ", "));
+  if (!reply.reasons.empty()) why += fmt::format("; {}", fmt::join(reply.reasons, "; "));
   fmt::print(stderr, "syncline: timed out: {}\n", printable(why));
   return kTimedOut;
 }

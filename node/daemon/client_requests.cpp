@@ -1,5 +1,8 @@
 #include "node/daemon/client_requests.h"
 
+#include <fmt/format.h>
+#include <spdlog/spdlog.h>
+
 #include "node/server/file_open.h"
 #include "protocol/limits.h"
 #include "storage/folder/version_files.h"
@@ -9,13 +12,16 @@ namespace syncline {
 // An HTTP client may have given up while its look is still queued.
 constexpr long kMaxPendingWaits = 4 * limits::http_waits;
 constexpr std::chrono::milliseconds kWriterRetry{25};
+constexpr std::chrono::milliseconds kReasonPatience{300};  // on top of a client's own timeout
+constexpr std::chrono::seconds kTimeoutLogPause{1};        // visitors can cause any number of lines
 
 ClientRequests::ClientRequests(const Home& home, Loop& loop, ReplicaDriver& driver,
-                               const Members& members, const Folders& folders)
+                               const Members& members, const Folders& folders, Explainer& explainer)
     : home_(home),
       driver_(driver),
       members_(members),
       folders_(folders),
+      explainer_(explainer),
       wait_alarm_(loop.alarm([this] { expire_waits(); })),
       retry_alarm_(loop.alarm([this] { look_again(); })) {}
 
@@ -36,7 +42,8 @@ void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
   goal.who = request.nodes.what == WaitFor::What::all        ? WaitGoal::Who::all
              : request.nodes.what == WaitFor::What::majority ? WaitGoal::Who::majority
                                                              : WaitGoal::Who::count;
-  look({place->folder->id(), place->path}, {{std::move(answer), deadline, goal, tickets_}});
+  const Place where{place->folder->id(), place->path};
+  look(where, {{where, std::move(answer), deadline, goal, tickets_}});
 }
 
 // A wait is for the version on disk now, even if the watcher has not reported it yet. A running
@@ -72,7 +79,7 @@ void ClientRequests::on_looked(const Place& place, Waits waits, bool conclusive)
     } else if (Clock::now() >= wait.deadline) {
       WaitReply reply;
       for (const NodeId& peer : members_.peers()) reply.lacking.push_back(members_.name_of(peer));
-      wait.answer(std::move(reply));
+      time_out(std::move(wait), std::move(reply));
     } else {
       if (behind_writer_.empty()) retry_alarm_.set(Clock::now() + kWriterRetry);
       behind_writer_[place].push_back(std::move(wait));
@@ -91,11 +98,30 @@ void ClientRequests::end_wait(std::uint64_t id) {
   if (!wait) return;
   const WaitView view = driver_.replica().wait_state(id);
   driver_.replica().end_wait(id);
-  wait.mapped().answer(WaitReply{.done = view.done,
-                                 .have = members_.names_of(view.have),
-                                 .lacking = members_.names_of(view.lacking),
-                                 .absent = members_.names_of(view.absent),
-                                 .never = members_.names_of(view.never)});
+  WaitReply reply{.done = view.done,
+                  .have = members_.names_of(view.have),
+                  .lacking = members_.names_of(view.lacking),
+                  .absent = members_.names_of(view.absent),
+                  .never = members_.names_of(view.never)};
+  if (view.over) return wait.mapped().answer(std::move(reply));
+  time_out(std::move(wait.mapped()), std::move(reply));
+}
+
+bool ClientRequests::may_log() {
+  if (Clock::now() < next_log_at_) return false;
+  next_log_at_ = Clock::now() + kTimeoutLogPause;
+  return true;
+}
+
+void ClientRequests::time_out(PendingWait wait, WaitReply reply) {
+  const auto done = [this, answer = std::move(wait.answer),
+                     reply](const ExplainReply& why) mutable {
+    reply.reasons = open_reasons(why);
+    if (!reply.reasons.empty() && may_log())
+      spdlog::warn("{}: a wait has timed out: {}", why.path, fmt::join(reply.reasons, "; "));
+    answer(std::move(reply));
+  };
+  explainer_.explain(wait.place.first, wait.place.second, kReasonPatience, done);
 }
 
 void ClientRequests::expire_waits() {
@@ -144,7 +170,8 @@ void ClientRequests::find(const std::string& name, const std::string& path, Find
   if (!folder) return answer({FoundFile::Where::nowhere});
   const auto id = driver_.replica().start_find(*folder, path, members_.peers(), current_time());
   if (!id) return answer({FoundFile::Where::unavailable});
-  finds_[*id].push_back(std::move(answer));
+  finds_[*id].place = {*folder, path};
+  finds_[*id].answers.push_back(std::move(answer));
   driver_.post(Tick{});  // carries out the request's effects
 }
 
@@ -168,7 +195,15 @@ void ClientRequests::end_find(std::uint64_t id) {
   }
   auto waiting = finds_.extract(id);
   if (waiting.empty()) return;
-  for (const FindAnswer& answer : waiting.mapped()) answer(found);
+  for (const FindAnswer& answer : waiting.mapped().answers) answer(found);
+  // A silent member is in `status`, and would fill the log with every missing file.
+  const bool is_unexplained =
+      view.silent.empty() || std::ranges::count(view.silent, home_.identity.node) > 0;
+  if (found.where != FoundFile::Where::unavailable || !is_unexplained || !may_log()) return;
+  const auto& [folder, path] = waiting.mapped().place;
+  explainer_.explain(folder, path, kReasonPatience, [path = path](const ExplainReply& why) {
+    spdlog::warn("{}: a fetch on miss has failed: {}", path, fmt::join(open_reasons(why), "; "));
+  });
 }
 
 }  // namespace syncline

@@ -1,4 +1,5 @@
 #pragma once
+#include "node/daemon/explainer.h"
 #include "node/daemon/folders.h"
 #include "node/daemon/member_driver.h"
 #include "node/server/file_source.h"
@@ -9,7 +10,7 @@ namespace syncline {
 class ClientRequests final : public FileSource {
  public:
   ClientRequests(const Home& home, Loop& loop, ReplicaDriver& driver, const Members& members,
-                 const Folders& folders);
+                 const Folders& folders, Explainer& explainer);
 
   void wait(const WaitRequest& request, ControlAnswer answer);
   Result<std::unique_ptr<File>> open(const std::string& folder, std::string& path) override;
@@ -23,25 +24,33 @@ class ClientRequests final : public FileSource {
   bool need_every_member() const;
 
  private:
+  using Place = std::pair<FolderId, std::string>;
   struct PendingWait {
+    Place place;
     ControlAnswer answer;
     Clock::time_point deadline;
     WaitGoal goal;
     std::shared_ptr<void> ticket;  // a copy of tickets_
   };
-  using Place = std::pair<FolderId, std::string>;
+  struct PendingFind {
+    Place place;
+    std::vector<FindAnswer> answers;
+  };
   using Waits = std::vector<PendingWait>;
 
   void look(const Place& place, Waits waits);
   void on_looked(const Place& place, Waits waits, bool conclusive);
   void look_again();
   void expire_waits();
+  void time_out(PendingWait wait, WaitReply reply);
+  bool may_log();
   bool is_cut_off(std::size_t silent) const;
 
   const Home& home_;
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
+  Explainer& explainer_;
   Loop::Alarm& wait_alarm_;
   Loop::Alarm& retry_alarm_;
   // The waits that came during a look at their path. The look's callback owns them.
@@ -49,7 +58,8 @@ class ClientRequests final : public FileSource {
   std::map<Place, Waits> behind_writer_;
   const std::shared_ptr<void> tickets_ = std::make_shared<char>();  // counts all PendingWaits
   std::map<std::uint64_t, PendingWait> waits_;
-  std::map<std::uint64_t, std::vector<FindAnswer>> finds_;
+  std::map<std::uint64_t, PendingFind> finds_;
+  Clock::time_point next_log_at_{};
 };
 
 }  // namespace syncline

@@ -9,6 +9,7 @@
 #include "node/daemon/deleted_files.h"
 #include "node/daemon/discovery.h"
 #include "node/daemon/disk_gauge.h"
+#include "node/daemon/explainer.h"
 #include "node/daemon/farm_settings.h"
 #include "node/daemon/first_start.h"
 #include "node/daemon/handover.h"
@@ -84,7 +85,10 @@ class Daemon final : private ControlHandler {
                   [this](Event e) { driver_.post(std::move(e)); }};
   FarmSettings settings_{home_, driver_, members_, folders_, links_};
   SyncRecovery recovery_{scheduler_, driver_, folders_};
-  ClientRequests clients_{home_, loop_, driver_, members_, folders_};
+  UnsetOwners owners_{scheduler_, driver_, folders_};
+  PathInspector inspector_{scheduler_, driver_, members_, folders_, owners_};
+  Explainer explainer_{home_, loop_, members_, folders_, links_, inspector_};
+  ClientRequests clients_{home_, loop_, driver_, members_, folders_, explainer_};
   BarrierRequests barriers_{driver_, members_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
@@ -94,7 +98,6 @@ class Daemon final : private ControlHandler {
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
   DiskGauge disks_{scheduler_, folders_};
-  UnsetOwners owners_{scheduler_, driver_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_, activity_, owners_};
   ServerWatch watch_{driver_, folders_, links_, activity_, events_};
   std::unique_ptr<ControlServer> control_;
@@ -311,6 +314,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const PurgeRequest& r) { history_.purge(r, answer); },
       [&](const ApproveRequest& r) { history_.approve(r, answer); },
       [&](const WaitRequest& r) { clients_.wait(r, answer); },
+      [&](const ExplainRequest& r) { explainer_.handle(r, answer); },
       [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
       [&](const ConfigRequest& r) { settings_.handle(r, answer); },
       [&](const FolderAddRequest& r) { answer(folders_.add(r, [this] { settings_.update(); })); },

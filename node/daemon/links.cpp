@@ -69,6 +69,16 @@ void Links::send_report(Report report, std::vector<Latency> latencies) {
   }
 }
 
+bool Links::send_explain_message(const NodeId& peer, const ExplainMessage& message) {
+  return up_.contains(peer) &&
+         transport_->send(peer, Lane::control, encode_explain_message(message));
+}
+
+WallTime Links::changed_on(const NodeId& peer) const {
+  const auto ago_ms = (Clock::now() - changed_at(peer)) / std::chrono::milliseconds(1);
+  return {current_time().wall_ms - static_cast<std::uint64_t>(ago_ms)};
+}
+
 void Links::take_report(const NodeId& peer, BytesView message) {
   auto report = decode_report(message);
   if (!report) return spdlog::debug("{} sent a malformed report", members_.name_of(peer));
@@ -167,6 +177,10 @@ void Links::flush(bool urgent) {
 
 void Links::received(const NodeId& peer, Lane lane, SharedBytes message) {
   if (is_report(message)) return take_report(peer, message);
+  if (is_explain_message(message)) {
+    if (const auto decoded = decode_explain_message(message)) on_explain_message(peer, *decoded);
+    return;
+  }
   if (driver_.stalled()) bytes_while_stalled_ += message.size() + sizeof(Event);
   if (lane != Lane::small) return driver_.post(Received{peer, std::move(message)});
   inbox_bytes_ += message.size();

@@ -2,6 +2,7 @@
 #include "node/daemon/admissions.h"
 #include "node/link/transport.h"
 #include "node/loop/loop.h"
+#include "protocol/control/explain.h"
 #include "protocol/control/report.h"
 
 namespace syncline {
@@ -16,6 +17,7 @@ class Links final : private TransportHandler {
   const Transport& transport() const { return *transport_; }
   // Returns when the link last came up or went down, or else when the node started.
   Clock::time_point changed_at(const NodeId& peer) const;
+  WallTime changed_on(const NodeId& peer) const;      // the same by the wall clock
   std::uint64_t changes() const { return changes_; }  // counts links that came up or went down
   // Returns why the last link or the last attempt has failed, or "".
   std::string failure(const NodeId& peer) const;
@@ -58,6 +60,11 @@ class Links final : private TransportHandler {
   WallTime clock_of(const NodeId& peer) const;
   // Returns the latencies that peers have reported since the last call.
   std::vector<Latency> take_latencies() { return std::exchange(latencies_, {}); }
+
+  // Returns false without a link.
+  bool send_explain_message(const NodeId& peer, const ExplainMessage& message);
+  // Called within receive(). Must be set before that.
+  std::function<void(const NodeId& peer, const ExplainMessage& message)> on_explain_message;
 
  private:
   struct Knocking {

@@ -8,6 +8,8 @@
 
 namespace syncline {
 
+constexpr std::chrono::seconds kLongWait{60};  // most uploads take less
+
 static std::uint64_t seconds_since(Clock::time_point time) {
   return static_cast<std::uint64_t>((Clock::now() - time) / std::chrono::seconds(1));
 }
@@ -208,6 +210,12 @@ void StatusReporter::add_problems(StatusReply& s, const std::vector<std::string>
     add(name, "", warning->second, s.now);
     if (auto closed = owners_.closed_directories(f->id()))
       add(name, std::move(closed->path), std::move(closed->text), s.now);
+    for (Intake::LongWait& wait : f->runner->long_waits(Clock::now() - kLongWait))
+      add(name, std::move(wait.path),
+          wait.is_open
+              ? "it has been open for writing for over a minute, and is synced when it is closed"
+              : "it changed over a minute ago, and this server is too busy to read it",
+          WallTime{(s.now.ms / 1000 - seconds_since(wait.since)) * 1000});
     for (const std::string& path : f->runner->elsewhere())
       add(name, path, "it is on another file system: nothing in it is synced", s.now);
   }

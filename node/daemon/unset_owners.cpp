@@ -159,6 +159,14 @@ void UnsetOwners::store(FolderId folder, Remedies unset) {
   driver_.post(Tick{});
 }
 
+std::optional<std::string> UnsetOwners::unset_user(FolderId folder, const PathEntry& entry) const {
+  const auto state = states_.find(folder);
+  const auto ownership = ownership_of(entry);
+  if (state == states_.end() || !ownership || !state->second.unset.contains(*ownership))
+    return std::nullopt;
+  return ownership->user;
+}
+
 std::optional<UnsetOwners::Problem> UnsetOwners::closed_directories(FolderId folder) const {
   const auto state = states_.find(folder);
   if (state == states_.end() || state->second.survey.closed == 0) return std::nullopt;

@@ -22,6 +22,8 @@ class UnsetOwners final : private IndexListener {
   };
   // Returns the first directory to which its user cannot write, and a line about all of them.
   std::optional<Problem> closed_directories(FolderId folder) const;
+  // Returns the user who should own the entry, if this node could not set that owner.
+  std::optional<std::string> unset_user(FolderId folder, const PathEntry& entry) const;
 
  private:
   struct State {

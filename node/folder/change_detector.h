@@ -84,6 +84,10 @@ class ChangeDetector {
   const std::vector<std::string>& elsewhere() const { return exclusions_.mounts(); }
   // Returns why some changes are found by scans only; empty if none are.
   std::string watch_problem() const;
+  // See Intake::long_waits().
+  std::vector<Intake::LongWait> long_waits(Clock::time_point before) const {
+    return looks_.intake().long_waits(before);
+  }
   // See IgnoreFollower::problem().
   const std::string& ignore_problem() const { return ignore_file_.problem(); }
   // True if a change on the disk may not have been told yet. Hurries the looks and scans for it.

@@ -66,6 +66,7 @@ class LookQueue {
   // this machine is too busy or the file keeps changing. Ends the back-off of such files.
   bool overdue();
   bool is_deferred(const std::string& path) const { return intake_.is_deferred(path); }
+  const Intake& intake() const { return intake_; }
   const RunningLooks& running() const { return running_; }
   // Returns the number of looks from scans that wait or are running.
   std::size_t scan_backlog() const { return scan_looks_.size() + scan_looks_running_; }

@@ -138,6 +138,17 @@ HistorySummary Replica::history_summary(FolderId folder) const {
   return history ? history->summary() : HistorySummary{};
 }
 
+PathView Replica::explain(FolderId folder, const std::string& path, Now now) {
+  core::Tree* tree = at(now).tree(folder);
+  if (!tree) return {PathReason::no_folder};
+  const core::Gossip& gossip = core_->gossip;
+  if (const auto wrong = gossip.clock.problem(); !wrong.empty())
+    return {PathReason::wrong_clock, std::string(wrong)};
+  PathView view = tree->explain(path);
+  if (is_settled(view.reason) && gossip.clock.refuses_any()) view.detail = gossip.problems.text("");
+  return view;
+}
+
 std::vector<HeldView> Replica::held(FolderId folder, std::size_t limit) const {
   std::vector<HeldView> views;
   for (const std::string& path : core_->env.index.held(folder, "", limit))

@@ -91,6 +91,8 @@ class Replica {
   Status approve(FolderId folder, const NodeId& writer, Now now);
   HistorySummary history_summary(FolderId folder) const;
 
+  // Says why the path is as it is, as far as looks have told. Changes nothing.
+  PathView explain(FolderId folder, const std::string& path, Now now);
   // Returns at most `limit` held paths, in preorder.
   std::vector<HeldView> held(FolderId folder, std::size_t limit) const;
   // Discards the local changes at and below `path` ("": everywhere) in a receive-only folder.

@@ -26,7 +26,7 @@ bool page_may_ask(const ControlRequest& request) {
            rewind->as.empty() && !rewind->remove_new;
   }
   static constexpr std::string_view kAllowed[] = {"status",  "events",  "conflicts", "drop",
-                                                  "history", "deleted", "approve"};
+                                                  "history", "deleted", "approve",   "explain"};
   return std::ranges::count(kAllowed, request_name(request)) > 0;
 }
 

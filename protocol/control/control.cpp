@@ -18,7 +18,7 @@ std::string_view request_name(const ControlRequest& request) {
       "resume",        "leave",          "evict",         "address", "verify",  "folder_add",
       "folder_remove", "folder_pause",   "folder_resume", "history", "rewind",  "purge",
       "approve",       "folder_preview", "events",        "ui",      "deleted", "keys",
-      "key_issue",     "key_revoke",     "begin"};
+      "key_issue",     "key_revoke",     "begin",         "explain"};
   return words[request.index()];
 }
 
@@ -195,6 +195,7 @@ template Result<FolderReply> decode_reply(std::string_view);
 template Result<HistoryReply> decode_reply(std::string_view);
 template Result<RewindReply> decode_reply(std::string_view);
 template Result<DeletedReply> decode_reply(std::string_view);
+template Result<ExplainReply> decode_reply(std::string_view);
 template Result<OrderReply> decode_reply(std::string_view);
 
 std::string json_text(const std::vector<DeletedEntry>& files) {

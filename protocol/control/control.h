@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/control/explain.h"
 #include "protocol/control/keys.h"
 #include "protocol/control/monitoring.h"
 #include "protocol/control/preview.h"
@@ -156,6 +157,7 @@ struct WaitReply {
   bool done = false;  // false after a timeout, or if the wait can no longer succeed
   std::vector<std::string> have, lacking, absent;  // names; absent: down, cut off or catching up
   std::vector<std::string> never{};                // those of `absent` that cannot hold the path
+  std::vector<std::string> reasons{};              // after a timeout: see open_reasons()
   bool operator==(const WaitReply&) const = default;
 };
 // Waits until other nodes have a path. Fails with Error::not_found if this node does not have it.
@@ -321,20 +323,19 @@ struct FolderResumeRequest {
   bool operator==(const FolderResumeRequest&) const = default;
 };
 
-using ControlRequest =
-    std::variant<StatusRequest, ConfigRequest, ReadyRequest, MembersRequest, InviteRequest,
-                 ConflictsRequest, ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest,
-                 WaitRequest, RevertRequest, DrainRequest, ResumeRequest, LeaveRequest,
-                 EvictRequest, AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
-                 FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
-                 PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
-                 DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BeginRequest>;
+using ControlRequest = std::variant<
+    StatusRequest, ConfigRequest, ReadyRequest, MembersRequest, InviteRequest, ConflictsRequest,
+    ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest, RevertRequest,
+    DrainRequest, ResumeRequest, LeaveRequest, EvictRequest, AddressRequest, VerifyRequest,
+    FolderAddRequest, FolderRemoveRequest, FolderPauseRequest, FolderResumeRequest, HistoryRequest,
+    RewindRequest, PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
+    DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BeginRequest, ExplainRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
                  RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply,
-                 KeysReply, KeyReply>;
+                 KeysReply, KeyReply, ExplainReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

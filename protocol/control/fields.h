@@ -249,6 +249,26 @@ void fields(Io& io, T& v) {
   io("done", v.done), io("have", v.have, limits::members),
       io("lacking", v.lacking, limits::members);
   io("absent", v.absent, limits::members), io("never", v.never, limits::members);
+  io("reasons", v.reasons, limits::members);
+}
+
+template <class Io, json::Is<ExplainRequest> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
+}
+template <class Io, json::Is<ShownVersion> T>
+void fields(Io& io, T& v) {
+  io("kind", v.kind), io("size", v.size), io("writer", v.writer), io("time", v.time);
+}
+template <class Io, json::Is<ServerExplanation> T>
+void fields(Io& io, T& v) {
+  io("server", v.server), io("reason", v.reason), io("text", v.text);
+  io("advice", v.advice, 8 * limits::control_path_bytes), io("since", v.since),
+      io("version", v.version);
+}
+template <class Io, json::Is<ExplainReply> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder), io("path", v.path), io("servers", v.servers, limits::members);
 }
 
 template <class Io, class T>

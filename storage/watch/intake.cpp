@@ -249,7 +249,24 @@ void Intake::on_event(const WatchEvent& event, TimePoint now) {
 void Intake::again(const Look& look, TimePoint now) {
   auto delay = delays_.busy_first;
   for (std::uint32_t i = 0; i < look.attempts && delay < delays_.busy_max; ++i) delay *= 2;
-  if (Look* waiting = merge(look, now + std::min(delay, delays_.busy_max))) ++waiting->attempts;
+  Look* waiting = merge(look, now + std::min(delay, delays_.busy_max));
+  if (waiting && waiting->attempts++ == 0) waiting->busy_since = now;
+}
+
+std::vector<Intake::LongWait> Intake::long_waits(TimePoint before) const {
+  constexpr std::size_t kInspectedMax = 1024;  // `status` asks every second
+  constexpr std::size_t kListedMax = 8;
+  std::vector<LongWait> waits;
+  std::size_t inspected = 0;
+  for (const Slot& slot : schedule_) {
+    if (++inspected > kInspectedMax || waits.size() == kListedMax) break;
+    const Look& look = entries_.at(*slot.path).look;
+    if (look.attempts > 0 && look.busy_since <= before)
+      waits.push_back({*slot.path, look.busy_since, true});
+    else if (slot.due <= before)
+      waits.push_back({*slot.path, slot.due, false});
+  }
+  return waits;
 }
 
 void Intake::put_back_as_slow(const Look& look, TimePoint now) {
@@ -270,6 +287,7 @@ Look* Intake::merge(const Look& look, TimePoint due) {
   waiting->directory = look.directory;
   waiting->moved_from = look.moved_from;
   waiting->attempts = look.attempts;
+  waiting->busy_since = look.busy_since;
   return waiting;
 }
 

@@ -73,6 +73,14 @@ class Intake {
   // Returns since when the oldest slow look has been waiting.
   std::optional<TimePoint> slow_since() const;
 
+  struct LongWait {
+    std::string path;
+    TimePoint since;
+    bool is_open = false;  // else the look is overdue
+  };
+  // Returns a few of the paths that have been open or due since `before`.
+  std::vector<LongWait> long_waits(TimePoint before) const;
+
   // Sets whether File::open_for_writing() can answer in this folder. The default is true.
   void set_lease_known(bool known) { lease_known_ = known; }
   std::size_t waiting() const { return entries_.size(); }

@@ -1,4 +1,5 @@
 #pragma once
+#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -21,6 +22,7 @@ struct Look {
   std::string moved_from;        // The path before a rename; empty if unknown.
   std::string reason;            // Why a subtree is scanned, for `status`.
   std::uint32_t attempts = 0;    // Looks in a row that found the file busy (Intake::again).
+  std::chrono::steady_clock::time_point busy_since{};  // The first of those looks.
 };
 
 }  // namespace syncline

@@ -20,6 +20,11 @@ bool run_control(BytesView input) {
     require(decode_report(encode_report(*report)) == report, "a report survives the wire");
     return true;
   }
+  if (const auto message = decode_explain_message(input)) {
+    require(decode_explain_message(encode_explain_message(*message)) == message,
+            "an explanation survives the wire");
+    return true;
+  }
   return decode_request(input) || parse_wait(input) || decode_reply<StatusReply>(input) ||
          decode_reply<ConflictsReply>(input) || parse_iso8601(input);
 }
@@ -35,6 +40,8 @@ Seeds control_seeds() {
           "2026-01-31T19:00:00.000Z",
           encode_report(
               {"stopped", "why", "1.0", {1, 2}, 3, {4, 5, 6}, 7, {{"f", "p", "x", {8}}}, {{9, 1}}}),
+          encode_explain_message(ExplainQuery{1, 1, "d/f"}),
+          encode_explain_message(ExplainAnswer{1, {PathReason::transfer, "5 % done", {2}}}),
           encode_reply(ControlReply(status)),
           encode_reply(ControlReply(conflicts))};
 }

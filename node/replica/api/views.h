@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "protocol/messages.h"
+#include "protocol/path_reason.h"
 #include "storage/index/index.h"
 
 namespace syncline {
@@ -70,6 +71,14 @@ struct ProblemView {
   std::string path;  // empty: the problem concerns the whole node
   std::string text;
   std::uint64_t since_wall_ms = 0;
+};
+
+// Why a path is as it is on this node.
+struct PathView {
+  PathReason reason = PathReason::unknown;
+  // One line, or "". With a settled reason: why this node refuses some peer's records.
+  std::string detail{};
+  std::uint64_t since_wall_ms = 0;  // 0: unknown
 };
 
 // A path that differs from the cluster because of the folder's mode.

@@ -26,6 +26,11 @@ std::string_view Problems::text(const std::string& path) const {
   return it == listed_.end() ? std::string_view() : it->second.text;
 }
 
+std::uint64_t Problems::since_ms(const std::string& path) const {
+  const auto it = listed_.find(path);
+  return it == listed_.end() ? 0 : it->second.since_wall_ms;
+}
+
 void Problems::append_to(std::vector<ProblemView>& views) const {
   for (const auto& [path, view] : listed_) views.push_back(view);
 }

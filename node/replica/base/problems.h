@@ -19,6 +19,8 @@ class Problems {
   void clear(const std::string& path);
   // Returns "" if the path has no problem.
   std::string_view text(const std::string& path) const;
+  // Returns the wall-clock time of the path's report, or 0.
+  std::uint64_t since_ms(const std::string& path) const;
   void append_to(std::vector<ProblemView>& views) const;
   // Clears the problems of paths that nobody will look at any more.
   void clear_ignored(const IgnoreRules& rules);
@@ -44,6 +46,7 @@ class Problems {
   void report_sourceless(const std::string& path);
   // Says of such a path whether every linked peer has denied having the bytes. Ignores other paths.
   void set_denied(const std::string& path, bool denied);
+  bool is_sourceless(const std::string& path) const { return sourceless_.contains(path); }
   bool is_denied(const std::string& path) const;
   // True if a linked peer may have the bytes of a path that is stuck without them.
   bool may_find_source() const;

@@ -174,12 +174,13 @@ std::optional<NodeId> Barriers::advance_peers(Barrier& barrier) {
   return awaited;
 }
 
-Obstacle Barriers::advance_disk(Barrier& barrier) {
+// Returns the worst obstacle, and its tree if there is one.
+std::pair<Obstacle, Tree*> Barriers::advance_disk(Barrier& barrier) {
   if (!barrier.upto) barrier.upto = env_.last_change;
-  Obstacle worst;
+  std::pair<Obstacle, Tree*> worst{};
   for (auto& [id, tree] : trees_) {
     const Obstacle found = tree.changes().unapplied(barrier.role, *barrier.upto);
-    if (found.kind > worst.kind && !tree.folder().stopped()) worst = found;
+    if (found.kind > worst.first.kind && !tree.folder().stopped()) worst = {found, &tree};
   }
   return worst;
 }
@@ -191,9 +192,10 @@ BarrierResult Barriers::time_out(const Barrier& barrier, std::string reason) con
           std::move(reason)};
 }
 
-static std::string describe(const Obstacle& obstacle) {
+static std::string describe(const Obstacle& obstacle, Tree& tree) {
   if (obstacle.path.empty()) return "many files are still on their way to this server";
-  return fmt::format("{} is still on its way to this server", obstacle.path);
+  const std::string path(obstacle.path);
+  return fmt::format("{} is not here yet: {}", path, text_of(tree.explain(path).reason).text);
 }
 
 // Returns nullopt while the barrier has to wait.
@@ -207,11 +209,11 @@ std::optional<BarrierResult> Barriers::advance(Barrier& barrier) {
     if (!is_late) return std::nullopt;
     return time_out(barrier, "the changes of " + name_of(*peer) + " have not arrived yet");
   }
-  const Obstacle obstacle = advance_disk(barrier);
+  const auto [obstacle, tree] = advance_disk(barrier);
   if (obstacle.kind == Obstacle::Kind::awaited)
-    return is_late ? std::optional(time_out(barrier, describe(obstacle))) : std::nullopt;
+    return is_late ? std::optional(time_out(barrier, describe(obstacle, *tree))) : std::nullopt;
   if (obstacle.kind == Obstacle::Kind::overdue)
-    return BarrierResult{BarrierOutcome::stale, describe(obstacle)};
+    return BarrierResult{BarrierOutcome::stale, describe(obstacle, *tree)};
   const std::string& reason = barrier.breach.empty() ? barrier.doubt : barrier.breach;
   return BarrierResult{reason.empty() ? BarrierOutcome::current : BarrierOutcome::stale, reason};
 }

@@ -76,7 +76,7 @@ class Barriers {
   std::uint64_t safe_until_ms(const Barrier& barrier, const RecentClients::Upload& upload) const;
   bool holds(const Dot& position) const;
   std::optional<NodeId> advance_peers(Barrier& barrier);
-  Obstacle advance_disk(Barrier& barrier);
+  std::pair<Obstacle, Tree*> advance_disk(Barrier& barrier);
   std::optional<BarrierResult> advance(Barrier& barrier);
   BarrierResult time_out(const Barrier& barrier, std::string reason) const;
   std::string name_of(const NodeId& node) const;

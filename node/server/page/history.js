@@ -42,10 +42,23 @@ function versionRow(place, version) {
       : version.kind !== "deleted" && (version.restorable ? restore() : pill("calm", "not kept")));
 }
 
+function explanationRow({server, reason, text, advice, since}) {
+  const settled = ["synced", "deleted", "unknown"].includes(reason);
+  return el("li.line.explanation", pill(settled ? "calm" : "warn", server),
+    el("div.grow", text, since && `, since ${moment(since)}`,
+       advice && !settled && el("p.quiet", advice)));
+}
+
+async function showExplanation(place) {
+  const rows = await ask("explain", place).then(({servers}) => servers.map(explanationRow), () => []);
+  if (shownPlace === place) show("explanation", rows);
+}
+
 // `place` is {folder, path}, and `path_hex` for a name that is not UTF-8.
 let shownPlace;
 async function showVersions(place) {
   shownPlace = place;
+  showExplanation(place);
   const note = (text) => el("li.quiet", text);
   const rows = await ask("history", place).then(({versions, absent, more}) => [
     ...versions.map((version) => versionRow(place, version)),

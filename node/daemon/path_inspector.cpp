@@ -1,0 +1,98 @@
+#include "node/daemon/path_inspector.h"
+
+#include "node/replica/base/entries.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::size_t kMaxInspections = 64;  // beyond that, the replica's answer has to do
+
+// What the disk has that the index does not know.
+struct DiskNews {
+  PathReason reason = PathReason::not_read_yet;
+  std::string detail{};
+  WallTime since{};
+};
+
+// Runs on a worker. Returns nullopt if the disk is as `known`.
+std::optional<DiskNews> compare_with_disk(FileSystem& disk, const std::string& path,
+                                          const DiskState& known, bool is_pending) {
+  const auto stat = disk.stat(path);
+  if (!stat && stat.error().code == Error::Code::not_found)
+    return known.present() ? std::optional(DiskNews{}) : std::nullopt;
+  if (!stat) return DiskNews{PathReason::unreadable, stat.error().message};
+  if (stat->type != FileType::file)
+    return known.present() ? std::nullopt : std::optional(DiskNews{});
+  const bool is_known = known.present() && known.print.fits(stat->print);
+  if (is_known && !is_pending) return std::nullopt;
+  const auto file = disk.open(path);
+  if (!file) return DiskNews{PathReason::unreadable, file.error().message};
+  const WallTime changed{
+      static_cast<std::uint64_t>(std::max<std::int64_t>(stat->print.ctime_ns, 0)) / 1'000'000};
+  if ((*file)->guard(File::Purpose::read) == true)
+    return DiskNews{PathReason::open_for_writing, "", changed};
+  return is_known ? std::nullopt : std::optional(DiskNews{PathReason::not_read_yet, "", changed});
+}
+
+// An open file explains a failed apply, too. Any other news only counts where all seemed done.
+void add_disk_news(PathFinding& finding, DiskNews news) {
+  const bool is_obstacle = finding.reason == PathReason::retrying ||
+                           finding.reason == PathReason::stuck ||
+                           finding.reason == PathReason::unreadable;
+  if (!is_settled(finding.reason) && !(is_obstacle && news.reason == PathReason::open_for_writing))
+    return;
+  finding.reason = news.reason;
+  finding.detail = std::move(news.detail);
+  finding.since = news.since;
+}
+
+}  // namespace
+
+PathFinding PathInspector::ask_replica(FolderId folder, const std::string& path) const {
+  PathView view = driver_.replica().explain(folder, path, current_time());
+  PathFinding finding{view.reason, std::move(view.detail), WallTime{view.since_wall_ms}};
+  const PathEntry entry = driver_.index().get(folder, path).value_or(PathEntry{});
+  if (entry.live) finding.latest = origin_of(*entry.live).hlc;
+  if (core::shows_version(entry)) {
+    const Origin origin = origin_of(*entry.disk);
+    const Content& content = entry.disk->state.content;
+    finding.shown = {content.kind, content.size,
+                     members_.name_of(driver_.replica().node_of(origin.dot.actor)),
+                     WallTime{origin.hlc.ms()}};
+  }
+  if (const LocalFolder* local = folders_.find(folder))
+    finding.local_path = local->path() + "/" + path;
+  if (const auto user = owners_.unset_user(folder, entry); user && is_settled(finding.reason)) {
+    finding.reason = PathReason::unknown_owner;
+    finding.detail = *user;
+  }
+  if (!driver_.problem().empty()) {
+    finding.reason = PathReason::folder_stopped;
+    finding.detail = driver_.problem();
+  }
+  return finding;
+}
+
+void PathInspector::inspect(FolderId folder, const std::string& path,
+                            std::function<void(PathFinding)> done) {
+  const FolderRunner* runner = folders_.runner(folder);
+  const auto open = runner ? runner->open() : nullptr;
+  if (!open || running_ >= kMaxInspections) return done(ask_replica(folder, path));
+  const PathEntry entry = driver_.index().get(folder, path).value_or(PathEntry{});
+  const auto work = [open, path, known = core::disk_state(entry), is_pending = entry.pending()] {
+    return compare_with_disk(*open->fs, path, known, is_pending);
+  };
+  ++running_;
+  scheduler_.run("", WorkScheduler::Queue::first, work,
+                 [this, folder, path, done = std::move(done)](std::optional<DiskNews> news) {
+                   --running_;
+                   PathFinding finding = ask_replica(folder, path);
+                   if (news) add_disk_news(finding, *std::move(news));
+                   const FolderRunner* now = folders_.runner(folder);
+                   if (now && finding.reason == PathReason::not_read_yet)
+                     finding.detail = now->watch_problem();
+                   done(std::move(finding));
+                 });
+}
+
+}  // namespace syncline

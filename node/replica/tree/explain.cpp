@@ -1,0 +1,74 @@
+// Works out on request why a path is as it is, from the index and the queues. Changes nothing.
+#include <fmt/format.h>
+
+#include "node/replica/tree/tree.h"
+
+namespace syncline::core {
+
+static PathReason reason_of_hold(const FolderScope& folder, const PathEntry& entry) {
+  if (entry.held == Held::ignored) return PathReason::ignored;
+  if (entry.held == Held::kept) return PathReason::directory_not_empty;
+  if (entry.held == Held::unpublished) return PathReason::receive_only;
+  if (folder.policy.send_only()) return PathReason::send_only;
+  if (folder.policy.may_wait_for_room(entry)) return PathReason::min_free_space;
+  return folder.policy.braked.empty() && folder.policy.receive_only() ? PathReason::receive_only
+                                                                      : PathReason::mass_change;
+}
+
+static PathReason reason_of_stuck(const Problems& problems, const std::string& path) {
+  if (problems.lacks_space(path)) return PathReason::disk_full;
+  if (problems.is_unholdable(path)) return PathReason::cannot_hold;
+  return problems.is_sourceless(path) ? PathReason::no_source : PathReason::stuck;
+}
+
+PathView Tree::explain_task(const Task& task) const {
+  std::vector<TransferView> transfers;
+  contents_.fetcher.append_to(transfers);
+  const auto transfer = std::ranges::find(transfers, task.target.path, &TransferView::path);
+  if (transfer != transfers.end() && transfer->size > 0)
+    return {PathReason::transfer, fmt::format("{} % done", transfer->done * 100 / transfer->size)};
+  if (contents_.fetcher.find(task.target.content.hash)) return {PathReason::transfer};
+  return {task.intent && !task.applying ? PathReason::disk_sync : PathReason::applying};
+}
+
+PathView Tree::explain_pending(const std::string& path) {
+  const Problems& problems = folder_.problems;
+  if (problems.is_stuck(path)) {
+    const PathReason reason = reason_of_stuck(problems, path);
+    const bool has_detail = reason == PathReason::cannot_hold || reason == PathReason::stuck;
+    return {reason, has_detail ? std::string(problems.text(path)) : "", problems.since_ms(path)};
+  }
+  const auto task = tasks_.find(path);
+  PathView view{PathReason::queued};
+  if (task != tasks_.end())
+    view = explain_task(task->second);
+  else if (!folder_.scanned)
+    view = {PathReason::first_scan};
+  else if (applier_.renames.covers(path))
+    view = {PathReason::rename};
+  else if (applier_.retries.is_backing_off(path))
+    view = {PathReason::retrying, std::string(problems.text(path))};
+  const std::uint64_t since_ms =
+      task != tasks_.end() ? task->second.since_ms : applier_.retries.since_ms(path, kNever);
+  const Now& now = folder_.env.now;
+  view.since_wall_ms = since_ms <= now.mono_ms ? now.wall_ms - (now.mono_ms - since_ms)
+                                               : folder_.peek(path).live->hlc.ms();
+  return view;
+}
+
+PathView Tree::explain(const std::string& path) {
+  const PathEntry entry = folder_.get(path);
+  if (folder_.paused) return {PathReason::folder_paused};
+  if (folder_.stopped()) return {PathReason::folder_stopped, folder_.stop_reason};
+  if (entry.held != Held::no) return {reason_of_hold(folder_, entry)};
+  if (folder_.policy.ignores(path, exists(entry) ? live_kind(entry) : Kind::file))
+    return {PathReason::ignored};
+  if (observer_.is_publishing(path)) return {PathReason::making_delta};
+  if (entry.pending()) return explain_pending(path);
+  if (const std::string_view problem = folder_.problems.text(path); !problem.empty())
+    return {PathReason::unreadable, std::string(problem), folder_.problems.since_ms(path)};
+  if (has_tombstone(entry)) return {PathReason::deleted, "", entry.live->hlc.ms()};
+  return {exists(entry) ? PathReason::synced : PathReason::unknown};
+}
+
+}  // namespace syncline::core
