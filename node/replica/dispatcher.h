@@ -33,7 +33,7 @@ class Replica::Dispatcher {
   core::Drain drain{env, ledger, gossip, trees};
   core::RecentClients clients{env};
   core::Positions positions{env, ledger, gossip, trees, lookups, clients};
-  core::Barriers barriers{env, ledger.members, gossip, trees, health, clients};
+  core::Barriers barriers{env, ledger.members, gossip, trees, health, lookups, clients};
 
   // See the methods of Replica with these names.
   void step(const Event& event, Now now, bool more);

@@ -38,6 +38,7 @@ void Intake::clear() {
   entries_.clear();
   schedule_.clear();
   slow_.clear();
+  expedited_.clear();
   deferred_.clear();
   collapsed_.reset();
 }
@@ -49,7 +50,7 @@ bool Intake::covered(std::string_view path) const {
 void Intake::reschedule(Entries::value_type& item, TimePoint due) {
   Entry& entry = item.second;
   const Slot old{entry.due, entry.order, &item.first};
-  if (entry.order != 0 && schedule_.erase(old) == 0) slow_.erase(old);
+  if (entry.order != 0 && schedule_.erase(old) == 0 && slow_.erase(old) == 0) expedited_.erase(old);
   entry.due = due;
   entry.order = ++last_order_;
   schedule_.insert({due, entry.order, &item.first});
@@ -179,11 +180,12 @@ bool Intake::expedite(const std::string& path, TimePoint now, bool even_slow) {
   const auto found = entries_.find(path);
   if (found == entries_.end()) return false;
   Entry& entry = found->second;
-  if (entry.due <= now && !(even_slow && slow_.contains({entry.due, entry.order, &found->first})))
-    return false;
+  const Slot old{entry.due, entry.order, &found->first};
+  if (schedule_.erase(old) == 0 && (!even_slow || slow_.erase(old) == 0)) return false;
+  entry.due = std::min(entry.due, now);
   entry.lazy_since.reset();
   deferred_.erase(path);
-  reschedule(*found, now);
+  expedited_.insert({entry.due, entry.order, old.path});
   return true;
 }
 
@@ -304,6 +306,7 @@ Look Intake::take_first(std::set<Slot>& slots) {
 
 std::vector<Look> Intake::take(TimePoint now, std::size_t max) {
   std::vector<Look> out;
+  while (out.size() < max && !expedited_.empty()) out.push_back(take_first(expedited_));
   while (out.size() < max && !schedule_.empty() && schedule_.begin()->due <= now)
     out.push_back(take_first(schedule_));
   return out;
@@ -314,6 +317,7 @@ std::optional<Look> Intake::take_slow() {
 }
 
 std::optional<Intake::TimePoint> Intake::next_deadline() const {
+  if (!expedited_.empty()) return expedited_.begin()->due;
   return schedule_.empty() ? std::nullopt : std::optional(schedule_.begin()->due);
 }
 

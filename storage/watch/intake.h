@@ -59,8 +59,8 @@ class Intake {
   // Makes all deferred looks due and defers none for a minute, for a drain. Returns true until
   // was_read() has reported each of them, or the minute is over.
   bool hurry(TimePoint now);
-  // Makes the path's look due at once, if it waits for its time. With `even_slow` also if it waits
-  // for take_slow(). Returns whether it has changed anything.
+  // Makes the path's look due at once, and lets it pass those that are not expedited. Leaves a look
+  // that waits for take_slow() alone, unless `even_slow`. Returns whether it has changed anything.
   bool expedite(const std::string& path, TimePoint now, bool even_slow);
   // Returns whether a look at the path, or a scan that stands for it, is waiting.
   bool contains(const std::string& path) const { return entries_.contains(path) || covered(path); }
@@ -122,7 +122,7 @@ class Intake {
   bool lease_known_ = true;
   std::uint64_t last_order_ = 0;
   Entries entries_;
-  std::set<Slot> schedule_, slow_;  // each entry is in one of them
+  std::set<Slot> schedule_, slow_, expedited_;  // each entry is in one of them
   ReadBackoff backoff_;
   std::set<std::string> deferred_;  // keys of entries_
   std::set<std::string> hurried_;   // deferred when hurry() came, and not read yet

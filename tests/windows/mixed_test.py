@@ -2,6 +2,7 @@
 import os
 import shutil
 import time
+import urllib.request
 
 import wine
 import e2e_case
@@ -126,6 +127,19 @@ class Mixed(e2e_case.ClusterTest):
         self.expected["slow"] = tree.digest(b"half and half")
         self.settle()
 
+    def test_a_barrier_sees_a_close_that_windows_does_not_report(self):
+        def ask():
+            url = f"http://127.0.0.1:{self.linux.http_port}/v1/barrier"
+            with urllib.request.urlopen(url, timeout=wine.PATIENCE) as answer:
+                return answer.headers["Syncline-Barrier"] == "current"
+
+        self.app("create", "chunk")
+        self.app("append", "chunk", "first", 1)
+        wine.wait_until(lambda: "open for writing" in self.linux.command("explain", "chunk"), "the file is seen")
+        self.app("close", "chunk")
+        wine.wait_until(ask, "a barrier succeeds")
+        self.assertEqual(b"first", (self.linux.folder / "chunk").read_bytes())
+
     def test_a_conflict_keeps_both_versions(self):
         self.on_linux("page", b"first")
         self.settle()
@@ -175,6 +189,7 @@ class Mixed(e2e_case.ClusterTest):
         for path in odd:
             for node in self.farm.nodes:
                 self.status_line(node, path)
+            self.assertIn("cannot hold", self.linux.command("explain", path))
         self.windows.kill9()  # the scan at the start must not take them for deleted
         self.restart(self.windows)
         self.on_windows("later", "1")

@@ -77,6 +77,10 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     return false;
   }
   if (exists(entry) ? awaits_directory(path) : defers_deletion(entry)) return true;
+  if (yields_to_uploads(entry)) {
+    applier_.backlog.request_pass();
+    return false;
+  }
   if (!has_capacity(path, payload.size())) {
     applier_.backlog.defer_for_room();
     return false;
@@ -131,6 +135,13 @@ bool Scheduler::awaits_directory(const std::string& path) {
     if (is_on_disk(directory)) break;
   }
   return false;
+}
+
+// The thousands of changes of a `chmod -R` must not take the tasks that sessions and uploads need.
+bool Scheduler::yields_to_uploads(const PathEntry& entry) const {
+  return !budget_.has_room_for_backlog() && entry.live->revision &&
+         same_bytes(disk_state(entry).content, entry.live->content) &&
+         !folder_.urgent.contains(entry.live->path);
 }
 
 bool Scheduler::has_capacity(const std::string& path, std::size_t bytes) const {

@@ -144,6 +144,11 @@ std::string Barriers::lost_upload(const Barrier& barrier) const {
   return {};
 }
 
+std::string Barriers::describe(const NodeId& node, const Asked& asked) const {
+  if (!asked.position) return name_of(node) + " does not answer in time";
+  return "the latest changes of " + name_of(node) + " have not arrived yet";
+}
+
 bool Barriers::holds(const Dot& position) const {
   return position.seq == 0 || env_.index.vector().covers(position);
 }
@@ -166,7 +171,7 @@ std::optional<NodeId> Barriers::advance_peers(Barrier& barrier) {
       asked.is_awaited = false;
     } else if (!took_upload && env_.now.mono_ms >= since_ms + patience_ms) {
       asked.is_awaited = false;
-      barrier.doubt = name_of(node) + " does not answer in time";
+      barrier.doubt = describe(node, asked);
     } else {
       awaited = node;
     }
@@ -192,7 +197,7 @@ BarrierResult Barriers::time_out(const Barrier& barrier, std::string reason) con
           std::move(reason)};
 }
 
-static std::string describe(const Obstacle& obstacle, Tree& tree) {
+static std::string describe_file(const Obstacle& obstacle, Tree& tree) {
   if (obstacle.path.empty()) return "many files are still on their way to this server";
   const std::string path(obstacle.path);
   return fmt::format("{} is not here yet: {}", path, text_of(tree.explain(path).reason).text);
@@ -207,18 +212,24 @@ std::optional<BarrierResult> Barriers::advance(Barrier& barrier) {
   const bool is_late = env_.now.mono_ms >= barrier.deadline_ms;
   if (const auto peer = advance_peers(barrier)) {
     if (!is_late) return std::nullopt;
-    return time_out(barrier, "the changes of " + name_of(*peer) + " have not arrived yet");
+    return time_out(barrier, describe(*peer, barrier.peers.at(*peer)));
   }
   const auto [obstacle, tree] = advance_disk(barrier);
   if (obstacle.kind == Obstacle::Kind::awaited)
-    return is_late ? std::optional(time_out(barrier, describe(obstacle, *tree))) : std::nullopt;
+    return is_late ? std::optional(time_out(barrier, describe_file(obstacle, *tree)))
+                   : std::nullopt;
   if (obstacle.kind == Obstacle::Kind::overdue)
-    return BarrierResult{BarrierOutcome::stale, describe(obstacle, *tree)};
+    return BarrierResult{BarrierOutcome::stale, describe_file(obstacle, *tree)};
   const std::string& reason = barrier.breach.empty() ? barrier.doubt : barrier.breach;
   return BarrierResult{reason.empty() ? BarrierOutcome::current : BarrierOutcome::stale, reason};
 }
 
 void Barriers::tick() {
+  for (auto& [id, tree] : trees_) {
+    if (barriers_.empty() || tree.folder().stopped()) continue;
+    for (std::string& path : tree.changes().take_failed_paths())
+      lookups_.ask_disk({id, std::move(path)}, 0);
+  }
   for (auto& [node, state] : states_) {
     if (!state.owed || !holds(*state.owed)) continue;
     state.owed.reset();

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "node/replica/health/health.h"
+#include "node/replica/queries/lookups.h"
 #include "node/replica/queries/recent_clients.h"
 
 namespace syncline::core {
@@ -20,12 +21,13 @@ inline constexpr std::uint64_t kUploadInDoubtMs = 30'000;
 class Barriers {
  public:
   Barriers(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees, const Health& health,
-           RecentClients& clients)
+           Lookups& lookups, RecentClients& clients)
       : env_(env),
         members_(members),
         gossip_(gossip),
         trees_(trees),
         health_(health),
+        lookups_(lookups),
         clients_(clients) {}
 
   std::uint64_t start(const Visit& visit);
@@ -79,6 +81,7 @@ class Barriers {
   std::pair<Obstacle, Tree*> advance_disk(Barrier& barrier);
   std::optional<BarrierResult> advance(Barrier& barrier);
   BarrierResult time_out(const Barrier& barrier, std::string reason) const;
+  std::string describe(const NodeId& node, const Asked& asked) const;
   std::string name_of(const NodeId& node) const;
 
   Env& env_;
@@ -86,6 +89,7 @@ class Barriers {
   Gossip& gossip_;
   Trees& trees_;
   const Health& health_;
+  Lookups& lookups_;
   RecentClients& clients_;
   std::map<std::uint64_t, Barrier> barriers_;
   std::map<std::uint64_t, std::size_t> waiting_by_client_;

@@ -4,7 +4,7 @@ namespace syncline::core {
 
 // After this many further looks, the Observer has its reasons not to publish what is there.
 constexpr unsigned kMaxLooksAtUnpublished = 4;
-constexpr std::size_t kUnpublishedLookedAtOnce = 8;
+constexpr std::size_t kLookedAtOnce = 8;
 
 OutstandingChanges::OutstandingChanges(FolderScope& folder, const Peers& peers, const Tasks& tasks,
                                        const Observer& observer, const Retries& retries)
@@ -60,14 +60,14 @@ void OutstandingChanges::on_entry(const std::string& path) {
 
   const bool is_behind = lacks_data(path);
   const PathEntry& entry = folder_.peek(path);
-  unapplied_.finish(path, [&](ChangeTicket, const Origin& version) {
-    return !is_behind || (shows_version(entry) && version <= origin_of(*entry.disk));
+  unapplied_.finish(path, [&](ChangeTicket, const Version& version) {
+    return !is_behind || (shows_version(entry) && version.origin <= origin_of(*entry.disk));
   });
   if (!is_behind || folder_.problems.is_stuck(path)) return;
   const Origin version = origin_of(*entry.live);
   const ChangeTicket last = unapplied_.last_ticket(path);
-  if (last == 0 || unapplied_.goal(last) != version)
-    add_change(unapplied_, folder_.env, path, entry.live->content.size, version);
+  if (last == 0 || unapplied_.goal(last).origin != version)
+    add_change(unapplied_, folder_.env, path, entry.live->content.size, Version{version});
 }
 
 // A deleted path that is not on disk may still appear: the task of an older version may be running.
@@ -97,7 +97,7 @@ void OutstandingChanges::tick() {
       !observer_.is_publishing())
     unpublished_.end_overflow();
   unapplied_.sweep([this](const auto& change) {
-    return !lacks_data(change.path) || is_hopeless(change.path, change.goal);
+    return !lacks_data(change.path) || is_hopeless(change.path, change.goal.origin);
   });
   if (unapplied_.has_overflowed() && folder_.counts().pending <= folder_.problems.stuck_count())
     unapplied_.end_overflow();
@@ -117,7 +117,7 @@ std::vector<std::string> OutstandingChanges::take_paths_to_look_at(ClientRole ro
   for (const ChangeSize size : kChangeSizes) {
     std::size_t count = 0;
     for (const auto& [ticket, change] : unpublished_.of(size)) {
-      if (!waits_for(role, size) || ticket > upto || ++count > kUnpublishedLookedAtOnce) break;
+      if (!waits_for(role, size) || ticket > upto || ++count > kLookedAtOnce) break;
       if (change.goal.is_looking || observer_.is_busy(change.path) ||
           ticket != unpublished_.first_ticket(change.path))
         continue;
@@ -130,9 +130,22 @@ std::vector<std::string> OutstandingChanges::take_paths_to_look_at(ClientRole ro
   return paths;
 }
 
+std::vector<std::string> OutstandingChanges::take_failed_paths() {
+  std::vector<std::string> paths;
+  std::size_t count = 0;
+  for (const auto& [ticket, change] : unapplied_.of(ChangeSize::small)) {
+    if (++count > kLookedAtOnce) break;
+    const unsigned failures = retries_.failures(change.path);
+    if (ticket != unapplied_.first_ticket(change.path) || observer_.is_busy(change.path)) continue;
+    if (std::exchange(unapplied_.goal(ticket).failures, failures) < failures)
+      paths.push_back(change.path);
+  }
+  return paths;
+}
+
 bool OutstandingChanges::awaits_bytes_from(const NodeId& writer) const {
   return std::ranges::any_of(unapplied_.of(ChangeSize::large), [&](const auto& item) {
-    return folder_.ledger.members.node_of(item.second.goal.dot.actor) == writer;
+    return folder_.ledger.members.node_of(item.second.goal.origin.dot.actor) == writer;
   });
 }
 

@@ -27,6 +27,9 @@ class OutstandingChanges {
   // Returns unpublished paths that need a look whose result is always reported. The Observer's own
   // repetition may wait behind a back-off, and reports nothing if the file is open again.
   std::vector<std::string> take_paths_to_look_at(ClientRole role, ChangeTicket upto);
+  // Likewise for small unapplied paths whose apply has failed. It is tried again after a look, and
+  // thousands of other looks may have been ordered first.
+  std::vector<std::string> take_failed_paths();
   // True if a large file of this writer has yet to arrive.
   bool awaits_bytes_from(const NodeId& writer) const;
 
@@ -35,6 +38,10 @@ class OutstandingChanges {
     Content content;
     unsigned looks = 0;  // ordered by take_paths_to_look_at()
     bool is_looking = false;
+  };
+  struct Version {
+    Origin origin;
+    unsigned failures = 0;  // of the path, at the last take_failed_paths()
   };
 
   bool is_in_index(const std::string& path, const Content& content) const;
@@ -47,7 +54,7 @@ class OutstandingChanges {
   const Observer& observer_;
   const Retries& retries_;
   ChangeQueue<SeenData> unpublished_;
-  ChangeQueue<Origin> unapplied_;
+  ChangeQueue<Version> unapplied_;
 };
 
 }  // namespace syncline::core

@@ -107,6 +107,22 @@ TEST_F(BarrierTest, NobodyWaitsForAChmod) {
   EXPECT_EQ(farm_.machines[1].index->counts(1).pending, 1u);
 }
 
+TEST_F(BarrierTest, AnApplyThatMeetsALocalChmodGetsItsLookAtOnce) {
+  farm_.upload(0, "session", "1");
+  farm_.run();
+  farm_.advance(1000);
+  Farm::Machine& machine = farm_.machines[1];
+  machine.blind = true;
+  machine.disk->app_chmod("session", 0600);
+  farm_.upload(0, "session", "2");
+  farm_.run();
+  ASSERT_EQ(farm_.shown(1, "session"), "1");
+  machine.looks.clear();  // the ordinary look is far back in a queue
+  machine.blind = false;
+  EXPECT_EQ(ask(1, {kAnn, Kind::read}), Outcome::current);
+  EXPECT_EQ(farm_.shown(1, "session"), "2");
+}
+
 TEST_F(BarrierTest, APeerThatHangsCostsReadersOnePause) {
   freeze(2);
   const auto first = enter(0, {kAnn, Kind::read});

@@ -38,6 +38,31 @@ std::vector<std::string> paths(const std::vector<Look>& looks) {
   return out;
 }
 
+TEST(Intake, ExpeditedLooksPassTheOthersAndKeepTheirOwnOrder) {
+  Intake intake;
+  intake.on_event(file(EventKind::attributes, "photo"), kStart);
+  intake.on_event(file(EventKind::closed_write, ".session.tmp"), kStart + 1s);
+  intake.on_event(moved("old", "new"), kStart + 1s);
+  for (const char* path : {".session.tmp", "old", "new"})
+    EXPECT_TRUE(intake.expedite(path, kStart + 1s, false));
+  EXPECT_FALSE(intake.expedite("new", kStart + 1s, false));
+  EXPECT_THAT(paths(intake.take(kStart + 1s, kAll)),
+              ElementsAre(".session.tmp", "new", "old", "photo"));
+}
+
+TEST(Intake, NamesAFileThatStaysOpen) {
+  Intake intake;
+  intake.on_event(file(EventKind::created, "log"), kStart);
+  for (auto now = kStart + 1s; now < kStart + 70s; now += 1s) {
+    for (const Look& look : intake.take(now, kAll)) intake.again(look, now);
+  }
+  EXPECT_THAT(intake.long_waits(kStart), IsEmpty());
+  EXPECT_THAT(intake.long_waits(kStart + 10s),
+              ElementsAre(Field(&Intake::LongWait::is_open, true)));
+  intake.on_event(file(EventKind::closed_write, "log"), kStart + 70s);
+  EXPECT_THAT(intake.long_waits(kStart + 10s), IsEmpty());
+}
+
 TEST(Intake, ASlowLookHoldsNoOtherUpAndIsNotLost) {
   Intake intake;
   for (const char* path : {"a", "b", "c"})
