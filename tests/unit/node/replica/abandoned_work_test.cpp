@@ -49,7 +49,7 @@ class OrphanedWriteTest : public ::testing::Test {
     late_.disk.content = {.kind = Kind::file, .size = 5, .mode = 0644};
     late_.disk.content.hash.bytes.fill(2);
   }
-  std::uint64_t versions() const { return farm_.machines[0].index->vector().entries().front().seq; }
+  VersionVector versions() const { return farm_.machines[0].index->vector(); }
   Hash128 live() const { return farm_.machines[0].index->get(1, "p")->live->content.hash; }
 
   Farm farm_{1};
@@ -60,9 +60,13 @@ TEST_F(OrphanedWriteTest, ToldTwiceItIsOneVersion) {
   late_.path = "p";
   farm_.feed(0, OrphanedWriteFound{1, late_});
   EXPECT_EQ(live(), late_.disk.content.hash);
+  farm_.restart(0);
+  farm_.now_ms += 100;
   farm_.upload(0, "p", "somebody has seen it and gone on");
+  farm_.feed(0, ScanFinished{1});
   farm_.run();
-  const std::uint64_t before = versions();
+  ASSERT_NE(live(), late_.disk.content.hash);
+  const VersionVector before = versions();
   farm_.feed(0, OrphanedWriteFound{1, late_});
   EXPECT_EQ(versions(), before);
 }

@@ -70,5 +70,27 @@ TEST_F(FirstScanTest, SoDoesTheScanAfterAKill) {
   expect_that_the_copy_loses();
 }
 
+TEST_F(FirstScanTest, TheLastRepeatedLookEndsIt) {
+  scan_across_an_apply();
+  expect_that_the_copy_loses();
+  farm_.restart(1);
+  disk(1).app_write("d/removed", "uploaded again");
+  disk(1).app_set_mtime("d/removed", 1);
+  farm_.observe(1, "d/removed");
+  farm_.feed(1, ScanFinished{1});
+  farm_.link_all();
+  EXPECT_EQ(farm_.shown(0, "d/removed"), "uploaded again");
+}
+
+TEST_F(FirstScanTest, ACopyOfTheLiveVersionIsNoNewVersion) {
+  const Dot live = farm_.machines[0].index->get(1, "d/edited")->live->dot;
+  farm_.machines[1].blind = true;
+  farm_.link_all();
+  disk(1).app_write("d/edited", "newer");
+  farm_.observe(1, "d/edited");
+  farm_.run();
+  EXPECT_EQ(farm_.machines[0].index->get(1, "d/edited")->live->dot, live);
+}
+
 }  // namespace
 }  // namespace syncline::testing::first_scan_cases

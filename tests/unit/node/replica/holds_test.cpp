@@ -240,6 +240,44 @@ TEST_F(IgnoreTest, a_malformed_rule_is_a_problem_and_the_rest_holds) {
   EXPECT_EQ(farm_.shown(0, "a.tmp"), "(nothing)");
 }
 
+TEST_F(IgnoreTest, what_is_ignored_while_its_bytes_travel_is_not_made) {
+  farm_.held = [](const Farm::Packet& packet) { return packet.is<Piece>(); };
+  upload(farm_, 0, "a.tmp", std::string(300'000, 'x'));
+  rule(farm_, 1, "*.tmp\n");
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_FALSE(farm_.machines[1].disk->stat("a.tmp"));
+}
+
+TEST_F(IgnoreTest, an_ignored_file_that_is_removed_is_no_source_of_its_bytes) {
+  upload(farm_, 0, "a.tmp", "bytes");
+  rule(farm_, 1, "*.tmp\n");
+  remove(farm_, 1, "a.tmp");
+  const Index& index = *farm_.machines[1].index;
+  EXPECT_THAT(index.paths_with(1, index.get(1, "a.tmp")->live->content.hash, 1), IsEmpty());
+}
+
+TEST_F(IgnoreTest, a_synced_file_keeps_its_directory_where_there_are_rules) {
+  rule(farm_, 1, "*.tmp\n");
+  make(farm_, 0, "d");
+  farm_.run();
+  farm_.held = [](const Farm::Packet& packet) { return packet.from == 1; };
+  upload(farm_, 1, "d/a.jpg", "picture");
+  remove(farm_, 0, "d");
+  EXPECT_EQ(farm_.machines[1].index->get(1, "d")->live->content.kind, Kind::directory);
+}
+
+TEST_F(IgnoreTest, a_kept_directory_stays_kept_when_a_file_takes_its_name_elsewhere) {
+  rule(farm_, 1, "*.tmp\n");
+  make(farm_, 0, "d");
+  farm_.run();
+  upload(farm_, 1, "d/b.tmp", "scratch");
+  remove(farm_, 0, "d");
+  for (int i = 0; i < 40; ++i) farm_.advance(500);
+  upload(farm_, 0, "d", "a file");
+  EXPECT_EQ(pending(farm_, 1), 0u);
+}
+
 class ReceiveOnly : public ::testing::Test {
  protected:
   ReceiveOnly() { start(farm_); }
@@ -331,6 +369,16 @@ TEST_F(ReceiveOnly, revert_gives_back_what_the_others_have) {
   EXPECT_EQ(farm_.machines[1].replica->problems().size(), 0u);
 }
 
+TEST_F(ReceiveOnly, a_directory_removed_here_returns_with_its_mode_for_an_upload) {
+  farm_.machines[0].disk->app_make_directory("d", 0750);
+  farm_.observe(0, "d");
+  farm_.run();
+  remove(farm_, 1, "d");
+  farm_.machines[1].blind = true;
+  upload(farm_, 0, "d/a", "bytes");
+  EXPECT_THAT(listed(farm_, 1), IsEmpty());
+}
+
 class SendOnly : public ::testing::Test {
  protected:
   SendOnly() { start(farm_); }
@@ -363,6 +411,24 @@ TEST_F(SendOnly, nobody_waits_for_it) {
   farm_.feed(0, Tick{});
   farm_.run();
   EXPECT_TRUE(farm_.machines[0].replica->wait_state(*id).done);
+}
+
+TEST_F(SendOnly, a_scan_does_not_publish_what_others_have_replaced) {
+  upload(farm_, 1, "a", "mine");
+  upload(farm_, 0, "a", "theirs");
+  upload(farm_, 0, "b", "theirs");
+  const VersionVector before = farm_.machines[1].index->vector();
+  scan(farm_, 1);
+  EXPECT_EQ(farm_.machines[1].index->vector(), before);
+  EXPECT_THAT(listed(farm_, 1), ElementsAre("a", "b"));
+}
+
+TEST_F(SendOnly, a_directory_that_both_have_made_is_not_listed) {
+  make(farm_, 1, "d");
+  farm_.now_ms += 100;
+  make(farm_, 0, "d");
+  farm_.run();
+  EXPECT_THAT(listed(farm_, 1), IsEmpty());
 }
 
 }  // namespace

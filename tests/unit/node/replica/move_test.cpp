@@ -103,5 +103,48 @@ TEST_F(MoveTest, AStepThatAnotherFollowsSpeaksWithThat) {
   EXPECT_EQ(farm_.shown(1, "a") + farm_.shown(1, "b"), "ab");
 }
 
+TEST_F(MoveTest, AFullDiskHasRoomForARename) {
+  farm_.machines[1].disk->space_left(10'000);
+  farm_.upload(0, "large", std::string(400'000, 'y'));
+  farm_.run();
+  farm_.advance(1000);
+  rename("old", "new");
+  farm_.run();
+  EXPECT_EQ(inode("new"), inode_);
+}
+
+TEST_F(MoveTest, ACopyThatDoesNotFitIsNotFetchedInstead) {
+  farm_.held = [](const Farm::Packet& packet) { return packet.is<Piece>(); };
+  farm_.machines[1].disk->space_left(10'000);
+  farm_.upload(0, "copy", std::string(300'000, 'x'));
+  farm_.run();
+  EXPECT_TRUE(farm_.packets.empty());
+  EXPECT_EQ(farm_.machines[1].replica->problems().size(), 1u);
+}
+
+// The backlog goes by name, so it meets the deletion first.
+TEST_F(MoveTest, ARenameDuringAPauseIsFollowed) {
+  farm_.feed(1, FolderStopped{1, "paused"});
+  rename("old", "young");
+  farm_.run();
+  farm_.feed(1, FolderStopped{1, ""});
+  farm_.feed(1, ScanFinished{1});
+  for (int i = 0; i < 5; ++i) farm_.advance(200);
+  EXPECT_EQ(inode("young"), inode_);
+}
+
+TEST_F(MoveTest, ARenameThatAwaitedItsLooksWhenThePauseBeganIsFollowed) {
+  farm_.restart(1);
+  farm_.machines[1].blind = true;
+  farm_.link_all();
+  rename("old", "young");
+  farm_.run();
+  farm_.feed(1, FolderStopped{1, "paused"});
+  farm_.feed(1, FolderStopped{1, ""});
+  farm_.feed(1, ScanFinished{1});
+  for (int i = 0; i < 5; ++i) farm_.advance(200);
+  EXPECT_EQ(inode("young"), inode_);
+}
+
 }  // namespace
 }  // namespace syncline::move_cases

@@ -246,6 +246,32 @@ TEST_F(PowerLossTest, TheNodeIsNotReadyBeforeItsScanHasEnded) {
   EXPECT_TRUE(farm_.machines[1].replica->readiness().takes_readers());
 }
 
+TEST_F(PowerLossTest, AnUploadAfterASyncedRemovalIsPublished) {
+  disk(0).app_remove("old");
+  farm_.observe(0, "old");
+  farm_.run();
+  farm_.machines[1].kv->make_durable();
+  farm_.restart_after_power_loss(1);
+  disk(1).app_write("old", "again");
+  scan("old");
+  expect_everywhere("old", "again", 0);
+}
+
+// The new time may be what is left of a version that the index has forgotten.
+TEST_F(PowerLossTest, AFoundTouchLosesToOneThatTheIndexHadNotKnown) {
+  constexpr std::int64_t kToldNs = 5'000'000'000, kFoundNs = 7'000'000'000;
+  farm_.restart_after_power_loss(1);
+  farm_.advance(1000);
+  disk(0).app_set_mtime("old", kToldNs);
+  farm_.observe(0, "old", true);
+  farm_.advance(1000);
+  disk(1).app_set_mtime("old", kFoundNs);
+  farm_.advance(1000);
+  farm_.observe(1, "old", true);
+  scan("old");
+  for (std::size_t n : {0u, 1u}) EXPECT_EQ(disk(n).app_stat("old")->print.mtime_ns, kToldNs) << n;
+}
+
 class ReceiverPowerLossTest : public PowerLossTest {
  protected:
   ReceiverPowerLossTest() : PowerLossTest(FolderMode::receive_only) {}

@@ -179,5 +179,80 @@ TEST_F(RenameTest, AfterAKillItIsFoundDone) {
   EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
 }
 
+TEST_F(RenameTest, AfterAKillTheOldNamesMayBeLookedAtFirst) {
+  farm_.machines[1].slow = true;
+  rename();
+  notice_end();
+  farm_.run();
+  farm_.advance(10);
+  ASSERT_EQ(inode("new"), inode_);
+  farm_.restart(1);
+  farm_.machines[1].slow = false;
+  farm_.machines[1].disk->app_write("new/a", "written since");
+  farm_.upload(1, "x", "elsewhere");
+  for (const char* directory : {"old", "new"}) {
+    for (const std::string& name : kInside) farm_.observe(1, directory + name);
+    farm_.observe(1, directory);
+  }
+  farm_.feed(1, ScanFinished{1});
+  farm_.link_all();
+  settle();
+  EXPECT_EQ(farm_.shown(0, "new/a"), "written since");
+  EXPECT_EQ(farm_.shown(0, "x"), "elsewhere");
+  EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
+}
+
+TEST_F(RenameTest, AMoveThatTakesLongIsNotGivenUp) {
+  farm_.machines[1].slow = true;
+  rename();
+  notice_end();
+  farm_.run();
+  farm_.advance(10);
+  ASSERT_EQ(inode("new"), inode_);
+  const std::size_t jobs = farm_.machines[1].done.size();
+  farm_.advance(60'000);
+  ASSERT_EQ(farm_.machines[1].done.size(), jobs) << "its files are being applied one by one";
+  farm_.machines[1].slow = false;
+  settle();
+  expect_equal();
+}
+
+TEST_F(RenameTest, AFileThatWasEditedAfterTheRenameShowsNoOldBytes) {
+  farm_.held = [](const Farm::Packet& packet) { return packet.is<Piece>(); };
+  rename();
+  farm_.upload(0, "new/a", std::string(300'000, 'x'));
+  notice_end();
+  settle();
+  EXPECT_EQ(farm_.shown(1, "new/a"), "(nothing)");
+}
+
+TEST_F(RenameTest, AnApplyInsideTheDirectoryEndsFirst) {
+  farm_.machines[1].slow = true;
+  farm_.upload(0, "old/late", "late");
+  farm_.now_ms += 50;
+  farm_.run();
+  rename();
+  notice("/late");
+  notice_end();
+  farm_.run();
+  farm_.advance(10);
+  EXPECT_EQ(inode("old"), inode_);
+  farm_.machines[1].slow = false;
+  farm_.run();
+  for (int i = 0; i < 5; ++i) farm_.advance(10);
+  EXPECT_EQ(inode("new"), inode_);
+  EXPECT_EQ(farm_.shown(1, "new/late"), "late");
+}
+
+TEST_F(RenameTest, AnIgnoredFileDoesNotMoveWithItsDirectory) {
+  farm_.feed(1, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse("/old/a\n"))});
+  farm_.feed(1, ScanFinished{1});
+  settle();
+  rename();
+  notice_end();
+  settle();
+  EXPECT_EQ(farm_.shown(1, "old/a"), "old/a");
+}
+
 }  // namespace
 }  // namespace syncline::rename_cases
