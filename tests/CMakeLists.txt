@@ -21,6 +21,17 @@ target_link_libraries(node_tests PRIVATE memory_disk)
 target_link_libraries(node_tests PRIVATE PkgConfig::HTTPLIB) # as a client
 target_link_libraries(cli_tests PRIVATE syncline_node) # what import writes must be what the node reads
 
+# Each of these tests must fail while its rule is switched off.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS unit/rules.txt)
+file(STRINGS unit/rules.txt guards REGEX "^[a-z]")
+foreach(guard IN LISTS guards)
+  separate_arguments(guard)
+  list(POP_FRONT guard rule test)
+  add_test(NAME rule.${rule} COMMAND node_tests --gtest_filter=${test})
+  set_tests_properties(rule.${rule} PROPERTIES ENVIRONMENT SYNCLINE_WITHOUT_RULE=${rule}
+                       PASS_REGULAR_EXPRESSION "1 FAILED TEST" TIMEOUT 60)
+endforeach()
+
 if(benchmark_FOUND)
   add_subdirectory(bench)
 endif()

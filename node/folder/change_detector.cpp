@@ -6,6 +6,7 @@
 #include "node/folder/store_cleanup.h"
 #include "node/folder/tree_origin.h"
 #include "protocol/control/text.h"
+#include "protocol/rule.h"
 
 namespace syncline {
 
@@ -93,7 +94,7 @@ void ChangeDetector::pause() {
 void ChangeDetector::resume(bool accept_deletions) {
   accept_deletions_ = accept_deletions;
   if (stopped().empty()) return rescan();
-  if (paused()) {
+  if (RULE(resume_ends_pause, paused())) {
     condition_.pause = Pause::resuming;
     condition_.stopped = "the scan after its pause is under way";
     context_.tell(FolderStopped{options().id, stopped(), true});
@@ -454,9 +455,11 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   using State = ScanSlice::State;
   // A later scan could not tell the torn files in that place from new ones.
   if (const auto error = std::ranges::find_if(slice.problems, &ScanProblem::is_disk_error);
-      error != slice.problems.end() && context_.index.is_recovering(options().id))
+      RULE(unlisted_directory_stops_recovery,
+           error != slice.problems.end() && context_.index.is_recovering(options().id)))
     return stop("after a power loss all of it must be scanned: " + error->reason);
-  if (slice.state == State::done && is_full_scan && !stopped().empty()) {
+  if (RULE(full_scan_resumes_folder,
+           slice.state == State::done && is_full_scan && !stopped().empty())) {
     back_in_service();
     if (looks_.take_missed()) request_scan("");
   }
@@ -470,7 +473,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
                               !folder->folder->check_marker();
     lacks_marker ? on_absence_doubted() : stop(slice.reason);
   }
-  if (slice.state == State::emptied || slice.state == State::missing)
+  if (RULE(emptied_folder_stops, slice.state == State::emptied || slice.state == State::missing))
     stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",
          slice.state == State::missing);
   drain_watcher();  // a rename may explain what the scan has missed

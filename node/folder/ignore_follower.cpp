@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "protocol/rule.h"
 #include "storage/folder/ignore_file.h"
 
 namespace syncline {
@@ -69,7 +70,7 @@ bool IgnoreFollower::accepts(Result<IgnoreRules>& found, const std::string& last
   }
   if (!last.starts_with(found->text())) return true;
   if (found->text() == last) return false;
-  if (has_waited && waited_on == found->text()) return true;
+  if (RULE(shortened_rules_apply_after_wait, has_waited && waited_on == found->text())) return true;
   shortened_ = found->text();
   return waited_on == shortened_ ? false : wait();
 }

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "protocol/rule.h"
 #include "storage/watch/spellings.h"
 
 namespace syncline {
@@ -482,7 +483,7 @@ void LookQueue::applying(const std::string& path) {
 void LookQueue::applied(const std::vector<std::string>& paths) {
   std::vector<Look> own;
   for (const std::string& path : paths) {
-    if (path == kIgnoreFile) listener_.ignore_file_touched();
+    if (RULE(ignore_file_is_reread, path == kIgnoreFile)) listener_.ignore_file_touched();
     auto look = own_changes_.end(path);
     if (!look) continue;
     if (may_be_own(*look))

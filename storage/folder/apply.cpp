@@ -6,6 +6,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/record.h"
+#include "protocol/rule.h"
 
 namespace syncline {
 
@@ -36,7 +37,8 @@ void PathWriter::set(Outcome outcome, std::string problem) {
 void PathWriter::fail_with(const Error& error) {
   Outcome outcome = Outcome::failed;
   if (error.code == Error::Code::full) outcome = Outcome::full;
-  if (error.code == Error::Code::unsupported) outcome = Outcome::unsupported;
+  if (RULE(unsupported_name_is_reported, error.code == Error::Code::unsupported))
+    outcome = Outcome::unsupported;
   if (error.code == Error::Code::busy) outcome = Outcome::busy;
   set(outcome, error.message);
 }
@@ -157,7 +159,8 @@ void PathWriter::record_applied(Built& built) {
   out_.disk.local = built.local;
   if (r_.content.kind == Kind::directory) {
     // Renaming the directory needed mode 0700, so a narrower mode is set only now.
-    if ((built.local->mode & 0700) != 0700) f_.fs.set_attributes(r_.path, built.local->mode, {});
+    if (RULE(narrow_mode_is_set_last, (built.local->mode & 0700) != 0700))
+      f_.fs.set_attributes(r_.path, built.local->mode, {});
   }
   // An application may have changed the entry already. A racy fingerprint then forces another look.
   const auto stat = f_.fs.stat(r_.path);
@@ -241,7 +244,8 @@ bool PathWriter::guard(Current& current) {
   if (!is_as_expected(*stat, r_.expect, false)) return give_up(Outcome::changed);
   // The mtime was in the future and is the current tick now. A write would not change it, so wait.
   const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->print.mtime_ns;
-  if (mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick)
+  if (RULE(current_mtime_is_waited_out,
+           mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick))
     return give_up(Outcome::busy, "its modification time is the current time; trying again");
   return true;
 }
@@ -335,9 +339,10 @@ void PathWriter::change_attributes() {
     out_.disk.print.make_racy();
   }
   // An application's new symlink may have reused the inode number.
-  if (!is_directory &&
-      (out_.disk.print.mtime_ns != f_.attributes.traits.rounded(r_.content.mtime_ns) ||
-       f_.fs.read_link(r_.path).value_or("") != r_.content.target))
+  if (RULE(replaced_entry_is_noticed,
+           !is_directory &&
+               (out_.disk.print.mtime_ns != f_.attributes.traits.rounded(r_.content.mtime_ns) ||
+                f_.fs.read_link(r_.path).value_or("") != r_.content.target)))
     out_.disk.print.make_racy();
   set(Outcome::applied);
 }
@@ -377,8 +382,9 @@ void PathWriter::change_file_attributes() {
   // The new mtime hides a write that came just before it. Then the next look must read the file.
   const bool may_be_written = !current.guarded || current.file->written_since_guard();
   if (may_be_written) out_.disk.print.size = r_.content.size;
-  if (may_be_written || !r_.expect.print.is_exact() || !after || !is_as_set(*after, out_.disk) ||
-      hides_a_write(after->print))
+  if (RULE(write_during_chmod_is_noticed, may_be_written || !r_.expect.print.is_exact() || !after ||
+                                              !is_as_set(*after, out_.disk) ||
+                                              hides_a_write(after->print)))
     out_.disk.print.make_racy();
 }
 

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "protocol/record.h"
+#include "protocol/rule.h"
 #include "storage/folder/apply.h"
 #include "storage/folder/holes.h"
 
@@ -51,7 +52,8 @@ bool PathWriter::build(Built& built, const std::optional<Folder::Impl::Owner>& o
 bool PathWriter::build_file(Built& built) {
   if (r_.moved()) return take_file(built);
   if (const auto* bytes = std::get_if<SharedBytes>(&r_.source)) {
-    if (bytes->size() != r_.content.size || f_.key.hash(*bytes) != r_.content.hash)
+    if (RULE(payload_is_verified,
+             bytes->size() != r_.content.size || f_.key.hash(*bytes) != r_.content.hash))
       return give_up(Outcome::no_content);
     built.at = names::building(f_.staging.next_number());
     // The node's user must be able to write the file. The final mode comes after the owner.

@@ -3,6 +3,7 @@
 #include <set>
 #include <tuple>
 
+#include "protocol/rule.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/apply.h"
 #include "storage/folder/hash.h"
@@ -114,7 +115,8 @@ void Cleaner::clean_old_symlink(const Entry& entry) {
   const names::Swap& swap = entry.found.swap;
   const auto target = f_.fs.read_link(entry.at);
   if (!target) return;
-  if (f_.key.hash(*target) == swap.old_hash) return void(f_.fs.remove_file(entry.at));
+  if (RULE(replaced_link_is_removed, f_.key.hash(*target) == swap.old_hash))
+    return void(f_.fs.remove_file(entry.at));
   Content content = content_of(entry.stat, {}, *target);
   f_.retired.report({swap.path, swap.old_hash, swap.new_hash, {std::move(content), {}}});
   f_.retired.keep_note(entry.at);  // a further kill may come before anybody has been told

@@ -1,6 +1,7 @@
 // Removes, retires or keeps the entry that an apply has taken out of the tree.
 #include <fmt/format.h>
 
+#include "protocol/rule.h"
 #include "storage/folder/apply.h"
 #include "storage/folder/version_files.h"
 
@@ -43,7 +44,7 @@ void PathWriter::dispose(const std::string& at, const FileStat& came, bool expec
 
 void PathWriter::dispose_of_symlink(const std::string& at, const FileStat& came, bool expected,
                                     Built* built) {
-  if (!expected) {
+  if (RULE(unexpected_link_is_kept, !expected)) {
     auto target = f_.fs.read_link(at);
     if (!target) {  // a disk error; the next look reads the link again
       if (!put_back(at, built)) return;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/rule.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/names.h"
 
@@ -86,7 +87,7 @@ Status HistoryFiles::move_in(const Hash128& hash, const std::string& from) {
   const std::string to = folder_names::past(hash);
   const Status moved = fs_.rename_new(from, to);
   if (moved) return moved;
-  if (moved.error().code == Error::Code::exists)
+  if (RULE(history_has_bytes_already, moved.error().code == Error::Code::exists))
     return verify(hash) ? fs_.remove_file(from) : fs_.replace(from, to);
   Status made = make_directory_for(hash);
   if (!made && made.error().code == Error::Code::full && has_reserve_.exchange(false)) {

@@ -9,6 +9,7 @@
 
 #include "protocol/delta/delta.h"
 #include "protocol/limits.h"
+#include "protocol/rule.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/impl.h"
 
@@ -197,8 +198,8 @@ Observation PathReader::look_at_attributes(const DiskState& known) {
   now_ns_ = fs_.now_ns();
   const auto stat = fs_.stat(out_.path);
   // A write through a hard link is reported under that other name.
-  if (!stat || stat->links > 1 || !has_same_bytes(*stat, known) || shows(*stat, known) ||
-      !take_attributes(*stat, known))
+  if (RULE(more_than_a_touch_is_read, !stat || stat->links > 1 || !has_same_bytes(*stat, known) ||
+                                          shows(*stat, known) || !take_attributes(*stat, known)))
     return look(known, Reading::if_changed);
   return std::move(out_);
 }

@@ -6,6 +6,7 @@
 
 #include "protocol/delta/patch.h"
 #include "protocol/limits.h"
+#include "protocol/rule.h"
 #include "storage/folder/holes.h"
 #include "storage/folder/impl.h"
 #include "storage/folder/names.h"
@@ -247,7 +248,7 @@ Status Staging::verify(const std::string& at, const Hash128& hash,
   const auto hashed = hash_file(**file, stat->print.size, key_);
   if (!hashed) return tl::unexpected(hashed.error());
   const bool fits = hashed->hash == hash && (!size || stat->print.size == *size);
-  if (!fits) {
+  if (RULE(staged_bytes_must_fit, !fits)) {
     fs_.remove_file(at);
     return fail(Error::Code::invalid,
                 fmt::format("the content does not have the hash {}", to_hex(hash)));

@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 
+#include "protocol/rule.h"
 #include "storage/folder/apply.h"
 
 namespace syncline {
@@ -56,7 +57,7 @@ void PathWriter::swap_in(Built& built, Current& current) {
   }
   built.at = at;
   const auto exchanged = f_.fs.exchange(at, r_.path);
-  if (!exchanged && exchanged.error().code == Error::Code::unsupported)
+  if (RULE(swap_without_exchange, !exchanged && exchanged.error().code == Error::Code::unsupported))
     return swap_by_steps(built, current);
   if (!exchanged) {
     if (exchanged.error().code == Error::Code::not_found) {
@@ -134,7 +135,7 @@ bool PathWriter::exchange_back(const std::string& at, Built& built) {
   if (!f_.fs.exchange(at, r_.path)) return false;
   const auto stat = f_.fs.stat(at);
   if (!stat) return true;
-  if (stat->type == FileType::directory) {
+  if (RULE(displaced_directory_is_put_back, stat->type == FileType::directory)) {
     const Status removed = f_.fs.remove_directory(at);
     if (!removed && removed.error().code == Error::Code::exists && f_.fs.exchange(at, r_.path))
       return false;  // its entries are an application's

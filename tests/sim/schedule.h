@@ -140,6 +140,8 @@ struct Schedule {
   std::size_t nodes = 3;
   Conditions conditions;
   std::vector<Step> steps;  // ascending by at_ms
+  // Of a saved scenario: the rules that apply in it, and the rules without which it fails.
+  std::vector<std::string> reaches, guards;
   // Treats the loss of unsynced writes after a power loss as a failure. Not part of the text form.
   bool strict = false;
 };
@@ -184,8 +186,8 @@ Schedule make_fair(Schedule schedule);
 std::string rules_of(const std::string& word);
 std::string to_text(const Step& step);
 std::string to_text(const Schedule& schedule);
-// Parses steps, "nodes N", "seed N", "set CONDITION N", empty lines and # comments. Error::invalid
-// names the bad line.
+// Parses steps, "nodes N", "seed N", "set CONDITION N", "reaches RULE", "guards RULE", empty lines
+// and # comments. Error::invalid names the bad line.
 Result<Schedule> parse_schedule(std::string_view text);
 
 }  // namespace syncline::sim

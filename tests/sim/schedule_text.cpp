@@ -174,6 +174,8 @@ bool read_line(const std::string& line, Schedule& out) {
   if (!(in >> head) || head[0] == '#') return true;
   if (head == "nodes") return in >> out.nodes && out.nodes >= 1 && out.nodes <= 300;
   if (head == "seed") return static_cast<bool>(in >> out.seed);
+  if (head == "reaches") return static_cast<bool>(in >> out.reaches.emplace_back());
+  if (head == "guards") return static_cast<bool>(in >> out.guards.emplace_back());
   if (head == "set") {
     std::string name;
     std::uint64_t value = 0;

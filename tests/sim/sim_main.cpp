@@ -12,6 +12,7 @@
 #include <iterator>
 
 #include "tests/sim/elastic.h"
+#include "tests/sim/rules.h"
 
 namespace {
 
@@ -140,9 +141,16 @@ int main(int argc, char** argv) {
   bool barriers = false;
   bool bursts = false, hostile = false, elastic = false, many_logs = false;
   std::size_t events = 1000, replacements = 0;
-  std::string file;
+  bool rules = false;
+  std::uint64_t reseeds = 0;
+  std::string file, without;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
-  app.add_option("--file", file, "run this schedule; with --count, under so many other seeds");
+  auto* saved =
+      app.add_option("--file", file, "run this schedule; with --count, under so many other seeds");
+  app.add_flag("--rules", rules, "list the rules that it reaches or guards")->needs(saved);
+  app.add_option("--reseed", reseeds, "if it misses its rule, try so many seeds and save one")
+      ->needs(saved);
+  app.add_option("--without", without, "switch this rule off, to find a schedule that guards it");
   app.add_flag("--trace", trace, "print everything that happens, do not shrink");
   app.add_flag("--fair", fair,
                "no loss of power, no application that writes in the midst of an apply");
@@ -168,10 +176,16 @@ int main(int argc, char** argv) {
   app.add_option("--minutes", minutes, "go on for so long instead");
   app.add_option("--failures", failures, "stop after so many failures");
   CLI11_PARSE(app, argc, argv);
+  const RuleWatch watch(without);
   if (!file.empty()) {
     std::ifstream in(file);
     auto schedule = parse_schedule(std::string(std::istreambuf_iterator<char>(in), {}));
-    if (schedule) schedule->strict = strict;
+    if (schedule) schedule->strict = strict || rules || reseeds > 0;  // as in the scenario's test
+    if (schedule && reseeds > 0) return reseed(file, *schedule, reseeds) ? 0 : 1;
+    if (schedule && rules) {
+      print_rules(*schedule);
+      return 0;
+    }
     const auto with_seed = [&](std::uint64_t number) {
       schedule->seed = number;
       return simulate(*schedule);

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "tests/sim/rules.h"
 #include "tests/sim/simulator.h"
 
 namespace syncline::sim {
@@ -224,10 +225,36 @@ TEST_P(ScenarioTest, EndsAsItSays) {
   auto schedule = parse_schedule(std::string(std::istreambuf_iterator<char>(in), {}));
   ASSERT_TRUE(schedule) << schedule.error().message;
   schedule->strict = true;
+  const std::vector<std::string> wrong = check_scenario(*schedule);
+  for (const std::string& line : wrong) ADD_FAILURE() << line;
+  if (wrong.empty()) return;
   const Outcome outcome = simulate(*schedule, true);
-  if (outcome.violations.empty()) return;
+  if (outcome.violations.empty()) FAIL() << "if its timing has changed: scripts/sim reseed";
   for (const std::string& line : outcome.trace) std::printf("%s\n", line.c_str());
-  for (const Violation& v : outcome.violations) ADD_FAILURE() << v.checker << ": " << v.text;
+}
+
+TEST(RuleTest, AScenarioFailsIfItMissesItsRule) {
+  const auto wrong = [](const std::string& claim) {
+    const std::string steps = "\nnodes 2\n0 n0 put a one\n1000 n0 chmod a 600\n";
+    return check_scenario(parse_schedule(claim + steps).value());
+  };
+  using Lines = std::vector<std::string>;
+  EXPECT_EQ(wrong("reaches revision_names_its_chmod"), Lines{});
+  EXPECT_EQ(wrong("reaches emptied_file_loses"),
+            Lines{"it does not reach the rule emptied_file_loses"});
+  EXPECT_EQ(wrong("guards revision_names_its_chmod"),
+            Lines{"it passes without the rule revision_names_its_chmod"});
+}
+
+TEST(RuleTest, EveryInvariantHoldsWithoutTheShortcuts) {
+  const RuleWatch watch("shortcut");
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    for (const auto make : {make_schedule, make_held_schedule}) {
+      const Schedule schedule = make_fair(make(seed));
+      ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
+    }
+  }
+  EXPECT_TRUE(watch.reached().contains("shortcut"));
 }
 
 // Runs a schedule of KNOWN.md. If a change of timing lets it pass, try it with other seeds.

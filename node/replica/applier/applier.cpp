@@ -3,6 +3,7 @@
 #include "node/replica/applier/lost_content.h"
 #include "node/replica/observer/displaced_writes.h"
 #include "protocol/check.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -47,10 +48,10 @@ void Applier::begin(const Record& version, Payload payload, TransferGrant grant,
 void Applier::check_name(Task& task) {
   const std::string& path = task.target.path;
   const auto done = [this, &task, &path](const Result<Staged>& free) {
-    if (free) {
+    if (RULE(freed_name_is_scheduled, free)) {
       folder_.problems.clear_stuck(path);
       folder_.post(path, PathChanged{});
-    } else if (free.error().code == Error::Code::unsupported) {
+    } else if (RULE(taken_name_stays_reported, free.error().code == Error::Code::unsupported)) {
       on_unsupported(task.target, free.error().message, true);
     }
     end(task);
@@ -112,7 +113,7 @@ void Applier::take_kept(Task& task) {
 }
 
 void Applier::on_staged(Task& task, const Result<Staged>& result) {
-  if (!result && result.error().code == Error::Code::full)
+  if (RULE(full_disk_ends_staging, !result && result.error().code == Error::Code::full))
     return fail_for_space(task, task.target.content.size);
   if (!result) {
     // A damaged source is removed, and it may have held the bytes of a conflict.
@@ -131,11 +132,12 @@ void Applier::fetch(Task& task, bool has_base) {
                        .fresh = task.fresh};
   // After a failure any peer may be asked: the copy of the likeliest one may be the damaged one.
   if (!retries.contains(target.path)) request.version = author_of(target);
-  if (!std::exchange(task.tried_delta, true) && has_base &&
-      request.size >= limits::signature_min_file_bytes)
+  if (RULE(delta_is_asked_for, !std::exchange(task.tried_delta, true) && has_base &&
+                                   request.size >= limits::signature_min_file_bytes))
     request.delta_base = target.base;
   request.done = [this, &task](const FetchResult& result) { on_fetched(task, result); };
-  if (!contents_.fetcher.start(std::move(request))) retry(task);  // a conflict is fetching it
+  if (RULE(busy_fetch_is_retried, !contents_.fetcher.start(std::move(request))))
+    retry(task);  // a conflict is fetching it
 }
 
 void Applier::on_fetched(Task& task, const FetchResult& result) {
@@ -146,15 +148,17 @@ void Applier::on_fetched(Task& task, const FetchResult& result) {
     return result.is_delta ? find_content(task) : apply(task);
   }
   const Record target = task.target;
-  if (result.disk_error && result.disk_error->code == Error::Code::full)
+  if (RULE(full_disk_ends_fetch, result.disk_error && result.disk_error->code == Error::Code::full))
     return fail_for_space(task, target.content.size);
   if (result.disk_error)
     space.on_error(target.path);
-  else if (retries.failures(target.path) + 1 == kFailuresUntilStuck)
+  else if (RULE(sourceless_path_is_reported,
+                retries.failures(target.path) + 1 == kFailuresUntilStuck))
     folder_.problems.report_sourceless(target.path);
   folder_.problems.set_denied(target.path, result.denied_by_linked);
   retry(task, peers_.empty() || result.disk_error ? kMaxRetryMs : kMinRetryMs);
-  if (result.denied_by_all) on_content_lost(folder_, contents_, target.path, target.content.hash);
+  if (RULE(denied_bytes_are_lost, result.denied_by_all))
+    on_content_lost(folder_, contents_, target.path, target.content.hash);
 }
 
 void Applier::cancel_fetch(const std::string& path, const Content& wanted) {
@@ -180,7 +184,7 @@ bool Applier::try_move(Task& task) {
   const std::string path = task.target.path;
   if (std::exchange(task.tried_move, true) || is_on_disk(folder_.peek(path))) return false;
   // Each failed move keeps the source from being deleted, and the source may be what is in the way.
-  if (retries.failures(path) >= kFailuresUntilCopy) return false;
+  if (RULE(failed_move_becomes_copy, retries.failures(path) >= kFailuresUntilCopy)) return false;
   const auto found = std::ranges::find_if(*task.local_copies, [&](const std::string& copy) {
     return is_move_source(copy, task.target.content);
   });
@@ -204,8 +208,8 @@ bool Applier::try_move(Task& task) {
 void Applier::apply(Task& task) {
   const Record& target = task.target;
   const PathEntry entry = folder_.get(target.path);
-  if (folder_.paths.update_hold(target.path) ||
-      folder_.policy.ignores(target.path, target.content.kind))
+  if (RULE(hold_stops_apply, folder_.paths.update_hold(target.path) ||
+                                 folder_.policy.ignores(target.path, target.content.kind)))
     return end(task);
   const bool has_waited = task.intent.has_value();
   if (has_waited || !needs_sync(task, entry)) return start_job(task, entry);
@@ -233,7 +237,8 @@ void Applier::stage_payload(Task& task) {
     task.writing_bytes.set(0);
     task.payload_bytes.set(task.payload.size());
     if (result || result.error().code == Error::Code::full) return on_staged(task, result);
-    if (result.error().code == Error::Code::invalid) return retry(task);
+    if (RULE(bad_payload_is_fetched_again, result.error().code == Error::Code::invalid))
+      return retry(task);
     on_disk_error(task.target.path, result.error().message);
     end(task);
   };
@@ -313,7 +318,7 @@ void Applier::on_job_done(Task& task, const ApplyResult& result) {
     return finish(tasks_.at(source), removed);
   }
   on_not_moved(source, result.given_back);
-  if (result.outcome != Outcome::no_content) return finish(task, result);
+  if (SHORTCUT(result.outcome != Outcome::no_content)) return finish(task, result);
   end_intent(task);
   task.applying = false;
   record_parents(task, result);
@@ -324,7 +329,8 @@ void Applier::on_job_done(Task& task, const ApplyResult& result) {
 void Applier::on_not_moved(const std::string& source,
                            const std::optional<Fingerprint>& given_back) {
   const DiskState known = disk_state(folder_.peek(source));
-  if (given_back && known.present() && known.print.inode == given_back->inode)
+  if (RULE(failed_move_refreshes_source,
+           given_back && known.present() && known.print.inode == given_back->inode))
     folder_.paths.refresh(source, {known.content, *given_back, known.local});
   observer_.races.note_change(source, true);
   retry(tasks_.at(source));
@@ -339,8 +345,9 @@ static void record_vacated(FolderScope& folder, Contents& contents, const Task& 
   const PathEntry before{.disk = folder.peek(path).disk};
   folder.paths.vacate(path);
   folder.ledger.replace_signature(folder.id, path, old, {}, nullptr);
-  if (task.keep_displaced) contents.kept.drop_later(old.hash);
-  if (task.to_history) contents.history.drop_if_unclaimed(old.hash);
+  if (RULE(vacated_loser_is_dropped, task.keep_displaced)) contents.kept.drop_later(old.hash);
+  if (RULE(vacated_past_version_is_dropped, task.to_history))
+    contents.history.drop_if_unclaimed(old.hash);
   if (result.displaced)
     publish_displaced(folder, contents.kept, path, result.displaced->content, before);
 }
@@ -409,7 +416,8 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
     }
     if (const auto other = tasks_.find(parent); other != tasks_.end())
       other->second.recreated = true;
-    else if (shows_version(entry) && is_leaf_on_disk(entry))
+    else if (RULE(file_under_made_directory_was_removed,
+                  shows_version(entry) && is_leaf_on_disk(entry)))
       observer_.publisher.remove(parent, entry, !folder_.scanned);  // no look can see that now
     folder_.paths.record_implicit_directory(parent);
   }
@@ -438,7 +446,7 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   // A directory that was made in the tree has no fingerprint yet.
   if (target.content.kind == Kind::directory && result.disk.print.inode == 0) folder_.look_at(path);
   if (deleted) folder_.post(parent_of(path), ChildRemoved{});
-  if (result.displaced)
+  if (RULE(displaced_write_is_published, result.displaced))
     publish_displaced(folder_, contents_.kept, path, result.displaced->content, before);
 }
 
@@ -462,7 +470,7 @@ void Applier::on_not_empty(const std::string& path) {
 }
 
 void Applier::on_obstacle(const std::string& path, std::string what) {
-  if (retries.failures(path) >= kFailuresUntilStuck)
+  if (RULE(obstacle_is_reported, retries.failures(path) >= kFailuresUntilStuck))
     folder_.problems.report_stuck(path, std::move(what));
   retries.add(path);
 }

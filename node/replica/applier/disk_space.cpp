@@ -1,5 +1,7 @@
 #include "node/replica/applier/disk_space.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // Keeps the floor free of the changes that have caused an alarm, and lets the history give way to
@@ -33,15 +35,15 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
 }
 
 bool DiskSpace::reserve(const std::string& path, const Content& content) {
-  if (!find_room(path, content)) return false;
+  if (RULE(apply_needs_room, !find_room(path, content))) return false;
   if (!shortage_) return true;
-  if (content.size <= shortage_->free_bytes) {
+  if (RULE(small_file_fits_shortage, content.size <= shortage_->free_bytes)) {
     shortage_->free_bytes -= content.size;
     return true;
   }
   const bool may_be_a_move =
       !folder_.problems.is_stuck(path) && !folder_.path_with(content.hash).empty();
-  if (may_be_a_move) return true;
+  if (RULE(move_needs_no_room, may_be_a_move)) return true;
   // The staging file of an earlier attempt may take the very room that the path would wait for.
   if (retries_.contains(path)) fetcher_.drop_staged(content.hash);
   wait_for_space(path, content.size);
@@ -67,7 +69,8 @@ void DiskSpace::wait_for_space(const std::string& path, std::uint64_t bytes) {
 
 void DiskSpace::tick() {
   if (!shortage_ || folder_.now_ms() < shortage_->probe_ms || folder_.stopped()) return;
-  if (folder_.problems.lacking_space_count() == 0) shortage_->smallest_waiting.reset();
+  if (RULE(shortage_ends_with_its_paths, folder_.problems.lacking_space_count() == 0))
+    shortage_->smallest_waiting.reset();
   if (shortage_->probed && !shortage_->smallest_waiting && refusal().empty()) {
     shortage_.reset();
     return backlog_.request_pass();

@@ -1,6 +1,7 @@
 #include "node/replica/applier/lost_content.h"
 
 #include "protocol/arrival.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -25,8 +26,9 @@ std::optional<Record> newest_loser(const FolderScope& folder, const PathEntry& e
   if (!shows_version(entry)) return newest;
   for (const Conflict& conflict : folder.conflicts_of(entry.live->path)) {
     const Record& loser = conflict.loser;
-    if (!conflict.resolved && loser.context.covers(entry.disk->dot) &&
-        (!newest || newer(loser, *newest)))
+    if (RULE(loser_stands_in_for_lost_bytes, !conflict.resolved &&
+                                                 loser.context.covers(entry.disk->dot) &&
+                                                 (!newest || newer(loser, *newest))))
       newest = loser;
   }
   return newest;
@@ -59,9 +61,9 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
   if (contents.fetcher.denials(content) < (is_emptied(entry) ? kEmptiedDenials : kLiveDenials))
     return;
   const bool waits = entry.pending() && entry.live->content.hash == content;
-  if (waits && !decides_for(folder, entry.live->dot)) {
+  if (RULE(only_writer_gives_up_bytes, waits && !decides_for(folder, entry.live->dot))) {
     // A receive-only folder with rules of its own may want a file that all others ignore by now.
-    if (folder.peek(kIgnoreFile).held == Held::unpublished)
+    if (RULE(receiver_gives_up_ignored_file, folder.peek(kIgnoreFile).held == Held::unpublished))
       folder.paths.hold(path, Held::unapplied);
     return;
   }
@@ -74,18 +76,20 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
   draft.follow(*entry.live);
   draft.written_ms = Draft::kEarliest;  // it is no new write, and must not beat one or a rewind
   draft.is_found = found_ms(*entry.live).has_value();  // or it would inherit a backdated time
-  if (is_on_disk(entry)) draft.follow(*entry.disk);
-  if (loser)
+  if (RULE(stand_in_follows_disk, is_on_disk(entry))) draft.follow(*entry.disk);
+  if (RULE(stand_in_follows_loser, loser))
     draft.follow(*loser);
   else if (is_emptied(entry))
     draft.record.content = content_before(contents, *entry.live);
   else
     draft.on_disk = disk_state(entry);
-  if (loser && loser->content.kind == Kind::file) contents.kept.pin(loser->content.hash);
+  if (RULE(stand_in_keeps_its_bytes, loser && loser->content.kind == Kind::file))
+    contents.kept.pin(loser->content.hash);
   folder.env.warn(path +
                   ": the bytes of its latest version are lost; what this node has stands instead");
   folder.ledger.write(std::move(draft), entry);
-  if (loser) folder.ledger.conflicts.resolve(folder.id, path, loser->dot);
+  if (RULE(stand_in_is_no_conflict, loser))
+    folder.ledger.conflicts.resolve(folder.id, path, loser->dot);
 }
 
 }  // namespace syncline::core

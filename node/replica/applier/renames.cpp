@@ -1,5 +1,7 @@
 #include "node/replica/applier/renames.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxRenames = 2, kMaxRenamePaths = 65'536;
@@ -20,12 +22,13 @@ bool Renames::is_worthwhile(const std::string& from, const std::string& to) {
       renames_.size() >= kMaxRenames)
     return false;
   for (const Rename& other : renames_) {
-    if (overlap(other.from, from) || overlap(other.from, to) || overlap(other.to, from) ||
-        overlap(other.to, to))
+    if (RULE(renames_do_not_overlap, overlap(other.from, from) || overlap(other.from, to) ||
+                                         overlap(other.to, from) || overlap(other.to, to)))
       return false;
   }
-  if (!folder_.scanned || folder_.policy.send_only() || folder_.policy.receive_only() ||
-      folder_.recovering || observer_.crash.has_intents())
+  if (RULE(rename_needs_a_settled_folder, !folder_.scanned || folder_.policy.send_only() ||
+                                              folder_.policy.receive_only() || folder_.recovering ||
+                                              observer_.crash.has_intents()))
     return false;
   const PathEntry source = folder_.get(from);
   const std::size_t enough = folder_.env.options.whole_from_paths;
@@ -39,9 +42,9 @@ void Renames::on(const std::string& path, const VersionArrived& arrival) {
   Rename* rename = find(path);
   if (!rename || rename->phase > Phase::checking) return;
   const bool old_name_lives = arrival.kind != Kind::deleted && is_within(path, rename->from);
-  if (old_name_lives || ++rename->records > 2 * kMaxRenamePaths) rename->deadline_ms = 0;
+  if (SHORTCUT(old_name_lives || ++rename->records > 2 * kMaxRenamePaths)) rename->deadline_ms = 0;
   rename->last_record_ms = folder_.now_ms();
-  if (rename->has_tombstone) rename->phase = Phase::checking;
+  if (RULE(record_wakes_rename, rename->has_tombstone)) rename->phase = Phase::checking;
 }
 
 bool Renames::defers_task(const Record& live) {
@@ -49,7 +52,7 @@ bool Renames::defers_task(const Record& live) {
   if (rename && rename->phase == Phase::waiting && live.path == rename->from) {
     rename->has_tombstone = live.content.kind == Kind::deleted;
     rename->phase = Phase::checking;
-    if (!rename->has_tombstone) end(*rename);
+    if (SHORTCUT(!rename->has_tombstone)) end(*rename);
   }
   return rename != nullptr;
 }
@@ -70,7 +73,8 @@ bool Renames::is_moving_below(const std::string& directory) const {
 
 void Renames::on_task_ended(const std::string& path) {
   Rename* rename = find(path);
-  if (rename && rename->has_tombstone && rename->phase == Phase::waiting && !has_tasks(*rename))
+  if (RULE(ended_apply_wakes_rename, rename && rename->has_tombstone &&
+                                         rename->phase == Phase::waiting && !has_tasks(*rename)))
     rename->phase = Phase::checking;
 }
 
@@ -90,7 +94,9 @@ bool Renames::has_tasks(const Rename& rename) const {
 
 // True if the records say that what is on disk at `source` has moved to `target` unchanged.
 bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const {
-  if (!source.pending() || exists(source) || !target.pending() || is_on_disk(target)) return false;
+  if (RULE(rename_needs_both_records,
+           !source.pending() || exists(source) || !target.pending() || is_on_disk(target)))
+    return false;
   for (const PathEntry* entry : {&source, &target}) {
     if (observer_.is_publishing(entry->live->path) ||
         folder_.problems.is_unreadable(entry->live->path))
@@ -106,14 +112,17 @@ bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const 
 // Returns false if the directory cannot move as a whole.
 bool Renames::check_slice(Rename& rename) {
   rename.phase = Phase::waiting;
-  if (rename.cursor.empty() && has_tasks(rename)) return true;
+  if (RULE(rename_waits_for_applies, rename.cursor.empty() && has_tasks(rename))) return true;
   const auto slice = folder_.index.below(folder_.id, rename.from, rename.cursor, kRenameSlice);
   if (slice.empty()) return start_job(rename);
   for (const auto& [path, source] : slice) {
     if (is_on_disk(source)) {
       const PathEntry target = folder_.get(rename.new_name(path));
-      if (!target.live) return true;  // the writer's looks may overtake each other
-      if (!has_moved(source, target) || rename.inside->size() >= kMaxRenamePaths) return false;
+      if (RULE(rename_waits_for_new_names, !target.live))
+        return true;  // the writer's looks may overtake each other
+      if (RULE(changed_entry_stops_rename,
+               !has_moved(source, target) || rename.inside->size() >= kMaxRenamePaths))
+        return false;
       const DiskState& state = source.disk->state;
       rename.inside->push_back({path, state});
       rename.results.push_back(as_version_if_equal(state, *target.live));
@@ -147,7 +156,8 @@ void Renames::on_moved(Rename& rename, const ApplyResult& result) {
   Races& races = observer_.races;
   races.note_change(rename.to);
   races.note_change(rename.from, true);
-  if (result.outcome != ApplyResult::Outcome::applied) return end(rename);
+  if (RULE(failed_rename_is_not_recorded, result.outcome != ApplyResult::Outcome::applied))
+    return end(rename);
   rename.phase = Phase::recording;
   record(rename, rename.from, as_version_if_equal(result.disk, *folder_.get(rename.to).live));
 }
@@ -178,14 +188,15 @@ std::uint64_t Renames::give_up_ms(const Rename& rename) const {
 }
 
 void Renames::advance(Rename& rename) {
-  if (rename.phase == Phase::moving) return;
+  if (RULE(moving_rename_has_no_deadline, rename.phase == Phase::moving)) return;
   if (rename.phase == Phase::recording) {
     const std::size_t upto = std::min(rename.inside->size(), rename.recorded + kRenameSlice);
     for (std::size_t& i = rename.recorded; i < upto; ++i)
       record(rename, (*rename.inside)[i].path, std::move(rename.results[i]));
     if (upto == rename.inside->size()) end(rename);
-  } else if (!folder_.scanned || folder_.now_ms() >= give_up_ms(rename) ||
-             (rename.phase == Phase::checking && !check_slice(rename))) {
+  } else if (RULE(stalled_rename_is_given_up,
+                  !folder_.scanned || folder_.now_ms() >= give_up_ms(rename) ||
+                      (rename.phase == Phase::checking && !check_slice(rename)))) {
     end(rename);
   }
 }

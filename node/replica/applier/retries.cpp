@@ -1,5 +1,7 @@
 #include "node/replica/applier/retries.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxRetries = 16'384;
@@ -40,7 +42,8 @@ void Retries::set_queued(const std::string& path, bool queued) {
 }
 
 void Retries::rearm(const std::string& path) {
-  if (is_backing_off(path) && !timers_.is_running(path) && !tasks_.contains(path))
+  if (RULE(retry_timer_is_rearmed,
+           is_backing_off(path) && !timers_.is_running(path) && !tasks_.contains(path)))
     timers_.set(path, folder_.now_ms() + kRearmMs);
 }
 

@@ -1,5 +1,7 @@
 #include "node/replica/applier/scheduler.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr unsigned kMaxDeletionDelays = 5;
@@ -21,7 +23,8 @@ bool Scheduler::schedule(const std::string& path, Payload payload) {
 
 void Scheduler::await_look(const std::string& path, Payload payload) {
   if (!awaiting_look_.contains(path)) {
-    if (folder_.stopped() || awaiting_look_.size() >= Budget::kMaxTasks)
+    if (RULE(stopped_folder_defers_paths,
+             folder_.stopped() || awaiting_look_.size() >= Budget::kMaxTasks))
       return applier_.backlog.defer();
     awaiting_look_.insert(path);
     folder_.look_at(path);
@@ -55,7 +58,9 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     applier_.cancel_fetch(path, live.content);
     return true;
   }
-  if (observer_.is_publishing(path) || folder_.paths.update_hold(path)) return false;
+  if (RULE(apply_waits_for_publishing,
+           observer_.is_publishing(path) || folder_.paths.update_hold(path)))
+    return false;
   if (auto why = folder_.policy.traits.refusal(path, live.content);
       !why.empty() && !same_data(disk_state(entry).content, live.content)) {
     folder_.problems.report_unholdable(live, std::move(why));
@@ -64,7 +69,7 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
     return true;
   }
   if (applier_.renames.defers_task(live)) {
-    if (payload.has_data()) park(path, std::move(payload));
+    if (RULE(rename_keeps_payloads, payload.has_data())) park(path, std::move(payload));
     return false;
   }
   if (Payload parked = unpark(path); payload.sender.is_zero()) payload = std::move(parked);
@@ -116,7 +121,7 @@ std::optional<TransferGrant> Scheduler::admit_transfer(const PathEntry& entry,
 
 // A renamed folder arrives as new names and deletions. The new files are copied from the old ones.
 bool Scheduler::defers_deletion(const PathEntry& entry) {
-  if (applier_.backlog.defer_deletion()) return true;
+  if (RULE(backlog_deletes_last, applier_.backlog.defer_deletion())) return true;
   const std::string& path = entry.live->path;
   if (!locks_.is_locked(entry.disk->state.content.hash) ||
       applier_.retries.failures(path) >= kMaxDeletionDelays)
@@ -216,7 +221,7 @@ void Scheduler::begin_awaited() {
 }
 
 void Scheduler::defer_awaited() {
-  if (!awaiting_look_.empty()) applier_.backlog.defer();
+  if (RULE(stop_defers_awaited_paths, !awaiting_look_.empty())) applier_.backlog.defer();
   awaiting_look_.clear();
   parked_.clear();
 }

@@ -1,6 +1,7 @@
 #include "node/replica/applier/transfer_queue.h"
 
 #include "node/replica/contents/wants.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -15,7 +16,8 @@ constexpr std::size_t kQueueSlice = 64, kQueueSlicesPerTick = 32;
 std::optional<TransferGrant> TransferQueue::admit(const Record& version, const NodeId& sender) {
   const auto bytes =
       static_cast<std::size_t>(std::clamp(version.content.size, kMinChargeBytes, kMaxChargeBytes));
-  if (folder_.urgent.contains(version.path)) return TransferGrant{.fresh = true};
+  if (RULE(urgent_file_passes_backlog, folder_.urgent.contains(version.path)))
+    return TransferGrant{.fresh = true};
   if (!sender.is_zero() && fresh_bytes_[sender] < kFreshBytesPerPeer)
     return TransferGrant{&fresh_bytes_[sender], bytes, true};
   if (backlog_bytes_ < kBacklogBytes) return TransferGrant{&backlog_bytes_, bytes};

@@ -1,5 +1,7 @@
 #include "node/replica/contents/fetcher.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::uint64_t kAskBytes = 1 << 20;  // waking a peer costs as much as reading a piece
@@ -113,8 +115,8 @@ bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
   const FetchRequest& request = fetch.request;
   const bool urgent = fetch.priority == Priority::reader;
   const std::uint64_t end = std::min(fetch.total, fetch.asked + kAskBytes);
-  if (!wants_.has_credit(peer, end - fetch.asked, urgent) ||
-      (!urgent && unwritten_ >= kMaxUnwrittenBytes))
+  if (RULE(fetch_needs_credit, !wants_.has_credit(peer, end - fetch.asked, urgent) ||
+                                   (!urgent && unwritten_ >= kMaxUnwrittenBytes)))
     return false;
   if (fetch.unanswered == 0) fetch.progress_ms = folder_.now_ms();
   while (fetch.asked < end) {
@@ -228,7 +230,7 @@ void Fetcher::on_verified(Fetch& fetch, const Result<Staged>& result) {
 // Tries the whole content instead of a delta, then the next peer, then gives up.
 void Fetcher::fail_over(Fetch& fetch) {
   cancel_wants(fetch);
-  if (fetch.is_delta()) {
+  if (RULE(failed_delta_falls_back, fetch.is_delta())) {
     FetchRequest whole = std::move(fetch.request);
     whole.delta_base = {};
     fetches_.erase(whole.hash);

@@ -1,5 +1,7 @@
 #include "node/replica/contents/kept_versions.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxKeepJobs = 4;
@@ -114,7 +116,7 @@ void KeptVersions::on_fetched(const Record& loser, const FetchResult& result) {
     return;
   }
   const unsigned denials = fetcher_.denials(hash);
-  if (!result.denied_by_all || denials < kLoserDenials) {
+  if (RULE(loser_search_is_repeated, !result.denied_by_all || denials < kLoserDenials)) {
     retries_.emplace(folder_.now_ms() + (kMaxRetryMs << std::min(denials, 2U)), conflict->loser);
     return;
   }
@@ -138,7 +140,8 @@ void KeptVersions::release(const Record& loser) {
 }
 
 void KeptVersions::clear_problem(const std::string& path) {
-  if (folder_.problems.text(path).starts_with(kCannotKeep)) folder_.problems.clear(path);
+  if (RULE(kept_loser_ends_problem, folder_.problems.text(path).starts_with(kCannotKeep)))
+    folder_.problems.clear(path);
 }
 
 void KeptVersions::unpin(const Hash128& hash) {

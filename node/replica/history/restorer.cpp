@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "protocol/rule.h"
 #include "storage/index/codec.h"
 
 namespace syncline::core {
@@ -24,7 +25,8 @@ void Restorer::restore(FoundVersion version) {
   if (live == content) return;
   if (content.kind == Kind::deleted && !order_.remove_new)
     view_.kept += !is_directory;
-  else if (is_directory && content.kind != Kind::directory)
+  else if (RULE(restore_defers_file_over_directory,
+                is_directory && content.kind != Kind::directory))
     deferred_.emplace(path.size(), std::move(version));
   else
     carry_out(version);

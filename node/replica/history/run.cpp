@@ -1,6 +1,7 @@
 #include "node/replica/history/run.h"
 
 #include "protocol/control/control.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -131,7 +132,7 @@ void Run::consider(FoundVersion version) {
           std::min(choice_->from_ms, is_writer(record.dot.actor) ? version.from_ms : 0);
     return;
   }
-  if (!prefers(version)) return;
+  if (RULE(rewind_picks_one_version, !prefers(version))) return;
   // A file that is newer than the time did not exist then, unless a past version follows.
   const bool is_new = version.from_ms > order.at_ms && record.content.kind != Kind::directory;
   if (is_new && (order.what == Action::rewind || order.what == Action::reject) &&

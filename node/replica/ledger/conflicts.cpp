@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxOverwritten = 4096;
@@ -68,7 +70,8 @@ void Conflicts::resolve_overwritten_by(const Record& version) {
   if (index_.counts(version.folder).open_conflicts == 0) return;
   for (const Conflict& conflict : index_.conflicts_of(version.folder, version.path)) {
     if (conflict.resolved || !overwrites(version, conflict.loser)) continue;
-    if (version.content.hash != conflict.loser.content.hash || members_.is_own(version.dot))
+    if (RULE(overwritten_conflict_is_resolved,
+             version.content.hash != conflict.loser.content.hash || members_.is_own(version.dot)))
       resolve(conflict);
   }
 }
@@ -81,13 +84,15 @@ void Conflicts::accept(const Conflict& conflict) {
   if (known && (known->resolved || !conflict.resolved)) return;
   env_.post(loser.folder, loser.path, ConflictChanged{conflict, !conflict.resolved});
   if (conflict.resolved) return;
-  if (disposable_.contains(loser.folder) || was_overwritten_here(loser)) return resolve(conflict);
+  if (disposable_.contains(loser.folder)) return resolve(conflict);
+  if (RULE(overwritten_loser_is_no_conflict, was_overwritten_here(loser))) return resolve(conflict);
   // The version that makes the conflict void may have arrived first.
   const auto entry = index_.get(loser.folder, loser.path);
   if (entry && entry->live) resolve_overwritten_by(*entry->live);
   resolve_overwritten_by(loser);
   for (const Conflict& other : index_.conflicts_of(loser.folder, loser.path)) {
-    if (overwrites(other.loser, loser)) resolve_overwritten_by(other.loser);
+    if (RULE(loser_of_a_loser_is_no_conflict, overwrites(other.loser, loser)))
+      resolve_overwritten_by(other.loser);
   }
 }
 

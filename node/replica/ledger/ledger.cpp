@@ -7,6 +7,7 @@
 #include "protocol/former_directory.h"
 #include "protocol/member.h"
 #include "protocol/merge.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -54,8 +55,8 @@ static void name_changes(Draft& draft) {
   Revision& revision = *draft.record.revision;
   const Dot& dot = draft.record.dot;
   if (revision.origin.dot.seq == 0) revision.origin = {{}, dot};  // no version has that data
-  if (draft.changes_mode) revision.mode_by = dot;
-  if (draft.changes_metadata) revision.metadata_by = dot;
+  if (RULE(revision_names_its_chmod, draft.changes_mode)) revision.mode_by = dot;
+  if (RULE(revision_names_its_chown, draft.changes_metadata)) revision.metadata_by = dot;
 }
 
 void Ledger::write(Draft draft, PathEntry entry) {
@@ -102,7 +103,7 @@ void Ledger::put_value(const std::string& path, const std::optional<Bytes>& valu
   Draft draft(kClusterFolder, path);
   if (value) draft.record.content = {.kind = Kind::value, .target = *value};
   if (entry.live && entry.live->content == draft.record.content) return;
-  if (entry.live) draft.follow(*entry.live);
+  if (RULE(value_follows_its_predecessor, entry.live)) draft.follow(*entry.live);
   write(std::move(draft), entry);
 }
 
@@ -153,7 +154,8 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
     if (!undoes_revival) revive_directories(record.folder, record.path);
   }
   if (loser) keep_attributes(*loser);
-  if (wins && record.cause == Cause::loss) undo_loss(record.folder, record.path);
+  if (RULE(returning_node_undoes_loss, wins && record.cause == Cause::loss))
+    undo_loss(record.folder, record.path);
   // On nodes that have collected the tombstone, the version has won.
   if (unseen_version_meets_tombstone && has_tombstone(entry) && horizon.covers(entry.live->dot))
     repeat_deletion(*entry.live);
@@ -226,8 +228,9 @@ void Ledger::undo_loss(FolderId folder, const std::string& path) {
   const PathEntry entry = get(folder, path);
   if (!entry.live || entry.live->cause != Cause::loss || !shows_version(entry)) return;
   const DiskState& here = entry.disk->state;
-  if (!needs_bytes(here.content) || here.content.hash != entry.live->base ||
-      policy_of(folder).receive_only())
+  if (RULE(only_lost_bytes_undo_loss, !needs_bytes(here.content) ||
+                                          here.content.hash != entry.live->base ||
+                                          policy_of(folder).receive_only()))
     return;
   Draft draft(folder, path, here.content);
   draft.overwrite(*entry.disk);

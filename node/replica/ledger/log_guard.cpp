@@ -6,6 +6,7 @@
 #include "protocol/key.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
+#include "protocol/rule.h"
 
 namespace syncline {
 namespace {
@@ -83,7 +84,7 @@ bool LogGuard::is_allowed(const Entries::Item& item) const {
   const Record* record = std::get_if<Record>(&item.entry);
   if (!record) return std::get<Conflict>(item.entry).loser.folder != kClusterFolder;
   if (record->folder != kClusterFolder) return true;
-  if (record->path.starts_with("gone/")) {  // nothing may undo an eviction
+  if (RULE(eviction_is_final, record->path.starts_with("gone/"))) {  // nothing may undo an eviction
     const auto departure = decode_departure(record->content.target);
     return departure && departure_path(departure->node) == record->path;
   }

@@ -5,6 +5,7 @@
 #include "node/replica/base/entries.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -24,7 +25,7 @@ const MemberIds::Roll& MemberIds::roll() const {
     const auto gone = decode_departure(entry.live->content.target);
     if (!gone || departure_path(gone->node) != path) continue;
     ids.erase(gone->node);
-    if (gone->node != env_.options.self) continue;
+    if (RULE(departed_member_is_not_counted, gone->node != env_.options.self)) continue;
     departure =
         gone->state == MemberState::left
             ? "this node has left the cluster"

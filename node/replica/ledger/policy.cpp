@@ -1,5 +1,6 @@
 #include "node/replica/ledger/policy.h"
 
+#include "protocol/rule.h"
 #include "storage/index/codec.h"
 
 namespace syncline::core {
@@ -27,20 +28,23 @@ bool Policy::ignores(const Observation& seen, const PathEntry& entry) const {
 Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   if (entry.held == Held::unpublished) return Held::unpublished;
   // The path may have been removed while it was ignored. Only a scan can tell.
-  if (ignores(path, entry) || (entry.held == Held::ignored && awaits_scan)) return Held::ignored;
-  if (is_still_kept(path, entry)) return Held::kept;
+  if (RULE(ignored_path_is_held,
+           ignores(path, entry) || (entry.held == Held::ignored && awaits_scan)))
+    return Held::ignored;
+  if (RULE(kept_directory_stays_kept, is_still_kept(path, entry))) return Held::kept;
   if (!entry.behind()) return Held::no;
   if (entry.held == Held::unapplied && entry.live->cause == Cause::repeat && !braked.empty())
     return Held::unapplied;
   if (entry.held == Held::unapplied && may_wait_for_room(entry)) return Held::unapplied;
   if (is_braked(entry) || (!braked.empty() && is_below_held_file(path, Held::unapplied)))
     return Held::unapplied;
-  if (receive_only() && index_.counts(folder_).unpublished > 0 &&
-      is_below_held_file(path, Held::unpublished))
+  if (RULE(held_file_holds_paths_below, receive_only() && index_.counts(folder_).unpublished > 0 &&
+                                            is_below_held_file(path, Held::unpublished)))
     return Held::unapplied;
   if (!send_only()) return Held::no;
   // Two servers often make the same directory, the root above all. Its apply changes nothing.
-  if (disk_kind(entry) == Kind::directory && entry.disk->state.content == entry.live->content)
+  if (RULE(sender_accepts_equal_directory,
+           disk_kind(entry) == Kind::directory && entry.disk->state.content == entry.live->content))
     return Held::no;
   // A send-only folder does take back its own versions, which a power loss may have destroyed.
   const bool restores = members_.is_own(entry.live->dot) &&
@@ -92,8 +96,9 @@ bool Policy::has_synced_child(const std::string& directory) const {
     const auto page = index_.below(folder_, directory, after, limit);
     for (const auto& [path, entry] : page) {
       // A stale verdict does no harm: the sweep of the new rules revives the directories.
-      if (entry.held == Held::ignored && !entry.behind() && !awaits_scan) continue;
-      if (exists(entry) && !ignores(path, live_kind(entry))) return true;
+      if (SHORTCUT(entry.held == Held::ignored && !entry.behind() && !awaits_scan)) continue;
+      if (RULE(synced_child_keeps_directory, exists(entry) && !ignores(path, live_kind(entry))))
+        return true;
     }
     if (page.size() < limit) return false;
     after = page.back().first;
@@ -106,7 +111,7 @@ bool Policy::has_synced_child(const std::string& directory) const {
 bool Policy::has_only_held(const std::string& directory) const {
   bool has_entries = has_rules();  // the index does not know ignored files
   const auto is_removable = [&](const std::string& path, const PathEntry& entry) {
-    if (!is_on_disk(entry)) return false;
+    if (RULE(absent_entry_keeps_no_directory, !is_on_disk(entry))) return false;
     has_entries = true;
     const bool only_holds_children = disk_kind(entry) == Kind::directory && !exists(entry);
     return entry.held == Held::no && !only_holds_children && !ignores(path, entry);
@@ -124,16 +129,20 @@ bool release_if_outdated(PathEntry& entry, const Content& original) {
   const Content& here = entry.disk->state.content;
   // A chmod may have closed the file on purpose. It stays held, and `status` says so.
   if (here.mode != original.mode) return false;
-  if (!same_data(here, original) || same_data(here, entry.live->content)) return false;
+  if (RULE(receiver_keeps_its_edit,
+           !same_data(here, original) || same_data(here, entry.live->content)))
+    return false;
   entry.held = Held::no;
   return true;
 }
 
 bool release_if_equal(PathEntry& entry) {
   if (entry.held != Held::unpublished || !entry.disk) return false;
-  if (!is_on_disk(entry) && !exists(entry))
+  if (RULE(undone_creation_is_released, !is_on_disk(entry) && !exists(entry)))
     entry.disk.reset();
-  else if (exists(entry) && same_but_for_mtime(entry.disk->state.content, entry.live->content))
+  else if (RULE(
+               undone_edit_is_released,
+               exists(entry) && same_but_for_mtime(entry.disk->state.content, entry.live->content)))
     entry.disk = placeholder(entry.disk->state);
   else
     return false;

@@ -4,6 +4,7 @@
 #include "node/replica/ledger/ledger.h"
 #include "protocol/former_directory.h"
 #include "protocol/metadata.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -79,14 +80,16 @@ bool Ledger::undo_needless_revival(const Record& revival, const PathEntry& entry
   // A send-only folder applies its own versions, so it must not adopt a removal that it holds back.
   if (entry.behind() && policy_of(revival.folder).send_only()) return false;
   // Only its writer repeats a file or link, so that there is one new version and its bytes exist.
-  if (exists(entry) && (entry.behind() || !members.is_own(replaced.dot))) return false;
+  if (RULE(only_writer_undoes_revival,
+           exists(entry) && (entry.behind() || !members.is_own(replaced.dot))))
+    return false;
   Draft again(replaced);
   again.revise(replaced, replaced.content);
   // A context with the revival would cover its actor's earlier versions, and end their conflicts.
   again.date_after(revival.hlc);
   again.written_ms = Draft::kEarliest;
   again.former_directory = last_directory(revival);
-  if (exists(entry)) {
+  if (RULE(undone_revival_ends_conflict, exists(entry))) {
     again.record.base = replaced.content.hash;  // ends the conflict that the revival has listed
     again.on_disk = disk_state(entry);
   }

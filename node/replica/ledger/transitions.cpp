@@ -2,6 +2,7 @@
 
 #include "protocol/check.h"
 #include "protocol/metadata.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -27,7 +28,7 @@ void Transitions::store_and_post(const std::string& path, PathEntry entry) {
 
 PathEntry Transitions::vacate(const std::string& path) {
   PathEntry entry = get(path);
-  if (!entry.disk) return entry;
+  if (SHORTCUT(!entry.disk)) return entry;
   entry.disk.reset();
   return store(path, std::move(entry));
 }
@@ -64,7 +65,7 @@ PathEntry Transitions::clear_hold(const std::string& path) {
 
 // The tombstone of revert() has done its work after one apply.
 static void drop_local_tombstone(PathEntry& entry) {
-  if (entry.live && entry.live->dot == Dot{}) entry.live.reset();
+  if (RULE(local_tombstone_is_dropped, entry.live && entry.live->dot == Dot{})) entry.live.reset();
 }
 
 void Transitions::record_applied(const Record& version, const DiskState& result) {
@@ -92,7 +93,8 @@ void Transitions::record_moved(const std::string& from, const std::string& to, O
 
 void Transitions::record_implicit_directory(const std::string& path) {
   PathEntry entry = get(path);
-  if (entry.held == Held::unpublished && !is_on_disk(entry)) entry.held = Held::no;
+  if (RULE(made_directory_ends_held_removal, entry.held == Held::unpublished && !is_on_disk(entry)))
+    entry.held = Held::no;
   entry.disk = placeholder({implicit_directory(), {}});
   release_if_equal(entry);
   if (entry.held == Held::no) entry.held = policy_.hold_for(path, entry);
@@ -161,7 +163,8 @@ static Revision held_revision(const OnDisk& before, const Content& found) {
   const Content& known = before.state.content;
   Revision revision = before.revision.value_or(Revision{origin_of(before)});
   revision.mode_bits |= known.mode ^ found.mode;
-  if (known.mode != found.mode) revision.mode_by = revision.origin.dot;
+  if (RULE(held_chmod_is_remembered, known.mode != found.mode))
+    revision.mode_by = revision.origin.dot;
   if (known.metadata != found.metadata) revision.metadata_by = revision.origin.dot;
   return revision;
 }
@@ -178,7 +181,8 @@ void Transitions::hold_unpublished(const std::string& path, const DiskState& fou
   if (same_data(before.state.content, found.content) &&
       (before.dot.seq > 0 || (was_held && before.revision)))
     entry.disk->revision = held_revision(before, found.content);
-  if (!release_if_equal(entry) && !was_held && release_if_outdated(entry, before.state.content))
+  if (SHORTCUT(!release_if_equal(entry) && !was_held &&
+               release_if_outdated(entry, before.state.content)))
     entry.held = policy_.hold_for(path, entry);
   store_and_post(path, std::move(entry));
 }
@@ -188,7 +192,8 @@ void Transitions::revert(const std::string& path) {
   CHECK(entry.held == Held::unpublished, path);
   entry.held = Held::no;
   // A tombstone without a dot removes what only this node has. It never leaves this node.
-  if (!entry.live) entry.live = Record{.folder = folder_, .path = path};
+  if (RULE(revert_removes_local_path, !entry.live))
+    entry.live = Record{.folder = folder_, .path = path};
   if (!exists(entry) && !is_on_disk(entry)) entry.disk.reset();
   store_and_post(path, std::move(entry));
 }

@@ -1,5 +1,7 @@
 #include "node/replica/observer/crash_recovery.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 bool CrashRecovery::has_intent_below(const std::string& directory) const {
@@ -34,8 +36,9 @@ bool CrashRecovery::explain(Finding& finding) {
   }
   for (const Record& target : targets) {
     // The apply was done, and an application has changed the attributes since.
-    if (!same_data(target.content, finding.content()) ||
-        same_data(disk_state(finding.entry).content, finding.content()))
+    if (RULE(crashed_apply_needs_its_data,
+             !same_data(target.content, finding.content()) ||
+                 same_data(disk_state(finding.entry).content, finding.content())))
       continue;
     finding.entry = folder_.paths.show_version(finding.path(),
                                                {target.content, finding.seen.disk.print}, target);
@@ -76,9 +79,11 @@ bool CrashRecovery::follow_rename(Finding& finding) {
   const std::string& path = finding.path();
   PathEntry& entry = finding.entry;
   for (const IntentLog::Rename& rename : open_.renames) {
-    if (is_within(path, rename.from))
+    if (RULE(old_name_waits_for_new_name, is_within(path, rename.from)))
       return finding.is_absent() && entry.pending() && !exists(entry);
-    if (!is_within(path, rename.to) || !finding.is_present() || entry.disk || !entry.live) continue;
+    if (RULE(crashed_rename_skips_other_paths,
+             !is_within(path, rename.to) || !finding.is_present() || entry.disk || !entry.live))
+      continue;
     const std::string old_path = rename.from + path.substr(rename.to.size());
     const PathEntry old = folder_.get(old_path);
     if (!is_on_disk(old) || old.disk->state.print.inode != finding.seen.disk.print.inode) continue;

@@ -1,5 +1,6 @@
 #include "node/replica/observer/displaced_writes.h"
 
+#include "protocol/rule.h"
 #include "storage/disk/attributes.h"
 
 namespace syncline::core {
@@ -14,7 +15,7 @@ bool is_first_report(FolderScope& folder, const std::string& path, const Content
   out.varint(folder.id), out.bytes(path), out.id(content.hash), out.raw(content.target);
   const Hash128 tag = unkeyed_hash(out.data());
   Bytes tags = folder.env.load(kReportsKey);
-  if (tags.find(tag.view()) != Bytes::npos) return false;
+  if (RULE(orphaned_write_is_remembered, tags.find(tag.view()) != Bytes::npos)) return false;
   if (tags.size() >= kMaxReports * Hash128::size) tags.erase(0, Hash128::size);
   folder.env.save(kReportsKey, tags.append(tag.view()));
   return true;
@@ -23,7 +24,7 @@ bool is_first_report(FolderScope& folder, const std::string& path, const Content
 // A crash can lose a long path. The best guess is the longest path with the old or new content.
 std::string path_of(const FolderScope& folder, const OrphanedWrite& write) {
   constexpr std::size_t kMaxCandidates = 64;
-  if (!write.path.empty()) return write.path;
+  if (RULE(orphaned_write_keeps_its_path, !write.path.empty())) return write.path;
   for (const Hash128& content : {write.by, write.replaced}) {
     const auto paths = folder.index.paths_with(folder.id, content, kMaxCandidates);
     if (!paths.empty()) return std::ranges::max(paths, {}, [](const auto& p) { return p.size(); });
@@ -35,7 +36,8 @@ void write_from_kept(FolderScope& folder, KeptVersions& kept, Draft draft) {
   const std::string path = draft.record.path;
   const Hash128 hash = draft.record.content.hash;
   if (!hash.is_zero()) kept.pin(hash);
-  if (!folder.policy.receive_only()) return folder.ledger.write(std::move(draft), folder.get(path));
+  if (RULE(kept_write_is_published, !folder.policy.receive_only()))
+    return folder.ledger.write(std::move(draft), folder.get(path));
   folder.problems.report(
       path, "another server's version replaced a local change, and this folder only receives; " +
                 (hash.is_zero() ? "the local link is gone"
@@ -47,7 +49,8 @@ void write_from_kept(FolderScope& folder, KeptVersions& kept, Draft draft) {
 void publish_displaced(FolderScope& folder, KeptVersions& kept, const std::string& path,
                        const Content& written, const PathEntry& before) {
   Draft draft(folder.id, path, written);
-  if (before.disk && same_data(before.disk->state.content, written))
+  if (RULE(displaced_chmod_is_a_revision,
+           before.disk && same_data(before.disk->state.content, written)))
     draft.revise(shows_version(before) ? *before.disk : placeholder({}),
                  before.disk->state.content);
   else if (shows_version(before))
@@ -56,7 +59,8 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const std::strin
   const bool is_revision = draft.record.revision.has_value();
   write_from_kept(folder, kept, std::move(draft));
   const auto& live = folder.peek(path).live;
-  if (is_revision && live && !same_data(live->content, written)) kept.unpin(written.hash);
+  if (RULE(losing_revision_is_unpinned, is_revision && live && !same_data(live->content, written)))
+    kept.unpin(written.hash);
 }
 
 void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWrite& write) {
@@ -79,15 +83,16 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWr
   if (opened && !same_attributes(opened->loser.content, before.content))
     before = {opened->loser.content, {}};
   written = inherit_attributes(write.disk, before, folder.policy.traits);
-  if (!is_first_report(folder, path, written) ||
-      (live && !worth_a_conflict(live->content, written)))
+  if (RULE(known_orphaned_write_is_dropped,
+           !is_first_report(folder, path, written) ||
+               (live && !worth_a_conflict(live->content, written))))
     return;
   Draft draft(folder.id, path, written);
   draft.record.base = write.replaced;
-  if (opened) draft.follow(opened->loser);
+  if (RULE(orphaned_write_follows_its_loser, opened)) draft.follow(opened->loser);
   if (folder.recovering)  // the write may be torn, or an old report: see PowerLoss
     draft.written_ms = Draft::kEarliest;
-  else if (live)
+  else if (RULE(orphaned_write_beats_live, live))
     draft.date_after(live->hlc);
   write_from_kept(folder, kept, std::move(draft));
 }

@@ -1,5 +1,7 @@
 #include "node/replica/observer/first_scan.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // Repetitions queue up with the scan's own looks, of which far fewer run at once.
@@ -7,14 +9,15 @@ constexpr std::size_t kMaxRepeatedLooks = 16'384;
 constexpr std::size_t kMaxPrivateDirectories = 1 << 18;
 
 void FirstScan::on_dropped(const Observation& seen) {
-  if (!folder_.scanned && repeated_.size() < kMaxRepeatedLooks &&
-      seen.state != Observation::State::unchanged &&
-      seen.disk != disk_state(folder_.peek(seen.path)))
+  if (RULE(dropped_look_stays_in_first_scan, !folder_.scanned &&
+                                                 repeated_.size() < kMaxRepeatedLooks &&
+                                                 seen.state != Observation::State::unchanged &&
+                                                 seen.disk != disk_state(folder_.peek(seen.path))))
     repeated_.insert(seen.path);
 }
 
 void FirstScan::on_judged(const std::string& path) {
-  if (repeated_.erase(path) > 0) finish_if_complete();
+  if (RULE(last_repeated_look_ends_first_scan, repeated_.erase(path) > 0)) finish_if_complete();
 }
 
 // A repetition is lost if the folder stops, and no scan reports a path that is unchanged by then.
@@ -40,7 +43,7 @@ const DiskState* FirstScan::private_directory(std::uint64_t inode) {
 }
 
 void FirstScan::finish_if_complete() {
-  if (!is_complete()) return;
+  if (RULE(first_scan_waits_for_repeated_looks, !is_complete())) return;
   private_directories_.reset();
   if (folder_.was_never_scanned()) folder_.env.save(FolderScope::scanned_key(folder_.id), "1");
 }

@@ -1,5 +1,7 @@
 #include "node/replica/observer/holds.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // Of one tick. A deep path costs more than a short one, and the application chooses the paths.
@@ -13,7 +15,7 @@ void Holds::for_each_held_below(const std::string& directory, Visit visit) {
     const auto page = folder_.index.held(folder_.id, after, limit);
     if (page.empty()) return;
     for (const std::string& path : page) {
-      if (!directory.empty() && !is_within(path, directory)) return;
+      if (SHORTCUT(!directory.empty() && !is_within(path, directory))) return;
       visit(path, folder_.get(path));
     }
     after = page.back();
@@ -35,7 +37,9 @@ void Holds::on_scan_finished() {
   // The mode may have changed since the last run.
   for_each_held_below("", [&](const std::string& path, const PathEntry& entry) {
     if (entry.held == Held::unapplied) folder_.paths.update_hold(path);
-    if (entry.held != Held::unpublished || folder_.policy.receive_only()) return;
+    if (RULE(scan_publishes_only_local_changes,
+             entry.held != Held::unpublished || folder_.policy.receive_only()))
+      return;
     if (!entry.disk) return folder_.paths.release(path, Held::unpublished);
     if (!is_on_disk(entry)) return publisher_.remove(path, entry, true);
     publisher_.publish({observation_of(path, entry.disk->state), entry, true});
@@ -51,8 +55,9 @@ bool Holds::tick() {
     bytes += page[taken].first.size();
   page.resize(taken);
   for (const auto& [path, entry] : page) {
-    if (entry.held == Held::ignored ? releases
-                                    : folder_.policy.hold_for(path, entry) == Held::ignored)
+    if (RULE(new_rules_update_holds, entry.held == Held::ignored
+                                         ? releases
+                                         : folder_.policy.hold_for(path, entry) == Held::ignored))
       folder_.paths.update_hold(path);
     if (!releases) continue;
     folder_.paths.release(path, Held::kept);
@@ -78,7 +83,9 @@ void Holds::release_below(const std::string& path) {
 Result<std::size_t> Holds::revert(const std::string& path) {
   std::size_t count = 0;
   for_each_held_below("", [&](const std::string& held, const PathEntry& entry) {
-    if (entry.held != Held::unpublished || (!path.empty() && !is_within(held, path))) return;
+    if (RULE(revert_takes_only_local_changes,
+             entry.held != Held::unpublished || (!path.empty() && !is_within(held, path))))
+      return;
     folder_.paths.revert(held);
     ++count;
   });

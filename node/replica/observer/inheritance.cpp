@@ -1,5 +1,6 @@
 #include "node/replica/observer/inheritance.h"
 
+#include "protocol/rule.h"
 #include "storage/disk/attributes.h"
 
 namespace syncline::core {
@@ -20,7 +21,7 @@ std::optional<DiskState> state_before_rename(const FolderScope& folder, const Di
   constexpr std::size_t kMaxCopies = 8;
   for (const auto& path : folder.index.paths_with(folder.id, found.content.hash, kMaxCopies)) {
     DiskState other = disk_state(folder.peek(path));
-    if (other.print.inode == found.print.inode) return other;
+    if (RULE(renamed_file_inherits, other.print.inode == found.print.inode)) return other;
   }
   return std::nullopt;
 }
@@ -44,7 +45,8 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   const DiskState& found = seen.disk;
   const PathEntry entry = folder.get(seen.path);
   // Publisher::publish_parents() has only guessed the attributes.
-  if (shows_version(entry) && entry.disk->state == DiskState{implicit_directory(), {}})
+  if (RULE(guessed_directory_is_not_inherited,
+           shows_version(entry) && entry.disk->state == DiskState{implicit_directory(), {}}))
     return found.content;
   std::vector<DiskState> states = possible_states(crash, seen.path, entry);
   std::erase_if(states, [&](const auto& s) { return s.content.kind != found.content.kind; });
@@ -53,8 +55,9 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
       (!traits.modes || (!folder.scanned && !folder.was_never_scanned()))) {
     if (auto before = state_before_rename(folder, found)) states.push_back(*std::move(before));
   }
-  if (found.content.kind == Kind::directory && !traits.modes && first_scan.covers(seen.path) &&
-      found.print.inode != disk_state(entry).print.inode) {
+  if (RULE(renamed_directory_stays_private,
+           found.content.kind == Kind::directory && !traits.modes && first_scan.covers(seen.path) &&
+               found.print.inode != disk_state(entry).print.inode)) {
     if (const auto* before = first_scan.private_directory(found.print.inode))
       states.insert(states.begin(), *before);
   }

@@ -4,6 +4,7 @@
 
 #include "node/replica/base/tasks.h"
 #include "protocol/limits.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -29,7 +30,7 @@ IntentLog::IntentLog(Env& env) : env_(env) {
     const auto folder = static_cast<FolderId>(in.varint());
     Rename rename{Bytes(in.bytes(limits::path_bytes)), Bytes(in.bytes(limits::path_bytes)), slot};
     used_rename_slots_.insert(slot);
-    if (in.done() && is_ours(folder))
+    if (RULE(crashed_rename_is_remembered, in.done() && is_ours(folder)))
       interrupted_[folder].renames.push_back(std::move(rename));
     else
       end_rename(slot);

@@ -1,6 +1,7 @@
 #include "node/replica/observer/observer.h"
 
 #include "node/replica/observer/inheritance.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -62,7 +63,7 @@ void Observer::inspect(Finding& finding) {
   if (!changed && !finding.is_absent() && folder_.policy.is_still_kept(path, entry))
     return folder_.problems.clear(path);
   release_hold(finding);
-  if (crash.follow_rename(finding)) return;
+  if (RULE(crashed_rename_explains_absence, crash.follow_rename(finding))) return;
   update_problem(finding);
   if (lacks_live_metadata(crash, finding))
     await_live_metadata(finding);
@@ -82,20 +83,24 @@ void Observer::on_ignored(Finding& finding) {
   const Policy& policy = folder_.policy;
   PathEntry& entry = finding.entry;
   // Something ignored has replaced a version that is not ignored.
-  if (finding.is_present() && is_on_disk(entry) && shows_version(entry) &&
-      (entry.held == Held::no || entry.held == Held::ignored) && !policy.ignores(path, entry)) {
+  if (RULE(ignored_entry_replaces_version,
+           finding.is_present() && is_on_disk(entry) && shows_version(entry) &&
+               (entry.held == Held::no || entry.held == Held::ignored) &&
+               !policy.ignores(path, entry))) {
     publisher.remove_tree(finding);
     entry = folder_.get(path);
   }
   crash.forget(path);
-  if (finding.is_present() && exists(entry) && !policy.ignores(path, live_kind(entry))) {
+  if (RULE(ignored_entry_keeps_version_out,
+           finding.is_present() && exists(entry) && !policy.ignores(path, live_kind(entry)))) {
     entry = folder_.paths.show_placeholder(path, finding.seen.disk);  // keeps the live version out
   } else if (finding.is_present() && is_on_disk(entry) && entry.held != Held::unpublished) {
     // A changed file is no version any more. If it is ever synced again, it is a new file.
     if (entry.disk->state.content.hash != finding.content().hash ||
         disk_kind(entry) != finding.content().kind)
       entry = folder_.paths.vacate(path);
-  } else if (finding.is_absent() && entry.held == Held::ignored) {
+  } else if (RULE(removed_ignored_file_is_forgotten,
+                  finding.is_absent() && entry.held == Held::ignored)) {
     entry = folder_.paths.vacate(path);
   }
   folder_.paths.update_hold(path);
@@ -175,7 +180,8 @@ bool Observer::remove_files_above(const Finding& finding) {
       races.close_question(above);  // it was there just now: no running look can prove it gone
       continue;
     }
-    if (!races.confirms(above, finding.as_of) && !finding.offline) {
+    if (RULE(late_look_below_a_file_is_repeated,
+             !races.confirms(above, finding.as_of) && !finding.offline)) {
       folder_.look_at(finding.path());
       return false;
     }
@@ -188,7 +194,7 @@ void Observer::on_present(Finding& finding) {
   const std::string& path = finding.path();
   PathEntry& entry = finding.entry;
   const bool replaces_directory = disk_kind(entry) == Kind::directory && !finding.is_directory();
-  if (replaces_directory && !is_directory_gone(finding)) return;
+  if (RULE(late_look_keeps_directory, replaces_directory && !is_directory_gone(finding))) return;
   races.close_question(path);
   if (!remove_files_above(finding) || (is_on_disk(entry) && is_no_news(finding))) return;
   // A link that was synced before safe_links was turned on stays synced.
@@ -207,8 +213,9 @@ void Observer::on_present(Finding& finding) {
   }
   entry = folder_.get(path);
   // A revival may be undone. The directory that an application has made must outlast that.
-  if (finding.offline && entry.pending() && entry.live->cause != Cause::revival &&
-      same_but_for_mtime(entry.live->content, finding.content()))
+  if (RULE(found_copy_is_adopted, finding.offline && entry.pending() &&
+                                      entry.live->cause != Cause::revival &&
+                                      same_but_for_mtime(entry.live->content, finding.content())))
     return adopt_live(finding);
   if (!start_delta(finding)) publisher.publish(finding, attachment_for(finding));
 }
@@ -220,7 +227,7 @@ bool Observer::is_no_news(Finding& finding) {
   const DiskState& known = entry.disk->state;
   const bool untouched = !seen.written && known.content.kind == Kind::file &&
                          known.print.is_exact() && known.print == seen.disk.print;
-  if (untouched && known.content.hash != finding.content().hash) {
+  if (RULE(rot_is_not_published, untouched && known.content.hash != finding.content().hash)) {
     folder_.problems.report(seen.path,
                             "its bytes are not what they were, though nobody has written to it: "
                             "see `syncline verify --repair`");
@@ -276,14 +283,15 @@ void Observer::on_delta(const Observation& seen, bool offline, const Hash128& ba
   const Finding finding{seen, folder_.get(path), offline};
   // The file has changed meanwhile, or is gone with its directory.
   const bool outdated = !finding.entry.disk || (!delta && delta.error().code == Error::Code::busy);
-  if (!outdated) {
+  if (RULE(edit_is_published_after_delta, !outdated)) {
     std::optional<Entries::Attachment> attachment;
-    if (delta) deltas_.add(base, seen.disk.content.hash, *delta);
-    if (delta && delta->size() <= limits::inline_content_bytes)
+    if (RULE(delta_is_kept_for_peers, delta)) deltas_.add(base, seen.disk.content.hash, *delta);
+    if (RULE(small_delta_travels_inline, delta && delta->size() <= limits::inline_content_bytes))
       attachment = {Encoding::delta, *delta};
     publisher.publish(finding, std::move(attachment));
   }
-  if (outdated || finding.entry.pending()) races.look_when_free(path);
+  if (RULE(outdated_delta_is_read_again, outdated || finding.entry.pending()))
+    races.look_when_free(path);
   races.on_free(path);
 }
 
@@ -303,7 +311,7 @@ bool Observer::do_peers_have(const Finding& finding) {
     return true;
   // Most new files are no copies. After a run of such files, only a sample is looked up.
   constexpr unsigned kRun = 64, kSampleOneIn = 8;
-  if (++unique_in_a_row_ > kRun && unique_in_a_row_ % kSampleOneIn != 0) return false;
+  if (SHORTCUT(++unique_in_a_row_ > kRun && unique_in_a_row_ % kSampleOneIn != 0)) return false;
   for (const std::string& path : folder_.index.paths_with(folder_.id, hash, 2)) {
     const PathEntry& copy = folder_.peek(path);
     if (!shows_version(copy) ||

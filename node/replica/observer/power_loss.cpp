@@ -1,5 +1,7 @@
 #include "node/replica/observer/power_loss.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxUnreadPaths = 16'384;
@@ -27,13 +29,15 @@ Draft PowerLoss::draft_of(const Finding& finding) const {
   const PathEntry& entry = finding.entry;
   Draft draft(folder_.id, finding.path(), finding.content());
   draft.written_ms = Draft::kEarliest;
-  if (is_emptied(finding)) return draft;  // loses even to the version that was here
+  if (RULE(emptied_file_loses, is_emptied(finding)))
+    return draft;  // loses even to the version that was here
   if (shows_version(entry) && !finding.interrupted) {
     draft.overwrite(*entry.disk);
-  } else if (entry.disk) {
+  } else if (RULE(torn_file_follows_disk, entry.disk)) {
     draft.follow(*entry.disk);
-  } else if (has_tombstone(entry) && survived_.covers(entry.live->dot) && !finding.interrupted &&
-             !folder_.was_never_scanned()) {
+  } else if (RULE(upload_follows_synced_tombstone,
+                  has_tombstone(entry) && survived_.covers(entry.live->dot) &&
+                      !finding.interrupted && !folder_.was_never_scanned())) {
     draft.follow(*entry.live);  // a later tombstone may be that of this very file
   }
   // All members may have lost the record. A whole copy must then win over an empty one.
@@ -43,7 +47,7 @@ Draft PowerLoss::draft_of(const Finding& finding) const {
 
 void PowerLoss::on_judged(const Finding& finding) {
   if (finding.seen.state == Seen::busy || finding.seen.state == Seen::failed) {
-    if (finding.may_be_torn) add_unread(finding.path());
+    if (RULE(unread_file_stays_in_recovery, finding.may_be_torn)) add_unread(finding.path());
   } else if (const auto read = unread_.extract(finding.path())) {
     folder_.env.save(read.mapped(), "");
   }

@@ -1,5 +1,7 @@
 #include "node/replica/observer/publisher.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // True for a chmod, a chown or a touch. Writing the same bytes again is a write, where the look can
@@ -30,7 +32,8 @@ static void follow_disk(Draft& draft, const Finding& finding, bool brought_along
   switch (shown(entry)) {
     case Shown::version:
       finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
-      if (finding.offline && finding.content().kind == Kind::file)
+      if (RULE(found_edit_beats_found_removal,
+               finding.offline && finding.content().kind == Kind::file))
         draft.date_after(entry.disk->hlc, Lead::found_edit);
       break;
     case Shown::unpublished:
@@ -45,7 +48,7 @@ static void follow_disk(Draft& draft, const Finding& finding, bool brought_along
 }
 
 void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
-  if (folder_.policy.receive_only()) return hold_unpublished(finding);
+  if (RULE(receiver_holds_change, folder_.policy.receive_only())) return hold_unpublished(finding);
   const PathEntry& entry = finding.entry;
   // A file with the bytes that were synced is not torn.
   const bool may_be_torn = finding.may_be_torn && !changes_only_attributes(finding);
@@ -77,7 +80,8 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
                                                    bool brought_along) const {
   const Content& content = finding.content();
   if (!finding.offline) return std::nullopt;
-  if (finding.may_be_torn) return Draft::kEarliest;  // no clock is trusted across a power loss
+  if (RULE(torn_file_has_no_date, finding.may_be_torn))
+    return Draft::kEarliest;  // no clock is trusted across a power loss
   // The owners and modes of a copy are often those of whoever made it. The originals must win.
   const bool is_copy =
       brought_along && !content.metadata.empty() && folder_.ledger.members.may_be_latecomer();
@@ -110,7 +114,7 @@ void Publisher::publish_parents(const std::string& child) {
     PathEntry entry = folder_.get(*path);
     Draft draft(folder_.id, *path, implicit_directory());
     draft.on_disk = {implicit_directory(), {}};
-    if (entry.live) draft.follow(*entry.live);
+    if (RULE(guessed_directory_follows_tombstone, entry.live)) draft.follow(*entry.live);
     draft.written_ms = Draft::kEarliest;
     folder_.ledger.write(std::move(draft), std::move(entry));
     folder_.look_at(*path);
@@ -124,7 +128,7 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, bool off
   const Observation absence = observation_of(path);
   Finding finding{.seen = absence, .entry = entry, .interrupted = interrupted};
   if (crash_.explain(finding)) return folder_.post(path, PathChanged{});
-  if (folder_.policy.receive_only()) return hold_unpublished(finding);
+  if (RULE(receiver_holds_removal, folder_.policy.receive_only())) return hold_unpublished(finding);
   if (shown(entry) == Shown::placeholder) return folder_.paths.drop_placeholder(path);
   Draft draft(folder_.id, path);
   finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
@@ -143,7 +147,7 @@ void Publisher::remove_below(const std::string& directory, bool offline) {
   std::vector<std::string> gone;
   any_below(folder_.index, folder_.id, directory,
             [&](const std::string& path, const PathEntry& entry) {
-              if (tasks_.contains(path))
+              if (RULE(removal_below_waits_for_apply, tasks_.contains(path)))
                 races_.look_when_free(path);
               else if (is_on_disk(entry))
                 gone.push_back(path);
@@ -172,7 +176,8 @@ void Publisher::discard_if_unused(const std::string& directory) {
   if (directory.empty()) return;
   const PathEntry entry = folder_.get(directory);
   // A power loss may have taken this directory and left its parent.
-  if (!entry.live && !entry.disk) return discard_if_unused(parent_of(directory));
+  if (RULE(unused_grandparent_is_discarded, !entry.live && !entry.disk))
+    return discard_if_unused(parent_of(directory));
   if (!is_on_disk(entry) || shows_version(entry) || entry.held != Held::no || exists(entry) ||
       folder_.has_live_child(directory))
     return;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr auto kToleranceMs = static_cast<std::int64_t>(limits::clock_ahead_ms);
@@ -80,7 +82,7 @@ bool ClockGuard::admit(const Peer& peer, const Entries& entries) {
 bool ClockGuard::tick() {
   leave_future();
   if (!restamping_.empty()) restamp_slice();
-  if (ahead_of_all_) {
+  if (RULE(clock_ahead_of_all_is_rechecked, ahead_of_all_)) {
     for (auto& [node, peer] : peers_) peer.clock.far_behind &= lead_ms(peer) < -kToleranceMs;
     judge_own_clock();
   }

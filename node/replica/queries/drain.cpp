@@ -1,5 +1,7 @@
 #include "node/replica/queries/drain.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::string_view kDrainKey = "drain";
@@ -51,7 +53,7 @@ void Drain::on(const Peer& peer, const Settled& answer) {
     env_.info(peer.name + " has everything that is here; no longer ready, until `syncline resume`");
   } else if (phase_ == Phase::leaving && ledger_.log.last_seq() > asked_seq_) {
     asking_ = false;  // more uploads have come: another round
-  } else if (phase_ == Phase::leaving) {
+  } else if (RULE(last_answer_ends_drain, phase_ == Phase::leaving)) {
     phase_ = Phase::drained;
     env_.info(peer.name + " has what was written since, too: out of service");
   }

@@ -1,5 +1,7 @@
 #include "node/replica/queries/finds.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxMisses = 4096;
@@ -56,7 +58,7 @@ void Finds::advance(Find& find, bool index_is_current) {
       if (!std::exchange(find.asked_disk, true)) lookups_.ask_disk(find.key, find.id);
   }
   if (location == Location::here) return;
-  if (!std::exchange(find.asked_members, true)) {
+  if (RULE(find_asks_members, !std::exchange(find.asked_members, true))) {
     find.answers_deadline_ms = env_.now.mono_ms + limits::lookup_timeout_ms;
     for (const NodeId& member : find.members) ask(find, member);
   }

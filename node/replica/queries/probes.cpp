@@ -1,5 +1,7 @@
 #include "node/replica/queries/probes.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // True if the disk shows the probed version, or a greater one.
@@ -7,7 +9,7 @@ static bool shows(const PathEntry& entry, const Probe& probe, const VersionVecto
   if (entry.held == Held::unpublished) return false;
   if (entry.disk && (entry.disk->dot == probe.dot || entry.disk->context.covers(probe.dot)))
     return true;
-  if (!entry.live || entry.behind()) return false;
+  if (RULE(pending_path_confirms_nothing, !entry.live || entry.behind())) return false;
   const Hlc written = origin_of(*entry.live).hlc;
   return entry.live->dot == probe.dot || entry.live->context.covers(probe.dot) ||
          written > probe.hlc || (written == probe.hlc && held.covers(probe.dot));

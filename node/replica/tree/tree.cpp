@@ -2,6 +2,7 @@
 
 #include "node/replica/observer/displaced_writes.h"
 #include "node/replica/observer/inheritance.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -64,12 +65,12 @@ void Tree::deliver(Note& note) {
 }
 
 void Tree::on(const Observed& event) {
-  if (folder_.stopped() || clock_wrong_) return;
+  if (RULE(stopped_folder_ignores_looks, folder_.stopped() || clock_wrong_)) return;
   std::optional<Observation> completed;
   if (event.observation.state == Seen::present) {
     Content content =
         completed_content(folder_, observer_.crash, observer_.first_scan, event.observation);
-    if (content != event.observation.disk.content)
+    if (RULE(look_inherits_attributes, content != event.observation.disk.content))
       completed.emplace(event.observation).disk.content = std::move(content);
   }
   const Observation& seen = completed ? *completed : event.observation;
