@@ -46,7 +46,8 @@ bool is_ipv6(std::string_view text) {
   bool gap = false, ends = false;  // ends: only a colon may follow
   while (!text.empty()) {
     if (text.starts_with("::") && !gap) {
-      gap = true, ends = false;
+      gap = true;
+      ends = false;
       text.remove_prefix(2);
       continue;
     }
@@ -59,7 +60,8 @@ bool is_ipv6(std::string_view text) {
     if (stop != text.end() && *stop == '.')
       return is_ipv4(text) && (gap ? groups <= 5 : groups == 6);
     if (size == 0 || size > 4) return false;
-    ++groups, ends = true;
+    ++groups;
+    ends = true;
     text.remove_prefix(size);
   }
   return gap ? groups <= 7 : groups == 8;

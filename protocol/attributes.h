@@ -12,7 +12,11 @@ inline bool same_data(const Content& a, const Content& b) {
 // Compares all attributes but mtime. The mtime changes as a side effect of other changes, so each
 // caller has its own rule for it.
 inline bool same_attributes(Content a, const Content& b) {
-  a.kind = b.kind, a.hash = b.hash, a.size = b.size, a.target = b.target, a.mtime_ns = b.mtime_ns;
+  a.kind = b.kind;
+  a.hash = b.hash;
+  a.size = b.size;
+  a.target = b.target;
+  a.mtime_ns = b.mtime_ns;
   return a == b;
 }
 

@@ -17,7 +17,8 @@ class SharedBytes {
   SharedBytes() = default;
   SharedBytes(Bytes bytes) {
     const auto whole = std::make_shared<const Bytes>(std::move(bytes));
-    whole_ = whole, view_ = *whole;
+    whole_ = whole;
+    view_ = *whole;
   }
   // Shares the first `size` bytes of the array.
   SharedBytes(std::shared_ptr<const char[]> bytes, std::size_t size) : view_(bytes.get(), size) {
@@ -42,7 +43,10 @@ class SharedBytes {
   bool operator==(const SharedBytes& other) const { return view_ == other.view_; }
 
  private:
-  void swap(SharedBytes& other) noexcept { whole_.swap(other.whole_), view_.swap(other.view_); }
+  void swap(SharedBytes& other) noexcept {
+    whole_.swap(other.whole_);
+    view_.swap(other.view_);
+  }
 
   std::shared_ptr<const void> whole_;
   BytesView view_;

@@ -22,7 +22,10 @@ class Writer {
   void signed_varint(std::int64_t v) {  // zigzag
     varint((static_cast<std::uint64_t>(v) << 1) ^ static_cast<std::uint64_t>(v >> 63));
   }
-  void bytes(BytesView v) { varint(v.size()), raw(v); }
+  void bytes(BytesView v) {
+    varint(v.size());
+    raw(v);
+  }
   void raw(BytesView v) { out_.append(v); }
   // Like bytes(), but from kPartBytes on parts() returns the value without copying it.
   void shared(const SharedBytes& v);
@@ -75,7 +78,10 @@ class Reader {
     return ok_ ? Id::from(v) : Id{};
   }
 
-  void fail() { ok_ = false, in_ = {}; }
+  void fail() {
+    ok_ = false;
+    in_ = {};
+  }
   bool ok() const { return ok_; }
   bool done() const { return ok_ && in_.empty(); }  // everything read, nothing malformed
   std::size_t left() const { return in_.size(); }

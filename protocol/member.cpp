@@ -220,7 +220,8 @@ Result<Departure> decode_departure(BytesView bytes) {
   if (state != static_cast<std::uint8_t>(MemberState::left) &&
       state != static_cast<std::uint8_t>(MemberState::evicted))
     r.fail();
-  d.state = static_cast<MemberState>(state), d.by = r.id<NodeId>();
+  d.state = static_cast<MemberState>(state);
+  d.by = r.id<NodeId>();
   read_trailing_extensions(r);
   if (!r.done() || d.node.is_zero()) return tl::unexpected(malformed("departure").error());
   return d;

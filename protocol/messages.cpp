@@ -207,7 +207,8 @@ void put(Writer& w, const ProbeAnswer& m) {
 void get(Reader& r, ProbeAnswer& m) {
   m.id = r.varint();
   const std::uint8_t why = r.u8();
-  m.never = why != 0, m.unholdable = why == 2;
+  m.never = why != 0;
+  m.unholdable = why == 2;
 }
 
 void put(Writer& w, const ClockRefusal& m) { w.id(m.actor), w.varint(m.ahead_ms); }

@@ -93,7 +93,8 @@ bool set_metadata(Content& content, Metadata metadata) {
   metadata.xattrs.clear();
   if (encode_metadata(metadata).size() > limits::metadata_bytes) {
     content.mode = mode_without_acl(content.mode, metadata.acl);
-    metadata.acl.clear(), metadata.default_acl.clear();
+    metadata.acl.clear();
+    metadata.default_acl.clear();
   }
   content.metadata = encode_metadata(metadata);
   return false;

@@ -14,7 +14,8 @@ PastVersion read_past_version(Reader& r) {
   v.replaced_on = r.id<ActorId>();
   v.replaced_by = static_cast<Kind>(r.count(static_cast<std::size_t>(Kind::symlink)));
   const std::uint8_t bytes = r.u8();
-  v.has_bytes = bytes != 0, v.is_at_hand = bytes == 2;
+  v.has_bytes = bytes != 0;
+  v.is_at_hand = bytes == 2;
   return v;
 }
 

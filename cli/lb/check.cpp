@@ -201,7 +201,9 @@ void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Findings&
     std::size_t asked = 0, first = 0, late = 0;
     for (const LbProbe& p : seen.probes) {
       if (!is_taken(p.upload_status)) continue;
-      ++asked, first += p.at_once.at(i), late += !p.in_the_end.at(i);
+      ++asked;
+      first += p.at_once.at(i);
+      late += !p.in_the_end.at(i);
     }
     const std::string& name = seen.servers[i].name;
     if (late > 0)

@@ -133,10 +133,12 @@ Result<std::vector<LbFolder>> folders_of(const LbOptions& o, const StatusReply& 
   const bool first_alone = !uris->bare.empty() || !paths->bare.empty();
   const auto take = [](Named& from, const std::string& name, bool first, std::string usual) {
     const auto at = from.by_name.find(name);
-    if (at != from.by_name.end())
-      usual = at->second, from.by_name.erase(at);
-    else if (first && !from.bare.empty())
+    if (at != from.by_name.end()) {
+      usual = at->second;
+      from.by_name.erase(at);
+    } else if (first && !from.bare.empty()) {
       usual = from.bare;
+    }
     return usual;
   };
   std::vector<LbFolder> out;

@@ -27,7 +27,8 @@ void Activity::on_entry(FolderId folder, std::string_view path, const PathEntry&
   const std::uint64_t age_ms = wall_ms - std::min(wall_ms, is.disk->hlc.ms());
   if (age_ms >= MinuteStatus::kKept * kMinuteMs) return;  // a first sync brings no uploads
   Minute& minute = minute_at(wall_ms - age_ms);
-  ++minute.uploads, minute.bytes += is.disk->state.content.size;
+  ++minute.uploads;
+  minute.bytes += is.disk->state.content.size;
   if (is.disk->dot.actor != driver_.actor()) return arrival_.add(age_ms * 1000);
   ++own_uploads_;
   const auto now = Clock::now();
@@ -89,7 +90,10 @@ std::uint64_t Activity::changes_left() const {
 
 void Activity::measure_rate(Clock::time_point now) {
   if (!applied_at_.empty() && now - applied_at_.back().first < std::chrono::seconds(1)) return;
-  if (changes_left() == 0) applied_ = applied_bytes_ = 0, applied_at_.clear();
+  if (changes_left() == 0) {
+    applied_ = applied_bytes_ = 0;
+    applied_at_.clear();
+  }
   applied_at_.emplace_back(now, applied_);
   if (applied_at_.size() > kRateSeconds) applied_at_.pop_front();
 }
@@ -115,7 +119,8 @@ void Activity::count_bytes(Progress& progress) const {
     pending += driver_.index().counts(lag.folder).pending_bytes;
   for (const TransferView& transfer : driver_.replica().transfers()) fetched += transfer.done;
   fetched = std::min(fetched, pending);
-  progress.bytes_done = applied_bytes_ + fetched, progress.bytes_left = pending - fetched;
+  progress.bytes_done = applied_bytes_ + fetched;
+  progress.bytes_left = pending - fetched;
 }
 
 void Activity::add_to(StatusReply& s) const {

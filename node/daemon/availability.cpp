@@ -169,7 +169,8 @@ void Availability::refuse_drain(const std::string& why) {
                     "; run `syncline folder add` there, or `syncline folder pause` here to go "
                     "without that folder");
   };
-  drains_.answer(true, refusal), leaves_.answer(true, refusal);
+  drains_.answer(true, refusal);
+  leaves_.answer(true, refusal);
 }
 
 // A leaving node drains first, then publishes its departure, then waits for a peer to receive it.

@@ -75,7 +75,11 @@ void ClientRequests::on_looked(const Place& place, Waits waits, bool conclusive)
     if (conclusive) {
       const auto id =
           driver_.replica().start_wait(place.first, place.second, wait.goal, current_time());
-      id ? void(waits_[*id] = std::move(wait)) : wait.answer(tl::unexpected(id.error()));
+      if (id) {
+        waits_[*id] = std::move(wait);
+      } else {
+        wait.answer(tl::unexpected(id.error()));
+      }
     } else if (Clock::now() >= wait.deadline) {
       WaitReply reply;
       for (const NodeId& peer : members_.peers()) reply.lacking.push_back(members_.name_of(peer));

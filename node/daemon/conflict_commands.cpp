@@ -13,7 +13,10 @@ ConflictSide ConflictCommands::side_of(const Record& record) const {
   // A file that was found after a power loss has no time of its own.
   side.time = WallTime{record.hlc.ms() > 0 ? record.hlc.ms() : found_ms(record).value_or(0)};
   const Content& c = record.content;
-  side.kind = c.kind, side.size = c.size, side.mode = c.mode, side.hash = c.hash,
+  side.kind = c.kind;
+  side.size = c.size;
+  side.mode = c.mode;
+  side.hash = c.hash;
   side.target = c.target;
   side.mtime =
       WallTime{static_cast<std::uint64_t>(std::max<std::int64_t>(c.mtime_ns, 0) / 1'000'000)};

@@ -103,7 +103,10 @@ class Daemon final : private ControlHandler {
   std::unique_ptr<ControlServer> control_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<AgentServer> agent_;
-  Loop::Alarm& tick_ = loop_.alarm([this] { links_.report_round_trips(), driver_.post(Tick{}); });
+  Loop::Alarm& tick_ = loop_.alarm([this] {
+    links_.report_round_trips();
+    driver_.post(Tick{});
+  });
   Loop::Alarm& retry_commit_ = loop_.alarm([] {});  // only causes a turn
   Status result_;
   End end_ = End::stopped;
@@ -124,7 +127,10 @@ KvOptions Daemon::kv_options() {
     loop_.post([this, error, keys = std::move(keys)] { recovery_.sync_failed(error, keys); });
   };
   options.on_durable = [this](std::uint64_t batch) {
-    loop_.post([this, batch] { driver_.post(Durable{batch}), recovery_.reread(); });
+    loop_.post([this, batch] {
+      driver_.post(Durable{batch});
+      recovery_.reread();
+    });
   };
   return options;
 }
@@ -151,7 +157,11 @@ Status Daemon::start_servers() {
 Result<Daemon::End> Daemon::run() {
   if (Status s = driver_.open(home_, kv_options()); !s) return tl::unexpected(s.error());
   members_.open(driver_.index(), driver_.replica());
-  events_.open(), hook_.open(), alarm_hook_.open(), activity_.open(), owners_.open();
+  events_.open();
+  hook_.open();
+  alarm_hook_.open();
+  activity_.open();
+  owners_.open();
   folders_.load();
   if (Status s = links_.listen().and_then([this] { return start_servers(); }); !s)
     return tl::unexpected(s.error());
@@ -200,9 +210,12 @@ void Daemon::turn() {
   for (process_events(); driver_.has_deferred(); process_events()) driver_.run_next_deferred();
   if (driver_.stalled()) return links_.keep_alive();
   jobs_.outcomes_taken();
-  folders_.poll(), settings_.poll();
-  history_.poll(), alarms_.poll();
-  availability_.poll(), handover_.poll();
+  folders_.poll();
+  settings_.poll();
+  history_.poll();
+  alarms_.poll();
+  availability_.poll();
+  handover_.poll();
   verifier_.poll();
   if (must_start_anew()) {
     end_ = End::other_key;
@@ -210,16 +223,25 @@ void Daemon::turn() {
   }
   watch_.poll([this] { return status(false); });
   links_.flush(clients_.need_every_member() || barriers_.is_waiting());
-  activity_.poll(), events_.poll(), alarm_hook_.poll(), hook_.poll();  // uploads have gone first
+  // uploads have gone first
+  activity_.poll();
+  events_.poll();
+  alarm_hook_.poll();
+  hook_.poll();
   if (driver_.has_events() || driver_.has_deferred() || members_.dirty()) loop_.post([] {});
   const std::uint64_t now = current_time().mono_ms, due = driver_.replica().next_tick_ms();
   tick_.set(Clock::now() + std::chrono::milliseconds(due > now ? due - now : 0));
 }
 
 void Daemon::update_members() {
-  members_.update(), links_.update_peers(), events_.note_members();
-  for (const NodeId& node : members_.take_forgotten())
-    links_.forget(node), events_.forget(node), watch_.forget(node);
+  members_.update();
+  links_.update_peers();
+  events_.note_members();
+  for (const NodeId& node : members_.take_forgotten()) {
+    links_.forget(node);
+    events_.forget(node);
+    watch_.forget(node);
+  }
 }
 
 void Daemon::process_events() {
@@ -251,26 +273,43 @@ bool Daemon::commit() {
 }
 
 void Daemon::execute(Effect& effect) {
-  const Handlers handlers{
-      [&](Send& e) { links_.send(e); },
-      [&](StartJob& e) { jobs_.start(std::move(e.job)); },
-      [&](LookAt& e) {
-        FolderRunner* runner = folders_.runner(e.folder);
-        if (runner) e.asked ? runner->look_asked(e.path) : runner->look(e.path, e.subtree);
-      },
-      [&](FlushIndex&) {
-        Kv& kv = driver_.kv();
-        kv.flush();
-        if (kv.durable() >= kv.applied()) driver_.post(Durable{kv.durable()});
-      },
-      [&](MembersChanged&) { members_.mark_dirty(), settings_.mark_dirty(); },
-      [&](WaitOver& e) { clients_.end_wait(e.wait), activity_.end_wait(e.wait); },
-      [&](FindOver& e) { clients_.end_find(e.find); },
-      [&](FlushChanges& e) {
-        if (FolderRunner* runner = folders_.runner(e.folder)) runner->flush(e);
-      },
-      [&](BarrierOver& e) { barriers_.on(e); },
-      [&](LogLine& e) { e.warning ? spdlog::warn(e.text) : spdlog::info(e.text); }};
+  const Handlers handlers{[&](Send& e) { links_.send(e); },
+                          [&](StartJob& e) { jobs_.start(std::move(e.job)); },
+                          [&](LookAt& e) {
+                            FolderRunner* runner = folders_.runner(e.folder);
+                            if (runner) {
+                              if (e.asked) {
+                                runner->look_asked(e.path);
+                              } else {
+                                runner->look(e.path, e.subtree);
+                              }
+                            }
+                          },
+                          [&](FlushIndex&) {
+                            Kv& kv = driver_.kv();
+                            kv.flush();
+                            if (kv.durable() >= kv.applied()) driver_.post(Durable{kv.durable()});
+                          },
+                          [&](MembersChanged&) {
+                            members_.mark_dirty();
+                            settings_.mark_dirty();
+                          },
+                          [&](WaitOver& e) {
+                            clients_.end_wait(e.wait);
+                            activity_.end_wait(e.wait);
+                          },
+                          [&](FindOver& e) { clients_.end_find(e.find); },
+                          [&](FlushChanges& e) {
+                            if (FolderRunner* runner = folders_.runner(e.folder)) runner->flush(e);
+                          },
+                          [&](BarrierOver& e) { barriers_.on(e); },
+                          [&](LogLine& e) {
+                            if (e.warning) {
+                              spdlog::warn(e.text);
+                            } else {
+                              spdlog::info(e.text);
+                            }
+                          }};
   std::visit(handlers, effect);
 }
 

@@ -32,7 +32,10 @@ DiskRoom DiskGauge::read() {
   scheduler_.run(
       "", WorkScheduler::Queue::bulk,
       [slots = folders_.slots(), ids] { return least_room(*slots, ids); },
-      [this](DiskRoom room) { latest_ = room, due_ = Clock::now() + kDiskGaugeInterval; });
+      [this](DiskRoom room) {
+        latest_ = room;
+        due_ = Clock::now() + kDiskGaugeInterval;
+      });
   return latest_;
 }
 

@@ -90,8 +90,10 @@ Result<Folders::Location> Folders::locate(const std::string& name, const std::st
       return !f->home.removing && is_below(path, f->path());
     };
     auto it = std::ranges::find_if(folders_, holds);
-    if (it == folders_.end())
-      path = without_symlinks_above(path), it = std::ranges::find_if(folders_, holds);
+    if (it == folders_.end()) {
+      path = without_symlinks_above(path);
+      it = std::ranges::find_if(folders_, holds);
+    }
     if (name.empty() && it != folders_.end()) place.folder = it->get();
     const std::string& root = place.folder->path();
     if (!is_below(path, root))
@@ -196,7 +198,9 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   if (!mode || !durability)
     return fail(Error::Code::invalid, "no such mode or durability; see config.toml");
   add.settings = *settings;
-  add.settings.path = *path, add.settings.durability = *durability, add.settings.mode = *mode;
+  add.settings.path = *path;
+  add.settings.durability = *durability;
+  add.settings.mode = *mode;
   return add;
 }
 

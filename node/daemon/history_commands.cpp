@@ -40,8 +40,10 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
   if (request.action == RewindRequest::Action::reject) {
     const auto alarm = find_alarm(request.folder, request.server);
     if (!alarm) return tl::unexpected(alarm.error());
-    order.what = What::reject, order.folder = alarm->folder;
-    order.writer = alarm->change.writer, order.at_ms = alarm->change.period.first_ms;
+    order.what = What::reject;
+    order.folder = alarm->folder;
+    order.writer = alarm->change.writer;
+    order.at_ms = alarm->change.period.first_ms;
     if (request.to.ms != 0 && request.to.ms != order.at_ms)
       return fail(Error::Code::refused,
                   "the alarm has changed meanwhile; run `syncline reject` again");
@@ -53,7 +55,8 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
   if (!place) return tl::unexpected(place.error());
   order.folder = place->folder->id();
   if (request.action == RewindRequest::Action::undelete) {
-    order.what = What::undelete, order.match = place->path;
+    order.what = What::undelete;
+    order.match = place->path;
     return order;
   }
   if (request.version.empty() == (request.to.ms == 0))
@@ -61,7 +64,9 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
   if (request.to.ms > current_time().wall_ms)
     return fail(Error::Code::invalid, iso8601(request.to) + " is in the future; give the date too");
   order.what = request.version.empty() ? What::rewind : What::version;
-  order.path = place->path, order.at_ms = request.to.ms, order.match = request.version;
+  order.path = place->path;
+  order.at_ms = request.to.ms;
+  order.match = request.version;
   if (request.as.empty()) return order;
   const auto target = paths_.locate(place->folder->home.name, request.as);
   if (!target) return tl::unexpected(target.error());
@@ -136,7 +141,11 @@ void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
                                      "deleted`, or run this on a server that knows it",
                                      shell_word(path), folders_.name_of(id))));
     const Status ordered = driver_.replica().purge_history(id, path, current_time());
-    ordered ? confirm(answer) : answer(tl::unexpected(ordered.error()));
+    if (ordered) {
+      confirm(answer);
+    } else {
+      answer(tl::unexpected(ordered.error()));
+    }
   });
 }
 
@@ -145,7 +154,11 @@ void HistoryCommands::approve(const ApproveRequest& request, ControlAnswer answe
   if (!alarm) return answer(tl::unexpected(alarm.error()));
   const Status approved =
       driver_.replica().approve(alarm->folder, alarm->change.writer, current_time());
-  approved ? confirm(std::move(answer)) : answer(tl::unexpected(approved.error()));
+  if (approved) {
+    confirm(std::move(answer));
+  } else {
+    answer(tl::unexpected(approved.error()));
+  }
 }
 
 HistoryReply HistoryCommands::versions_of(const HistoryOrder& order,
@@ -180,7 +193,8 @@ RewindReply HistoryCommands::progress_of(const Client& client, const HistoryView
   if (view.order.what == HistoryOrder::What::reject) {
     reply.folder = folders_.name_of(view.order.folder);
     reply.server = members_.name_of(view.order.writer);
-    reply.since = {view.order.at_ms}, reply.spared = view.spared;
+    reply.since = {view.order.at_ms};
+    reply.spared = view.spared;
   }
   if (!view.over && !view.order.lists_all) return reply;
   for (const auto& [member, needed, free, replaced] : view.room)
@@ -203,8 +217,10 @@ void HistoryCommands::send_progress(const Client& client, const HistoryView& vie
 void HistoryCommands::drain_abandoned_runs() {
   std::erase_if(unattended_, [this](const auto& run) {
     const HistoryView* view = driver_.replica().history_state(run.first);
-    if (view && Clock::now() > run.second && view->has_many_lines())
-      driver_.replica().take_history_lines(run.first), driver_.post(Tick{});
+    if (view && Clock::now() > run.second && view->has_many_lines()) {
+      driver_.replica().take_history_lines(run.first);
+      driver_.post(Tick{});
+    }
     return !view;
   });
 }

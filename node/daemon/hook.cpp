@@ -18,7 +18,10 @@ Hook::Hook(Lane lane, const HookConfig& config, Loop& loop, ReplicaDriver& drive
       events_(events),
       alarm_(loop.alarm([this] {
         pausing_ = false;
-        if (child_) timed_out_ = true, child_->kill();
+        if (child_) {
+          timed_out_ = true;
+          child_->kill();
+        }
       })) {}
 
 void Hook::open() {
@@ -66,10 +69,15 @@ void Hook::call(const NodeEvent& event) {
     options.environment.push_back(fmt::format("SYNCLINE_{}={}", name, value));
   };
   const auto folder = folders_.named(event.folder);
-  set("EVENT", event.type), set("CURSOR", event.cursor), set("TIME", iso8601(event.time));
-  set("FOLDER", event.folder), set("PATH", event.path), set("SIZE", event.size);
+  set("EVENT", event.type);
+  set("CURSOR", event.cursor);
+  set("TIME", iso8601(event.time));
+  set("FOLDER", event.folder);
+  set("PATH", event.path);
+  set("SIZE", event.size);
   set("FILE", folder && !event.path.empty() ? (*folder)->path() + "/" + event.path : "");
-  set("SERVER", event.server), set("TEXT", printable(event.text));
+  set("SERVER", event.server);
+  set("TEXT", printable(event.text));
   timed_out_ = false;
   auto child = ChildProcess::start(loop_, std::move(options),
                                    [this](Status s, std::string errors) { on_ended(s, errors); });
@@ -91,7 +99,9 @@ void Hook::on_ended(const Status& outcome, const std::string& errors) {
   if (outcome || gives_up) {
     save(queue_.size() == 1 ? read_upto_ : event.cursor);
     queue_.pop_front();
-    problem_.clear(), pause_ = {}, timeouts_ = 0;
+    problem_.clear();
+    pause_ = {};
+    timeouts_ = 0;
     return;
   }
   const std::string problem =

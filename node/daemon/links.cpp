@@ -121,7 +121,9 @@ void Links::update_peers() {
 static std::string address_key(const NodeId& peer) { return "address/" + to_hex(peer); }
 
 void Links::forget(const NodeId& peer) {
-  changed_at_.erase(peer), failures_.erase(peer), reports_.erase(peer);
+  changed_at_.erase(peer);
+  failures_.erase(peer);
+  reports_.erase(peer);
   driver_.index().drop_meta(address_key(peer));
 }
 
@@ -237,7 +239,9 @@ void Links::report_round_trips() {
 void Links::link_up(const NodeId& peer) {
   changed_at_[peer] = Clock::now();
   up_[peer].has_report = false;
-  ++changes_, failures_.erase(peer), reports_.erase(peer);
+  ++changes_;
+  failures_.erase(peer);
+  reports_.erase(peer);
   const std::string address = transport_->stats(peer).address;
   spdlog::info("linked to {} ({})", members_.name_of(peer), address);
   remember_address(peer, address);
@@ -248,7 +252,8 @@ void Links::link_up(const NodeId& peer) {
 void Links::link_down(const NodeId& peer, const std::string& reason) {
   changed_at_[peer] = Clock::now();
   up_.erase(peer);
-  ++changes_, failures_[peer] = reason;
+  ++changes_;
+  failures_[peer] = reason;
   const Member* member = members_.find(peer);
   if (member && member->state == MemberState::left) members_.mark_dirty();
   spdlog::info("link to {} is down: {}", members_.name_of(peer), reason);

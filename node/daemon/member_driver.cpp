@@ -19,8 +19,13 @@ void MemberDriver::handle(const MemberEvent& event) {
       save("members", members_text(keep->members));
     }
     if (const auto* gone = std::get_if<Forgotten>(&effect)) forgotten_.push_back(gone->node);
-    if (const auto* line = std::get_if<LogLine>(&effect))
-      line->warning ? spdlog::warn(line->text) : spdlog::info(line->text);
+    if (const auto* line = std::get_if<LogLine>(&effect)) {
+      if (line->warning) {
+        spdlog::warn(line->text);
+      } else {
+        spdlog::info(line->text);
+      }
+    }
   }
 }
 

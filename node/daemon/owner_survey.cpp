@@ -30,7 +30,9 @@ Result<std::optional<Remedy>> find_remedy(const Ownership& ownership, const Disk
 static bool is_closed(const DiskState& state, const Remedy& remedy) {
   constexpr std::uint32_t kCreate = Account::kWrite | Account::kSearch;
   FileStat stat;
-  stat.mode = state.local->mode, stat.uid = state.local->uid, stat.gid = state.local->gid;
+  stat.mode = state.local->mode;
+  stat.uid = state.local->uid;
+  stat.gid = state.local->gid;
   if (state.content.kind != Kind::directory || (stat.mode >> 6 & kCreate) != kCreate) return false;
   // The site may run as another user here. It has then got the directory, unless root has.
   if (remedy.kind == Remedy::Kind::needs_user)
@@ -49,10 +51,12 @@ OwnerSurvey survey_owners(const IndexReader& index, FolderId folder, const Remed
       const auto found = ownership ? remedies.find(*ownership) : remedies.end();
       if (found == remedies.end() || path == kRootPath) continue;  // see folder_owner.h
       survey.in_use.insert(*found);
-      if (found->second.kind == Remedy::Kind::possible)
+      if (found->second.kind == Remedy::Kind::possible) {
         survey.mendable.push_back(path);
-      else if (is_closed(entry.disk->state, found->second) && ++survey.closed == 1)
-        survey.first_closed = path, survey.first_ownership = *ownership;
+      } else if (is_closed(entry.disk->state, found->second) && ++survey.closed == 1) {
+        survey.first_closed = path;
+        survey.first_ownership = *ownership;
+      }
       if (survey.mendable.size() == OwnerSurvey::kMaxMendable) return survey;
     }
     after = page.back().first;

@@ -28,10 +28,14 @@ void ServerWatch::poll(const std::function<StatusReply()>& status) {
 
 Report ServerWatch::report_of(const StatusReply& s) const {
   Report report;
-  report.state = state_name(s.state), report.reason = s.reason, report.version = s.version;
+  report.state = state_name(s.state);
+  report.reason = s.reason;
+  report.version = s.version;
   for (const auto& folder : folders_.all())
     if (!folder->home.removing) report.folders.push_back(folder->id());
-  report.pending = s.totals.pending, report.progress = s.progress, report.disk = s.disk;
+  report.pending = s.totals.pending;
+  report.progress = s.progress;
+  report.disk = s.disk;
   report.problem_count = s.totals.problems;
   for (const ProblemStatus& problem : s.problems) {
     if (report.problems.size() == PeerStatus::kMaxProblems) break;

@@ -35,8 +35,11 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   s.id = home_.identity.node;
   s.cluster = home_.cluster.cluster;
   s.version = SYNCLINE_VERSION;
-  s.ready = ready.ready, s.state = ready.state, s.reason = ready.reason;
-  s.healthy = ready.healthy, s.unhealthy = ready.unhealthy;
+  s.ready = ready.ready;
+  s.state = ready.state;
+  s.reason = ready.reason;
+  s.healthy = ready.healthy;
+  s.unhealthy = ready.unhealthy;
   s.listen = links_.transport().local_address();
   s.http = std::move(http);
   s.now = WallTime{current_time().wall_ms};
@@ -50,8 +53,10 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   for (const ClusterFolder& f : folders_.cluster_folders())
     if (!folders_.id_of(f.name) && is_offered(f.id)) s.elsewhere.push_back(f.name);
   for (const FolderStatus& f : s.folders) {
-    s.totals.files += f.files, s.totals.bytes += f.bytes, s.totals.conflicts += f.conflicts,
-        s.totals.pending += f.pending;
+    s.totals.files += f.files;
+    s.totals.bytes += f.bytes;
+    s.totals.conflicts += f.conflicts;
+    s.totals.pending += f.pending;
     if (f.state == FolderState::stopped || f.state == FolderState::paused)
       s.problems.push_back({f.name, "", f.reason, s.now});
     for (const AlarmStatus& alarm : f.alarms)
@@ -83,19 +88,24 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
   f.name = local.home.name;
   f.path = local.path();
   const IndexCounts c = driver_.index().counts(id);
-  f.files = c.files, f.bytes = c.bytes, f.directories = c.directories, f.pending = c.pending,
+  f.files = c.files;
+  f.bytes = c.bytes;
+  f.directories = c.directories;
+  f.pending = c.pending;
   f.conflicts = c.open_conflicts;
   f.mode = mode_name(local.home.settings.mode);
   f.rules = local.runner->rules();
   add_history(f, driver_.replica().history_summary(id), members_);
-  f.unpublished = c.unpublished, f.unapplied = c.unapplied;
+  f.unpublished = c.unpublished;
+  f.unapplied = c.unapplied;
   if (thorough) {
     for (HeldView& held : driver_.replica().held(id, limits::status_held))
       f.held.push_back({std::move(held.path), held.held == Held::unpublished});
   }
   const std::string stopped = driver_.replica().folder_stopped(id);
   const auto is = [&f](FolderState state, std::string reason) {
-    f.state = state, f.reason = std::move(reason);
+    f.state = state;
+    f.reason = std::move(reason);
   };
   if (!driver_.problem().empty())
     is(FolderState::stopped, driver_.problem());
@@ -116,7 +126,8 @@ void StatusReporter::add_peers(StatusReply& s) const {
   const auto views = driver_.replica().peers();
   s.ephemeral = home_.config.ephemeral;
   s.complete = is_complete_copy(driver_.replica().standing());
-  s.complete_copies = s.complete, s.lasting_copies = s.complete && !s.ephemeral;
+  s.complete_copies = s.complete;
+  s.lasting_copies = s.complete && !s.ephemeral;
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
     if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
@@ -126,18 +137,24 @@ void StatusReporter::add_peers(StatusReply& s) const {
     const LinkStats stats = links_.transport().stats(m.node);
     const auto dialed = links_.addresses_of(m);
     p.address = stats.address.empty() && !dialed.empty() ? dialed[0] : stats.address;
-    p.rtt_us = stats.rtt_us, p.sent_bytes = stats.sent_bytes,
+    p.rtt_us = stats.rtt_us;
+    p.sent_bytes = stats.sent_bytes;
     p.received_bytes = stats.received_bytes;
-    s.totals.sent_bytes += stats.sent_bytes, s.totals.received_bytes += stats.received_bytes;
+    s.totals.sent_bytes += stats.sent_bytes;
+    s.totals.received_bytes += stats.received_bytes;
     if (members_.is_absent(m.node) && !members_.has_stopped(m.node)) s.absent.push_back(m.name);
     if (members_.is_absent(m.node)) continue;
     p.since_seconds = seconds_since(links_.changed_at(m.node));
     const auto view = std::ranges::find(views, m.node, &PeerView::node);
-    if (view != views.end())
-      p.linked = view->linked, p.ready = view->ready, p.behind = view->behind;
+    if (view != views.end()) {
+      p.linked = view->linked;
+      p.ready = view->ready;
+      p.behind = view->behind;
+    }
     p.ephemeral = m.ephemeral;
     p.complete = p.linked && is_complete_copy(view->standing);
-    s.complete_copies += p.complete, s.lasting_copies += p.complete && !p.ephemeral;
+    s.complete_copies += p.complete;
+    s.lasting_copies += p.complete && !p.ephemeral;
     describe(p);
     s.peers.push_back(std::move(p));
   }
@@ -146,20 +163,29 @@ void StatusReporter::add_peers(StatusReply& s) const {
 // Adds the peer's own account. The replica hears sooner than a report whether a peer is ready.
 void StatusReporter::describe(PeerStatus& p) const {
   const Report* report = links_.report_of(p.id);
-  if (report) p.version = report->version, p.pending = report->pending;
+  if (report) {
+    p.version = report->version;
+    p.pending = report->pending;
+  }
   if (!p.linked) {
     p.behind = driver_.replica().behind_of_absent(p.id);
-    p.state = "down", p.reason = "no link to it";
+    p.state = "down";
+    p.reason = "no link to it";
     if (const std::string why = links_.failure(p.id); !why.empty()) p.reason += ": " + why;
     return;
   }
   p.state = p.ready ? "ready" : "not ready";
   if (!report) return;
-  if (report->state != "ready") p.state = report->state, p.reason = report->reason;
+  if (report->state != "ready") {
+    p.state = report->state;
+    p.reason = report->reason;
+  }
   p.ready = p.ready && (p.state == "ready" || p.state == "draining");
   p.now = links_.clock_of(p.id);
-  p.progress = report->progress, p.disk = report->disk;
-  p.problem_count = report->problem_count, p.problems = report->problems;
+  p.progress = report->progress;
+  p.disk = report->disk;
+  p.problem_count = report->problem_count;
+  p.problems = report->problems;
 }
 
 // A transfer advances in steps of megabytes. So the rate is an average over about half a minute.
@@ -171,7 +197,8 @@ void StatusReporter::Rate::update(std::uint64_t now_done) {
   const auto bytes = static_cast<double>(now_done - std::min(now_done, done));
   seconds = weight + elapsed;
   bytes_s = static_cast<std::uint64_t>((static_cast<double>(bytes_s) * weight + bytes) / seconds);
-  done = now_done, at = Clock::now();
+  done = now_done;
+  at = Clock::now();
 }
 
 void StatusReporter::add_transfers(StatusReply& s) {

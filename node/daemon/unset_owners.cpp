@@ -77,7 +77,10 @@ void UnsetOwners::schedule() {
 
 void UnsetOwners::check() {
   for (auto& [id, state] : states_) {
-    if (!folders_.find(id)) state.fresh.clear(), store(id, {});
+    if (!folders_.find(id)) {
+      state.fresh.clear();
+      store(id, {});
+    }
     if (state.fresh.empty() && state.unset.empty()) continue;
     if (const auto open = folders_.slots()->get(id)) check(id, state, open->folder->traits());
   }

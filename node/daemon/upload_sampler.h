@@ -16,7 +16,8 @@ class UploadSampler {
   bool on_upload(Clock::time_point now) {
     constexpr std::chrono::milliseconds kInterval{250}, kPause{1'000};
     if (now - std::exchange(upload_at_, now) >= kPause) since_pause_ = unsampled_ = 0;
-    ++since_pause_, ++unsampled_;
+    ++since_pause_;
+    ++unsampled_;
     return now - sample_at_ >= kInterval || 5 * unsampled_ > since_pause_;
   }
   // Call if the last upload is measured. Returns the number of uploads since the sample before.

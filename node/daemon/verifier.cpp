@@ -113,7 +113,8 @@ void Verifier::take_file(const PathKey& key, const DiskState& known, const Obser
     if (FolderRunner* runner = folders_.runner(key.folder)) runner->look(key.path, false);
     return;
   }
-  ++r.files, r.bytes += known.content.size;
+  ++r.files;
+  r.bytes += known.content.size;
   if (verdict == Verdict::whole) return;
   ++r.damaged_count;
   list(r.damaged, key);

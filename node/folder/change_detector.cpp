@@ -245,7 +245,11 @@ void ChangeDetector::close() {
       "", WorkScheduler::Queue::bulk, [folder] { return folder->folder->sync(); },
       [this, folder](const Status& synced) {
         if (!is_paused() || options().slot->get() != folder) return;
-        synced ? options().slot->put(nullptr) : cannot_sync(synced.error().message);
+        if (synced) {
+          options().slot->put(nullptr);
+        } else {
+          cannot_sync(synced.error().message);
+        }
       });
 }
 
@@ -471,7 +475,11 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
     const auto folder = open();
     const bool lacks_marker = folder && stopped().empty() && !condition_.doubts_absences &&
                               !folder->folder->check_marker();
-    lacks_marker ? on_absence_doubted() : stop(slice.reason);
+    if (lacks_marker) {
+      on_absence_doubted();
+    } else {
+      stop(slice.reason);
+    }
   }
   if (RULE(emptied_folder_stops, slice.state == State::emptied || slice.state == State::missing))
     stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",

@@ -26,7 +26,8 @@ bool OwnChanges::puts_off(const Look& look) {
   const bool only_attributes = look.only_attributes && (!kept || kept->only_attributes);
   kept = look;
   kept->only_attributes = only_attributes;
-  kept->force = force, kept->written = written;
+  kept->force = force;
+  kept->written = written;
   return true;
 }
 

@@ -15,7 +15,8 @@ static std::string quoted(std::string_view text) {
   for (const char ch : text) {
     const auto byte = static_cast<unsigned char>(ch);
     if (ch == '"' || ch == '\\') {
-      out += '\\', out += ch;
+      out += '\\';
+      out += ch;
     } else if (byte < 0x20 || byte == 0x7f) {
       out += fmt::format("\\u{:04x}", byte);
     } else {
@@ -195,7 +196,9 @@ Result<std::string> with_folder(std::string_view text, const std::string& file,
   auto expected = parse_config(text, file);
   if (!expected) return tl::unexpected(expected.error());
   FolderSettings& folder = expected->folders[name];
-  folder.path = settings.path, folder.durability = settings.durability, folder.mode = settings.mode;
+  folder.path = settings.path;
+  folder.durability = settings.durability;
+  folder.mode = settings.mode;
   std::string added = path_line(folder.path);
   if (folder.durability != DurabilityMode::group)
     added += "durability = " + quoted_word(folder.durability, kDurabilities) + "\n";

@@ -38,7 +38,8 @@ bool site_can_write(const FileStat& here, const FolderOwner& there) {
   if (uid && *uid != 0) return account_of(*uid).may(Account::kWrite | Account::kSearch, here);
   // The site's user has another name here, or writes through a group. Trust any choice but root.
   FileStat other;
-  other.uid = uid.value_or(UINT32_MAX), other.gid = group_id(there.group).value_or(UINT32_MAX);
+  other.uid = uid.value_or(UINT32_MAX);
+  other.gid = group_id(there.group).value_or(UINT32_MAX);
   other.mode = there.mode;
   return only_root_writes(other) || !only_root_writes(here);
 }

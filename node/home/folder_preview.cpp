@@ -79,9 +79,13 @@ void FolderPreview::compare(const PreviewAnswer& cluster) {
   for (std::size_t i = 0; i < batch_.size(); ++i) {
     const PreviewVersion& there = cluster.versions[i];
     PreviewGroup& group = outcome(batch_[i].stat, there);
-    ++group.files, group.bytes += content_of(batch_[i].stat).size;
+    ++group.files;
+    group.bytes += content_of(batch_[i].stat).size;
     if (group.paths.size() < PreviewGroup::kMaxPaths) group.paths.push_back(batch_[i].path);
-    if (there.kind == Kind::file) ++met_.files, met_.bytes += there.size;
+    if (there.kind == Kind::file) {
+      ++met_.files;
+      met_.bytes += there.size;
+    }
   }
   if (mode_ == FolderMode::send_only) return;
   // The cluster may have shrunk since an earlier batch.

@@ -206,9 +206,12 @@ Result<Home> load_home(const std::string& path) {
   if (!folders) return tl::unexpected(folders.error());
   auto cluster_keys = load_keys(path + "/keys");
   if (!cluster_keys) return tl::unexpected(cluster_keys.error());
-  home.folders = *std::move(folders), home.keys = *std::move(cluster_keys);
-  home.cluster = *std::move(secrets), home.identity = *std::move(keys);
-  home.config = *std::move(settings), home.members = *std::move(list);
+  home.folders = *std::move(folders);
+  home.keys = *std::move(cluster_keys);
+  home.cluster = *std::move(secrets);
+  home.identity = *std::move(keys);
+  home.config = *std::move(settings);
+  home.members = *std::move(list);
   return home;
 }
 
@@ -231,8 +234,11 @@ std::vector<std::string> own_addresses(const Config& config,
 Member make_member(const Identity& identity, const ClusterId& cluster, const std::string& name,
                    std::vector<std::string> addresses, const NodeId& admitted_by) {
   Member member;
-  member.node = identity.node, member.link_key = identity.link.public_key;
-  member.name = name, member.addresses = std::move(addresses), member.admitted_by = admitted_by;
+  member.node = identity.node;
+  member.link_key = identity.link.public_key;
+  member.name = name;
+  member.addresses = std::move(addresses);
+  member.admitted_by = admitted_by;
   sign(member, cluster, identity.signing);
   return member;
 }

@@ -211,7 +211,10 @@ void HomeLock::release() {
 }
 HomeLock::HomeLock(HomeLock&& other) noexcept : handle_(std::exchange(other.handle_, -1)) {}
 HomeLock& HomeLock::operator=(HomeLock&& other) noexcept {
-  if (this != &other) release(), handle_ = std::exchange(other.handle_, -1);
+  if (this != &other) {
+    release();
+    handle_ = std::exchange(other.handle_, -1);
+  }
   return *this;
 }
 HomeLock::~HomeLock() { release(); }

@@ -191,7 +191,10 @@ Status HomeSetup::finish(const Identity& identity, const ClusterSecrets& cluster
   if (done) done = mark_folder(cluster);
   if (done) done = write("/cluster", cluster_text(cluster));
   if (!done) return done;
-  marked_ = false, written_.clear(), made_.clear();  // from here on it is a node's home
+  // from here on it is a node's home
+  marked_ = false;
+  written_.clear();
+  made_.clear();
   std::error_code ignored;
   fs::remove(home_ + kPending, ignored);
   return {};

@@ -84,7 +84,9 @@ Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, c
   // Uses the same interface, on any port, so that the inviter sees the right source address.
   auto local = *parse_address(config.listen);
   local.port = 0;
-  options.listen = local.text(), options.cluster = token.cluster, options.keys = identity.link;
+  options.listen = local.text();
+  options.cluster = token.cluster;
+  options.keys = identity.link;
   Newcomer newcomer(std::move(request));
   auto transport = factory(options, newcomer);
   if (!transport) return tl::unexpected(transport.error());

@@ -234,9 +234,12 @@ std::vector<DatagramSocket::Bounce> PosixSocket::take_bounces() {
         control;
     iovec part{head.data(), head.size()};
     msghdr report{};
-    report.msg_name = &address, report.msg_namelen = sizeof address;
-    report.msg_iov = &part, report.msg_iovlen = 1;
-    report.msg_control = control.data(), report.msg_controllen = control.size();
+    report.msg_name = &address;
+    report.msg_namelen = sizeof address;
+    report.msg_iov = &part;
+    report.msg_iovlen = 1;
+    report.msg_control = control.data();
+    report.msg_controllen = control.size();
     const auto size = recvmsg(fd_, &report, MSG_ERRQUEUE | MSG_DONTWAIT);
     if (size < 0) break;
     const auto to = from_sockaddr(reinterpret_cast<const sockaddr&>(address));

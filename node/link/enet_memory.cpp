@@ -21,10 +21,17 @@ struct alignas(std::max_align_t) Head {
 struct Pool {
   Head* take() {
     Head* const head = first;
-    if (head) first = head->next, --count;
+    if (head) {
+      first = head->next;
+      --count;
+    }
     return head;
   }
-  void keep(Head* head) { head->next = first, first = head, ++count; }
+  void keep(Head* head) {
+    head->next = first;
+    first = head;
+    ++count;
+  }
 
   Head* first = nullptr;
   std::size_t count = 0;

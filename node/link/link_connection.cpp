@@ -160,7 +160,10 @@ void LinkConnection::service(Clock::time_point now) {
   if (!over() && channel_.expired(to_ms(now)))
     end(LinkEnd::none, "the keys could not be renewed", now);
   channel_.tick(to_ms(now));
-  if (probes_ && up_ && !over()) watch_lanes(), probe_path();
+  if (probes_ && up_ && !over()) {
+    watch_lanes();
+    probe_path();
+  }
   set_due(now);
 }
 
@@ -190,10 +193,12 @@ void LinkConnection::check_peer(bool urgent, Clock::time_point now) {
 
 void LinkConnection::peer_closed(std::uint32_t code) {
   if (over()) return;
-  if (closing_)
+  if (closing_) {
     reason_ = "done";
-  else
-    reason_ = describe(code), disowned_ = static_cast<LinkEnd>(code) == LinkEnd::not_member;
+  } else {
+    reason_ = describe(code);
+    disowned_ = static_cast<LinkEnd>(code) == LinkEnd::not_member;
+  }
 }
 
 void LinkConnection::take_chunk(std::size_t lane, BytesView chunk) {

@@ -43,10 +43,17 @@ std::optional<std::size_t> PathMtu::due(Clock::time_point now) {
   return lengths_[at_];
 }
 
-void PathMtu::begin_next() { ++at_, tries_ = 0; }
+void PathMtu::begin_next() {
+  ++at_;
+  tries_ = 0;
+}
 
 void PathMtu::refused() {
-  state_ == State::revalidating ? void(tries_ = kTries) : begin_next();
+  if (state_ == State::revalidating) {
+    tries_ = kTries;
+  } else {
+    begin_next();
+  }
   next_ = {};
 }
 

@@ -22,7 +22,10 @@ class StallGuard {
   ~StallGuard();
 
   // Records that the owner's thread runs. The caller holds the mutex.
-  void progress() { progressed_ = true, sent_ = 0; }
+  void progress() {
+    progressed_ = true;
+    sent_ = 0;
+  }
   // Stops the heartbeats until the next progress(). The caller holds the mutex.
   void suspend() { sent_ = kMaxHeartbeats; }
 

@@ -64,8 +64,10 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, Options op
   stdio[2].data.stream = reinterpret_cast<uv_stream_t*>(&state.errors);
   auto arguments = null_terminated(options.command), names = null_terminated(options.environment);
   if (!spawn.file) spawn.file = arguments.front();
-  spawn.args = arguments.data(), spawn.env = names.data();
-  spawn.stdio = stdio, spawn.stdio_count = 3;
+  spawn.args = arguments.data();
+  spawn.env = names.data();
+  spawn.stdio = stdio;
+  spawn.stdio_count = 3;
   spawn.exit_cb = [](uv_process_t* p, std::int64_t status, int signal) {
     State::of(p).exited(status, signal);
   };

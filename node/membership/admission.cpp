@@ -86,8 +86,10 @@ std::string newcomer_objection(const Member& m, const TokenId& id, const AdmitCo
 
 JoinReply welcome(const Member& caller, const AdmitContext& c) {
   JoinReply reply;
-  reply.cluster = c.cluster.cluster, reply.folders = c.cluster.folders;
-  reply.hash_key = c.cluster.hash_key, reply.psk = c.cluster.psk;
+  reply.cluster = c.cluster.cluster;
+  reply.folders = c.cluster.folders;
+  reply.hash_key = c.cluster.hash_key;
+  reply.psk = c.cluster.psk;
   reply.you = caller;
   for (const Member& m : c.members)
     if (m.state == MemberState::joined && reply.members.size() < limits::join_members)

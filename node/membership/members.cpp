@@ -249,7 +249,10 @@ MembersReply Members::list() const {
   MembersReply reply;
   for (const Member& m : members_) {
     MemberStatus v;
-    v.name = m.name, v.id = m.node, v.addresses = m.addresses, v.http = m.http;
+    v.name = m.name;
+    v.id = m.node;
+    v.addresses = m.addresses;
+    v.http = m.http;
     v.state = states[static_cast<int>(m.state)];
     if (is_absent(m.node)) v.state = has_stopped(m.node) ? "stopped" : "absent";
     v.ephemeral = m.ephemeral;

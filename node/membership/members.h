@@ -70,7 +70,10 @@ class Members {
  public:
   explicit Members(MemberOptions options);
   // Call first, and then step() with MembersChanged. Both arguments must outlive their use here.
-  void open(Index& index, Replica& replica) { index_ = &index, replica_ = &replica; }
+  void open(Index& index, Replica& replica) {
+    index_ = &index;
+    replica_ = &replica;
+  }
   std::vector<MemberEffect> step(const MemberEvent& event, Now now);
 
   // Lookups, valid until the next step(). all() has this node first and includes former members.

@@ -113,8 +113,11 @@ const HistoryView* Replica::history_state(std::uint64_t id) const {
   return core_->histories.view(id);
 }
 void Replica::take_history_lines(std::uint64_t id) {
-  if (HistoryView* view = core_->histories.view(id))
-    view->changes.clear(), view->failures.clear(), view->spared_paths.clear();
+  if (HistoryView* view = core_->histories.view(id)) {
+    view->changes.clear();
+    view->failures.clear();
+    view->spared_paths.clear();
+  }
 }
 
 Status Replica::purge_history(FolderId folder, const std::string& path, Now now) {

@@ -101,7 +101,10 @@ Result<std::unique_ptr<AgentServer>> AgentServer::start(uv_loop_t* loop, const s
 
 AgentServer::~AgentServer() {
   const auto askers = std::exchange(impl_->askers, {});
-  for (Asker* asker : askers) asker->among = nullptr, asker->close();
+  for (Asker* asker : askers) {
+    asker->among = nullptr;
+    asker->close();
+  }
   uv_close(reinterpret_cast<uv_handle_t*>(&impl_->tcp),
            [](uv_handle_t* h) { static_cast<Impl*>(h->data)->alive.reset(); });
 }

@@ -146,7 +146,11 @@ class In {
     v = static_cast<T>(j.get<std::uint64_t>());
   }
   void get(const char* name, const Json& j, std::optional<std::uint64_t>& v, std::size_t limit) {
-    j.is_null() ? v.reset() : get(name, j, v.emplace(), limit);
+    if (j.is_null()) {
+      v.reset();
+    } else {
+      get(name, j, v.emplace(), limit);
+    }
   }
   void get(const char* name, const Json& j, WallTime& v, std::size_t) {
     if (j.is_null()) return void(v = {});

@@ -15,12 +15,18 @@ Bytes encode_report(const Report& report) {
     w.varint(count);
     for (std::size_t i = 0; i < count; ++i) put(items[i]);
   };
-  w.u8(Report::kType), text(report.state), text(report.reason), text(report.version);
+  w.u8(Report::kType);
+  text(report.state);
+  text(report.reason);
+  text(report.version);
   list(report.folders, limits::folders, [&](FolderId id) { w.u32(id); });
   w.varint(report.pending), w.varint(report.progress.done), w.varint(report.progress.left);
   w.varint(report.progress.seconds_left), w.varint(report.problem_count);
   list(report.problems, PeerStatus::kMaxProblems, [&](const ProblemStatus& p) {
-    text(p.folder), text(p.path), text(p.problem), w.varint(p.since.ms);
+    text(p.folder);
+    text(p.path);
+    text(p.problem);
+    w.varint(p.since.ms);
   });
   list(report.latencies, Report::kMaxLatencies,
        [&](const Latency& l) { w.varint(l.us), w.varint(l.uploads); });
@@ -37,7 +43,9 @@ std::optional<Report> decode_report(BytesView message) {
   const auto number = [&r] { return r.count(kMaxReportNumber); };
   if (r.u8() != Report::kType) return std::nullopt;
   Report report;
-  report.state = text(), report.reason = text(), report.version = text();
+  report.state = text();
+  report.reason = text();
+  report.version = text();
   for (std::size_t n = r.count(limits::folders); n > 0; --n) report.folders.push_back(r.u32());
   report.pending = number();
   report.progress = {number(), number(), number()};
@@ -46,7 +54,8 @@ std::optional<Report> decode_report(BytesView message) {
     report.problems.push_back({text(), text(), text(), WallTime{number()}});
   for (std::size_t n = r.count(Report::kMaxLatencies); n > 0; --n)
     report.latencies.push_back({number(), r.count(UINT32_MAX)});
-  report.progress.bytes_done = number(), report.progress.bytes_left = number();
+  report.progress.bytes_done = number();
+  report.progress.bytes_left = number();
   report.disk = {number(), number()};
   report.sent = {number()};
   read_trailing_extensions(r);

@@ -25,7 +25,8 @@ std::string summary_of(const StatusReply& s) {
   std::uint64_t lacks = std::max(s.progress.left, s.totals.pending);
   bool unknown = false;
   for (const PeerStatus& peer : s.peers) {
-    ready += peer.ready, problems += peer.problem_count;
+    ready += peer.ready;
+    problems += peer.problem_count;
     lacks = std::max(lacks, peer.lacks().value_or(0));
     unknown |= !peer.behind;
   }

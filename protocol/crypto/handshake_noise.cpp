@@ -73,7 +73,10 @@ std::array<unsigned char, 12> nonce_bytes(std::uint64_t n) {
 }  // namespace
 
 DhKeys::~DhKeys() { wipe(secret); }
-SplitKeys::~SplitKeys() { wipe(first), wipe(second); }
+SplitKeys::~SplitKeys() {
+  wipe(first);
+  wipe(second);
+}
 
 DhKeys dh_keys(const Key32& secret) {
   DhKeys out{secret, {}};
@@ -90,7 +93,10 @@ SymmetricState::SymmetricState(PskAfter psk, BytesView prologue) {
   mix_hash(prologue);
 }
 
-SymmetricState::~SymmetricState() { wipe(chaining_key_), wipe(key_); }
+SymmetricState::~SymmetricState() {
+  wipe(chaining_key_);
+  wipe(key_);
+}
 
 void SymmetricState::set_key(const std::uint8_t* key) {
   std::memcpy(key_.bytes.data(), key, key_.bytes.size());

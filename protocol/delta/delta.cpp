@@ -19,7 +19,8 @@ class Plan {
     for (DeltaOp op : ops) {
       const std::uint64_t end = begin + op.bytes;
       const std::uint64_t cut = std::min(covered_ > begin ? covered_ - begin : 0, op.bytes);
-      op.offset += cut, op.bytes -= cut;
+      op.offset += cut;
+      op.bytes -= cut;
       append(ops_, op);
       covered_ = std::max(covered_, end);
       begin = end;

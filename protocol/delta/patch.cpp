@@ -172,7 +172,8 @@ Status DeltaPatcher::copy(std::uint64_t offset, std::uint64_t bytes) {
     const auto part = static_cast<std::size_t>(std::min<std::uint64_t>(bytes, room.size()));
     if (const Status status = read_exactly(base_, offset, room.first(part)); !status) return status;
     if (const Status status = put({room.data(), part}); !status) return status;
-    offset += part, bytes -= part;
+    offset += part;
+    bytes -= part;
   }
   return {};
 }

@@ -93,7 +93,8 @@ SYNCLINE_AVX2 std::uint64_t roll_batch_avx2(const WeakFilter& filter, const char
     const auto lanes =
         static_cast<std::uint32_t>(_mm256_movemask_ps(_mm256_castsi256_ps(both_in_sign)));
     maybe |= std::uint64_t{lanes} << i;
-    a = _mm256_permutevar8x32_epi32(a_after, last), b = _mm256_permutevar8x32_epi32(b_after, last);
+    a = _mm256_permutevar8x32_epi32(a_after, last);
+    b = _mm256_permutevar8x32_epi32(b_after, last);
   }
   sum.a = static_cast<std::uint32_t>(_mm256_extract_epi32(a, 0));
   sum.b = static_cast<std::uint32_t>(_mm256_extract_epi32(b, 0));

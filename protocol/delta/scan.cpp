@@ -39,7 +39,9 @@ DeltaScanner::DeltaScanner(const Signature& base, const HashKey& key, const Bloc
 
 Result<std::vector<DeltaOp>> DeltaScanner::scan(std::uint64_t begin, std::uint64_t end,
                                                 std::uint64_t next) {
-  at_ = begin, end_ = end, next_ = next;
+  at_ = begin;
+  end_ = end;
+  next_ = next;
   ops_.clear();
   while (at_ < end_ && !window_.error()) {
     if (matches(at_, next_)) {

@@ -135,7 +135,8 @@ Result<Signature> decode_signature(BytesView encoded) {
     return malformed();
   const std::uint64_t blocks = blocks_of(out.file_bytes, out.block_bytes);
   if (blocks > kBlocksMax || r.left() != blocks * kBytesPerBlock) return malformed();
-  out.weak.resize(blocks), out.strong.resize(blocks);
+  out.weak.resize(blocks);
+  out.strong.resize(blocks);
   for (std::uint32_t& weak : out.weak) weak = r.u32();
   for (Hash128& strong : out.strong) strong = r.id<Hash128>();
   return out;

@@ -26,8 +26,10 @@ WeakSum sum_of_tile(const char* tile) {
     Lanes x;
     std::memcpy(&x, tile + row * kRowBytes, kRowBytes);
     // Each byte counts once for every later row.
-    even_weighted += even, odd_weighted += odd;
-    even += x & 0xff, odd += x >> 8;
+    even_weighted += even;
+    odd_weighted += odd;
+    even += x & 0xff;
+    odd += x >> 8;
   }
   WeakSum sum;
   for (std::uint32_t lane = 0; lane < 8; ++lane) {

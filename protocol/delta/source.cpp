@@ -37,7 +37,10 @@ bool SourceWindow::slide(std::uint64_t offset, std::size_t bytes) {
   const std::uint64_t wanted = std::max<std::uint64_t>(bytes, kReadAheadBytes);
   buffer_.resize(static_cast<std::size_t>(std::min(wanted, source_.bytes - offset)));
   const Status status = read_exactly(source_.read, offset + kept, std::span(buffer_).subspan(kept));
-  if (!status) error_ = status.error(), buffer_.clear();
+  if (!status) {
+    error_ = status.error();
+    buffer_.clear();
+  }
   return status.has_value();
 }
 

@@ -178,7 +178,10 @@ Result<AttributeMapper::Written> AttributeMapper::write(File& file, FileStat& st
                                                         bool visible) const {
   auto shown = file.extended_attributes().map([&](const Xattrs& all) { return synced_of(all); });
   if (!shown) return tl::unexpected(shown.error());
-  if (plan.keeps_acls) shown->acl.clear(), shown->default_acl.clear();
+  if (plan.keeps_acls) {
+    shown->acl.clear();
+    shown->default_acl.clear();
+  }
   if (plan.keeps_xattrs) shown->xattrs.clear();
   const Metadata& wanted = plan.extended;
   const FileOwner owner = plan.owner.value_or(FileOwner{stat.uid, stat.gid});

@@ -9,7 +9,10 @@ Content content_of(const FileStat& stat, const Hash128& hash, std::string target
                   .mode = stat.mode,
                   .mtime_ns = stat.print.mtime_ns,
                   .target = std::move(target)};
-  if (stat.type == FileType::file) content.kind = Kind::file, content.size = stat.print.size;
+  if (stat.type == FileType::file) {
+    content.kind = Kind::file;
+    content.size = stat.print.size;
+  }
   if (stat.type == FileType::directory) content.kind = Kind::directory;
   if (stat.type == FileType::symlink) content.kind = Kind::symlink;
   return with_safe_attributes(std::move(content));
@@ -55,7 +58,10 @@ Content inherit_attributes(const DiskState& found, const DiskState& before,
   if (out.mode == old.mode) now.mode_assumed = then.mode_assumed;
   if (inherits(then.user, &LocalAttributes::uid)) now.user = std::move(then.user);
   if (same_group) now.group = std::move(then.group);
-  if (same_acls) now.acl = std::move(then.acl), now.default_acl = std::move(then.default_acl);
+  if (same_acls) {
+    now.acl = std::move(then.acl);
+    now.default_acl = std::move(then.default_acl);
+  }
   if (!traits.xattrs || unchanged(&LocalAttributes::xattrs)) now.xattrs = std::move(then.xattrs);
   if (now == metadata_of(old))
     out.metadata = old.metadata;  // with the fields of later releases

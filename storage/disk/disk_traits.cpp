@@ -51,7 +51,9 @@ DiskTraits DiskTraits::with(const AttributeOptions& options) const {
   if (owners != Owners::off) out.owners = options.owners;
   if (named_owners != Owners::off) out.named_owners = options.owners;
   if (symlinks == Symlinks::all && options.safe_links) out.symlinks = Symlinks::safe;
-  out.acls &= options.acls, out.xattrs &= options.xattrs, out.holes &= options.holes;
+  out.acls &= options.acls;
+  out.xattrs &= options.xattrs;
+  out.holes &= options.holes;
   return out;
 }
 

@@ -145,7 +145,11 @@ dev_t device_of(int fd) {
 
 timespec to_timespec(std::int64_t ns) {
   std::int64_t seconds = ns / kSecondNs, rest = ns % kSecondNs;
-  if (rest < 0) --seconds, rest += kSecondNs;  // before 1970 it must still be positive
+  if (rest < 0) {
+    // before 1970 it must still be positive
+    --seconds;
+    rest += kSecondNs;
+  }
   return {static_cast<time_t>(seconds), static_cast<long>(rest)};
 }
 

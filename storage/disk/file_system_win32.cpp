@@ -232,7 +232,10 @@ Status WindowsFileSystem::clone(std::string_view from, std::string_view to) {
     const auto got = (*source)->read_at(offset, buffer);
     const Status put =
         got ? (*target)->write_at(offset, {buffer.data(), *got}) : tl::unexpected(got.error());
-    if (!put) target->reset(), (void)remove_file(to);
+    if (!put) {
+      target->reset();
+      (void)remove_file(to);
+    }
     if (!put || *got < buffer.size()) return put;
   }
 }

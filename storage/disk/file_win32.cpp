@@ -124,7 +124,10 @@ class ReopenedFile final : public HandleFile {
   }
 
   void give_way() {
-    if (lease_ && lease_->is_wanted()) lease_.reset(), lease_broken_ = true;
+    if (lease_ && lease_->is_wanted()) {
+      lease_.reset();
+      lease_broken_ = true;
+    }
   }
 
   Result<Shared> handle(ACCESS_MASK access) override {

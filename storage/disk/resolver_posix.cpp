@@ -53,7 +53,8 @@ Resolver::Resolver(Fd root, bool use_openat2)
       has_openat2_(use_openat2) {}
 
 Status Resolver::open_store(const std::string& root_path, const std::string& in_home) {
-  root_path_ = root_path, store_in_home_ = in_home;
+  root_path_ = root_path;
+  store_in_home_ = in_home;
   private_directories_.clear();
   return mend_store();
 }

@@ -84,8 +84,11 @@ void PathWriter::apply_absent() {
 }
 
 void PathWriter::create(Built& built) {
-  occupy([&] { return f_.fs.rename_new(built.at, r_.path); }) ? record_applied(built)
-                                                              : discard(built);
+  if (occupy([&] { return f_.fs.rename_new(built.at, r_.path); })) {
+    record_applied(built);
+  } else {
+    discard(built);
+  }
 }
 
 void PathWriter::create_directory_in_tree() {

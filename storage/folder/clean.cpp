@@ -154,7 +154,11 @@ void Cleaner::merge_into(const std::string& from, const std::string& to) {
   for (const DirectoryItem& item : f_.fs.list(from).value_or(std::vector<DirectoryItem>{})) {
     const std::string at = from + '/' + item.name, path = to + '/' + item.name;
     if (f_.fs.rename_new(at, path)) continue;
-    item.type == FileType::directory ? merge_into(at, path) : keep_displaced(at, path);
+    if (item.type == FileType::directory) {
+      merge_into(at, path);
+    } else {
+      keep_displaced(at, path);
+    }
   }
   (void)f_.fs.remove_directory(from);
 }

@@ -79,8 +79,10 @@ void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
     unfiled = true;
   } else if (r_.keep == Keep::for_conflict && !f_.fs.stat(version)) {
     // An application may still write to this inode, so versions/ gets a copy.
-    if (auto kept = f_.retired.copy_version(at, hash); !kept)
-      out_.problem = kept.error().message, unfiled = true;
+    if (auto kept = f_.retired.copy_version(at, hash); !kept) {
+      out_.problem = kept.error().message;
+      unfiled = true;
+    }
   }
   // A late write survives under the file's other name.
   if (came.links > 1 && (r_.keep != Keep::in_history || f_.history.copy_in(hash, at))) {

@@ -108,8 +108,10 @@ bool PathReader::take_directory(const FileStat& stat, const DiskState& known) {
   }
   // Its mode may lock out a node that is not root. That removes no ACL.
   if (!take(stat)) return false;
-  if (known.local)
-    out_.disk.local->acls = known.local->acls, out_.disk.local->xattrs = known.local->xattrs;
+  if (known.local) {
+    out_.disk.local->acls = known.local->acls;
+    out_.disk.local->xattrs = known.local->xattrs;
+  }
   return true;
 }
 

@@ -153,9 +153,13 @@ void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
 void Staging::Part::hash(File& file, std::uint64_t offset, BytesView piece) {
   if (offset < hashed) hasher.reset();  // written over
   if (!hasher) return;
-  if (offset == hashed) hasher->update(piece), hashed += piece.size();
+  if (offset == hashed) {
+    hasher->update(piece);
+    hashed += piece.size();
+  }
   const auto take = [&](BytesView read) {
-    hasher->update(read), hashed += read.size();
+    hasher->update(read);
+    hashed += read.size();
     return Status{};
   };
   if (hashed < have && !read_pieces(file, hashed, have, take)) hasher.reset();

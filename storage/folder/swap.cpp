@@ -108,7 +108,12 @@ void PathWriter::swap_by_steps(Built& built, Current& current) {
     fail_with(placed.error());
     return discard(built);
   }
-  placed ? record_applied(built) : set(Outcome::vacated);  // an application has taken the path
+  // an application has taken the path
+  if (placed) {
+    record_applied(built);
+  } else {
+    set(Outcome::vacated);
+  }
   FileStat came;
   const bool expected = came_as_expected(aside, came);
   dispose(aside, came.type == FileType::other ? old : came, expected, current, nullptr);

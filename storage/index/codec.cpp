@@ -92,7 +92,10 @@ void write_disk(Writer& w, std::uint8_t flags, const OnDisk& d) {
 OnDisk read_disk(Reader& r, std::uint8_t flags, const std::optional<Record>& live) {
   OnDisk d;
   if (flags & kSameVersion) {
-    d.dot = live->dot, d.context = live->context, d.hlc = live->hlc, d.revision = live->revision;
+    d.dot = live->dot;
+    d.context = live->context;
+    d.hlc = live->hlc;
+    d.revision = live->revision;
   } else {
     d.dot = read_dot(r), d.context = read_vector(r, limits::context_entries), d.hlc.value = r.u64();
     if (r.count(1) == 1) d.revision = read_revision(r);
@@ -261,7 +264,8 @@ std::optional<NamedEntry> decode_entry(FolderId folder, BytesView key, BytesView
   NamedEntry out;
   if (flags & kLive) {
     Record& live = out.entry.live.emplace();
-    live.folder = folder, live.path = *path;
+    live.folder = folder;
+    live.path = *path;
     live.content = read_content(r), live.dot = read_dot(r),
     live.context = read_vector(r, limits::context_entries);
     live.hlc.value = r.u64();

@@ -27,7 +27,10 @@ class EntryCache {
     if (entry && !last_->second) fill(folder, parent_path(path));
     return last_->second = std::move(entry);
   }
-  void clear() { forget(), new_.clear(); }
+  void clear() {
+    forget();
+    new_.clear();
+  }
 
   // Declares that nothing is below `directory` yet. Every later entry passes through put(), so a
   // miss there means that the index has no entry.
@@ -68,7 +71,10 @@ class EntryCache {
 
   // Drops all entries. A new directory stays known only if it is still empty.
   void forget() {
-    entries_.clear(), last_ = nullptr, last_new_ = nullptr, filled_ = {};
+    entries_.clear();
+    last_ = nullptr;
+    last_new_ = nullptr;
+    filled_ = {};
     std::erase_if(new_, [](const auto& directory) { return directory.second.filled; });
   }
   bool find_own(FolderId folder, std::string_view path) {

@@ -116,7 +116,8 @@ void HistoryTable::insert(const HistoryRow& row) {
   CHECK(!row.has_bytes);
   ++totals_.versions;
   index_.set_raw(ages_ + age_position(row), Bytes());
-  store(row), store_totals();
+  store(row);
+  store_totals();
 }
 
 void HistoryTable::set_has_bytes(HistoryRow& row, bool has_bytes) {

@@ -28,7 +28,11 @@ struct Index::Impl {
   void flag(Table table, FolderId folder, std::string_view path, bool was, bool is) {
     if (was == is) return;
     const Bytes key = entry_key(table, folder, path);
-    is ? set(key, Bytes(path_in_value(path)), true) : drop(key);
+    if (is) {
+      set(key, Bytes(path_in_value(path)), true);
+    } else {
+      drop(key);
+    }
   }
 
   void store_position(const ActorId& actor, std::uint64_t seq) {
@@ -79,7 +83,9 @@ IndexCounts count(const PathEntry& e) {
       c.tombstones = 1;
       break;
     case Kind::file:
-      c.files = 1, c.bytes = e.live->content.size, c.pending_bytes = c.pending * c.bytes;
+      c.files = 1;
+      c.bytes = e.live->content.size;
+      c.pending_bytes = c.pending * c.bytes;
       break;
     case Kind::directory:
       c.directories = 1;
@@ -94,12 +100,14 @@ IndexCounts count(const PathEntry& e) {
 }
 
 void shift(IndexCounts& c, const IndexCounts& minus, const IndexCounts& plus) {
-  c.files += plus.files - minus.files, c.bytes += plus.bytes - minus.bytes;
-  c.directories += plus.directories - minus.directories,
-      c.symlinks += plus.symlinks - minus.symlinks;
-  c.tombstones += plus.tombstones - minus.tombstones, c.pending += plus.pending - minus.pending;
-  c.unapplied += plus.unapplied - minus.unapplied,
-      c.unpublished += plus.unpublished - minus.unpublished;
+  c.files += plus.files - minus.files;
+  c.bytes += plus.bytes - minus.bytes;
+  c.directories += plus.directories - minus.directories;
+  c.symlinks += plus.symlinks - minus.symlinks;
+  c.tombstones += plus.tombstones - minus.tombstones;
+  c.pending += plus.pending - minus.pending;
+  c.unapplied += plus.unapplied - minus.unapplied;
+  c.unpublished += plus.unpublished - minus.unpublished;
   c.pending_bytes += plus.pending_bytes - minus.pending_bytes;
 }
 
@@ -241,7 +249,11 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
 IndexView Index::view() const { return impl_->view(); }
 
 void Index::set_raw(const Bytes& key, std::optional<Bytes> value) {
-  value ? impl_->set(key, *std::move(value)) : impl_->drop(key);
+  if (value) {
+    impl_->set(key, *std::move(value));
+  } else {
+    impl_->drop(key);
+  }
 }
 
 void Index::write_schema() {

@@ -273,7 +273,8 @@ IndexCounts IndexView::counts(FolderId folder) const {
   const auto value = get(folder_key(Table::counts, folder));
   if (!value) return {};
   const auto counts = decode_counts(*value);
-  return counts ? *counts : (damaged("counts"), IndexCounts{});
+  if (!counts) damaged("counts");
+  return counts.value_or(IndexCounts{});
 }
 
 }  // namespace syncline

@@ -120,8 +120,9 @@ Result<Meta> Checker::read_meta(std::uint64_t offset) {
   const char* trees = body + 24;
   Meta meta;
   meta.page_bytes = load<std::uint32_t>(trees);
-  meta.free = Tree::from(trees), meta.main = Tree::from(trees + kTreeBytes);
-  meta.last_page = load<std::uint64_t>(trees + 2 * kTreeBytes),
+  meta.free = Tree::from(trees);
+  meta.main = Tree::from(trees + kTreeBytes);
+  meta.last_page = load<std::uint64_t>(trees + 2 * kTreeBytes);
   meta.txn = load<std::uint64_t>(trees + 2 * kTreeBytes + 8);
   return meta;
 }
@@ -205,9 +206,13 @@ Status Checker::branch(const Bytes& page, std::uint64_t number, unsigned level, 
   BytesView from, to;
   for (std::size_t i = 0; i < count; ++i) {
     KeyBounds part = bounds;  // the first node's key is never looked at
-    if (i > 0) from = to, part.from = &from;
+    if (i > 0) {
+      from = to;
+      part.from = &from;
+    }
     if (i + 1 < count) {
-      to = key_of(node(i + 1)), part.to = &to;
+      to = key_of(node(i + 1));
+      part.to = &to;
       if (role == Role::free && to.size() != 8) return bad_page("a key is wrong", number);
       if (!within(to, {part.from, bounds.to}, role))
         return bad_page("keys are out of order", number);

@@ -10,7 +10,9 @@ void MissingContents::add(const DiskState& file) {
   if (sample_end_ && hash >= *sample_end_) return;
   const Identity identity{file.print.inode, file.print.size, file.print.mtime_ns};
   const auto [lost, is_new] = lost_.try_emplace(hash, Lost{identity, file.content.size});
-  ++lost->second.files, ++sampled_, ++unfound_;
+  ++lost->second.files;
+  ++sampled_;
+  ++unfound_;
   if (!is_new) return;
   by_identity_.emplace(identity, hash);
   sizes_.insert(file.content.size);

@@ -121,7 +121,10 @@ bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
 
 void Scanner::begin_again() {
   counting_ = giving_absences_ = index_begun_ = index_ended_ = begun_ = false;
-  absences_.clear(), page_.clear(), blocked_.clear(), index_after_.clear();
+  absences_.clear();
+  page_.clear();
+  blocked_.clear();
+  index_after_.clear();
   page_at_ = 0;
   totals_ = {};
   walk_.emplace(fs_, options_.subtree, options_.ignore.get());
@@ -255,9 +258,12 @@ void Scanner::missing(const Indexed& item) {
   const bool was_to_go = item.second.live && item.second.live->content.kind == Kind::deleted;
   const bool was_ignored = item.second.held == Held::ignored;  // its absence is not a deletion
   if (!was_to_go && !was_ignored) {
-    ++totals_.absent, ++totals_.present;
-    if (!believed_ && is_file(item.second))
-      ++known_files_, missing_contents_.add(item.second.disk->state);
+    ++totals_.absent;
+    ++totals_.present;
+    if (!believed_ && is_file(item.second)) {
+      ++known_files_;
+      missing_contents_.add(item.second.disk->state);
+    }
   }
   if (counting_) return;
   Look look;

@@ -241,7 +241,10 @@ bool DirectoryWatches::take_over(Id known, const Name& at, const Sink& sink) {
 void DirectoryWatches::cannot_watch(const Name& at, int error, Walk walk, const Sink& sink) {
   Id here = tree_.find(at.parent, at.name);
   const bool known = here != WatchTree::none && tree_.node(here).unwatchable;
-  if (here != WatchTree::none && !known) drop(here, sink), here = WatchTree::none;
+  if (here != WatchTree::none && !known) {
+    drop(here, sink);
+    here = WatchTree::none;
+  }
   if (here == WatchTree::none) here = tree_.add(at.parent, at.name);
   tree_.set_unwatchable(here, true);
   const std::string path = tree_.path(here);

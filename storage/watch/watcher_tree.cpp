@@ -129,7 +129,11 @@ void WatchTree::set_unwatchable(Id id, bool unwatchable) {
   Node& node = nodes_[id];
   if (node.unwatchable == unwatchable) return;
   node.unwatchable = unwatchable;
-  unwatchable ? ++unwatchable_ : --unwatchable_;
+  if (unwatchable) {
+    ++unwatchable_;
+  } else {
+    --unwatchable_;
+  }
 }
 
 }  // namespace syncline

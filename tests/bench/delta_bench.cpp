@@ -66,9 +66,11 @@ void measure(benchmark::State& state, const Bytes& target) {
   const Signature& base = base_signature();  // made here, outside the loop
   const Hash128 hash = key().hash(target);
   DeltaOptions options;
-  options.lanes = static_cast<std::size_t>(state.range(0)), options.run = run_on_threads;
+  options.lanes = static_cast<std::size_t>(state.range(0));
+  options.run = run_on_threads;
   const DeltaSink swallow = [](BytesView piece) {
-    return benchmark::DoNotOptimize(piece), Status{};
+    benchmark::DoNotOptimize(piece);
+    return Status{};
   };
   DeltaStats stats;
   for (auto _ : state) {
@@ -96,7 +98,10 @@ void signature(benchmark::State& state) {
 void patch_1_percent(benchmark::State& state) {
   const Bytes target = rewritten(100);
   Bytes delta;
-  const DeltaSink sink = [&delta](BytesView piece) { return delta.append(piece), Status{}; };
+  const DeltaSink sink = [&delta](BytesView piece) {
+    delta.append(piece);
+    return Status{};
+  };
   const Hash128 hash = key().hash(target);
   if (!make_delta(base_signature(), key(), DeltaSource::of(target), hash, sink))
     return state.SkipWithError("no delta");
@@ -107,7 +112,8 @@ void patch_1_percent(benchmark::State& state) {
   };
   for (auto _ : state) {
     const PatchOutput swallow = [](BytesView piece) {
-      return benchmark::DoNotOptimize(piece), Status{};
+      benchmark::DoNotOptimize(piece);
+      return Status{};
     };
     DeltaPatcher patcher(header, read, swallow, &key());
     if (!patcher.update(delta) || !patcher.finish()) state.SkipWithError("patch failed");

@@ -39,12 +39,16 @@ PathEntry entry_of(std::uint64_t i) {
   const auto time = static_cast<std::int64_t>(1'718'000'000'000'000'000 + i * 1'234'567);
   PathEntry e;
   Record& r = e.live.emplace();
-  r.folder = kFolder, r.path = path_of(i);
-  r.content.kind = Kind::file, r.content.size = 1000 + i % 500'000, r.content.mode = 0644;
+  r.folder = kFolder;
+  r.path = path_of(i);
+  r.content.kind = Kind::file;
+  r.content.size = 1000 + i % 500'000;
+  r.content.mode = 0644;
   r.content.mtime_ns = time;
   std::mt19937_64 noise(i);
   for (auto& byte : r.content.hash.bytes) byte = static_cast<std::uint8_t>(noise());
-  r.dot = {actor, i + 1}, r.hlc = Hlc::at_ms(1'718'000'000'000 + i);
+  r.dot = {actor, i + 1};
+  r.hlc = Hlc::at_ms(1'718'000'000'000 + i);
   e.disk =
       OnDisk{{r.content, {100'000 + i, r.content.size, time, time + 400'000}}, r.dot, {}, r.hlc};
   return e;
@@ -57,11 +61,13 @@ struct World {
     open();
   }
   ~World() {
-    index.reset(), kv.reset();
+    index.reset();
+    kv.reset();
     fs::remove_all(directory);
   }
   void open() {
-    index.reset(), kv.reset();
+    index.reset();
+    kv.reset();
     KvOptions options;
     options.directory = directory;
     kv = must(open_lmdb_kv(options));

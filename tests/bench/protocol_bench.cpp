@@ -53,18 +53,23 @@ void rolling_scan(benchmark::State& state, RollBatch roll) {
 
 Record record(std::uint64_t number) {
   Record r;
-  r.folder = 1, r.path = "uploads/2024/05/image_" + std::to_string(number) + ".jpeg";
-  r.content.kind = Kind::file, r.content.size = 64 * 1024, r.content.mode = 0644;
+  r.folder = 1;
+  r.path = "uploads/2024/05/image_" + std::to_string(number) + ".jpeg";
+  r.content.kind = Kind::file;
+  r.content.size = 64 * 1024;
+  r.content.mode = 0644;
   r.content.mtime_ns = 1'718'000'000'000'000'000 + static_cast<std::int64_t>(number);
   r.content.hash.bytes.fill(static_cast<std::uint8_t>(number));
-  r.dot.actor.bytes.fill(7), r.dot.seq = number + 1;
+  r.dot.actor.bytes.fill(7);
+  r.dot.seq = number + 1;
   r.hlc = Hlc::at_ms(1'718'000'000'000 + number);
   return r;
 }
 
 Entries entries(std::size_t count, std::size_t attached) {
   Entries out;
-  out.actor.bytes.fill(7), out.upto = count;
+  out.actor.bytes.fill(7);
+  out.upto = count;
   for (std::size_t i = 0; i < count; ++i) {
     out.items.push_back({record(i), std::nullopt});
     if (attached) out.items.back().attachment = Entries::Attachment{Encoding::raw, noise(attached)};
@@ -90,7 +95,8 @@ void decode_entries(benchmark::State& state) {
 void merge_concurrent(benchmark::State& state) {
   const Record live = record(1);
   Record incoming = record(2);
-  incoming.path = live.path, incoming.dot.actor.bytes.fill(8);
+  incoming.path = live.path;
+  incoming.dot.actor.bytes.fill(8);
   for (auto _ : state) benchmark::DoNotOptimize(merge(live, incoming));
 }
 
@@ -99,7 +105,9 @@ struct Pair {
       : sender(secrets(cipher, 1, 2), 0), receiver(secrets(cipher, 2, 1), 0) {}
   static ChannelSecrets secrets(Cipher cipher, std::uint8_t send, std::uint8_t receive) {
     ChannelSecrets out;
-    out.send.bytes.fill(send), out.receive.bytes.fill(receive), out.cipher = cipher;
+    out.send.bytes.fill(send);
+    out.receive.bytes.fill(receive);
+    out.cipher = cipher;
     return out;
   }
   ChannelKeys sender, receiver;

@@ -83,7 +83,8 @@ class Packet {
     out.bytes_.insert(out.bytes_.end(), bytes_.data() + from, bytes_.data() + to);
     if (out.segments() == 1) {
       auto head = get<Offload>(0);
-      head.kind = kWhole, head.segment_bytes = 0;
+      head.kind = kWhole;
+      head.segment_bytes = 0;
       out.put(0, head);
     }
     out.correct_lengths(static_cast<std::uint32_t>(first * segment_), to == bytes_.size());
@@ -116,12 +117,17 @@ class Packet {
             static_cast<std::uint32_t>(htons(ip.protocol)) + htons(length));
     if (is_tcp_) {
       auto tcp = get<tcphdr>(transport_);
-      tcp.seq = htonl(ntohl(tcp.seq) + skipped), tcp.check = check;
-      if (!has_last) tcp.fin = 0, tcp.psh = 0;
+      tcp.seq = htonl(ntohl(tcp.seq) + skipped);
+      tcp.check = check;
+      if (!has_last) {
+        tcp.fin = 0;
+        tcp.psh = 0;
+      }
       put(transport_, tcp);
     } else {
       auto udp = get<udphdr>(transport_);
-      udp.len = htons(length), udp.check = check;
+      udp.len = htons(length);
+      udp.check = check;
       put(transport_, udp);
     }
   }
@@ -216,14 +222,18 @@ int open_tun(const char* namespace_path) {
   if (ioctl(fd, TUNSETOFFLOAD, kTcp | kUdp) != 0 && ioctl(fd, TUNSETOFFLOAD, kTcp) != 0)
     die("wan_line: TUNSETOFFLOAD");
   if (setns(own, CLONE_NEWNET) != 0) die("wan_line: setns");
-  close(own), close(other);
+  close(own);
+  close(other);
   return fd;
 }
 
 void carry(Direction& there, Direction& back) {
   for (;;) {
     auto now = Clock::now();
-    for (Direction* d : {&there, &back}) d->take(now), d->give(now);
+    for (Direction* d : {&there, &back}) {
+      d->take(now);
+      d->give(now);
+    }
     std::array<pollfd, 3> fds{
         {{there.source(), POLLIN, 0}, {back.source(), POLLIN, 0}, {STDIN_FILENO, POLLIN, 0}}};
     timespec wait{};

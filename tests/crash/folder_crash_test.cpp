@@ -148,42 +148,84 @@ void undoable_removal(Machine& m) {
 }
 
 const Scenario kScenarios[] = {
-    {"new file", [](Machine& m) { m.apply_file("p", bytes_of('n')), m.group(); }},
-    {"empty file", [](Machine& m) { m.apply_file("p", ""), m.group(); }},
+    {"new file",
+     [](Machine& m) {
+       m.apply_file("p", bytes_of('n'));
+       m.group();
+     }},
+    {"empty file",
+     [](Machine& m) {
+       m.apply_file("p", "");
+       m.group();
+     }},
     {"replace",
-     [](Machine& m) { old_file(m), m.apply_file("p", bytes_of('n')), m.settle(), m.group(); }},
+     [](Machine& m) {
+       old_file(m);
+       m.apply_file("p", bytes_of('n'));
+       m.settle();
+       m.group();
+     }},
     {"replace by steps",
      [](Machine& m) {
-       m.disk().without_exchange(), old_file(m), m.apply_file("p", bytes_of('n')), m.group();
+       m.disk().without_exchange();
+       old_file(m);
+       m.apply_file("p", bytes_of('n'));
+       m.group();
      }},
     {"replace what was never durable",
      [](Machine& m) {
-       m.apply_file("p", bytes_of('a')), m.apply_file("p", bytes_of('n')), m.group();
+       m.apply_file("p", bytes_of('a'));
+       m.apply_file("p", bytes_of('n'));
+       m.group();
      }},
-    {"delete", [](Machine& m) { old_file(m), m.apply("p", {}), m.settle(), m.group(); }},
+    {"delete",
+     [](Machine& m) {
+       old_file(m);
+       m.apply("p", {});
+       m.settle();
+       m.group();
+     }},
     {"delete and write",
      [](Machine& m) {
-       old_file(m), m.apply("p", {}), m.apply_file("p", bytes_of('n')), m.group();
+       old_file(m);
+       m.apply("p", {});
+       m.apply_file("p", bytes_of('n'));
+       m.group();
      }},
     {"rename",
      [](Machine& m) {
-       old_file(m), m.apply_file("q", bytes_of('o')), m.apply("p", {}), m.group();
+       old_file(m);
+       m.apply_file("q", bytes_of('o'));
+       m.apply("p", {});
+       m.group();
      }},
     {"file to directory",
      [](Machine& m) {
-       old_file(m), m.apply("p", a_directory()), m.apply_file("p/q", bytes_of('q')), m.group();
+       old_file(m);
+       m.apply("p", a_directory());
+       m.apply_file("p/q", bytes_of('q'));
+       m.group();
      }},
     {"directory to file",
      [](Machine& m) {
-       m.apply("p", a_directory()), m.group(), m.apply_file("p", bytes_of('n')), m.group();
+       m.apply("p", a_directory());
+       m.group();
+       m.apply_file("p", bytes_of('n'));
+       m.group();
      }},
     {"file to link",
      [](Machine& m) {
-       old_file(m), m.apply("p", a_link()), m.apply_file("p", bytes_of('n')), m.group();
+       old_file(m);
+       m.apply("p", a_link());
+       m.apply_file("p", bytes_of('n'));
+       m.group();
      }},
     {"file to directory by steps",
      [](Machine& m) {
-       m.disk().without_exchange(), old_file(m), m.apply("p", a_directory()), m.group();
+       m.disk().without_exchange();
+       old_file(m);
+       m.apply("p", a_directory());
+       m.group();
      }},
     {"chain of versions", chain_of_versions},
     {"conflict", a_conflict},

@@ -47,7 +47,8 @@ class Store {
     kv_ = must_open(options);
   }
   void close() {
-    kv_.reset(), promise([&](Promise& p) { p.durable = p.applied; }, "closed");
+    kv_.reset();
+    promise([&](Promise& p) { p.durable = p.applied; }, "closed");
   }
 
   void apply(const KvBatch& batch) {
@@ -70,7 +71,8 @@ class Store {
   std::string judge(const CrashState& state, const std::string& scratch, bool killed = false) {
     const Promise promise = promised(state.instant);
     Image image = recorder_.after(state);
-    image.erase("lock.mdb"), image.erase("lock");
+    image.erase("lock.mdb");
+    image.erase("lock");
     if (!judged_.insert(fingerprint(image, promise, killed)).second) return "";
     fs::remove_all(scratch);
     fs::create_directory(scratch);

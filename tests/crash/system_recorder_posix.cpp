@@ -278,7 +278,8 @@ ssize_t writev(int fd, const iovec* parts, int count) {
     syncline::crash::with_recording([&](State& s) {
       s.wrote(fd, at, {static_cast<const char*>(parts[i].iov_base), size});
     });
-    left -= size, at += size;
+    left -= size;
+    at += size;
   }
   return done;
 }

@@ -17,9 +17,13 @@ const noise::DhKeys& responder_keys() {
 HandshakeInitiator start_call(HandshakeKind kind) {
   static const auto own = noise::dh_keys({{16}}), ephemeral = noise::dh_keys({{24}});
   HandshakeInitiator::Options options;
-  options.kind = kind, options.own = own, options.ephemeral = ephemeral;
+  options.kind = kind;
+  options.own = own;
+  options.ephemeral = ephemeral;
   options.responder = responder_keys().public_key;
-  options.index = 7, options.timestamp = 1, options.ciphers = available_ciphers();
+  options.index = 7;
+  options.timestamp = 1;
+  options.ciphers = available_ciphers();
   return HandshakeInitiator::start(options, std::nullopt).value();
 }
 
@@ -130,7 +134,8 @@ Seeds enet_seeds() {
   caller.link->set_window(1 << 20);
   exchange();
   LaneSender lane(1500);
-  lane.push({Bytes("short")}), lane.push({Bytes(2000, 'x')});
+  lane.push({Bytes("short")});
+  lane.push({Bytes(2000, 'x')});
   while (lane.bytes() > 0) caller.link->enqueue(1, lane.pop());
   exchange();
   return {join_parts(recorded)};

@@ -22,9 +22,13 @@ constexpr std::uint64_t kNowMs = 1'700'001'000'500;  // just after the start of 
 Record sample_record(Kind kind, const std::string& path, std::uint64_t seq) {
   Record record{.folder = kind == Kind::value ? kClusterFolder : kFirstFolder, .path = path};
   record.content.kind = kind;
-  if (kind == Kind::file) record.content.hash = hash_key().hash("new"), record.content.size = 3;
+  if (kind == Kind::file) {
+    record.content.hash = hash_key().hash("new");
+    record.content.size = 3;
+  }
   if (kind == Kind::symlink || kind == Kind::value) record.content.target = "target";
-  record.dot = {kSender, seq}, record.hlc = Hlc::at_ms(kNowMs + seq);
+  record.dot = {kSender, seq};
+  record.hlc = Hlc::at_ms(kNowMs + seq);
   record.context.raise({{3}}, 4);
   record.extensions = "\1\1x";
   return record;
@@ -99,7 +103,8 @@ bool run_replica(BytesView input) {
   farm.held = [](const auto&) { return true; };
   farm.machines[0].disk->app_make_directory("d");
   farm.observe(0, "d");
-  farm.upload(0, "f", "old"), farm.upload(0, "d/f", "old");
+  farm.upload(0, "f", "old");
+  farm.upload(0, "d/f", "old");
   for (const Bytes& message : split_parts(input)) {
     farm.feed(0, Received{farm.node(1), signed_by_sender(message)});
     farm.advance(300);
@@ -135,11 +140,17 @@ bool run_membership(BytesView input) {
 
 Seeds membership_seeds() {
   Member member;
-  member.node = {{1}}, member.link_key = {{2}}, member.admission = {{3}};
-  member.name = "web1", member.http = "0.0.0.0:7441", member.extensions = "\1\1x";
+  member.node = {{1}};
+  member.link_key = {{2}};
+  member.admission = {{3}};
+  member.name = "web1";
+  member.http = "0.0.0.0:7441";
+  member.extensions = "\1\1x";
   member.addresses = {"192.0.2.1:7440", "[::1]:7440"};
   JoinReply reply;
-  reply.you = member, reply.members = {member}, reply.folders = {{1, "uploads"}};
+  reply.you = member;
+  reply.members = {member};
+  reply.folders = {{1, "uploads"}};
   return {encode_member(member),
           encode_actor({kSender, member.node, {}}),
           encode_departure({member.node, MemberState::left, member.node}),
@@ -169,7 +180,10 @@ bool run_delta(BytesView input) {
     return at < delta_base().size() ? delta_base().copy(into.data(), into.size(), at) : 0;
   };
   std::uint64_t written = 0;
-  const auto count = [&](BytesView piece) { return written += piece.size(), Status{}; };
+  const auto count = [&](BytesView piece) {
+    written += piece.size();
+    return Status{};
+  };
   DeltaPatcher patcher(*header, read, count, nullptr);
   const std::size_t step = 1 + input.size() % 61;
   for (std::size_t at = 0; at < input.size(); at += step)
@@ -188,7 +202,10 @@ Seeds delta_seeds() {
   for (const Bytes& inserted : {Bytes("short"), Bytes(5000, 'z')}) {
     const Bytes target = Bytes(delta_base()).insert(limits::delta_block_bytes, inserted);
     Bytes& delta = seeds.emplace_back();
-    const auto collect = [&](BytesView piece) { return delta += piece, Status{}; };
+    const auto collect = [&](BytesView piece) {
+      delta += piece;
+      return Status{};
+    };
     make_delta(signature, hash_key(), DeltaSource::of(target), hash_key().hash(target), collect)
         .value();
   }

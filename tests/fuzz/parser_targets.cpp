@@ -31,7 +31,8 @@ bool run_control(BytesView input) {
 
 Seeds control_seeds() {
   StatusReply status;
-  status.peers.emplace_back(), status.folders.emplace_back();
+  status.peers.emplace_back();
+  status.folders.emplace_back();
   ConflictsReply conflicts;
   conflicts.conflicts.emplace_back();
   return {R"({"request":"evict","node":"web2"})",

@@ -36,6 +36,11 @@ static void write_seeds(const Target& target, const std::filesystem::path& corpu
 }
 
 int main(int argc, char** argv) {
-  for (const Target& target : all_targets())
-    argc > 1 ? write_seeds(target, argv[1]) : replay(target);
+  for (const Target& target : all_targets()) {
+    if (argc > 1) {
+      write_seeds(target, argv[1]);
+    } else {
+      replay(target);
+    }
+  }
 }

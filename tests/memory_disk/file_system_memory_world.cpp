@@ -13,7 +13,8 @@ MemoryFileSystem& MemoryFileSystem::space_left(std::uint64_t bytes) {
 
 MemoryFileSystem& MemoryFileSystem::sized(const Footprint& size) {
   const std::lock_guard lock(state_->mutex);
-  state_->size = size, state_->capacity = size.bytes;
+  state_->size = size;
+  state_->capacity = size.bytes;
   return *this;
 }
 
@@ -140,7 +141,8 @@ std::unique_ptr<MemoryFileSystem> MemoryFileSystem::copy(ClockNs clock_ns) {
   image->next_id = state_->next_id;
   image->changes = state_->changes;
   image->next_number = state_->next_number;
-  image->windows = state_->windows, image->fine_stamps = state_->fine_stamps;
+  image->windows = state_->windows;
+  image->fine_stamps = state_->fine_stamps;
   image->owner = state_->owner;
   return std::unique_ptr<MemoryFileSystem>(new MemoryFileSystem(std::move(image)));
 }

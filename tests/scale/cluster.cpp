@@ -83,7 +83,8 @@ void Cluster::link(std::size_t a, std::size_t b) {
 
 void Cluster::cut(std::size_t a, std::size_t b) {
   if (a == b || way(a, b).session % 2 == 0) return;
-  ++way(a, b).session, ++way(b, a).session;
+  ++way(a, b).session;
+  ++way(b, a).session;
   feed(a, LinkDown{members_[b]});
   feed(b, LinkDown{members_[a]});
 }

@@ -34,14 +34,18 @@ void Traffic::add(BytesView bytes) {
 
 Traffic::Count Traffic::all() const {
   Count out;
-  for (const Count& c : kinds) out.messages += c.messages, out.bytes += c.bytes;
+  for (const Count& c : kinds) {
+    out.messages += c.messages;
+    out.bytes += c.bytes;
+  }
   return out;
 }
 
 Traffic::Count Traffic::but_digests() const {
   Count out = all();
   const Count& digests = kinds[kind_of<Digest>()];
-  out.messages -= digests.messages, out.bytes -= digests.bytes;
+  out.messages -= digests.messages;
+  out.bytes -= digests.bytes;
   return out;
 }
 

@@ -47,7 +47,8 @@ class Builder {
     for (auto& [signer, seq] : writers_) {
       index_->advance(signer.actor(), seq);
       Writer head;  // as if the whole log had come from its writer
-      write(head, signer.head_at(seq)), head.varint(seq);
+      write(head, signer.head_at(seq));
+      head.varint(seq);
       index_->put_meta(Bytes("head/").append(signer.actor().view()), head.data());
     }
     index_->put_meta("been ready", "1");
@@ -140,10 +141,12 @@ std::shared_ptr<const Image> make_image(std::size_t records, std::size_t nodes,
   for (std::size_t added = 0, files = 0; added < records; ++added) {
     const std::string path = file_path(files);
     const bool first_of_its_directory = added % (kFilesPerDirectory + 1) == 0;
-    if (first_of_its_directory)
+    if (first_of_its_directory) {
       builder.add(path.substr(0, path.find('/')), directory_on_disk());
-    else
-      builder.add(path, file_on_disk(path, 0)), ++files;
+    } else {
+      builder.add(path, file_on_disk(path, 0));
+      ++files;
+    }
   }
   return builder.finish();
 }

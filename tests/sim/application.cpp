@@ -469,26 +469,30 @@ std::vector<WatchEvent> Application::interfere(const std::string& path, std::uin
   Step step{at_us / 1000, node_, Verb::write,
             path,         "",    static_cast<std::int64_t>(random_.below(300))};
   const std::uint64_t k = random_.below(100);
-  if (k < 30)
+  if (k < 30) {
     step.verb = Verb::write;
-  else if (k < 50)
+  } else if (k < 50) {
     step.verb = Verb::save;
-  else if (k < 60)
+  } else if (k < 60) {
     step.verb = Verb::append;
-  else if (k < 65)
-    step.verb = Verb::symlink, step.to = "a";
-  else if (k < 75)
+  } else if (k < 65) {
+    step.verb = Verb::symlink;
+    step.to = "a";
+  } else if (k < 75) {
     step.verb = Verb::remove;
-  else if (k < 80)
-    step.verb = Verb::chmod, step.number = 0600;
-  else if (k < 85)
+  } else if (k < 80) {
+    step.verb = Verb::chmod;
+    step.number = 0600;
+  } else if (k < 85) {
     step.verb = Verb::mkdir;
-  else if (k < 90)
+  } else if (k < 90) {
     step.verb = Verb::to_dir;
-  else if (k < 95)
-    step.verb = Verb::rename, step.to = "c";
-  else
+  } else if (k < 95) {
+    step.verb = Verb::rename;
+    step.to = "c";
+  } else {
     step.verb = Verb::touch;
+  }
   auto notices = run(step, at_us);
   history_.set_racing(false);
   return notices;

@@ -155,7 +155,8 @@ Schedule make_elastic_schedule(std::uint64_t seed) {
 
 Outcome simulate_scaling(const Schedule& schedule, std::size_t events, bool trace) {
   ElasticFarm farm(schedule, trace);
-  farm.add(), farm.add();
+  farm.add();
+  farm.add();
   farm.found(schedule.seed % 2 == 0);
   farm.run_for(20 * kSecondUs);
   Scaler scaler(farm, schedule.seed);
@@ -168,7 +169,9 @@ Outcome simulate_replacements(const Schedule& schedule, std::size_t count,
                               const std::function<void(std::size_t)>& progress) {
   constexpr std::size_t kPerDay = 50;
   ElasticFarm farm(schedule, false);
-  farm.found(true), farm.add(), farm.add();
+  farm.found(true);
+  farm.add();
+  farm.add();
   farm.run_for(20 * kSecondUs);
   for (std::size_t done = 1; done <= count && farm.world().violations.empty(); ++done) {
     ElasticServer& fresh = *farm.add();

@@ -157,7 +157,8 @@ void ElasticFarm::upload(ElasticServer& server, std::size_t size) {
   if (files_.size() >= kMaxFiles) {
     const std::string old = files_.begin()->first;
     if (has(server, old)) server.remove(old);
-    files_.erase(old), confirmed_.erase(old);
+    files_.erase(old);
+    confirmed_.erase(old);
   }
   const std::string path = fmt::format("u{:06}", uploads_++);
   world_.trace(fmt::format("==== {} uploads {}, {} bytes", server.name, path, size));

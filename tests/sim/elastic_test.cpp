@@ -40,7 +40,8 @@ TEST_F(ElasticTest, TheLastingOneServesWithin15SecondsOfTenKills) {
 
 TEST_F(ElasticTest, AllButOneLeaveWhileThatOneFills) {
   ElasticServer& first = farm_.found(true);
-  farm_.add(), farm_.add();
+  farm_.add();
+  farm_.add();
   ASSERT_TRUE(all_become_ready());
   farm_.upload(first, 1'200'000);  // takes 12 s
   farm_.run_for(30 * kSecondUs);

@@ -81,7 +81,11 @@ class History {
   void set_unwatched(bool on) { unwatched_ = on; }
   // Marks the time in which a node does not watch its folder, and so misses intermediate versions.
   void set_away(std::size_t node, bool on) {
-    on ? void(away_[node] = writes_.size()) : void(away_.erase(node));
+    if (on) {
+      away_[node] = writes_.size();
+    } else {
+      away_.erase(node);
+    }
   }
   void set_receive_only(std::size_t node) { receive_only_.insert(node); }
   // Records that an administrator reverted the local changes at `path`.

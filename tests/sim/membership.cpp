@@ -62,7 +62,11 @@ void Membership::perform(const Step& step) {
   }
   if (going_.empty()) world_.queue.after(kMembersPollUs, [this] { watch(); });
   going_[target] = {step.verb, step.node};
-  step.verb == Verb::evict ? by.feed_members(Evict{node_id(target)}) : by.feed(Tick{});
+  if (step.verb == Verb::evict) {
+    by.feed_members(Evict{node_id(target)});
+  } else {
+    by.feed(Tick{});
+  }
 }
 
 bool Membership::may_link(std::size_t a, std::size_t b) const {

@@ -138,27 +138,33 @@ void Node::carry_out(std::vector<Effect> effects) {
   for (Effect& effect : effects) {
     if (process_.get() != p) return;  // crashed in the previous effect
     if (world_.trace_on) world_.trace(fmt::format("{} -> {}", name_, to_text(effect, world_)));
-    if (auto* s = std::get_if<Send>(&effect))
+    if (auto* s = std::get_if<Send>(&effect)) {
       send(*s);
-    else if (auto* job = std::get_if<StartJob>(&effect))
+    } else if (auto* job = std::get_if<StartJob>(&effect)) {
       start_job(std::move(job->job));
-    else if (auto* at = std::get_if<LookAt>(&effect); at && p->detector)
-      at->asked ? p->detector->look_asked(at->path) : p->detector->look(at->path, at->subtree);
-    else if (const auto* flush = std::get_if<FlushChanges>(&effect); flush && p->detector)
+    } else if (auto* at = std::get_if<LookAt>(&effect); at && p->detector) {
+      if (at->asked) {
+        p->detector->look_asked(at->path);
+      } else {
+        p->detector->look(at->path, at->subtree);
+      }
+    } else if (const auto* flush = std::get_if<FlushChanges>(&effect); flush && p->detector) {
       p->detector->flush(*flush);
-    else if (const auto* over = std::get_if<BarrierOver>(&effect))
+    } else if (const auto* over = std::get_if<BarrierOver>(&effect)) {
       barrier_over(*over);
-    else if (std::holds_alternative<FlushIndex>(effect))
+    } else if (std::holds_alternative<FlushIndex>(effect)) {
       plan_group(1000);
-    else if (const auto* line = std::get_if<LogLine>(&effect)) {
+    } else if (const auto* line = std::get_if<LogLine>(&effect)) {
       for (const char* what : {": the bytes of its latest version are lost",
                                ": what was at '"}) {  // and could not be put back
         const std::size_t path_bytes = line->text.find(what);
         if (path_bytes != std::string::npos)
           world_.history.stands_instead(line->text.substr(0, path_bytes));
       }
-    } else if (std::holds_alternative<WaitOver>(effect) || std::holds_alternative<FindOver>(effect))
+    } else if (std::holds_alternative<WaitOver>(effect) ||
+               std::holds_alternative<FindOver>(effect)) {
       later(0, [this, effect] { answered(effect); });
+    }
   }
 }
 

@@ -16,8 +16,10 @@ FolderSettings Node::folder_settings() const {
   HistoryPolicy history = kNoHistory;
   if (conditions.history != 0) history = {.days = 36'500};  // clocks jump by years
   history.brake = static_cast<BrakeMode>(conditions.history * conditions.brake);
-  if (conditions.hostile != 0)
-    history.protect_after_seconds = kProtectAfterSeconds, history.brake_files = 5;
+  if (conditions.hostile != 0) {
+    history.protect_after_seconds = kProtectAfterSeconds;
+    history.brake_files = 5;
+  }
   return {.mode = mode_, .history = history};
 }
 
@@ -49,7 +51,8 @@ void Node::give_up() {
            !shown(w.path);
   };
   world_.history.lose(number_, is_unseen_removal, anyone_knows);
-  given_up_ = true, forgotten_ = false;
+  given_up_ = true;
+  forgotten_ = false;
   world_.history.set_away(number_, true);
   process_->replica->remove_folder(1, now());
   process_->detector->pause();

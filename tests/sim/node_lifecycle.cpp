@@ -153,10 +153,12 @@ void Node::die() {
   disk_->restart();
   crash_armed_ = halted_ = false;
   network_.node_down(number_);
-  if (crash_by_power_)
+  if (crash_by_power_) {
     lose_power();
-  else
-    kv_->crash(false), fall_asleep();
+  } else {
+    kv_->crash(false);
+    fall_asleep();
+  }
 }
 
 // Opens a copy of the index, to show the checkers what the node will know at its next start.

@@ -15,7 +15,8 @@ class Random {
   explicit Random(std::uint64_t seed) : state_(seed) {}
   // Creates an independent stream, so that one part's draws do not affect another's.
   Random(std::uint64_t seed, std::uint64_t stream) : state_(seed * 0x9e3779b97f4a7c15 + stream) {
-    next(), next();
+    next();
+    next();
   }
 
   std::uint64_t next() {

@@ -157,7 +157,10 @@ void Requests::wait(std::size_t number, const std::string& path, std::int64_t ki
   WaitGoal goal{WaitGoal::Who::all, 0, kind >= 10};
   const std::int64_t count = kind >= 10 ? kind - 10 : kind;
   if (count < 0) goal.who = WaitGoal::Who::majority;
-  if (count > 0) goal.who = WaitGoal::Who::count, goal.count = static_cast<std::size_t>(count);
+  if (count > 0) {
+    goal.who = WaitGoal::Who::count;
+    goal.count = static_cast<std::size_t>(count);
+  }
   const auto id = node.replica().start_wait(1, path, goal, node.now());
   if (!id) return;
   Wait wait{path, node.starts(), *state, world_.history.writes().size(), goal, {}};

@@ -19,8 +19,10 @@ void Node::note_replaced(const ApplyRequest& request, const ApplyResult& result)
   const Content& old = request.expect.content;
   auto& [shown, since_us] = applied_[request.path];
   const std::uint64_t shown_us = shown == old.hash ? world_.queue.now_us() - since_us : 0;
-  if (result.outcome == ApplyResult::Outcome::applied)
-    shown = request.content.hash, since_us = world_.queue.now_us();
+  if (result.outcome == ApplyResult::Outcome::applied) {
+    shown = request.content.hash;
+    since_us = world_.queue.now_us();
+  }
   if (world_.conditions.history == 0 || result.outcome != ApplyResult::Outcome::applied ||
       !needs_bytes(old) || old.hash == request.content.hash)
     return;

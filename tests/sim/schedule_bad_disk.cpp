@@ -13,7 +13,8 @@ void add_rot(Random& random, Schedule& out) {
   });
   for (std::uint64_t i = random.between(3, 12); i > 0; --i) {
     Step s;
-    s.verb = Verb::rot, s.path = random.pick(kPaths);
+    s.verb = Verb::rot;
+    s.path = random.pick(kPaths);
     put_in_anywhere(random, out, std::move(s));
   }
   for (std::uint64_t i = random.below(4); i > 0; --i) {
@@ -32,7 +33,8 @@ void add_glitches(Random& random, Schedule& out) {
   }
   for (std::uint64_t i = random.between(3, 15); i > 0; --i) {
     Step s;
-    s.verb = Verb::glitch, s.number = static_cast<std::int64_t>(random.between(1, 40));
+    s.verb = Verb::glitch;
+    s.number = static_cast<std::int64_t>(random.between(1, 40));
     put_in_anywhere(random, out, std::move(s));
   }
 }
@@ -44,7 +46,8 @@ void add_changes(Random& random, Schedule& out) {
                                    Verb::remove, Verb::drop,    Verb::full};
   for (std::uint64_t i = random.between(5, 20); i > 0; --i) {
     Step s;
-    s.verb = random.pick(verbs), s.path = random.pick(kPaths);
+    s.verb = random.pick(verbs);
+    s.path = random.pick(kPaths);
     if (s.verb == Verb::symlink) s.to = random.chance(500) ? "a" : "c";
     if (s.verb == Verb::full) s.number = static_cast<std::int64_t>(random.between(1, 3'000));
     put_in_anywhere(random, out, std::move(s));
@@ -58,7 +61,8 @@ Schedule make_outage_schedule(std::uint64_t seed) {
   Random random(seed, 9);  // independent of the base schedule
   for (std::uint64_t i = random.between(2, 6); i > 0; --i) {
     Step s;
-    s.verb = Verb::power, s.number = static_cast<std::int64_t>(random.below(30));
+    s.verb = Verb::power;
+    s.number = static_cast<std::int64_t>(random.below(30));
     put_in_anywhere(random, out, std::move(s));
     s = {};
     s.verb = Verb::start;

@@ -32,7 +32,10 @@ Schedule make_burst_schedule(std::uint64_t seed) {
   Conditions& conditions = out.conditions;
   conditions.faultless = 1;
   conditions.lane_bytes_max = 20 << 20;  // as in the daemon
-  if (random.chance(400)) conditions.latency_us_min = 20'000, conditions.latency_us_max = 50'000;
+  if (random.chance(400)) {
+    conditions.latency_us_min = 20'000;
+    conditions.latency_us_max = 50'000;
+  }
   if (random.chance(400)) conditions.rate_bytes_ms = 10'000;
   if (random.chance(300)) conditions.job_us_max = 20'000;
   conditions.late_nodes = random.below(std::min<std::size_t>(out.nodes, 3));

@@ -39,7 +39,8 @@ Schedule make_held_schedule(std::uint64_t seed) {
   if (modes == 0 || random.chance(300)) {
     for (std::uint64_t i = random.between(1, 4); i > 0; --i) {
       Step s;
-      s.verb = Verb::ignore, s.to = random.pick(kRules);
+      s.verb = Verb::ignore;
+      s.to = random.pick(kRules);
       do s.node = random.below(out.nodes);
       while (!does_both(s.node));
       put_in(random, out, std::move(s));
@@ -48,7 +49,9 @@ Schedule make_held_schedule(std::uint64_t seed) {
   if (w.receive_only == 0) return out;
   for (std::uint64_t i = random.below(4); i > 0; --i) {
     Step s;
-    s.node = w.receive_only - 1, s.verb = Verb::revert, s.path = random.pick(kReverted);
+    s.node = w.receive_only - 1;
+    s.verb = Verb::revert;
+    s.path = random.pick(kReverted);
     if (s.path.empty()) s.path = ".";
     put_in(random, out, std::move(s));
   }

@@ -14,8 +14,11 @@ class SiegeMaker {
     out_.nodes = random_.between(2, 3);
     hostile_ = random_.below(out_.nodes);
     Conditions& c = out_.conditions;
-    c.history = 1, c.hostile = hostile_ + 1, c.disk_bytes = kDiskBytes;
-    c.brake = random_.below(3), c.sync_ms = random_.between(1, 4'000);
+    c.history = 1;
+    c.hostile = hostile_ + 1;
+    c.disk_bytes = kDiskBytes;
+    c.brake = random_.below(3);
+    c.sync_ms = random_.between(1, 4'000);
     if (random_.chance(500)) c.job_us_max = random_.between(1, 100'000);
     if (random_.chance(500)) c.watch_us_max = random_.between(1, 500'000);
     if (random_.chance(300)) c.latency_us_max = random_.between(1'000, 200'000);
@@ -90,7 +93,8 @@ class SiegeMaker {
         });
       case 5:
         return for_most_files([&](std::string& name) {
-          add(hostile_, Verb::write, name + ".locked", size), add(hostile_, Verb::remove, name);
+          add(hostile_, Verb::write, name + ".locked", size);
+          add(hostile_, Verb::remove, name);
         });
       case 6:  // floods of short-lived versions
         for (std::int64_t n = up_to(25); n > 0; --n) add(hostile_, Verb::save, fresh, size_);
@@ -104,7 +108,8 @@ class SiegeMaker {
         return;
       case 9:  // a copy, in the hope that the original counts as a second one
         return for_most_files([&](std::string& name) {
-          add(hostile_, Verb::link, name, 0, name + "c"), add(hostile_, Verb::remove, name);
+          add(hostile_, Verb::link, name, 0, name + "c");
+          add(hostile_, Verb::remove, name);
           name += "c";
         });
       default:
@@ -119,7 +124,8 @@ class SiegeMaker {
     at_ms_ += 1'000;
     const std::int64_t back_ms = up_to(at_ms_ + 40'000);
     for_most_files([&](std::string& name) {
-      add(hostile_, Verb::write, name, size), add(hostile_, Verb::backdate, name, back_ms);
+      add(hostile_, Verb::write, name, size);
+      add(hostile_, Verb::backdate, name, back_ms);
     });
     add(hostile_, Verb::take_up);
   }

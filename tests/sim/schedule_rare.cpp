@@ -13,24 +13,32 @@ Step rare_step(Random& random, std::size_t nodes) {
   s.node = random.below(nodes);
   const auto peer = static_cast<std::int64_t>(random.below(nodes));
   const std::uint64_t k = random.below(100);
-  if (k < 20)
+  if (k < 20) {
     s.verb = Verb::image;
-  else if (k < 45)
+  } else if (k < 45) {
     s.verb = Verb::rewind;
-  else if (k < 55)
-    s.verb = Verb::clone, s.number = peer;
-  else if (k < 65)
-    s.verb = Verb::slow, s.number = peer;
-  else if (k < 80)
-    s.verb = Verb::swap, s.path = random.pick(kPaths), s.to = random.pick(kPaths);
-  else if (k < 90)
-    s.verb = Verb::broken, s.path = random.pick(kPaths),
+  } else if (k < 55) {
+    s.verb = Verb::clone;
+    s.number = peer;
+  } else if (k < 65) {
+    s.verb = Verb::slow;
+    s.number = peer;
+  } else if (k < 80) {
+    s.verb = Verb::swap;
+    s.path = random.pick(kPaths);
+    s.to = random.pick(kPaths);
+  } else if (k < 90) {
+    s.verb = Verb::broken;
+    s.path = random.pick(kPaths);
     s.number = static_cast<std::int64_t>(random.between(1, 5'000));
-  else if (k < 97)
-    s.verb = Verb::clock, s.number = -kYearMs * static_cast<std::int64_t>(random.between(1, 20));
-  else
-    s.verb = Verb::unpack, s.path = random.chance(500) ? "d/u" : "u",
+  } else if (k < 97) {
+    s.verb = Verb::clock;
+    s.number = -kYearMs * static_cast<std::int64_t>(random.between(1, 20));
+  } else {
+    s.verb = Verb::unpack;
+    s.path = random.chance(500) ? "d/u" : "u";
     s.number = static_cast<std::int64_t>(random.between(10, 300));
+  }
   return s;
 }
 

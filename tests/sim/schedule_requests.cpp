@@ -15,19 +15,20 @@ Step ask(Random& random, std::size_t nodes) {
   s.node = random.below(nodes);
   s.path = random.pick(kPaths);
   const std::uint64_t k = random.below(100);
-  if (k < 40)
+  if (k < 40) {
     s.verb = Verb::find;
-  else if (k < 75)
-    s.verb = Verb::wait,
+  } else if (k < 75) {
+    s.verb = Verb::wait;
     s.number = static_cast<std::int64_t>(random.below(4)) - 1 + (random.chance(400) ? 10 : 0);
-  else if (k < 82)
+  } else if (k < 82) {
     s.verb = Verb::drain;
-  else if (k < 89)
+  } else if (k < 89) {
     s.verb = Verb::resume;
-  else if (k < 94)
+  } else if (k < 94) {
     s.verb = Verb::pause;
-  else
+  } else {
     s.verb = Verb::unpause;
+  }
   return s;
 }
 

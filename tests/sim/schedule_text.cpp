@@ -181,7 +181,8 @@ bool read_line(const std::string& line, Schedule& out) {
     std::uint64_t value = 0;
     if (!(in >> name >> value)) return false;
     std::uint64_t* field = conditions_field(out.conditions, name);
-    return field != nullptr && (*field = value, true);
+    if (field) *field = value;
+    return field != nullptr;
   }
   if (head.find_first_not_of("0123456789") != std::string::npos) return false;
   Step step;

@@ -23,14 +23,19 @@ Step follow_up(Random& random, const Step& earlier) {
   Step step;
   step.path = earlier.path;
   const std::uint64_t k = random.below(100);
-  if (k < 45)
-    step.verb = Verb::lock, step.number = static_cast<std::int64_t>(random.between(1, 12'000));
-  else if (k < 65)
-    step.verb = Verb::rename, step.to = in_other_case(random, step.path);
-  else if (k < 85)
-    step.verb = Verb::chmod, step.number = 0750;
-  else
-    step.verb = Verb::chown, step.number = 1000;
+  if (k < 45) {
+    step.verb = Verb::lock;
+    step.number = static_cast<std::int64_t>(random.between(1, 12'000));
+  } else if (k < 65) {
+    step.verb = Verb::rename;
+    step.to = in_other_case(random, step.path);
+  } else if (k < 85) {
+    step.verb = Verb::chmod;
+    step.number = 0750;
+  } else {
+    step.verb = Verb::chown;
+    step.number = 1000;
+  }
   return step;
 }
 

@@ -26,10 +26,12 @@ bool drop_steps(Schedule& schedule, const std::string& checker, std::size_t& run
       smaller.steps.erase(
           first, first + static_cast<std::ptrdiff_t>(std::min(length, smaller.steps.size() - at)));
       --runs;
-      if (still_fails(smaller, checker))
-        schedule = std::move(smaller), any = true;
-      else
+      if (still_fails(smaller, checker)) {
+        schedule = std::move(smaller);
+        any = true;
+      } else {
         at += length;
+      }
     }
   }
   return any;

@@ -76,13 +76,17 @@ void Siege::check_alarms() {
 std::optional<HistoryView> Siege::carry_out(Node& node, const HistoryOrder& order) {
   constexpr int kPatienceSeconds = 300;
   const auto run = node.replica().start_history(order, node.now());
-  if (!run) return world_.violation(kWayBack, run.error().message), std::nullopt;
+  if (!run) {
+    world_.violation(kWayBack, run.error().message);
+    return std::nullopt;
+  }
   node.feed(Tick{});
   for (int second = 0; second < kPatienceSeconds; ++second) {
     if (const HistoryView* view = node.replica().history_state(*run); view->over) return *view;
     run_for(kSecondUs);
   }
-  return world_.violation(kWayBack, node.name() + " does not finish"), std::nullopt;
+  world_.violation(kWayBack, node.name() + " does not finish");
+  return std::nullopt;
 }
 
 std::string Siege::find_difference() {

@@ -29,14 +29,20 @@ struct Totals {
     chunks += o.stats.chunks;
     refused_chunks += o.stats.refused_chunks;
     ++runs;
-    kept_versions += o.stats.kept_versions, rewinds += o.stats.rewinds;
-    holds += o.stats.holds, enlarged_disks += o.stats.enlarged_disks;
+    kept_versions += o.stats.kept_versions;
+    rewinds += o.stats.rewinds;
+    holds += o.stats.holds;
+    enlarged_disks += o.stats.enlarged_disks;
     doubted_disks += o.stats.doubted_disks;
     failures += !o.violations.empty();
     losses += o.stats.losses > 0;
-    steps += o.stats.steps, writes += o.stats.writes, conflicts += o.stats.conflicts;
-    crashes += o.stats.crashes, ambushes += o.stats.ambushes, renames += o.stats.renames,
-        messages += o.stats.messages;
+    steps += o.stats.steps;
+    writes += o.stats.writes;
+    conflicts += o.stats.conflicts;
+    crashes += o.stats.crashes;
+    ambushes += o.stats.ambushes;
+    renames += o.stats.renames;
+    messages += o.stats.messages;
   }
 };
 
@@ -205,7 +211,10 @@ int main(int argc, char** argv) {
     Schedule schedule =
         turn < profiles.size() ? profiles[turn].make(number) : make_schedule(number);
     if (mixed || history) schedule = with_history(std::move(schedule));
-    if (rewinds > 0) schedule.conditions.history = 1, schedule.conditions.rewinds = rewinds;
+    if (rewinds > 0) {
+      schedule.conditions.history = 1;
+      schedule.conditions.rewinds = rewinds;
+    }
     schedule.strict = strict;
     schedule.conditions.many_logs = many_logs;
     if (windows) schedule = with_windows(std::move(schedule));

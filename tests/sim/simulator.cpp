@@ -227,7 +227,8 @@ void Simulator::perform(const Step& step) {
     case Verb::revert:
       return node.revert(step.path);
     case Verb::cut:
-      network_.block(step.node, peer), network_.block(peer, step.node);
+      network_.block(step.node, peer);
+      network_.block(peer, step.node);
       return;
     case Verb::mute:
       return network_.block(step.node, peer);

@@ -41,7 +41,8 @@ bool carry_out(const std::vector<std::string>& words, std::map<std::wstring, Han
   if (command == "remove") return ::DeleteFileW(path.c_str());
   if (command == "mkdir") return ::CreateDirectoryW(path.c_str(), nullptr);
   if (command == "rmdir") return ::RemoveDirectoryW(path.c_str());
-  return ::SetLastError(ERROR_BAD_COMMAND), false;
+  ::SetLastError(ERROR_BAD_COMMAND);
+  return false;
 }
 
 }  // namespace

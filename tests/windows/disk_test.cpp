@@ -124,7 +124,8 @@ TEST_F(WindowsDisk, NoOpenIsRefusedThatCanBeServed) {
     std::atomic<unsigned> rounds = 0;
     const std::jthread node([&](const std::stop_token& stop) {
       for (; !stop.stop_requested(); ++rounds) {
-        (void)fs->list("Dir"), (void)fs->stat(kFile);
+        (void)fs->list("Dir");
+        (void)fs->stat(kFile);
         const auto file = work == scan ? nullptr : fs->open(kFile).value_or(nullptr);
         if (file && work == look) file->guard(File::Purpose::read);
         if (file) read(*file);
@@ -243,7 +244,8 @@ TEST(WindowsSpellings, TheIndexKnowsTheRealNameOfADeletedFile) {
   const auto index = Index::open(*kv).value();
   for (const std::string path : {"Dir/Är-Я.jpg", "Dir/är-я.jpg", "Dir/Är-Я.jpg2", "b"}) {
     PathEntry entry{.live = Record{}, .disk = OnDisk{}};
-    entry.live->folder = 1, entry.live->path = path;
+    entry.live->folder = 1;
+    entry.live->path = path;
     entry.live->dot = entry.disk->dot = {ActorId::from("0123456789abcdef"), 1};
     entry.live->content.kind = entry.disk->state.content.kind = Kind::file;
     if (path == "Dir/är-я.jpg") entry.disk.reset();  // only on Linux

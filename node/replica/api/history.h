@@ -82,16 +82,22 @@ struct MassChange {
 
   // Adds another report about the same writer.
   void merge(const MassChange& other) {
-    if (other.period.first_ms < period.first_ms) files = other.files, bytes = other.bytes;
+    if (other.period.first_ms < period.first_ms) {
+      files = other.files;
+      bytes = other.bytes;
+    }
     period = {std::min(period.first_ms, other.period.first_ms),
               std::max(period.last_ms, other.period.last_ms)};
-    is_mass |= other.is_mass, over_quota |= other.over_quota;
+    is_mass |= other.is_mass;
+    over_quota |= other.over_quota;
     held_on.insert(held_on.end(), other.held_on.begin(), other.held_on.end());
   }
   // Takes `files` and `bytes` from a later count, if that is of the same change.
   void take_counts(const MassChange& other) {
-    if (other.writer == writer && other.period.first_ms == period.first_ms)
-      files = other.files, bytes = other.bytes;
+    if (other.writer == writer && other.period.first_ms == period.first_ms) {
+      files = other.files;
+      bytes = other.bytes;
+    }
   }
 };
 

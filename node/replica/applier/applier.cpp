@@ -40,7 +40,11 @@ void Applier::begin(const Record& version, Payload payload, TransferGrant grant,
   Task& task =
       tasks_.try_emplace(version.path, budget_, version, std::move(payload), grant, since_ms)
           .first->second;
-  folder_.problems.is_name_taken(version.path) ? check_name(task) : find_content(task);
+  if (folder_.problems.is_name_taken(version.path)) {
+    check_name(task);
+  } else {
+    find_content(task);
+  }
 }
 
 // A name may be taken for years. Its retries must not fetch the content.

@@ -190,7 +190,11 @@ void Scheduler::on(const std::string& path, const PathInspected& note) {
 }
 
 void Scheduler::begin_inspected(const std::string& path) {
-  folder_.peek(path).pending() ? begin(folder_.get(path), {}) : schedule(path);
+  if (folder_.peek(path).pending()) {
+    begin(folder_.get(path), {});
+  } else {
+    schedule(path);
+  }
 }
 
 void Scheduler::on(const std::string& path, const TaskEnded& note) {

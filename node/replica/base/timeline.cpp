@@ -8,7 +8,8 @@ void Timeline::add(std::uint64_t at_ms, std::uint64_t files, std::uint64_t bytes
                    std::uint64_t grain_ms) {
   Slot& slot = slots_[at_ms / grain_ms * grain_ms];
   slot.period = {std::min(slot.period.first_ms, at_ms), std::max(slot.period.last_ms, at_ms)};
-  slot.files += files, slot.bytes += bytes;
+  slot.files += files;
+  slot.bytes += bytes;
 }
 
 void Timeline::keep_only(const Period& period) {
@@ -24,7 +25,8 @@ Period Timeline::burst(std::uint64_t files, std::uint64_t bytes) const {
   Slot core = slot->second;
   while (++slot != slots_.rend() && core.files < files && core.bytes < bytes) {
     core.period.first_ms = std::min(core.period.first_ms, slot->second.period.first_ms);
-    core.files += slot->second.files, core.bytes += slot->second.bytes;
+    core.files += slot->second.files;
+    core.bytes += slot->second.bytes;
   }
   const std::uint64_t core_ms = core.period.last_ms - core.period.first_ms;
   std::uint64_t first_ms = core.period.first_ms;

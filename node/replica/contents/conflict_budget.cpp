@@ -16,8 +16,10 @@ void ConflictBudget::update(const Footprint& budget) {
     const Content& content = conflict.loser.content;
     if (table_.keeps(content.hash)) losers.emplace(content.size, content.hash);
   }
-  stale_ = false, due_ms_ = folder_.now_ms() + losers.size();
-  used_ = {}, refused_from_ = 0;
+  stale_ = false;
+  due_ms_ = folder_.now_ms() + losers.size();
+  used_ = {};
+  refused_from_ = 0;
   for (const auto& [size, content] : losers) {
     used_ += Footprint::of_file(size);
     if (refused_from_ == 0 && !used_.fits(budget_)) refused_from_ = size;

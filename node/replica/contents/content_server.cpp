@@ -32,7 +32,11 @@ void ContentServer::serve(const NodeId& peer, const Want::Item& want) {
   }
   if (kept_.may_have(want.hash)) return start_read(peer, want, {});
   // The index may have forgotten a file that has these bytes.
-  folder_.recovering ? say_not_now(peer, want) : deny(peer, want);
+  if (folder_.recovering) {
+    say_not_now(peer, want);
+  } else {
+    deny(peer, want);
+  }
 }
 
 void ContentServer::start_read(const NodeId& peer, const Want::Item& want, ReadJob source) {
@@ -94,7 +98,11 @@ void ContentServer::on_read_failed(const NodeId& peer, const Want::Item& want,
     }
     if (kept_.may_have(want.hash)) return start_read(peer, want, {});  // displaced meanwhile
   }
-  in_tree ? say_not_now(peer, want) : deny(peer, want);
+  if (in_tree) {
+    say_not_now(peer, want);
+  } else {
+    deny(peer, want);
+  }
 }
 
 void ContentServer::on_link_down(const NodeId& peer) {

@@ -165,8 +165,10 @@ void Fetcher::take_piece(Fetch& fetch, const Wants::Outstanding& want, const Pie
   }
   if (piece.total != fetch.total || piece.bytes.size() != want.length) return fail_over(fetch);
   if (!fetch.is_bulk()) return finish(fetch, {.ok = true, .bytes = piece.bytes});
-  if (fetch.arrived.try_emplace(want.offset, piece.bytes).second)
-    fetch.unwritten += want.length, unwritten_ += want.length;
+  if (fetch.arrived.try_emplace(want.offset, piece.bytes).second) {
+    fetch.unwritten += want.length;
+    unwritten_ += want.length;
+  }
   if (fetch.writing.empty()) write_arrived(fetch);
 }
 
@@ -200,7 +202,8 @@ void Fetcher::on_written(Fetch& fetch, const Result<Staged>& result) {
   fetch.progress_ms = folder_.now_ms();
   for (const std::uint64_t offset : offsets) {
     const std::uint64_t bytes = std::min<std::uint64_t>(fetch.total - offset, limits::range_bytes);
-    fetch.unwritten -= bytes, unwritten_ -= bytes;
+    fetch.unwritten -= bytes;
+    unwritten_ -= bytes;
     fetch.beyond_gap.insert(offset);
   }
   while (fetch.beyond_gap.erase(fetch.written) > 0)

@@ -96,7 +96,10 @@ void HistoryStore::flush(std::function<void(bool)> done) {
   const auto finish = [this, syncs, done = std::move(done)](const Result<DiskUsage>& usage) {
     flushing_ = false;
     if (usage) room.on_measured(*usage, unwritten(), table.totals().kept);
-    if (!usage) unclaimed_.merge(dropping_), needs_sync_ |= syncs;
+    if (!usage) {
+      unclaimed_.merge(dropping_);
+      needs_sync_ |= syncs;
+    }
     dropping_.clear();
     done(usage.has_value());
   };

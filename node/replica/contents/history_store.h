@@ -34,7 +34,10 @@ class HistoryStore {
   std::uint64_t take_renewed_ms() { return std::exchange(renewed_ms_, kNever); }
   // Gives up the row's bytes.
   void release(HistoryRow& row);
-  void erase(HistoryRow row) { release(row), table.erase(row); }
+  void erase(HistoryRow row) {
+    release(row);
+    table.erase(row);
+  }
   // Gives up the history's copy of a content if a file in the tree has it, and is to stay. The rows
   // get the bytes back when that file is replaced.
   void drop_second_copy(const Content& content);

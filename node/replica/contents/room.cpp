@@ -35,7 +35,8 @@ bool Room::take_below_floor(const Footprint& need, const Footprint& history) {
 
 void Room::on_measured(const DiskUsage& disk, const Footprint& unwritten,
                        const Footprint& history) {
-  disk_ = disk, is_news_ = true;
+  disk_ = disk;
+  is_news_ = true;
   free_ = disk.free - unwritten;
   const Footprint asked = std::exchange(asked_, {});
   const bool may_help = is_holding() && (floor() + *least_held_).fits(free_ + history);
@@ -45,9 +46,12 @@ void Room::on_measured(const DiskUsage& disk, const Footprint& unwritten,
 
 void Room::on_dropped(const Footprint& dropped) {
   if (dropped.empty()) return;
-  deficit_ -= dropped, urgent_deficit_ -= dropped;
-  if (env_.now.mono_ms >= dropped_until_ms_)
-    dropped_ = {}, dropped_until_ms_ = env_.now.mono_ms + kDropDelayMs;
+  deficit_ -= dropped;
+  urgent_deficit_ -= dropped;
+  if (env_.now.mono_ms >= dropped_until_ms_) {
+    dropped_ = {};
+    dropped_until_ms_ = env_.now.mono_ms + kDropDelayMs;
+  }
   dropped_ += dropped;
 }
 

@@ -198,9 +198,19 @@ void Health::set_fit(bool fit) {
   ready_ = false;
   offers_.clear();
   for (auto& [node, peer] : gossip_.peers) {
-    if (peer.greeted) fit ? offer(peer) : gossip_.announcer.announce(peer);
+    if (peer.greeted) {
+      if (fit) {
+        offer(peer);
+      } else {
+        gossip_.announcer.announce(peer);
+      }
+    }
   }
-  fit ? lag_.measure(false) : lag_.measure_soon();
+  if (fit) {
+    lag_.measure(false);
+  } else {
+    lag_.measure_soon();
+  }
 }
 
 void Health::on_link_up(Peer& peer) {

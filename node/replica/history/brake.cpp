@@ -33,7 +33,8 @@ void Brake::on_replaced(const PastVersion& past, const Record& successor,
   const auto change = meter.judge(store_.policy, store_.room.quota());
   if (!change) return;
   MassChange own = book_.own(writer);
-  own.merge(*change), meters_.erase(writer);
+  own.merge(*change);
+  meters_.erase(writer);
   report(own);  // before the rest of this message is applied
 }
 
@@ -51,7 +52,8 @@ void Brake::on_announced(const std::string& path) {
 void Brake::load() {
   const AlarmBook::Verdicts before = book_.verdicts();
   book_.load();
-  census_.reset(), counted_state_ = {};
+  census_.reset();
+  counted_state_ = {};
   retention_.reconsider();
   for (const auto& [writer, verdicts] : book_.verdicts())
     if (!before.contains(writer) || before.at(writer) != verdicts) meters_.erase(writer);
@@ -63,7 +65,8 @@ void Brake::load() {
   }
   Policy& policy = folder_.policy;
   if (braked != policy.braked || crowding != policy.crowding) release_after_.emplace();
-  policy.braked = std::move(braked), policy.crowding = std::move(crowding);
+  policy.braked = std::move(braked);
+  policy.crowding = std::move(crowding);
 }
 
 void Brake::begin_census() {
@@ -86,7 +89,8 @@ void Brake::end_census() {
   census_.reset();
   if (!excess || !retention_.is_crowded() || retention_.fits()) return;
   MassChange own = book_.own(excess->writer);
-  own.merge(*excess), report(own);
+  own.merge(*excess);
+  report(own);
 }
 
 // Tells the members what this node holds back, and when its history fits again.
@@ -98,8 +102,11 @@ void Brake::update_reports() {
     const bool holds = policy.braked.contains(alarm.writer) ||
                        (policy.crowding.contains(alarm.writer) && store_.room.is_holding());
     if (holds != own.held_on.empty() && !(own.over_quota && fits)) continue;
-    own.period = alarm.period, own.files = alarm.files, own.bytes = alarm.bytes;
-    own.over_quota &= !fits, own.held_on.assign(holds, folder_.env.options.self);
+    own.period = alarm.period;
+    own.files = alarm.files;
+    own.bytes = alarm.bytes;
+    own.over_quota &= !fits;
+    own.held_on.assign(holds, folder_.env.options.self);
     report(own);
   }
 }
@@ -111,7 +118,11 @@ void Brake::release_page() {
     PathEntry entry = folder_.get(path);
     if (entry.held == Held::unapplied && folder_.policy.may_wait_for_room(entry)) {
       const Footprint need = Footprint::of_file(entry.live->content.size);
-      store_.room.fits_above_floor(need) ? void(entry.held = Held::no) : store_.room.hold(need);
+      if (store_.room.fits_above_floor(need)) {
+        entry.held = Held::no;
+      } else {
+        store_.room.hold(need);
+      }
     }
     if (folder_.policy.hold_for(path, entry) == Held::no)
       folder_.paths.release(path, Held::unapplied);

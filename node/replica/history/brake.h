@@ -25,7 +25,10 @@ class Brake {
 
  private:
   NodeId writer_to_watch(const Record& version, std::uint64_t at_ms);
-  void report(const MassChange& change) { book_.report(change), load(); }
+  void report(const MassChange& change) {
+    book_.report(change);
+    load();
+  }
   void begin_census();
   void end_census();
   void update_reports();

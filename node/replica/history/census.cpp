@@ -24,7 +24,10 @@ void Census::count(const HistoryRow& row, const NodeId& writer) {
         !Period{before_ms, before_ms}.overlaps(row) || row.is_overruled)
       continue;
     const auto& live = folder_.peek(row.record.path).live;
-    if (!live || !same_bytes(live->content, content)) ++alarm.files, alarm.bytes += content.size;
+    if (!live || !same_bytes(live->content, content)) {
+      ++alarm.files;
+      alarm.bytes += content.size;
+    }
   }
   const auto explains = [&](const MassChange& alarm) {
     return alarm.over_quota && alarm.writer == writer && row.until_ms > alarm.period.first_ms;
@@ -32,7 +35,8 @@ void Census::count(const HistoryRow& row, const NodeId& writer) {
   if (!retention_.protects(row) || std::ranges::any_of(alarms_, explains)) return;
   const Footprint room = table_.share_of(row);
   Share& share = shares_[writer];
-  share.room += room, ++share.rows;
+  share.room += room;
+  ++share.rows;
   const bool is_late = row.until_ms + kFineMs > folder_.env.now.wall_ms;
   share.timeline.add(row.until_ms, 1, room.bytes, is_late ? 1'000 : 60'000);
 }

@@ -57,7 +57,8 @@ std::optional<MassChange> DamageMeter::judge(const HistoryPolicy& policy,
                                              const Footprint& quota) const {
   Slot sum;
   for (const auto& [start, slot] : slots_) {
-    sum.files += slot.files, sum.bytes += slot.bytes;
+    sum.files += slot.files;
+    sum.bytes += slot.bytes;
     sum.folder_bytes = std::max(sum.folder_bytes, slot.folder_bytes);
   }
   const bool is_much =

@@ -75,7 +75,8 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
     brake.on_replaced(row, successor, note.folder_bytes);
     // A conflict can arrive before its winner. The loser then has a row, but stays live for longer.
     if (HistoryRow known = row; record(known) && known != row) {
-      row.has_bytes = known.has_bytes, row.is_protected |= known.is_protected;
+      row.has_bytes = known.has_bytes;
+      row.is_protected |= known.is_protected;
       row.until_ms = std::max(row.until_ms, known.until_ms);
       store.table.replace(known, row);
     }

@@ -70,7 +70,11 @@ void Histories::resume() {
 
 std::uint64_t Histories::add_run(HistoryOrder order, Hlc began, bool resumed) {
   const auto ask = [this](const NodeId& member, const HistoryQuery& query) {
-    member == env_.options.self ? on_query(member, query) : env_.send(member, Lane::control, query);
+    if (member == env_.options.self) {
+      on_query(member, query);
+    } else {
+      env_.send(member, Lane::control, query);
+    }
   };
   last_run_ = std::max(last_run_ + 1, env_.now.wall_ms);  // a client may outlive this process
   if (order.writes()) writing_ = last_run_;
@@ -106,7 +110,11 @@ void Histories::on_query(const NodeId& asker, const HistoryQuery& query) {
     if (peers_.greeted(asker)) env_.send(asker, Lane::control, std::move(page));
   };
   FolderHistory* history = find(query.folder);
-  history ? history->answer(query, reply) : reply({.id = query.id});
+  if (history) {
+    history->answer(query, reply);
+  } else {
+    reply({.id = query.id});
+  }
 }
 
 void Histories::on_page(const NodeId& member, const HistoryPage& page) {

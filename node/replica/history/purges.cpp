@@ -56,7 +56,11 @@ void Purges::on_value(const std::string& name) {
   if (parent_path(name) != directory_) return;
   any_ = true;
   if (!queue_.empty() && queue_.front() == name) cursor_.clear();
-  queue_.size() < kPageEntries ? queue_.push_back(name) : void(search_after_.emplace());
+  if (queue_.size() < kPageEntries) {
+    queue_.push_back(name);
+  } else {
+    search_after_.emplace();
+  }
 }
 
 // A finished purge is saved under its own name.

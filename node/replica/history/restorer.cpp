@@ -35,7 +35,8 @@ void Restorer::restore(FoundVersion version) {
 void Restorer::finish() {
   leave_directories("");
   unapplied_.insert(unapplied_.end(), postponed_.begin(), postponed_.end());
-  least_pending_ = UINT64_MAX, is_finished_ = true;
+  least_pending_ = UINT64_MAX;
+  is_finished_ = true;
 }
 
 // Very long paths with a common head come in any order, so their directories wait for all of them.
@@ -128,19 +129,25 @@ void Restorer::count(const Record& version, const PathEntry& entry) {
       view_.changes.push_back({version.path, what});
   };
   const bool removes = version.content.kind == Kind::deleted;
-  if (version.content.kind == Kind::directory && live_kind(entry) == Kind::directory)
+  if (version.content.kind == Kind::directory && live_kind(entry) == Kind::directory) {
     count_permissions(version, entry.live->content);
-  else if ((removes ? live_kind(entry) : version.content.kind) == Kind::directory)
+  } else if ((removes ? live_kind(entry) : version.content.kind) == Kind::directory) {
     ++view_.directories;
-  else if (removes)
+  } else if (removes) {
     add(view_.removed, "removed");
-  else
-    exists(entry) ? add(view_.reverted, "changed back") : add(view_.restored, "back");
+  } else {
+    if (exists(entry)) {
+      add(view_.reverted, "changed back");
+    } else {
+      add(view_.restored, "back");
+    }
+  }
 }
 
 void Restorer::count_room(const FoundVersion& version, const PathEntry& entry) {
   const std::uint64_t bytes = Footprint::of_file(version.record.content.size).bytes;
-  coming_bytes_ += bytes, largest_bytes_ = std::max(largest_bytes_, bytes);
+  coming_bytes_ += bytes;
+  largest_bytes_ = std::max(largest_bytes_, bytes);
   if (exists(entry)) going_bytes_ += Footprint::of_file(entry.live->content.size).bytes;
   if (!order_.as.empty()) return;
   for (const NodeId& member : version.at_hand_on) at_hand_bytes_[member] += bytes;
@@ -177,8 +184,10 @@ std::size_t Restorer::poll_unapplied() {
   constexpr std::uint64_t kPatienceMs = 600'000, kMinBytesPerMs = 100, kSecondTurnMs = 20'000;
   constexpr std::size_t kMaxPostponed = 32'768;
   const std::uint64_t now_ms = folder_.now_ms();
-  if (folder_.counts().pending < least_pending_)
-    least_pending_ = folder_.counts().pending, progress_ms_ = now_ms;
+  if (folder_.counts().pending < least_pending_) {
+    least_pending_ = folder_.counts().pending;
+    progress_ms_ = now_ms;
+  }
   for (; !unapplied_.empty(); unapplied_.pop_front(), first_since_ms_ = kNever) {
     const auto& [path, size] = unapplied_.front();
     first_since_ms_ = std::min(first_since_ms_, now_ms);

@@ -14,7 +14,11 @@ Retention::Retention(FolderScope& folder, HistoryStore& store, const AlarmBook& 
   Reader in(saved);
   since_ms_ = in.varint(), whole_since_ms_ = in.varint(), dense_since_ms_ = in.varint();
   if (policy_.days > 0 || !saved.empty()) store.begin_sweep();
-  if (!saved.empty() && folder.was_never_scanned()) since_ms_ = 0, save();  // it lacked the folder
+  if (!saved.empty() && folder.was_never_scanned()) {
+    // it lacked the folder
+    since_ms_ = 0;
+    save();
+  }
 }
 
 void Retention::save() {
@@ -29,7 +33,8 @@ std::optional<std::uint64_t> Retention::since_ms() const {
 }
 
 void Retention::pin_for_rewind(std::uint64_t at_ms) {
-  rewind_ms_ = at_ms, restart_ms_ = folder_.now_ms() + kHourMs;
+  rewind_ms_ = at_ms;
+  restart_ms_ = folder_.now_ms() + kHourMs;
 }
 
 // A restore needs a content and not a row: after a rename, the row of another path has the bytes.
@@ -83,16 +88,25 @@ std::uint64_t Retention::next_tick_ms() const {
 
 void Retention::tick() {
   const Now now = folder_.env.now;
-  if (policy_.days == 0 && since_ms_ > 0) since_ms_ = 0, save();  // nothing is recorded meanwhile
-  if (policy_.days > 0 && (since_ms_ == 0 || since_ms_ > now.wall_ms + kHourMs))
-    since_ms_ = whole_since_ms_ = dense_since_ms_ = now.wall_ms, save();
+  if (policy_.days == 0 && since_ms_ > 0) {
+    // nothing is recorded meanwhile
+    since_ms_ = 0;
+    save();
+  }
+  if (policy_.days > 0 && (since_ms_ == 0 || since_ms_ > now.wall_ms + kHourMs)) {
+    since_ms_ = whole_since_ms_ = dense_since_ms_ = now.wall_ms;
+    save();
+  }
   if (now.mono_ms < next_tick_ms()) return;
   ticked_ms_ = now.mono_ms;
   if (!folder_.scanned) return flush();
   store_.ages.forget_the_aged();
   store_.conflicts.update(store_.room.quota());
-  if (now.mono_ms >= restart_ms_)  // rows that were passed over may be free by now
-    cursors_ = {}, rewind_ms_ = kNever, restart_ms_ = now.mono_ms + kHourMs;
+  if (now.mono_ms >= restart_ms_) {  // rows that were passed over may be free by now
+    cursors_ = {};
+    rewind_ms_ = kNever;
+    restart_ms_ = now.mono_ms + kHourMs;
+  }
   const Bytes renewed = age_position(store_.take_renewed_ms());
   for (Bytes& cursor : cursors_) cursor = std::min(cursor, renewed);
   has_more_ = store_.table.totals().versions > 0 && (expire() || shrink());
@@ -136,8 +150,11 @@ bool Retention::shrink() {
   auto cursor = cursors_.begin();
   const auto pass = [&](const auto& is_due, const auto& visit) {
     ++cursor;
-    return is_due() &&
-           walk(*cursor, [&](HistoryRow& row) { return is_due() && (visit(row), true); });
+    return is_due() && walk(*cursor, [&](HistoryRow& row) {
+             if (!is_due()) return false;
+             visit(row);
+             return true;
+           });
   };
   // The row stays, so that a rewind can say what it cannot restore.
   const auto bytes_of = [&](Rank rank) {
@@ -159,7 +176,11 @@ bool Retention::shrink() {
 }
 
 void Retention::drop(HistoryRow& row, bool with_row) {
-  with_row ? store_.erase(row) : store_.release(row);
+  if (with_row) {
+    store_.erase(row);
+  } else {
+    store_.release(row);
+  }
   if (policy_.days == 0) return;
   dense_since_ms_ = std::max(dense_since_ms_, row.until_ms);
   if (row.is_protected) whole_since_ms_ = std::max(whole_since_ms_, row.until_ms);

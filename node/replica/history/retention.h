@@ -31,7 +31,11 @@ class Retention {
   bool is_crowded() const { return is_crowded_; }
 
   // Call when the book has been read again.
-  void reconsider() { cursors_ = {}, has_more_ = true, is_crowded_ = false; }
+  void reconsider() {
+    cursors_ = {};
+    has_more_ = true;
+    is_crowded_ = false;
+  }
   // Has the unprotected versions of one moment go last, for an hour. Otherwise the files that a
   // rewind replaces would push out those that it still needs.
   void pin_for_rewind(std::uint64_t at_ms);

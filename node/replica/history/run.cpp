@@ -88,10 +88,15 @@ void Run::take_slice() {
        n < kVersionsPerTick && !pacer.is_batch_full() && !surveyed_ && !view_.over; ++n) {
     if (!survey.fill()) return void(has_more_ = survey.has_local_work());
     if (!std::exchange(checked_reach_, true) && !check_reach()) return;
-    if (auto version = survey.next())
-      order.what == Action::list ? list(*std::move(version)) : consider(*std::move(version));
-    else
+    if (auto version = survey.next()) {
+      if (order.what == Action::list) {
+        list(*std::move(version));
+      } else {
+        consider(*std::move(version));
+      }
+    } else {
       end_survey();
+    }
   }
   has_more_ = !surveyed_;
   if (!surveyed_ || view_.over || restorer_.poll_unapplied() > 0) return;
@@ -119,7 +124,11 @@ void Run::list(FoundVersion version) {
   // A peer may know of a successor that has not arrived here.
   if (!versions.empty() && versions.front().record.dot == version.record.dot) return;
   view_.more = versions.size() == limits::history_listed;
-  view_.more ? end() : versions.push_back(std::move(version));
+  if (view_.more) {
+    end();
+  } else {
+    versions.push_back(std::move(version));
+  }
 }
 
 void Run::consider(FoundVersion version) {
@@ -200,7 +209,8 @@ void Run::spare(const Record& version, const char* why) {
   const Content live = history_.folder.get(version.path).live.value_or(Record{}).content;
   if (version.content.kind == Kind::directory || same_bytes(version.content, live)) return;
   trail_.state = Trail::State::closed;
-  if (++view_.spared, view_.spared_paths.size() < limits::history_listed)
+  ++view_.spared;
+  if (view_.spared_paths.size() < limits::history_listed)
     view_.spared_paths.push_back({version.path, why});
 }
 

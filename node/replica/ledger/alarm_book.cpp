@@ -13,7 +13,10 @@ AlarmBook::AlarmBook(const Env& env, Ledger& ledger, FolderId folder)
 
 void AlarmBook::load() {
   const std::vector<MassChange> before = std::exchange(open_, {});
-  verdicts_.clear(), own_.clear(), expiry_ms_ = kNever, stale_ = false;
+  verdicts_.clear();
+  own_.clear();
+  expiry_ms_ = kNever;
+  stale_ = false;
   for (const auto& [kind, read] : {std::pair("/verdicts", &AlarmBook::read_verdicts),
                                    std::pair("/alarms", &AlarmBook::read_report)}) {
     for (const auto& [name, entry] :
@@ -43,7 +46,8 @@ void AlarmBook::read_report(Reader& in, std::uint64_t latest_ms) {
       end_ms <= env_.now.wall_ms)
     return;
   expiry_ms_ = std::min(expiry_ms_, end_ms);
-  one.is_mass = (flags & kMass) != 0, one.over_quota = (flags & kOverQuota) != 0;
+  one.is_mass = (flags & kMass) != 0;
+  one.over_quota = (flags & kOverQuota) != 0;
   if ((flags & kHolds) != 0) one.held_on = {reporter};
   if (reporter == env_.options.self) own_[writer] = one;
   const auto known = std::ranges::find(open_, writer, &MassChange::writer);

@@ -27,7 +27,11 @@ class ValuePaths {
   void on_stored(const std::string& path, const PathEntry& entry) {
     for (auto& [directory, paths] : by_directory_) {
       if (!is_within(path, directory)) continue;
-      live_kind(entry) == Kind::value ? void(paths.insert(path)) : void(paths.erase(path));
+      if (live_kind(entry) == Kind::value) {
+        paths.insert(path);
+      } else {
+        paths.erase(path);
+      }
     }
   }
 

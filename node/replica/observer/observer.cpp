@@ -19,8 +19,11 @@ Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, 
       deltas_(deltas) {}
 
 void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
-  judge(seen, as_of, renaming_below) ? first_scan.on_judged(seen.path)
-                                     : first_scan.on_dropped(seen);
+  if (judge(seen, as_of, renaming_below)) {
+    first_scan.on_judged(seen.path);
+  } else {
+    first_scan.on_dropped(seen);
+  }
   power_loss.end_if_scanned();
 }
 
@@ -165,7 +168,11 @@ bool Observer::is_directory_gone(const Finding& finding) {
   const std::string& path = finding.path();
   const bool gone =
       races.confirms(path, finding.as_of) || finding.offline || !folder_.has_live_child(path);
-  gone ? races.close_question(path) : folder_.look_at(path);
+  if (gone) {
+    races.close_question(path);
+  } else {
+    folder_.look_at(path);
+  }
   return gone;
 }
 

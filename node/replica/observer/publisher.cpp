@@ -31,7 +31,11 @@ static void follow_disk(Draft& draft, const Finding& finding, bool brought_along
   }
   switch (shown(entry)) {
     case Shown::version:
-      finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
+      if (finding.interrupted) {
+        draft.follow(*entry.disk);
+      } else {
+        draft.overwrite(*entry.disk);
+      }
       if (RULE(found_edit_beats_found_removal,
                finding.offline && finding.content().kind == Kind::file))
         draft.date_after(entry.disk->hlc, Lead::found_edit);
@@ -131,7 +135,11 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, bool off
   if (RULE(receiver_holds_removal, folder_.policy.receive_only())) return hold_unpublished(finding);
   if (shown(entry) == Shown::placeholder) return folder_.paths.drop_placeholder(path);
   Draft draft(folder_.id, path);
-  finding.interrupted ? draft.follow(*entry.disk) : draft.overwrite(*entry.disk);
+  if (finding.interrupted) {
+    draft.follow(*entry.disk);
+  } else {
+    draft.overwrite(*entry.disk);
+  }
   draft.date_after(finding.interrupted.value_or(Hlc{}));
   if (offline) {  // nobody knows when it happened
     draft.written_ms = Draft::kEarliest;
@@ -181,7 +189,11 @@ void Publisher::discard_if_unused(const std::string& directory) {
   if (!is_on_disk(entry) || shows_version(entry) || entry.held != Held::no || exists(entry) ||
       folder_.has_live_child(directory))
     return;
-  entry.live ? folder_.post(directory, PathChanged{}) : discard(directory, entry);
+  if (entry.live) {
+    folder_.post(directory, PathChanged{});
+  } else {
+    discard(directory, entry);
+  }
 }
 
 void Publisher::hold_unpublished(const Finding& finding) {

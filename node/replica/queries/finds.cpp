@@ -87,7 +87,13 @@ void Finds::finish(Find& find, State state) {
   if (state == State::nowhere) count_miss(find.key);
   active_.erase(find.key);
   if (Tree* tree = find_tree(trees_, find.key.folder)) tree->set_urgent(find.key.path, false);
-  if (next) state == State::here ? finish(*next.mapped(), state) : activate(*next.mapped());
+  if (next) {
+    if (state == State::here) {
+      finish(*next.mapped(), state);
+    } else {
+      activate(*next.mapped());
+    }
+  }
 }
 
 void Finds::count_miss(const PathKey& key) {

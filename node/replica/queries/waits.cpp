@@ -122,7 +122,8 @@ void Waits::on_answer(const NodeId& peer, const ProbeAnswer& answer) {
 void Waits::ask_again(const NodeId& peer) {
   for (auto& [id, wait] : waits_) {
     if (wait.over || wait.probe.dot.seq == 0 || wait.have.contains(peer)) continue;
-    wait.never.erase(peer), wait.unholdable.erase(peer);
+    wait.never.erase(peer);
+    wait.unholdable.erase(peer);
     env_.send(peer, Lane::control, wait.probe);
   }
 }

@@ -131,7 +131,11 @@ void Tree::on_link_down(const NodeId& peer) {
 
 void Tree::set_clock_wrong(bool wrong) {
   if (std::exchange(clock_wrong_, wrong) == wrong) return;
-  wrong ? scheduler_.defer_awaited() : folder_.look_below("");
+  if (wrong) {
+    scheduler_.defer_awaited();
+  } else {
+    folder_.look_below("");
+  }
 }
 
 void Tree::tick() {

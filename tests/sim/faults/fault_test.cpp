@@ -30,8 +30,10 @@ Schedule without_leases(std::uint64_t seed) {
   out.conditions.no_leases = 1;
   std::erase_if(out.steps, [](const Step& step) { return step.verb == Verb::crash; });
   for (Step& step : out.steps) {
-    if (step.verb == Verb::hold || step.verb == Verb::append)
-      step.verb = Verb::linger, step.number = 3000;
+    if (step.verb == Verb::hold || step.verb == Verb::append) {
+      step.verb = Verb::linger;
+      step.number = 3000;
+    }
   }
   return out;
 }
@@ -46,7 +48,8 @@ Outcome scaling(const Schedule& schedule) {
   farm.upload(first, 100);
   ElasticServer& second = *farm.add();
   farm.run_for(10 * kSecondUs);
-  first.terminate(), second.terminate();
+  first.terminate();
+  second.terminate();
   farm.run_for(10 * kSecondUs);
   farm.add();
   farm.run_for(20 * kSecondUs);
@@ -115,7 +118,9 @@ Schedule with_requests_power_cuts(std::uint64_t seed) {
               .to = {},
               .number = 500};
     out.steps.push_back(wait);
-    wait.verb = Verb::wait, wait.number = 12, wait.at_ms += 300;
+    wait.verb = Verb::wait;
+    wait.number = 12;
+    wait.at_ms += 300;
     out.steps.push_back(wait);
   }
   for (std::size_t node = 0; node < out.nodes; ++node)
@@ -133,7 +138,9 @@ Schedule power_cuts(std::uint64_t seed) {
   Schedule out = fair(seed);
   out.conditions.sync_ms = 5'000;
   const auto become = [](Step& step, std::size_t node, Verb verb) {
-    step.node = node, step.verb = verb, step.number = 0;
+    step.node = node;
+    step.verb = verb;
+    step.number = 0;
   };
   for (std::size_t i = 7; i + 1 < out.steps.size(); i += 8) {
     become(out.steps[i], out.steps[i].node, Verb::power);

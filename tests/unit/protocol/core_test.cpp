@@ -19,10 +19,15 @@ ActorId actor(char c) {
 Record version(char who, std::uint64_t seq, std::uint64_t hlc, Kind kind = Kind::file,
                char bytes = 'x') {
   Record r;
-  r.folder = 1, r.path = "p", r.dot = {actor(who), seq}, r.hlc = {hlc};
+  r.folder = 1;
+  r.path = "p";
+  r.dot = {actor(who), seq};
+  r.hlc = {hlc};
   r.content.kind = kind;
-  if (kind == Kind::file)
-    r.content.hash.bytes.fill(static_cast<std::uint8_t>(bytes)), r.content.size = 1;
+  if (kind == Kind::file) {
+    r.content.hash.bytes.fill(static_cast<std::uint8_t>(bytes));
+    r.content.size = 1;
+  }
   return r;
 }
 
@@ -121,7 +126,8 @@ TEST(ContentHash, IsKeyedBlake3) {
   EXPECT_EQ(to_hex(key.hash(content)),
             "411f2e5b918a800a0d06abe5079523fc");  // by b3sum --keyed -l 16
   ContentHasher hasher(key);
-  hasher.update(content.substr(0, 777)), hasher.update(content.substr(777));
+  hasher.update(content.substr(0, 777));
+  hasher.update(content.substr(777));
   EXPECT_EQ(hasher.digest(), key.hash(content));
 }
 

@@ -78,11 +78,13 @@ rc::Gen<Record> record() {
 RC_GTEST_PROP(VersionVectorLaws, MergeIsALeastUpperBound, ()) {
   const auto a = *vector(), b = *vector(), c = *vector();
   auto ab = a, ba = b;
-  ab.merge(b), ba.merge(a);
+  ab.merge(b);
+  ba.merge(a);
   RC_ASSERT(ab == ba);
   RC_ASSERT(ab.covers(a) && ab.covers(b));
   auto left = ab, bc = b;
-  left.merge(c), bc.merge(c);
+  left.merge(c);
+  bc.merge(c);
   auto right = a;
   right.merge(bc);
   RC_ASSERT(left == right);
@@ -97,7 +99,10 @@ RC_GTEST_PROP(HlcLaws, TickIsAboveAllThatWasSeenAndNeverBehindTheWall, ()) {
   Hlc last;
   for (int i = 0; i < 30; ++i) {
     const Hlc seen{*rc::gen::inRange<std::uint64_t>(0, std::uint64_t{1} << 50)};
-    if (*rc::gen::arbitrary<bool>()) clock.observe(seen), last = std::max(last, seen);
+    if (*rc::gen::arbitrary<bool>()) {
+      clock.observe(seen);
+      last = std::max(last, seen);
+    }
     const auto wall = *rc::gen::inRange<std::uint64_t>(0, 1 << 30);
     const Hlc t = clock.tick(wall);
     RC_ASSERT(t > last);
@@ -158,7 +163,8 @@ RC_GTEST_PROP(MergeLaws, WhatTheWinnersWriterHadSeenIsNeverAConflict, ()) {
   RC_PRE(v.size() >= 2);
   Record later = v[1];
   later.revision.reset();
-  later.context.raise(v[0].dot), later.context.raise(origin_of(v[0]).dot);
+  later.context.raise(v[0].dot);
+  later.context.raise(origin_of(v[0]).dot);
   later.hlc = {v[0].hlc.value + 1};
   RC_ASSERT(!merge(v[0], later).loser_unseen);
   RC_ASSERT(merge(v[0], later).incoming_wins);

@@ -178,9 +178,12 @@ TEST(JoinMessages, survive_the_wire_and_refuse_every_cut) {
     EXPECT_FALSE(decode_join_request(BytesView(asked).substr(0, size)));
 
   JoinReply reply;
-  reply.cluster = cluster(1), reply.hash_key.bytes.fill(3), reply.psk.bytes.fill(4),
+  reply.cluster = cluster(1);
+  reply.hash_key.bytes.fill(3);
+  reply.psk.bytes.fill(4);
   reply.you = some_member();
-  reply.folders = {{1, "uploads"}}, reply.members = {some_member(Keys(5)), some_member(Keys(6))};
+  reply.folders = {{1, "uploads"}};
+  reply.members = {some_member(Keys(5)), some_member(Keys(6))};
   const Bytes answered = encode_join_reply(reply);
   EXPECT_EQ(*decode_join_reply(answered), reply);
   for (std::size_t size = 0; size < answered.size(); ++size)

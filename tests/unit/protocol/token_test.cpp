@@ -14,8 +14,10 @@ using ::testing::Not;
 
 Token some_token() {
   Token t;
-  t.cluster.bytes.fill(1), t.door.bytes.fill(2), t.seed.bytes.fill(0xfb),
-      t.expires = {1'777'898'096'789};
+  t.cluster.bytes.fill(1);
+  t.door.bytes.fill(2);
+  t.seed.bytes.fill(0xfb);
+  t.expires = {1'777'898'096'789};
   t.addresses = {"192.0.2.7:7440", "[2001:db8::7]:7440"};
   return t;
 }

@@ -21,9 +21,14 @@ LbObservation healthy(std::size_t n = 6) {
     seen.servers.push_back({std::string("http://") + name, name, 200});
   for (std::size_t i = 0; i < n; ++i) {
     LbProbe p;
-    p.name = "p" + std::to_string(i), p.upload_status = 201, p.taken_by = seen.servers[i % 3].name;
-    p.first_read = 200, p.first_right = true, p.read_from = seen.servers[(i + 1) % 3].name;
-    p.at_once = p.in_the_end = {true, true, true}, p.removed = true;
+    p.name = "p" + std::to_string(i);
+    p.upload_status = 201;
+    p.taken_by = seen.servers[i % 3].name;
+    p.first_read = 200;
+    p.first_right = true;
+    p.read_from = seen.servers[(i + 1) % 3].name;
+    p.at_once = p.in_the_end = {true, true, true};
+    p.removed = true;
     seen.probes.push_back(p);
   }
   seen.readers = {"web1", "web2", "web3"};
@@ -56,7 +61,10 @@ TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
       HasSubstr(
           "unclear  method pinning: POST went to web1 every time, but 5 uploads are too few"));
   seen.servers.clear();
-  for (LbProbe& p : seen.probes) p.at_once.clear(), p.in_the_end.clear();
+  for (LbProbe& p : seen.probes) {
+    p.at_once.clear();
+    p.in_the_end.clear();
+  }
   EXPECT_THAT(bad_lines(seen), HasSubstr("method pinning")) << "told from the readers alone";
   seen.readers = {"web1"};
   EXPECT_EQ(bad_lines(seen), "") << "one server may be all there is";
@@ -67,7 +75,8 @@ TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
 
 TEST(LbCheck, missing_and_stale_reads_are_problems) {
   LbObservation seen = healthy();
-  seen.probes[1].first_right = false, seen.probes[1].first_read = 404;
+  seen.probes[1].first_right = false;
+  seen.probes[1].first_read = 404;
   EXPECT_THAT(bad_lines(seen), HasSubstr("1 of 6 uploads were not there"));
   seen = healthy();
   seen.probes[1].first_right = false;
@@ -84,7 +93,10 @@ TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
   seen.servers[2].ready = 503;
   EXPECT_THAT(bad_lines(seen),
               HasSubstr("web3 is not ready (503), and the balancer sent it 4 requests"));
-  for (LbProbe& p : seen.probes) p.taken_by = "web1", p.read_from = "web2";
+  for (LbProbe& p : seen.probes) {
+    p.taken_by = "web1";
+    p.read_from = "web2";
+  }
   seen.probes[0].taken_by = "web2";
   EXPECT_EQ(bad_lines(seen), "");
   seen.servers[0].ready = 404;
@@ -93,7 +105,8 @@ TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
 
 TEST(LbCheck, failed_uploads_are_counted_by_their_status_and_leftovers_named) {
   LbObservation seen = healthy();
-  seen.probes[0].upload_status = 502, seen.probes[1].upload_status = -1,
+  seen.probes[0].upload_status = 502;
+  seen.probes[1].upload_status = -1;
   seen.probes[2].removed = false;
   const std::string text = render(judge({}, seen));
   EXPECT_THAT(text, HasSubstr("problem  uploads (POST) failed: no answer: 1, status 502: 1"));

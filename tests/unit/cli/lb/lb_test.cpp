@@ -16,7 +16,9 @@ using ::testing::Not;
 MemberStatus member(const std::string& name, std::vector<std::string> addresses,
                     std::string http = "127.0.0.1:7441", std::string state = "joined") {
   MemberStatus m;
-  m.name = name, m.addresses = std::move(addresses), m.http = std::move(http),
+  m.name = name;
+  m.addresses = std::move(addresses);
+  m.http = std::move(http);
   m.state = std::move(state);
   return m;
 }
@@ -29,7 +31,8 @@ MembersReply three() {
 StatusReply status() {
   StatusReply s;
   s.folders.push_back({});
-  s.folders.front().name = "uploads", s.folders.front().path = "/srv/uploads";
+  s.folders.front().name = "uploads";
+  s.folders.front().path = "/srv/uploads";
   return s;
 }
 
@@ -68,7 +71,9 @@ TEST(Lb, members_become_servers_by_the_address_that_others_reach) {
 
 TEST(Lb, options_say_what_the_node_cannot_know) {
   LbOptions o;
-  o.app_port = 8080, o.http_port = 7000, o.servers = {"web1=lb-net1", "web3=[2001:db8::33]:81"};
+  o.app_port = 8080;
+  o.http_port = 7000;
+  o.servers = {"web1=lb-net1", "web3=[2001:db8::33]:81"};
   const LbPlan p = plan(o);
   EXPECT_EQ(p.servers[0].address(), "lb-net1:8080");
   EXPECT_EQ(p.servers[2].address(), "[2001:db8::33]:81");
@@ -115,9 +120,11 @@ TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
               HasSubstr("serve no files"));
   EXPECT_THAT(refusal(with([](auto& o) { o.checks = LbChecks::node; })),
               HasSubstr("can only ask the port"));
-  EXPECT_THAT(
-      refusal(with([](auto& o) { o.checks = LbChecks::node, o.balancer = LbProgram::haproxy; })),
-      HasSubstr("web1 answers on 127.0.0.1:7441 only"));
+  EXPECT_THAT(refusal(with([](auto& o) {
+                o.checks = LbChecks::node;
+                o.balancer = LbProgram::haproxy;
+              })),
+              HasSubstr("web1 answers on 127.0.0.1:7441 only"));
   EXPECT_THAT(refusal({}, {{member("web1", {})}}), HasSubstr("--server web1=HOST"));
   EXPECT_THAT(refusal({}, {}), HasSubstr("no members"));
 }
@@ -125,7 +132,8 @@ TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
 StatusReply two_folders() {
   StatusReply s = status();
   s.folders.push_back({});
-  s.folders.back().name = "avatars", s.folders.back().path = "/srv/avatars";
+  s.folders.back().name = "avatars";
+  s.folders.back().path = "/srv/avatars";
   return s;
 }
 
@@ -145,7 +153,8 @@ TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
   EXPECT_THAT(shown(with([](auto& o) { o.uris = {"/u/"}; })),
               ElementsAre("uploads /u/ /srv/uploads"));
   EXPECT_THAT(shown(with([](auto& o) {
-                o.uris = {"/u/", "avatars=/a/"}, o.paths = {"avatars=/data/a/"};
+                o.uris = {"/u/", "avatars=/a/"};
+                o.paths = {"avatars=/data/a/"};
               })),
               ElementsAre("uploads /u/ /srv/uploads", "avatars /a/ /data/a"));
   EXPECT_THAT(shown(with([](auto& o) { o.uris = {"avatars=/a/"}; })),
@@ -163,7 +172,8 @@ TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
 TEST(Lb, what_a_folder_lacks_is_asked_for_by_its_name) {
   for (const LbProgram program : {LbProgram::nginx, LbProgram::apache, LbProgram::caddy}) {
     LbOptions o;
-    o.balancer = program, o.app_backend = "127.0.0.1:8080";
+    o.balancer = program;
+    o.app_backend = "127.0.0.1:8080";
     const auto made = make_lb_plan(o, three(), two_folders());
     ASSERT_TRUE(made) << made.error().message;
     const std::string all = render(make_lb_parts(*made, true));
@@ -222,7 +232,8 @@ TEST(Lb, explain_names_the_old_line_above_the_new_one) {
 
 TEST(Lb, checks_may_go_to_the_nodes_own_port) {
   LbOptions o;
-  o.balancer = LbProgram::haproxy, o.checks = LbChecks::node;
+  o.balancer = LbProgram::haproxy;
+  o.checks = LbChecks::node;
   const MembersReply members{{member("a", {"10.0.0.1:7440"}, "0.0.0.0:7441"),
                               member("b", {"10.0.0.2:7440"}, "10.1.0.2:7444")}};
   std::string all = render(make_lb_parts(plan(o, members), false));
@@ -291,7 +302,10 @@ TEST(Lb, no_part_is_named_like_a_file_of_the_farm_unless_a_whole_one_is_asked_fo
       EXPECT_THAT(part.text, Not(::testing::AnyOf(HasSubstr("bind :"), HasSubstr("listen "))));
     }
   }
-  const LbPlan whole = plan(with([](auto& o) { o.balancer = LbProgram::haproxy, o.listen = 81; }));
+  const LbPlan whole = plan(with([](auto& o) {
+    o.balancer = LbProgram::haproxy;
+    o.listen = 81;
+  }));
   const LbPart file = make_lb_parts(whole, false).front();
   EXPECT_EQ(file.file, "/etc/haproxy/haproxy.cfg");
   EXPECT_THAT(file.text, HasSubstr("    bind :81\n    use_backend syncline_ready if { nbsrv"));

@@ -25,7 +25,10 @@ TEST(Diff, empty_texts_and_missing_newlines) {
 
 TEST(Diff, long_unrelated_texts_are_shown_whole) {
   std::string before, after;
-  for (int i = 0; i < 50'000; ++i) before += "x\n", after += "y\n";
+  for (int i = 0; i < 50'000; ++i) {
+    before += "x\n";
+    after += "y\n";
+  }
   const std::string diff = hunks(before, after);
   EXPECT_EQ(std::ranges::count(diff, 'x'), 50'000);
   EXPECT_EQ(std::ranges::count(diff, 'y'), 50'000);

@@ -12,7 +12,8 @@ TEST(Median, is_of_all_cases_and_not_of_the_measurements) {
   EXPECT_EQ(hour.get(), 0u);
   for (const std::uint64_t value : {500u, 600u, 707u, 800u, 900u}) busy.add(value, 1);
   EXPECT_EQ(busy.get(), 700u);
-  hour.add(1, 2), hour.add(busy);
+  hour.add(1, 2);
+  hour.add(busy);
   EXPECT_EQ(hour.get(), 600u);
   hour.add(1, 1000);
   EXPECT_EQ(hour.get(), 1u);

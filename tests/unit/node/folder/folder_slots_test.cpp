@@ -11,7 +11,10 @@ namespace {
 class Disk : public MemoryFileSystem {
  public:
   using MemoryFileSystem::MemoryFileSystem;
-  Status sync_all() override { return ++syncs, dead ? fail(Error::Code::io, "dead") : Status{}; }
+  Status sync_all() override {
+    ++syncs;
+    return dead ? fail(Error::Code::io, "dead") : Status{};
+  }
   bool dead = false;
   int syncs = 0;
 };

@@ -77,8 +77,10 @@ class LookQueueTest : public ::testing::Test {
 
 TEST_F(LookQueueTest, AScanReportsANewDirectoryBeforeItsFiles) {
   std::vector<Look> found(2);
-  found[0].path = "d", found[0].directory = true;
-  found[1].path = "d/f", found[1].file = true;
+  found[0].path = "d";
+  found[0].directory = true;
+  found[1].path = "d/f";
+  found[1].file = true;
   looks_.add_scan_looks(found);
   looks_.pump();
   EXPECT_FALSE(looks_.running().contains("d/f"));
@@ -136,7 +138,10 @@ TEST_F(RereadTest, APhotoThatWasWrittenDoesNotWaitWithTheOthers) {
 TEST_F(LookQueueTest, ARenamedFileIsReportedWithItsOldPath) {
   disk_->app_rename("d/f", "d/f.1");
   look("d/f.1", "d/f");
-  for (const char* path : {"d", "d/f"}) look(path), finish(path);
+  for (const char* path : {"d", "d/f"}) {
+    look(path);
+    finish(path);
+  }
   EXPECT_EQ(finish("d/f.1").vacated, "d/f");
 }
 
@@ -146,7 +151,8 @@ TEST_F(LookQueueTest, WhatAScanHasMissedInARenamedDirectoryIsScannedForAfterTheN
     entry.disk.emplace().state.content.kind = Kind::file;
     index_->put(1, path, entry);
     Look missed;
-    missed.path = path, missed.missing = true;
+    missed.path = path;
+    missed.missing = true;
     looks_.add_scan_looks({missed});
   }
   disk_->app_rename("d", "new");

@@ -17,7 +17,8 @@ TEST(Config, what_is_not_there_has_its_default) {
   const auto c = parse(kLeast);
   ASSERT_TRUE(c) << c.error().message;
   Config expected;
-  expected.name = "web1", expected.folders["up"].path = "/srv/uploads";
+  expected.name = "web1";
+  expected.folders["up"].path = "/srv/uploads";
   EXPECT_EQ(*c, expected);
   EXPECT_EQ(c->listen, "[::]:7440");
   EXPECT_EQ(c->http, "127.0.0.1:7441");
@@ -43,11 +44,17 @@ TEST(Config, variables_replace_what_belongs_to_one_server) {
                                  {"SYNCLINE_PORT", "udp://10.0.0.1:7440"}});  // Kubernetes sets it
   ASSERT_TRUE(c) << c.error().message;
   Config expected;
-  expected.name = "7", expected.folders["up"].path = "/uploads", expected.advertise = {"a:1"};
-  expected.discover = {"web.internal:7440", "[::1]:7440", "b:9"}, expected.key_file = "/run/key";
+  expected.name = "7";
+  expected.folders["up"].path = "/uploads";
+  expected.advertise = {"a:1"};
+  expected.discover = {"web.internal:7440", "[::1]:7440", "b:9"};
+  expected.key_file = "/run/key";
   expected.folders["up"].mode = FolderMode::receive_only;
-  expected.ephemeral = true, expected.begin = true, expected.grace_s = 1;
-  expected.hook.command = {"/bin/purge", "--all"}, expected.hook.user = "www-data";
+  expected.ephemeral = true;
+  expected.begin = true;
+  expected.grace_s = 1;
+  expected.hook.command = {"/bin/purge", "--all"};
+  expected.hook.user = "www-data";
   EXPECT_EQ(*c, expected);
   EXPECT_EQ(parse(config_text(*c)).value(), expected);
 }
@@ -88,9 +95,13 @@ TEST(Config, adding_and_removing_a_folder_keeps_all_other_lines) {
 
 TEST(Config, what_is_written_is_read_back) {
   Config c;
-  c.name = "web-1.example_x", c.listen = "[::]:9000", c.http = "127.0.0.1:0",
+  c.name = "web-1.example_x";
+  c.listen = "[::]:9000";
+  c.http = "127.0.0.1:0";
   c.advertise = {"192.0.2.7:9000", "[2001:db8::7]:1"};
-  c.log = LogLevel::debug, c.ready_without_majority = true, c.rescan_seconds = 10;
+  c.log = LogLevel::debug;
+  c.ready_without_majority = true;
+  c.rescan_seconds = 10;
   c.folders["a \"b\""] = {"/srv/a \"b\" \\ c\t#d/\xc3\xa9",
                           DurabilityMode::strict,
                           FolderMode::receive_only,

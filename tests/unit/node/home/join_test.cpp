@@ -41,8 +41,14 @@ class FakeTransport final : public Transport {
   void set_upload_rate(std::uint64_t) override {}
   std::size_t queued_bytes(const NodeId&, Lane) const override { return 0; }
   LinkStats stats(const NodeId&) const override { return {}; }
-  JoinLinkId join(const JoinTarget& target) override { return target_ = target, 1; }
-  bool join_send(JoinLinkId, BytesView message) override { return sent_ = Bytes(message), true; }
+  JoinLinkId join(const JoinTarget& target) override {
+    target_ = target;
+    return 1;
+  }
+  bool join_send(JoinLinkId, BytesView message) override {
+    sent_ = Bytes(message);
+    return true;
+  }
   void join_close(JoinLinkId) override {}
   int fd() const override { return fd_; }
   void flush() override {}

@@ -53,8 +53,10 @@ class Road {
   // Both since the last call.
   double lost_percent() {
     double sent = 0, lost = 0;
-    for (const Flow& f : flows_)
-      sent += static_cast<double>(f.path.sent), lost += static_cast<double>(f.path.lost);
+    for (const Flow& f : flows_) {
+      sent += static_cast<double>(f.path.sent);
+      lost += static_cast<double>(f.path.lost);
+    }
     return 100 * (lost - std::exchange(lost_, lost)) / (sent - std::exchange(sent_, sent));
   }
   milliseconds longest_queue() {
@@ -118,7 +120,10 @@ class Road {
     f.in_flight -= kDatagram;
     if (d.lost) {
       ++f.path.lost;
-      if (d.sent > f.shrunk) f.shrunk = now_, f.tcp *= 0.7;
+      if (d.sent > f.shrunk) {
+        f.shrunk = now_;
+        f.tcp *= 0.7;
+      }
       return;
     }
     f.arrived += kDatagram;
@@ -153,7 +158,8 @@ TEST(CongestionWindow, a_queue_before_the_bottleneck_stays_short) {
   for (const int queue_ms : {20, 500}) {
     Road road({.mbit = 100, .queue = milliseconds(queue_ms)});
     road.run(seconds(1));
-    road.longest_queue(), road.lost_percent();
+    road.longest_queue();
+    road.lost_percent();
     EXPECT_GT(road.run(seconds(10)), 97) << queue_ms;
     EXPECT_LT(road.longest_queue(), milliseconds(20)) << queue_ms;
     EXPECT_EQ(road.lost_percent(), 0) << queue_ms;
@@ -235,7 +241,8 @@ TEST(CongestionWindow, a_short_line_stays_one_for_as_long_as_a_transfer_lasts) {
 TEST(CongestionWindow, after_a_silence_it_is_full_as_soon) {
   Road road({.mbit = 1000, .late = milliseconds(20), .idle = true});
   road.run(seconds(30));
-  road.line.idle = false, road.line.late = milliseconds(0);
+  road.line.idle = false;
+  road.line.late = milliseconds(0);
   EXPECT_GT(road.run(milliseconds(500)), 45);
 }
 

@@ -37,13 +37,17 @@ struct End : EnetWire {
 class EnetLossTest : public ::testing::Test {
  protected:
   EnetLossTest() {
-    a_.other = &b_, b_.other = &a_;
+    a_.other = &b_;
+    b_.other = &a_;
     from_ = EnetLink::create({true, kDatagramBytes}, a_);
     to_ = EnetLink::create({false, kDatagramBytes}, b_);
     for (EnetLink* link : {from_.get(), to_.get()}) link->set_window(1 << 20);
     pass(milliseconds(200));
-    for (int i = 0; i < 50; ++i)
-      send("warm"), pass(milliseconds(20));  // ENet learns how long the line is
+    for (int i = 0; i < 50; ++i) {
+      // ENet learns how long the line is
+      send("warm");
+      pass(milliseconds(20));
+    }
     pass(milliseconds(200));
     arrived_.clear();
   }
@@ -53,7 +57,8 @@ class EnetLossTest : public ::testing::Test {
   }
   void pass(milliseconds time) {
     for (milliseconds t{0}; t < time; ++t) {
-      a_.now += milliseconds(1), b_.now += milliseconds(1);
+      a_.now += milliseconds(1);
+      b_.now += milliseconds(1);
       from_->service(a_.now, {[] {}, [](std::uint32_t) {}, [](std::size_t, BytesView) {}});
       to_->service(b_.now, {[] {}, [](std::uint32_t) {},
                             [this](std::size_t, BytesView chunk) { arrived_ += chunk; }});
@@ -86,7 +91,10 @@ TEST_F(EnetLossTest, DataThatIsNotSentYetSetsTheTimer) {
 }
 
 TEST_F(EnetLossTest, WhatIsOnlyLateIsNot) {
-  for (const char* text : {"1", "2", "3", "4"}) send(text), pass(milliseconds(2));
+  for (const char* text : {"1", "2", "3", "4"}) {
+    send(text);
+    pass(milliseconds(2));
+  }
   std::swap(b_.coming.at(b_.coming.size() - 1), b_.coming.at(b_.coming.size() - 2));
   std::swap(b_.coming.at(b_.coming.size() - 1).first, b_.coming.at(b_.coming.size() - 2).first);
   pass(milliseconds(200));

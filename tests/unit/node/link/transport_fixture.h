@@ -65,14 +65,20 @@ class Node final : public TransportHandler {
     return {id(), options.keys.public_key, std::move(addresses)};
   }
 
-  void link_up(const NodeId& peer) override { ++ups[peer], linked[peer] = true; }
+  void link_up(const NodeId& peer) override {
+    ++ups[peer];
+    linked[peer] = true;
+  }
   void link_down(const NodeId& peer, const std::string& reason) override {
     EXPECT_TRUE(linked[peer]);
-    ++downs[peer], linked[peer] = false, down_reason = reason;
+    ++downs[peer];
+    linked[peer] = false;
+    down_reason = reason;
   }
   void disowned(const NodeId& peer) override { ++disowned_by[peer]; }
   void dial_failed(const NodeId&, DialFailure how, const std::string& reason) override {
-    dial_failure = how, dial_reason = reason;
+    dial_failure = how;
+    dial_reason = reason;
   }
   std::optional<DialFailure> dial_failure;
   void caller_refused(const std::string&, const std::string& reason) override {
@@ -89,7 +95,9 @@ class Node final : public TransportHandler {
   }
   void join_opened(JoinLinkId link, const Key32& newcomer, const std::array<std::uint8_t, 8>& token,
                    const std::string&) override {
-    join_link = link, join_key = newcomer, join_token = token;
+    join_link = link;
+    join_key = newcomer;
+    join_token = token;
     ++joins_opened;
   }
   void join_received(JoinLinkId, BytesView message) override { join_inbox.emplace_back(message); }
@@ -227,7 +235,11 @@ class Relay {
     most_under_way = std::max(most_under_way, under_way_);
   }
   void hand_on(const Bytes& datagram, bool forward) {
-    forward ? back_->send(target_, datagram) : front_->send(caller_, datagram);
+    if (forward) {
+      back_->send(target_, datagram);
+    } else {
+      front_->send(caller_, datagram);
+    }
   }
 
   std::uint16_t target_, caller_ = 0;

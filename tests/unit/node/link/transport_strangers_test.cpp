@@ -78,8 +78,10 @@ TEST_F(JoinLinkTest, ReplayedCallsKeepNoNewcomerOut) {
   const Bytes init = relay_->recorded.front();
   ASSERT_EQ(init[0], static_cast<char>(DatagramType::join_init));
   const Udp stranger;
-  for (std::size_t i = 0; i < limits::join_links; ++i)
-    stranger.send(port_of(a_.address()), init), step();
+  for (std::size_t i = 0; i < limits::join_links; ++i) {
+    stranger.send(port_of(a_.address()), init);
+    step();
+  }
   c.transport->join(target());
   EXPECT_TRUE(until([&] { return c.joins_opened == 1; }, seconds(1)))
       << "before the first of them is given up";
@@ -96,7 +98,8 @@ TEST_F(TransportTest, GarbageHarmsNobody) {
   std::mt19937 random(5);
   const Udp stranger;
   const std::uint16_t ports[] = {port_of(a_.address()), port_of(b_.address())};
-  a_.inbox.clear(), b_.inbox.clear();
+  a_.inbox.clear();
+  b_.inbox.clear();
   for (int i = 0; i < 20'000; ++i) {
     Bytes datagram = real[random() % real.size()];
     switch (random() % 5) {
@@ -198,7 +201,10 @@ TEST_F(TransportTest, AFloodOfCallsDoesNotKeepAMemberOut) {
       EXPECT_LE(got->second.size(), init.size());
     }
   };
-  for (int i = 0; i < 100; ++i) flood(), step();
+  for (int i = 0; i < 100; ++i) {
+    flood();
+    step();
+  }
   EXPECT_GT(cookies, 0u);
   a_.transport->set_peers({b_.as_peer({b_.address()})});
   b_.transport->set_peers({a_.as_peer({})});

@@ -269,7 +269,10 @@ TEST_F(TransportTest, ASmallMessageOvertakesBulk) {
   std::size_t before_small = 0;
   bool small_came = false;
   b_.on_message = [&](Lane lane, BytesView) {
-    if (lane == Lane::small) small_came = true, before_small = b_.received_bytes[2];
+    if (lane == Lane::small) {
+      small_came = true;
+      before_small = b_.received_bytes[2];
+    }
   };
   const Bytes piece(256 * 1024, 'x');
   std::size_t queued = 0;

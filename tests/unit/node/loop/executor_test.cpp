@@ -12,7 +12,11 @@ TEST(Executor, WhatHasNotBegunCanBeDropped) {
   Executor executor(2);
   std::promise<void> begun, go_on;
   std::atomic<int> ended = 0;
-  executor.run("a", true, [&] { begun.set_value(), go_on.get_future().wait(), ++ended; });
+  executor.run("a", true, [&] {
+    begun.set_value();
+    go_on.get_future().wait();
+    ++ended;
+  });
   begun.get_future().wait();
   for (const char* strand : {"a", "a", "b", ""})
     executor.run(strand, true, [&] { ended += 100; });  // no bulk task takes the last thread
@@ -26,12 +30,18 @@ TEST(Executor, AFirstTaskPassesOtherStrandsButNotItsOwn) {
   Executor executor(2);
   std::promise<void> begun, go_on;
   std::string order;  // one thread is left for these tasks
-  executor.run("", true, [&] { begun.set_value(), go_on.get_future().wait(); });
+  executor.run("", true, [&] {
+    begun.set_value();
+    go_on.get_future().wait();
+  });
   begun.get_future().wait();
   {
     const Executor::Batch batch(executor);
     executor.run("a", false, [&] { order += 'a'; });
-    executor.run("b", false, [&] { order += 'b', go_on.set_value(); });
+    executor.run("b", false, [&] {
+      order += 'b';
+      go_on.set_value();
+    });
     executor.run_first("a", [&] { order += 'A'; });
     executor.run_first("c", [&] { order += 'C'; });
     executor.run_first("d", [&] { order += 'D'; });

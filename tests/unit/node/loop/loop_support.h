@@ -37,7 +37,10 @@ class LoopThread {
   // Runs `job` on the loop's thread and waits for it.
   void run(const std::function<void()>& job) {
     std::promise<void> done;
-    post([&] { job(), done.set_value(); });
+    post([&] {
+      job();
+      done.set_value();
+    });
     done.get_future().wait();
   }
 

@@ -31,7 +31,8 @@ class AbsencesTest : public ::testing::Test {
     absences_.on_lookup(addresses, now_);
   }
   Absences::Verdicts after(std::uint64_t seconds) {
-    now_.mono_ms += seconds * 1000, now_.wall_ms += seconds * 1000;
+    now_.mono_ms += seconds * 1000;
+    now_.wall_ms += seconds * 1000;
     return absences_.review(members_, now_);
   }
   NodeId id(std::size_t n) const { return members_[n].node; }

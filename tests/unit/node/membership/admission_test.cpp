@@ -48,7 +48,7 @@ class AdmitTest : public ::testing::Test {
     while (door_.members.size() < members) {
       Member m = door_.members[0];
       const std::size_t i = door_.members.size();
-      m.node.bytes[0] = static_cast<std::uint8_t>(i),
+      m.node.bytes[0] = static_cast<std::uint8_t>(i);
       m.node.bytes[1] = static_cast<std::uint8_t>(i >> 8);
       m.link_key = Key32::from(m.node.view());
       m.name = "n" + std::to_string(i);

@@ -31,21 +31,27 @@ class MembersTest : public ::testing::Test {
   }
   void feed(const MemberEvent& event) {
     members_->step(event, now_);
-    for (const MemberEffect& effect : members_->step(MembersChanged{}, now_))
-      if (const auto* keep = std::get_if<KeepMembers>(&effect))
-        home_ = keep->members, keys_ = keep->keys;
+    for (const MemberEffect& effect : members_->step(MembersChanged{}, now_)) {
+      if (const auto* keep = std::get_if<KeepMembers>(&effect)) {
+        home_ = keep->members;
+        keys_ = keep->keys;
+      }
+    }
   }
 
   // Returns a member as a knock introduces it. Its signatures are not checked there.
   static Member stranger(std::size_t number, bool ephemeral) {
     Member member{};
     const std::string id = fmt::format("{:032}", number);
-    member.node = NodeId::from(id), member.link_key = Key32::from(id);
-    member.name = "pod", member.ephemeral = ephemeral;
+    member.node = NodeId::from(id);
+    member.link_key = Key32::from(id);
+    member.name = "pod";
+    member.ephemeral = ephemeral;
     return member;
   }
   void pass(std::uint64_t ms) {
-    now_.mono_ms += ms, now_.wall_ms += ms;
+    now_.mono_ms += ms;
+    now_.wall_ms += ms;
     feed(Tick{});
   }
 
@@ -148,7 +154,8 @@ TEST_F(MembersTest, old_former_members_are_forgotten_but_stay_out) {
     members_->step(Introduced{stranger(n, false)}, now_);
     members_->step(Evict{stranger(n, false).node}, now_);
   }
-  pass(0), pass(0);
+  pass(0);
+  pass(0);
   EXPECT_EQ(members_->all().size(), 2u + 256);
   EXPECT_FALSE(members_->find(stranger(0, false).node));
   feed(Introduced{stranger(0, false)});
@@ -169,7 +176,9 @@ TEST_F(MembersTest, a_deleted_record_removes_no_member_that_is_lasting_or_linked
 TEST_F(MembersTest, rivals_stop_only_a_node_that_is_alone) {
   for (std::size_t n = 0; n < 2; ++n) {
     const Member rival = stranger(n, false);
-    feed(Introduced{rival}), feed(Evict{rival.node}), feed(Disowned{rival.node});
+    feed(Introduced{rival});
+    feed(Evict{rival.node});
+    feed(Disowned{rival.node});
   }
   EXPECT_FALSE(members_->rivalry().empty() || members_->gives_way());
   feed(Evict{peer_.node});

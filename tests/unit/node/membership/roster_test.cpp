@@ -84,7 +84,8 @@ TEST_F(RosterTest, NobodyTakesTheLinkKeyOfAnother) {
 
 TEST_F(RosterTest, OnlyAMemberItselfChangesItsRecord) {
   ASSERT_EQ(joined(), three_);
-  records_[0].member.name = "renamed", records_[0].writer = attacker_.node;
+  records_[0].member.name = "renamed";
+  records_[0].writer = attacker_.node;
   EXPECT_EQ(joined(), three_);
   records_[0].writer = founder_.node;
   EXPECT_TRUE(joined().contains("renamed"));

@@ -93,7 +93,10 @@ TEST(ClockTest, WhatWasWrittenWithAClockAheadComesWhenItIsSet) {
   settle();
   for (std::size_t writer = 0; writer < 3; ++writer) {
     const std::string path = "of " + std::to_string(writer);
-    for (const char* text : {"first", "second"}) farm.upload(writer, path, text), settle();
+    for (const char* text : {"first", "second"}) {
+      farm.upload(writer, path, text);
+      settle();
+    }
     for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(farm.shown(n, path), "second") << n;
   }
   for (std::size_t n = 0; n < 3; ++n) {
@@ -121,11 +124,13 @@ class WrongClockTest : public ::testing::Test {
   // Writes `path` on both sides of a cut. The first writer is the busier one, so that its counter
   // would decide if the time stood still.
   void expect_later_write_wins(const std::string& path) {
-    farm_.cut(0, 1), farm_.cut(0, 2);
+    farm_.cut(0, 1);
+    farm_.cut(0, 2);
     for (const char* text : {"a", "b", "earlier"}) farm_.upload(1, path, text);
     farm_.advance(2000);
     farm_.upload(0, path, "later");
-    farm_.link(0, 1), farm_.link(0, 2);
+    farm_.link(0, 1);
+    farm_.link(0, 2);
     settle();
     for (std::size_t n = 0; n < 3; ++n) {
       EXPECT_EQ(farm_.shown(n, path), "later") << n;
@@ -155,7 +160,8 @@ TEST_F(WrongClockTest, AClusterLeavesTheFuture) {
   farm_.upload(0, "x", "published in the future");
   settle();
   set_all_clocks(0);
-  farm_.link(0, 2), farm_.link(1, 2);
+  farm_.link(0, 2);
+  farm_.link(1, 2);
   settle();
   EXPECT_EQ(farm_.shown(2, "x"), "published in the future");
   expect_later_write_wins("x");
@@ -176,7 +182,8 @@ TEST_F(WrongClockTest, ARecordFromTheFutureIsRefusedFromASoundPeer) {
 TEST_F(WrongClockTest, TwoNodesThatBootWithAStaleClockWaitForNtp) {
   farm_.upload(0, "x", "one");
   set_all_clocks(-kYearMs);
-  farm_.restart(0), farm_.restart(1);
+  farm_.restart(0);
+  farm_.restart(1);
   farm_.link(0, 1);
   settle();
   EXPECT_EQ(time_of(0, "x").epoch(), 0);

@@ -21,7 +21,8 @@ class ComingAndGoing : public Ready {
   }
   void restart_with_new_index(std::size_t n) {
     ReplicaFarm::Machine& m = farm_.machines[n];
-    m.replica.reset(), m.index.reset();
+    m.replica.reset();
+    m.index.reset();
     m.kv = make_memory_kv();
     m.index = *Index::open(*m.kv);
     farm_.restart(n);
@@ -41,7 +42,8 @@ class ComingAndGoing : public Ready {
     hold_contents();
     farm_.upload(2, "film", film_);
     farm_.run();
-    farm_.cut(0, 2), farm_.cut(1, 2);
+    farm_.cut(0, 2);
+    farm_.cut(1, 2);
     farm_.held = nullptr;
   }
   void count_first_two(std::vector<NodeId> absent) {
@@ -74,7 +76,8 @@ TEST_F(ComingAndGoing, empty_nodes_are_not_the_truth) {
 
 TEST_F(ComingAndGoing, a_node_begins_by_itself_only_if_it_has_met_no_complete_one) {
   begins_ = true;
-  restart(1), restart(2);
+  restart(1);
+  restart(2);
   farm_.upload(0, "film", film_);
   hold_contents();
   link(0, 1);
@@ -101,10 +104,12 @@ TEST_F(ComingAndGoing, a_filling_node_is_not_complete_when_its_source_returns) {
   farm_.upload(0, "film", film_);
   hold_contents();
   farm_.link_all();
-  farm_.cut(0, 1), farm_.cut(0, 2);
+  farm_.cut(0, 1);
+  farm_.cut(0, 2);
   pass(20);
   ASSERT_FALSE(replica(1).problems().empty()) << "the film is stuck";
-  link(0, 1), link(0, 2);
+  link(0, 1);
+  link(0, 2);
   pass(5);
   EXPECT_FALSE(is_complete(1) || of(1).takes_readers());
   farm_.held = nullptr;
@@ -117,8 +122,10 @@ TEST_F(ComingAndGoing, leavers_wait_for_the_one_that_stays) {
   link(0, 2);
   pass(5);
   hold_contents();
-  link(0, 1), link(1, 2);
-  leave(0), leave(2);
+  link(0, 1);
+  link(1, 2);
+  leave(0);
+  leave(2);
   pass(8);
   EXPECT_EQ(phase(0), Phase::spreading);
   EXPECT_EQ(phase(2), Phase::spreading);
@@ -156,8 +163,10 @@ TEST_F(ComingAndGoing, a_wait_needs_a_copy_that_stays) {
   pass(1);
   EXPECT_FALSE(wait(2, "film").done);
 
-  farm_.cut(0, 1), farm_.cut(1, 2);
-  farm_.upload(0, "stays", "x"), farm_.upload(1, "goes", "x");
+  farm_.cut(0, 1);
+  farm_.cut(1, 2);
+  farm_.upload(0, "stays", "x");
+  farm_.upload(1, "goes", "x");
   EXPECT_TRUE(wait(0, "stays").done);
   EXPECT_FALSE(wait(1, "goes").done);
 }
@@ -178,7 +187,8 @@ TEST_F(ComingAndGoing, a_file_that_was_given_up_returns_with_its_writer) {
   count_first_two({});
   pass(60);
   ASSERT_EQ(farm_.machines[1].index->get(1, "film")->live->content.kind, Kind::deleted);
-  link(0, 2), link(1, 2);
+  link(0, 2);
+  link(1, 2);
   pass(2);
   for (std::size_t n = 0; n < 3; ++n) EXPECT_TRUE(farm_.shown(n, "film") == film_) << n;
   EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
@@ -189,7 +199,8 @@ TEST_F(ComingAndGoing, a_file_that_was_given_up_returns_with_a_new_index) {
   count_first_two({});
   pass(60);
   restart_with_new_index(2);
-  link(0, 2), link(1, 2);
+  link(0, 2);
+  link(1, 2);
   farm_.observe(2, "film");
   farm_.feed(2, ScanFinished{1});
   pass(2);

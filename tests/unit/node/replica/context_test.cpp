@@ -17,7 +17,8 @@ TEST(ContextTest, StaysShortHoweverOftenItsWritersStart) {
   for (std::size_t start = 0; start < 2 * core::kMaxContextActors - 40; ++start) {
     farm.restart(0);
     farm.feed(0, ScanFinished{1});
-    farm.link(0, 1), farm.link(0, 2);
+    farm.link(0, 1);
+    farm.link(0, 2);
     write(0, "start " + std::to_string(start));
     if (start % 10 == 0) write(1, "by one that runs on, " + std::to_string(start));
   }

@@ -12,7 +12,9 @@ using Farm = testing::ReplicaFarm;
 
 TEST(PathTimersTest, GivesWhatIsDueAndKeepsItUntilItIsSettled) {
   core::PathTimers times;
-  times.set("late", 30), times.set("early", 10), times.set("moved", 15);
+  times.set("late", 30);
+  times.set("early", 10);
+  times.set("moved", 15);
   times.set("moved", 40);
   EXPECT_EQ(times.next_ms(), 10u);
   EXPECT_EQ(times.take_due(9), std::vector<std::string>{});
@@ -20,7 +22,9 @@ TEST(PathTimersTest, GivesWhatIsDueAndKeepsItUntilItIsSettled) {
   EXPECT_TRUE(times.contains("early"));
   EXPECT_FALSE(times.is_running("early"));
   EXPECT_EQ(times.next_ms(), 40u);
-  times.set("early", 35), times.erase("late"), times.erase("moved");
+  times.set("early", 35);
+  times.erase("late");
+  times.erase("moved");
   EXPECT_EQ(times.take_due(100), (std::vector<std::string>{"early"}));
   times.erase("early");
   EXPECT_TRUE(times.empty());
@@ -48,7 +52,10 @@ TEST_F(DirectoryTest, ItsTimeMakesNoVersion) {
   farm_.upload(0, "d/g", "two");
   farm_.machines[0].disk->app_set_mtime("d", 1000);
   farm_.run();
-  for (std::size_t n : {0u, 1u}) farm_.observe(n, "d"), farm_.advance(1000);
+  for (std::size_t n : {0u, 1u}) {
+    farm_.observe(n, "d");
+    farm_.advance(1000);
+  }
   EXPECT_EQ(farm_.shown(1, "d/g"), "two");
   EXPECT_EQ(mtime(0), 1000);
   EXPECT_NE(mtime(1), 1000);
@@ -81,7 +88,9 @@ TEST_F(DirectoryTest, ALaterLookAtTheRootDoesNotOutvoteItsMode) {
     farm_.feed(n, Observed{1, core::observation_of(root, {content, {.ctime_ns = ctime_ns}})});
   };
   farm_.cut(0, 1);
-  see_root(1, 0777, 1), see_root(0, 0750, 2), see_root(1, 0777, 3);
+  see_root(1, 0777, 1);
+  see_root(0, 0750, 2);
+  see_root(1, 0777, 3);
   for (auto& machine : farm_.machines) machine.blind = true;
   farm_.link_all();
   for (auto& machine : farm_.machines)
@@ -103,7 +112,8 @@ TEST_F(DirectoryTest, ADirectoryThatWaitsForItsOwnChangeKeepsTheNodeAsleep) {
   EXPECT_GE(other.replica->next_tick_ms(), farm_.now_ms + 10);
   other.slow = false;
   farm_.run();
-  farm_.advance(1000), farm_.advance(1000);
+  farm_.advance(1000);
+  farm_.advance(1000);
   EXPECT_EQ(other.disk->stat("d")->mode, 0711u);
 }
 

@@ -95,8 +95,10 @@ class ReplicaFarm {
   }
 
   void link(std::size_t a, std::size_t b) {
-    linked_.insert({a, b}), linked_.insert({b, a});
-    feed(a, LinkUp{node(b)}), feed(b, LinkUp{node(a)});
+    linked_.insert({a, b});
+    linked_.insert({b, a});
+    feed(a, LinkUp{node(b)});
+    feed(b, LinkUp{node(a)});
   }
   void link_all() {
     for (std::size_t a = 0; a < machines.size(); ++a)
@@ -104,11 +106,13 @@ class ReplicaFarm {
     run();
   }
   void cut(std::size_t a, std::size_t b) {
-    linked_.erase({a, b}), linked_.erase({b, a});
+    linked_.erase({a, b});
+    linked_.erase({b, a});
     std::erase_if(packets, [&](const Packet& p) {
       return (p.from == a && p.to == b) || (p.from == b && p.to == a);
     });
-    feed(a, LinkDown{node(b)}), feed(b, LinkDown{node(a)});
+    feed(a, LinkDown{node(b)});
+    feed(b, LinkDown{node(a)});
   }
 
   // Keeps the entries of `actor` from reaching node `n`, until `held` is reset.
@@ -124,7 +128,9 @@ class ReplicaFarm {
     for (std::size_t other = 0; other < machines.size(); ++other)
       if (linked_.contains({n, other})) cut(n, other);
     Machine& m = machines[n];
-    m.looks.clear(), m.done.clear(), m.replica.reset();
+    m.looks.clear();
+    m.done.clear();
+    m.replica.reset();
     make_replica(n);
   }
 
@@ -143,7 +149,11 @@ class ReplicaFarm {
     for (std::size_t other = 0; other < machines.size(); ++other)
       if (linked_.contains({n, other})) cut(n, other);
     Machine& m = machines[n];
-    m.looks.clear(), m.done.clear(), m.replica.reset(), m.index.reset(), m.folder.reset();
+    m.looks.clear();
+    m.done.clear();
+    m.replica.reset();
+    m.index.reset();
+    m.folder.reset();
     m.kv = make_memory_kv();
     install(n);
   }
@@ -171,7 +181,10 @@ class ReplicaFarm {
           feed(n, done);
           more = true;
         }
-        while (!machines[n].blind && !machines[n].looks.empty()) more = true, look_once(n);
+        while (!machines[n].blind && !machines[n].looks.empty()) {
+          more = true;
+          look_once(n);
+        }
         while (!machines[n].blind && !machines[n].flushes.empty()) {
           const FlushChanges order = machines[n].flushes.front();
           machines[n].flushes.pop_front();

@@ -67,7 +67,8 @@ TEST_F(FindTest, a_record_of_a_member_that_is_gone_since) {
   farm_.held = [](const Farm::Packet& p) { return p.is<Entries>() && p.to == 1; };
   farm_.upload(0, "p", "bytes");
   farm_.run();
-  farm_.cut(0, 1), farm_.cut(0, 2);
+  farm_.cut(0, 1);
+  farm_.cut(0, 2);
   farm_.held = nullptr;
   const auto find = farm_.find(1, "p");
   farm_.run();
@@ -210,7 +211,8 @@ TEST_F(FindOfAChangedFileTest, a_chmod_that_its_writer_has_not_looked_at_is_no_o
 TEST_F(FindOfAChangedFileTest, an_edit_that_keeps_size_and_mtime_is_not_taken_for_the_version) {
   const std::string edited(photo_.size(), 'y');
   const std::int64_t mtime_ns = disk_.app_stat("p")->print.mtime_ns;
-  disk_.app_write("p", edited), disk_.app_set_mtime("p", mtime_ns);
+  disk_.app_write("p", edited);
+  disk_.app_set_mtime("p", mtime_ns);
   let_go();
   EXPECT_FALSE(farm_.machines[1].disk->app_stat("p"));
   farm_.machines[0].blind = false;  // no event has told of the edit, but the read orders a look
@@ -357,9 +359,13 @@ TEST_F(FindTest, a_flood_of_misses_is_answered_from_memory) {
 }
 
 TEST_F(FindTest, memory_of_misses_is_short) {
-  for (unsigned i = 0; i < core::kMissesUntilCached; ++i) farm_.find(1, "p"), farm_.run();
+  for (unsigned i = 0; i < core::kMissesUntilCached; ++i) {
+    farm_.find(1, "p");
+    farm_.run();
+  }
   const auto before = farm_.lookups;
-  farm_.find(1, "p"), farm_.run();
+  farm_.find(1, "p");
+  farm_.run();
   EXPECT_EQ(farm_.lookups, before);
   farm_.advance(core::kMissWindowMs);
   farm_.machines[0].disk->app_write("p", "bytes");
@@ -400,7 +406,8 @@ TEST_F(FindTest, questions_of_a_lost_link_are_void) {
   farm_.run();
   std::size_t answers = 0;
   farm_.held = [&](const Farm::Packet& p) {
-    return answers += p.is<LookupAnswer>() && p.from == 0, false;
+    answers += p.is<LookupAnswer>() && p.from == 0;
+    return false;
   };
   farm_.machines[0].blind = false;
   farm_.run();

@@ -16,8 +16,10 @@ class FirstScanTest : public ::testing::Test {
     for (const char* path : {"d", "d/edited", "d/removed"}) farm_.observe(0, path);
     farm_.advance(5000);
     farm_.upload(0, "d/edited", "newer");
-    disk(0).app_remove("d/removed"), farm_.observe(0, "d/removed");
-    disk(0).app_chmod("d", 0700), farm_.observe(0, "d");
+    disk(0).app_remove("d/removed");
+    farm_.observe(0, "d/removed");
+    disk(0).app_chmod("d", 0700);
+    farm_.observe(0, "d");
     farm_.advance(5000);
   }
   MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
@@ -55,7 +57,8 @@ TEST_F(FirstScanTest, ARepeatedLookStillFindsAnOldCopy) {
   scan_across_an_apply();
   expect_that_the_copy_loses();
 
-  disk(1).app_write("d/removed", "uploaded again"), disk(1).app_set_mtime("d/removed", 1);
+  disk(1).app_write("d/removed", "uploaded again");
+  disk(1).app_set_mtime("d/removed", 1);
   farm_.observe(1, "d/removed");
   farm_.run();
   EXPECT_EQ(farm_.shown(0, "d/removed"), "uploaded again") << "later writes are news";

@@ -50,7 +50,8 @@ TEST_F(FoldersTest, ABusyFolderLeavesCreditToTheOthers) {
 TEST_F(FoldersTest, AMemberWithoutTheFolderPassesItsRecordsOn) {
   Farm farm(3, true, {}, {1});
   begin(farm);
-  farm.link(0, 1), farm.link(1, 2);
+  farm.link(0, 1);
+  farm.link(1, 2);
   farm.upload(0, "p", "one");
   farm.run();
   settle(farm);
@@ -93,7 +94,8 @@ TEST_F(FoldersTest, NobodyIsDrainedToAMemberWithoutTheFolder) {
   settle(farm);
   EXPECT_EQ(farm.machines[0].replica->drain_view().phase, DrainView::Phase::spreading);
   farm.link(0, 2);
-  settle(farm), settle(farm);
+  settle(farm);
+  settle(farm);
   EXPECT_EQ(farm.machines[0].replica->drain_view().phase, DrainView::Phase::drained);
 }
 
@@ -103,14 +105,16 @@ TEST_F(FoldersTest, WhatWaitsForAStoppedFolderLetsTheNodeSleep) {
   farm.link_all();
   farm.feed(1, FolderStopped{1, "by an administrator", true});
   farm.upload(0, "p", "one");
-  settle(farm), settle(farm);
+  settle(farm);
+  settle(farm);
   std::size_t ticks = 0;
   for (const std::uint64_t end = farm.now_ms + 1000; farm.now_ms < end; ++ticks) {
     farm.now_ms = std::max(farm.now_ms + 1, farm.machines[1].replica->next_tick_ms());
     farm.feed(1, Tick{});
   }
   EXPECT_LT(ticks, 20u);
-  farm.feed(1, FolderStopped{1, "", false}), farm.feed(1, ScanFinished{1});
+  farm.feed(1, FolderStopped{1, "", false});
+  farm.feed(1, ScanFinished{1});
   settle(farm);
   EXPECT_EQ(farm.shown(1, "p"), "one");
 }

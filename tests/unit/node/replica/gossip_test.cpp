@@ -13,7 +13,9 @@ class GossipTest : public ::testing::Test {
   // Counts what is sent from now on; nothing is kept back.
   void count(ReplicaFarm& farm) {
     farm.held = [this](const ReplicaFarm::Packet& p) {
-      announcements += p.is<Announce>(), questions += p.is<AskVector>(), digests += p.is<Digest>();
+      announcements += p.is<Announce>();
+      questions += p.is<AskVector>();
+      digests += p.is<Digest>();
       return false;
     };
   }

@@ -78,7 +78,11 @@ class Newcomer : public Ready {
     return p.from == 2 && p.to == 1 && p.lane == Lane::control && !p.is<Hello>();
   }
   static bool is_small_to_newcomer(const Packet& p) { return p.to == 2 && p.lane == Lane::small; }
-  void arrives() { farm_.link(0, 2), farm_.link(1, 2), farm_.run(); }
+  void arrives() {
+    farm_.link(0, 2);
+    farm_.link(1, 2);
+    farm_.run();
+  }
   // As a balancer does, but every 10 ms.
   bool gets_ready_within(std::uint64_t ms) {
     for (std::uint64_t at = 0; at < ms; at += 10) {

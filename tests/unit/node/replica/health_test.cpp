@@ -258,7 +258,8 @@ class CutOff : public Ready {
 TEST_F(CutOff, the_one_without_a_majority_is_not_ready) {
   start();
   ASSERT_EQ(of(0).state, State::ready) << of(0).reason;
-  farm_.cut(0, 1), farm_.cut(0, 2);
+  farm_.cut(0, 1);
+  farm_.cut(0, 2);
   EXPECT_EQ(of(0).state, State::cut_off);
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
@@ -266,7 +267,8 @@ TEST_F(CutOff, the_one_without_a_majority_is_not_ready) {
 // What has passed by a `wait` for all meanwhile counts, however little it is.
 TEST_F(CutOff, one_that_returns_needs_every_file) {
   start();
-  farm_.cut(0, 1), farm_.cut(0, 2);
+  farm_.cut(0, 1);
+  farm_.cut(0, 2);
   farm_.advance(60'000);
   upload_many(1, 3, 300 * 1024);
   farm_.run();
@@ -284,7 +286,8 @@ TEST_F(CutOff, one_that_returns_needs_every_file) {
 // The other would confirm uploads without it, for as long as it is not linked.
 TEST_F(CutOff, one_that_returns_looks_for_all_members_first) {
   start();
-  farm_.cut(0, 1), farm_.cut(0, 2);
+  farm_.cut(0, 1);
+  farm_.cut(0, 2);
   farm_.advance(60'000);
   farm_.link(0, 1);
   farm_.run();
@@ -299,7 +302,8 @@ TEST_F(CutOff, one_that_returns_looks_for_all_members_first) {
 
 TEST_F(CutOff, one_that_returns_waits_for_no_dead_member) {
   start();
-  farm_.cut(0, 1), farm_.cut(0, 2);
+  farm_.cut(0, 1);
+  farm_.cut(0, 2);
   farm_.advance(60'000);
   farm_.link(0, 1);
   farm_.run();
@@ -309,7 +313,8 @@ TEST_F(CutOff, one_that_returns_waits_for_no_dead_member) {
 
 TEST_F(CutOff, a_member_that_catches_up_can_complete_the_majority_of_a_wait) {
   start();
-  farm_.cut(0, 2), farm_.cut(1, 2);
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
   hold_contents();
   upload_many(0, 100, 300 * 1024);
   farm_.run();
@@ -324,7 +329,8 @@ TEST_F(CutOff, a_member_that_catches_up_can_complete_the_majority_of_a_wait) {
 
 TEST_F(CutOff, what_one_brings_that_takes_no_readers_makes_no_other_unready) {
   start();
-  farm_.cut(0, 1), farm_.cut(0, 2);
+  farm_.cut(0, 1);
+  farm_.cut(0, 2);
   upload_many(0, 100, 300 * 1024);
   farm_.advance(60'000);
   bool ready = true;
@@ -333,7 +339,8 @@ TEST_F(CutOff, what_one_brings_that_takes_no_readers_makes_no_other_unready) {
     return p.is<Piece>();
   };
   farm_.upload(1, "for 0", std::string(300 * 1024, 'x'));
-  farm_.link(0, 1), farm_.link(0, 2);
+  farm_.link(0, 1);
+  farm_.link(0, 2);
   farm_.run();
   farm_.advance(300);
   ASSERT_EQ(of(0).state, State::catching_up);
@@ -347,7 +354,8 @@ TEST_F(CutOff, what_one_brings_that_takes_no_readers_makes_no_other_unready) {
 // What only a member knew of that is gone now must not age what another one has just written.
 TEST_F(CutOff, what_a_member_took_along_is_not_missing_any_more) {
   start();
-  farm_.cut(1, 2), farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.cut(0, 2);
   farm_.upload(2, "a", "x");
   farm_.held = [](const ReplicaFarm::Packet& p) { return p.to == 0 && p.is<Entries>(); };
   farm_.link(0, 2);  // the greeting tells what there is
@@ -377,7 +385,9 @@ TEST_F(CutOff, who_is_evicted_counts_no_more) {
   EXPECT_EQ(of(2).state, State::stopped);
   EXPECT_THAT(of(2).reason, HasSubstr("evicted"));
   EXPECT_FALSE(replica(2).start_wait(1, "a", {}, farm_.now()));
-  farm_.cut(0, 2), farm_.cut(1, 2), farm_.cut(0, 1);
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.cut(0, 1);
   farm_.advance(5'000);
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;  // one of two
   const auto wait = replica(0).start_wait(1, "a", {.who = WaitGoal::Who::majority}, farm_.now());
@@ -396,19 +406,21 @@ TEST_F(CutOff, who_is_evicted_counts_no_more_after_a_thousand_others) {
   };
   for (std::size_t i = 0; i < limits::members; ++i) {
     NodeId other;  // before the farm's in the order of ids
-    other.bytes[1] = static_cast<std::uint8_t>(i),
+    other.bytes[1] = static_cast<std::uint8_t>(i);
     other.bytes[2] = static_cast<std::uint8_t>(i >> 8);
     evict(other);
   }
   evict(ReplicaFarm::node(2));
-  farm_.cut(0, 2), farm_.cut(0, 1);
+  farm_.cut(0, 2);
+  farm_.cut(0, 1);
   farm_.advance(5'000);
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;  // one of two
 }
 
 TEST_F(CutOff, wait_gives_an_unlinked_member_only_the_time_to_reconnect) {
   start();
-  farm_.cut(0, 1), farm_.cut(1, 2);
+  farm_.cut(0, 1);
+  farm_.cut(1, 2);
   farm_.upload(0, "a", "x");
   farm_.run();
   const auto wait = replica(0).start_wait(1, "a", {}, farm_.now());

@@ -42,11 +42,13 @@ class HistoryTest : public ::testing::Test {
     return folder_names::past(HashKey(Key32{}).hash(bytes(letter)));
   }
   void write(const std::string& path, char letter) {
-    farm.upload(0, path, bytes(letter)), pass(10);
+    farm.upload(0, path, bytes(letter));
+    pass(10);
   }
   void remove(const std::string& path) {
     farm.machines[0].disk->app_remove(path);
-    farm.observe(0, path), pass(10);
+    farm.observe(0, path);
+    pass(10);
   }
   // Returns the letters whose bytes node 1 keeps.
   std::string kept() {
@@ -63,7 +65,10 @@ class HistoryTest : public ::testing::Test {
     EXPECT_TRUE(replica.history_state(id)->over);
     return *replica.history_state(id);
   }
-  std::uint64_t mark() { return pass(10), farm.now().wall_ms - 1; }
+  std::uint64_t mark() {
+    pass(10);
+    return farm.now().wall_ms - 1;
+  }
   MemoryFileSystem& disk() { return *farm.machines[1].disk; }
   HistorySummary summary() { return farm.machines[1].replica->history_summary(1); }
   void set_quota(std::size_t files) { disk().sized({(files * kFileBytes + 1000) * 10, 10'000}); }
@@ -91,8 +96,10 @@ class HistoryTest : public ::testing::Test {
   const HistoryView& start_large_rewind(std::size_t files = kManyFiles) {
     for (std::size_t n = 0; n < files; ++n) farm.upload(0, std::to_string(n), std::to_string(n));
     const std::uint64_t before = mark();
-    for (std::size_t n = 0; n < files; ++n)
-      farm.machines[0].disk->app_remove(std::to_string(n)), farm.observe(0, std::to_string(n));
+    for (std::size_t n = 0; n < files; ++n) {
+      farm.machines[0].disk->app_remove(std::to_string(n));
+      farm.observe(0, std::to_string(n));
+    }
     pass(10);
     return start_rewind(before);
   }

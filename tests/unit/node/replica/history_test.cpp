@@ -8,9 +8,12 @@ namespace {
 
 TEST_F(HistoryTest, SharedBytesAreStoredOnceAndExpireWithTheirLastVersion) {
   start();
-  write("p", 'a'), write("q", 'a');
+  write("p", 'a');
+  write("q", 'a');
   const std::uint64_t before = mark();
-  remove("p"), pass(48 * kHourMs), remove("q");
+  remove("p");
+  pass(48 * kHourMs);
+  remove("q");
   EXPECT_EQ(summary().bytes, kFileBytes);
   pass(6 * 24 * kHourMs);
   EXPECT_EQ(summary().versions, 1u);
@@ -24,9 +27,15 @@ TEST_F(HistoryTest, SharedBytesAreStoredOnceAndExpireWithTheirLastVersion) {
 
 TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
   start({.brake_files = 1});
-  write("p", 'a'), write("q", 'b'), pass(kHourMs);
-  write("p", 'x'), write("q", 'y'), write("q", 'z');
-  farm.upload(1, "p", bytes('c')), pass(10), write("p", 'x');
+  write("p", 'a');
+  write("q", 'b');
+  pass(kHourMs);
+  write("p", 'x');
+  write("q", 'y');
+  write("q", 'z');
+  farm.upload(1, "p", bytes('c'));
+  pass(10);
+  write("p", 'x');
   disk().app_remove(kept_path('b'));
   const MassChange alarm = summary().alarms.at(0);
   EXPECT_EQ(
@@ -38,11 +47,17 @@ TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
 
 TEST_F(HistoryTest, ARejectNamesADroppedShortLivedFileAndEndsTheHold) {
   start({.max_disk_percent = 0, .brake = BrakeMode::hold, .brake_files = 3, .brake_percent = 70});
-  write_old("abc"), write("session", 's'), pass(10);
-  farm.machines[0].disk->app_remove("session"), farm.observe(0, "session"), farm.advance(1'500);
+  write_old("abc");
+  write("session", 's');
+  pass(10);
+  farm.machines[0].disk->app_remove("session");
+  farm.observe(0, "session");
+  farm.advance(1'500);
   ASSERT_TRUE(summary().alarms.empty());
-  for (const char* path : {"p0", "p1", "p2"})
-    farm.machines[0].disk->app_remove(path), farm.observe(0, path);
+  for (const char* path : {"p0", "p1", "p2"}) {
+    farm.machines[0].disk->app_remove(path);
+    farm.observe(0, path);
+  }
   pass(10);
   ASSERT_FALSE(summary().alarms.at(0).held_on.empty());
   const HistoryView done = reject();
@@ -58,11 +73,14 @@ TEST_F(HistoryTest, ARewindRemovesATreeOfVeryLongPaths) {
   const std::uint64_t before = mark();
   remove("p");
   std::string path = "p";
-  for (int depth = 0; depth < 12; ++depth, path += '/' + std::string(110, 'd'))
-    farm.machines[0].disk->app_make_directory(path), farm.observe(0, path);
+  for (int depth = 0; depth < 12; ++depth, path += '/' + std::string(110, 'd')) {
+    farm.machines[0].disk->app_make_directory(path);
+    farm.observe(0, path);
+  }
   write(path, 'x');
   EXPECT_EQ(run({.what = What::rewind, .at_ms = before, .remove_new = true}).failed, 0u);
-  pass(10), pass(10);
+  pass(10);
+  pass(10);
   EXPECT_TRUE(farm.shown(1, "p") == bytes('a'));
 }
 
@@ -70,12 +88,17 @@ TEST_F(HistoryTest, ARewindRemovesATreeOfVeryLongPaths) {
 TEST_F(HistoryTest, ADirectoryThatItsFileHasImpliedIsNoOlderThanThat) {
   start();
   const std::uint64_t before = mark();
-  pass(10), farm.cut(0, 1);
+  pass(10);
+  farm.cut(0, 1);
   MemoryFileSystem& site = *farm.machines[0].disk;
-  site.app_make_directory("d"), write("d/p", 'a');
-  farm.link_all(), pass(10);
-  remove("d/p"), remove("d");
-  run({.what = What::rewind, .at_ms = before, .remove_new = true}), pass(10);
+  site.app_make_directory("d");
+  write("d/p", 'a');
+  farm.link_all();
+  pass(10);
+  remove("d/p");
+  remove("d");
+  run({.what = What::rewind, .at_ms = before, .remove_new = true});
+  pass(10);
   EXPECT_FALSE(site.app_stat("d"));
 }
 
@@ -84,10 +107,13 @@ TEST_F(HistoryTest, APurgeReachesAMemberThatWasAwayAndMakesNoFileLookNew) {
   farm.machines[0].disk->app_make_directory("d");
   write("d/p", 'a');
   const std::uint64_t before = mark();
-  farm.cut(0, 1), write("d/p", 'b');
+  farm.cut(0, 1);
+  write("d/p", 'b');
   ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "d", farm.now()));
-  pass(10), write("d/p", 'c');
-  farm.link_all(), pass(10);
+  pass(10);
+  write("d/p", 'c');
+  farm.link_all();
+  pass(10);
   EXPECT_EQ(kept(), "");
   EXPECT_EQ(run({.what = What::rewind, .at_ms = before, .remove_new = true}).failed, 1u);
   EXPECT_EQ(farm.shown(1, "d/p"), bytes('c'));
@@ -95,20 +121,26 @@ TEST_F(HistoryTest, APurgeReachesAMemberThatWasAwayAndMakesNoFileLookNew) {
 
 TEST_F(HistoryTest, AForgedPastVersionIsNotListed) {
   start();
-  write("p", 'a'), write("p", 'b');
+  write("p", 'a');
+  write("p", 'b');
   HistoryTable table(*farm.machines[1].index, 1);
   HistoryRow forged = table.list("p", false, "", 1).at(0);
-  forged.has_bytes = false, forged.record.hlc = forged.record.hlc.next();
+  forged.has_bytes = false;
+  forged.record.hlc = forged.record.hlc.next();
   table.insert(forged);
   EXPECT_EQ(run({.path = "p"}).versions.size(), 2u);
 }
 
 TEST_F(HistoryTest, CatchingUpOnDaysIsNoMassChange) {
   start({.brake_files = 2});
-  write("p", 'a'), write("q", 'b');
+  write("p", 'a');
+  write("q", 'b');
   farm.cut(0, 1);
-  remove("p"), pass(24 * kHourMs), remove("q");
-  farm.link_all(), pass(10);
+  remove("p");
+  pass(24 * kHourMs);
+  remove("q");
+  farm.link_all();
+  pass(10);
   EXPECT_EQ(kept(), "ab");
   EXPECT_TRUE(summary().alarms.empty());
 }
@@ -139,9 +171,11 @@ TEST_F(HistoryTest, WhatStandsInForLostBytesIsNoNewWrite) {
 }
 
 TEST_F(HistoryTest, AHardLinkCannotChangeWhatIsKeptEvenWithoutExchange) {
-  disk().without_exchange(), start();
+  disk().without_exchange();
+  start();
   write("p", 'a');
-  disk().app_link("p", "second"), farm.observe(1, "p");
+  disk().app_link("p", "second");
+  farm.observe(1, "p");
   write("p", 'b');
   disk().app_write("second", "evil");
   EXPECT_EQ(disk().app_read(kept_path('a')), bytes('a'));
@@ -149,10 +183,12 @@ TEST_F(HistoryTest, AHardLinkCannotChangeWhatIsKeptEvenWithoutExchange) {
 
 TEST_F(HistoryTest, AStartRemovesFilesThatNoVersionClaims) {
   start();
-  write("p", 'a'), write("p", 'b');
+  write("p", 'a');
+  write("p", 'b');
   disk().app_make_directory(parent_path(kept_path('z')));
   disk().app_write(kept_path('z'), bytes('z'));
-  restart(1), pass(10);
+  restart(1);
+  pass(10);
   EXPECT_EQ(kept(), "a");
 }
 
@@ -161,7 +197,9 @@ TEST_F(HistoryTest, AConflictCountsButNeverExpiresAndIsRestoredLikeAnyVersion) {
   farm.cut(0, 1);
   write("p", 'a');
   farm.upload(1, "p", bytes('b'));
-  farm.link_all(), pass(10), pass(30 * 24 * kHourMs);
+  farm.link_all();
+  pass(10);
+  pass(30 * 24 * kHourMs);
   EXPECT_EQ(summary().bytes, kFileBytes);
   const HistoryView listed = run({.path = "p"});
   ASSERT_EQ(listed.versions.size(), 2u);
@@ -176,9 +214,12 @@ TEST_F(HistoryTest, APurgeErasesConflictsAndSparesTheLiveVersion) {
   farm.cut(0, 1);
   write("p", 'a');
   farm.upload(1, "p", bytes('b'));
-  farm.link_all(), pass(10);
+  farm.link_all();
+  pass(10);
   ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "p", farm.now()));
-  pass(10), remove("p"), pass(10'000);
+  pass(10);
+  remove("p");
+  pass(10'000);
   EXPECT_EQ(kept(), "b");
   for (auto& machine : farm.machines) EXPECT_TRUE(machine.folder->versions().list()->empty());
 }
@@ -188,22 +229,32 @@ TEST_F(HistoryTest, ARestartDoesNotSaveAPurgedLoser) {
   farm.cut(0, 1);
   write("p", 'a');
   farm.upload(1, "p", bytes('b'));
-  farm.link_all(), pass(10);
+  farm.link_all();
+  pass(10);
   ASSERT_TRUE(farm.machines[0].replica->purge_history(1, "p", farm.now()));
-  pass(10), restart(1);
+  pass(10);
+  restart(1);
   Folder& folder = *farm.machines[1].folder;
   ASSERT_EQ(folder.versions().list()->size(), 1u);
-  farm.feed(1, KeptFound{1, *folder.versions().list()}), pass(10'000);
+  farm.feed(1, KeptFound{1, *folder.versions().list()});
+  pass(10'000);
   EXPECT_TRUE(folder.versions().list()->empty());
 }
 
 TEST_F(HistoryTest, ARejectReachesBackOverDamageThatDoesNotCountUntilAPause) {
   start({.brake_files = 1, .brake_percent = 1});
-  farm.upload(0, "empty", ""), write("optimised", 'a'), write("shrunk", 'b'), write("last", 'c');
+  farm.upload(0, "empty", "");
+  write("optimised", 'a');
+  write("shrunk", 'b');
+  write("last", 'c');
   const std::string half(kFileBytes / 2, 'x');
-  farm.upload(0, "optimised", half), pass(10);
-  farm.machines[0].disk->app_remove("empty"), farm.observe(0, "empty"), farm.advance(600);
-  farm.upload(0, "shrunk", half), farm.advance(600);
+  farm.upload(0, "optimised", half);
+  pass(10);
+  farm.machines[0].disk->app_remove("empty");
+  farm.observe(0, "empty");
+  farm.advance(600);
+  farm.upload(0, "shrunk", half);
+  farm.advance(600);
   remove("last");
   const MassChange alarm = summary().alarms.at(0);
   run({.what = What::reject, .at_ms = alarm.period.first_ms, .writer = alarm.writer});
@@ -216,8 +267,11 @@ TEST_F(HistoryTest, ALockFileThatComesAndGoesDoesNotProlongAMassChange) {
   start({.brake_files = 1});
   write("p", 'a');
   for (int n = 0; n < 120; ++n) {
-    farm.upload(0, "lock", ""), farm.advance(250);
-    farm.machines[0].disk->app_remove("lock"), farm.observe(0, "lock"), farm.advance(250);
+    farm.upload(0, "lock", "");
+    farm.advance(250);
+    farm.machines[0].disk->app_remove("lock");
+    farm.observe(0, "lock");
+    farm.advance(250);
   }
   remove("p");
   const Period period = summary().alarms.at(0).period;
@@ -226,16 +280,20 @@ TEST_F(HistoryTest, ALockFileThatComesAndGoesDoesNotProlongAMassChange) {
 
 TEST_F(HistoryTest, ARewindGoesOnAfterARestartAndSparesLaterWrites) {
   start();
-  write("p", 'a'), write("q", 'b');
+  write("p", 'a');
+  write("q", 'b');
   const std::uint64_t before = mark();
-  remove("p"), remove("q");
+  remove("p");
+  remove("q");
   farm.held = [](const auto& packet) { return packet.template is<HistoryPage>(); };
   ASSERT_TRUE(
       farm.machines[0].replica->start_history({.what = What::rewind, .at_ms = before}, farm.now()));
-  pass(10), write("q", 'c');
+  pass(10);
+  write("q", 'c');
   ASSERT_EQ(farm.shown(1, "p"), "(nothing)");
   farm.held = nullptr;
-  restart(0), pass(10);
+  restart(0);
+  pass(10);
   EXPECT_EQ(farm.shown(1, "p"), bytes('a'));
   EXPECT_EQ(farm.shown(1, "q"), bytes('c'));
 }
@@ -244,7 +302,8 @@ TEST_F(HistoryTest, ARewindKeepsPaceWithTheSlowestMember) {
   start();
   const HistoryView& view = start_large_rewind();
   farm.held = [](const auto& packet) { return packet.template is<Probe>(); };
-  pass(10), pass(10);
+  pass(10);
+  pass(10);
   EXPECT_GT(view.restored, 0u);
   EXPECT_LE(view.restored, core::Pacer::kBatchesInFlight * core::Pacer::kBatchSize);
   farm.held = nullptr;
@@ -266,7 +325,8 @@ TEST_F(ThreeHistoriesTest, ARewindPassesAMemberWithAStuckDisk) {
 }
 
 TEST_F(HistoryTest, TheNodeThatRewindsStaysReady) {
-  start(), start_large_rewind();
+  start();
+  start_large_rewind();
   farm.held = [](const auto& packet) { return packet.template is<Piece>(); };
   pass(10);
   EXPECT_GT(farm.machines[0].index->counts(1).pending, 64u);
@@ -277,7 +337,8 @@ TEST_F(HistoryTest, EndlessPagesDoNotStallARewind) {
   start();
   farm.upload(1, "p", bytes('a'));
   const std::uint64_t before = mark();
-  farm.upload(1, "p", bytes('b')), pass(10);
+  farm.upload(1, "p", bytes('b'));
+  pass(10);
   farm.held = [](const auto& packet) { return packet.template is<HistoryQuery>(); };
   const HistoryView& view = start_rewind(before);
   for (int n = 0; n < 40 && !view.over; ++n) {
@@ -300,7 +361,11 @@ TEST_F(HistoryTest, AFlappingLinkDoesNotStallARewind) {
   };
   farm.upload(1, "announced but never sent", "x");
   const HistoryView& view = start_rewind(before);
-  for (int n = 0; n < 60 && !view.over; ++n) farm.cut(0, 1), farm.link_all(), pass(30'000);
+  for (int n = 0; n < 60 && !view.over; ++n) {
+    farm.cut(0, 1);
+    farm.link_all();
+    pass(30'000);
+  }
   EXPECT_EQ(view.absent, std::vector{farm.node(1)});
 }
 

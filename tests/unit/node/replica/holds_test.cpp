@@ -117,8 +117,11 @@ TEST_F(IgnoreTest, what_is_a_nodes_own_further_down_is_taken_from_nobody) {
   for (const std::size_t n : {0u, 1u}) rule(farm_, n, "");
   const std::string path = "d/.syncline/folder";
   Record theirs = *farm_.machines[1].index->get(1, "d")->live;
-  theirs.path = path, theirs.hlc = theirs.hlc.next();
-  theirs.content.kind = Kind::file, theirs.content.size = 6, theirs.content.hash = {{7}};
+  theirs.path = path;
+  theirs.hlc = theirs.hlc.next();
+  theirs.content.kind = Kind::file;
+  theirs.content.size = 6;
+  theirs.content.hash = {{7}};
   Entries entries = Farm::log_of(2, {theirs});
   entries.items[0].attachment = Entries::Attachment{Encoding::raw, Bytes("marker")};
   for (const std::size_t n : {0u, 1u}) farm_.feed(n, Received{Farm::node(2), encode(entries)});
@@ -303,12 +306,16 @@ TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
 
 TEST_F(ReceiveOnly, attributes_changed_here_hold_back_no_edit_or_deletion) {
   for (std::size_t n = 0; n < 2; ++n) {
-    farm_.machines[n].disk->owned_by(33), farm_.machines[n].folder->configure({});
+    farm_.machines[n].disk->owned_by(33);
+    farm_.machines[n].folder->configure({});
     farm_.feed(n, DiskOpened{1, farm_.machines[n].folder->traits()});
   }
   const auto chown = [&](const char* path) { farm_.machines[1].disk->app_chown(path, 1000); };
   for (const char* path : {"edited", "late", "left", "removed"}) upload(farm_, 0, path, "first");
-  for (const char* path : {"edited", "left", "removed"}) chown(path), farm_.observe(1, path);
+  for (const char* path : {"edited", "left", "removed"}) {
+    chown(path);
+    farm_.observe(1, path);
+  }
   EXPECT_EQ(listed(farm_, 1).size(), 3u);
   chown("late");  // seen only when the edit is known
   for (const char* path : {"edited", "late"}) upload(farm_, 0, path, "second");

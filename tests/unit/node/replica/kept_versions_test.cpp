@@ -100,7 +100,8 @@ TEST(KeptTest, ALoserIsRestoredOverNothingThatNobodyWouldFindAgain) {
 
   farm.machines[1].disk->app_remove("p");
   farm.machines[1].disk->app_make_directory("p");
-  farm.observe(1, "p"), farm.upload(1, "p/file", "new");
+  farm.observe(1, "p");
+  farm.upload(1, "p/file", "new");
   farm.run();
   EXPECT_THAT(restore(""), HasSubstr("p is a directory with files in it"));
   EXPECT_EQ(farm.shown(0, "p/file"), "new");

@@ -27,7 +27,10 @@ class HostileMember : public ::testing::Test {
     upload("first");
   }
 
-  void upload(const std::string& path) { farm_.upload(kWriter, path, path), farm_.run(); }
+  void upload(const std::string& path) {
+    farm_.upload(kWriter, path, path);
+    farm_.run();
+  }
   void attack(const Bytes& message) {
     farm_.feed(kVictim, Received{Farm::node(kAttacker), message});
     farm_.run();
@@ -71,7 +74,8 @@ TEST_F(HostileMember, CannotAppendToTheLogOfAnother) {
   forged.items = {pushed_.items.back()};
   forged.after = forged.upto++;
   Record& record = std::get<Record>(forged.items[0].entry);
-  record.path = "forged", record.dot.seq = forged.upto;
+  record.path = "forged";
+  record.dot.seq = forged.upto;
   attack(encode(forged));
   EXPECT_FALSE(index().get(1, "forged"));
 }
@@ -82,7 +86,10 @@ TEST_F(HostileMember, WhatItLeavesOutComesFromTheWriterEvenAfterRestarts) {
   pushed_.items.clear();
   attack(encode(pushed_));
   ASSERT_EQ(index().vector().get(pushed_.actor), pushed_.upto);
-  for (const std::size_t n : {kWriter, kVictim}) farm_.restart(n), farm_.feed(n, ScanFinished{1});
+  for (const std::size_t n : {kWriter, kVictim}) {
+    farm_.restart(n);
+    farm_.feed(n, ScanFinished{1});
+  }
   farm_.link(kWriter, kVictim);
   pass_seconds(5);
   EXPECT_EQ(farm_.shown(kVictim, "left out"), "left out");
@@ -222,7 +229,8 @@ TEST_F(OtherRelease, ANewMessageIsNoProblem) {
 
 TEST_F(OtherRelease, LinksOnlyWithACommonVersion) {
   const auto links = [this](std::uint32_t oldest, std::uint32_t newest) {
-    farm_.cut(kVictim, kAttacker), farm_.link(kVictim, kAttacker);
+    farm_.cut(kVictim, kAttacker);
+    farm_.link(kVictim, kAttacker);
     attack(encode(Hello{newest, "other", farm_.now().wall_ms, {}, false, {}, 0, oldest}));
     return victim().peers().back().linked;
   };

@@ -95,7 +95,8 @@ TEST_F(MoveTest, AnOldLookOutOfTurnUndoesNothing) {
 
 TEST_F(MoveTest, AStepThatAnotherFollowsSpeaksWithThat) {
   Farm::Machine& m = farm_.machines[0];
-  m.disk->app_write("a", "a"), m.disk->app_write("b", "b");
+  m.disk->app_write("a", "a");
+  m.disk->app_write("b", "b");
   EXPECT_TRUE(m.replica->step(Observed{1, m.folder->observe("a", {})}, farm_.now(), true).empty());
   farm_.observe(0, "b");
   EXPECT_EQ(farm_.packets.size(), 1u);

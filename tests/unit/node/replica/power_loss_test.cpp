@@ -30,7 +30,8 @@ class PowerLossTest : public ::testing::Test {
   void tear(const std::string& path, const std::string& bytes) {
     const std::int64_t mtime_ns = disk(1).app_stat(path)->print.mtime_ns;
     farm_.now_ms += 60'000;
-    disk(1).app_write(path, bytes), disk(1).app_set_mtime(path, mtime_ns);
+    disk(1).app_write(path, bytes);
+    disk(1).app_set_mtime(path, mtime_ns);
   }
   // Starts node 1 as after a power loss, up to its first scan.
   void restart_and_undo() {
@@ -42,7 +43,8 @@ class PowerLossTest : public ::testing::Test {
     m.folder->clean_staging([](const Hash128&) { return false; });
   }
   void scan(const std::string& path) {
-    farm_.observe(1, path), farm_.feed(1, ScanFinished{1});
+    farm_.observe(1, path);
+    farm_.feed(1, ScanFinished{1});
     farm_.link_all();
     for (int i = 0; i < 10; ++i) farm_.advance(1000);
   }
@@ -130,10 +132,12 @@ TEST_F(PowerLossTest, AnOverwriteThatTheIndexRemembersStays) {
 }
 
 TEST_F(PowerLossTest, ANewFileDoesNotOvertakeTheChmodOfItsDirectory) {
-  disk(0).app_make_directory("d"), farm_.observe(0, "d");
+  disk(0).app_make_directory("d");
+  farm_.observe(0, "d");
   farm_.run();
   farm_.machines[1].never_syncs = true;
-  disk(0).app_chmod("d", 0700), farm_.observe(0, "d");
+  disk(0).app_chmod("d", 0700);
+  farm_.observe(0, "d");
   upload(0, "d/secret", "secret");
   EXPECT_FALSE(disk(1).app_stat("d/secret"));
   farm_.machines[1].never_syncs = false;
@@ -177,7 +181,8 @@ TEST_F(PowerLossTest, AnEmptiedFileDoesNotStandInForBytesThatAreLostEverywhere) 
   farm_.history.days = 7;
   farm_.held = [](const Farm::Packet& packet) { return packet.is<Piece>(); };
   for (const char* path : {"old", "new"}) upload(1, path, std::string(1 << 20, 'x'));
-  tear("old", ""), tear("new", "");
+  tear("old", "");
+  tear("new", "");
   farm_.restart_after_power_loss(1);
   farm_.held = nullptr;
   farm_.observe(1, "old");
@@ -204,7 +209,8 @@ TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesLater) {
   tear("new", "");
   farm_.restart_after_power_loss(1);
   Observation busy;
-  busy.state = Observation::State::busy, busy.path = "new";
+  busy.state = Observation::State::busy;
+  busy.path = "new";
   farm_.feed(1, Observed{1, busy});
   farm_.feed(1, ScanFinished{1});
   scan("new");
@@ -216,7 +222,9 @@ TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesAfterARestart) {
   tear("new", "");
   farm_.restart_after_power_loss(1);
   Observation failed;
-  failed.state = Observation::State::failed, failed.path = "new", failed.problem = "a disk error";
+  failed.state = Observation::State::failed;
+  failed.path = "new";
+  failed.problem = "a disk error";
   farm_.feed(1, Observed{1, failed});
   farm_.feed(1, ScanFinished{1});
   farm_.restart(1);
@@ -231,7 +239,8 @@ TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesAfterARestart) {
 TEST_F(PowerLossTest, ARemovalThatArrivesDuringTheScanWins) {
   upload(0, "new", "whole");
   farm_.restart_after_power_loss(1);
-  disk(0).app_remove("new"), farm_.observe(0, "new");
+  disk(0).app_remove("new");
+  farm_.observe(0, "new");
   farm_.link_all();
   scan("new");
   expect_everywhere("new", "(nothing)", 1);

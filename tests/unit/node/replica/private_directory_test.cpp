@@ -10,9 +10,12 @@ class PrivateDirectoryTest : public ::testing::Test {
   PrivateDirectoryTest() {
     for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
     farm_.link(0, 1);
-    disk(0).app_make_directory("closed", 0700), farm_.observe(0, "closed");
-    disk(0).app_make_directory("open", 0755), farm_.observe(0, "open");
-    upload(0, "closed/f"), upload(0, "open/f");
+    disk(0).app_make_directory("closed", 0700);
+    farm_.observe(0, "closed");
+    disk(0).app_make_directory("open", 0755);
+    farm_.observe(0, "open");
+    upload(0, "closed/f");
+    upload(0, "open/f");
   }
   MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
   void settle() {
@@ -27,12 +30,15 @@ class PrivateDirectoryTest : public ::testing::Test {
   }
   void close_for_an_upload(std::size_t n) {
     farm_.advance(1000);
-    disk(n).app_chmod("open", 0700), farm_.observe(n, "open");
+    disk(n).app_chmod("open", 0700);
+    farm_.observe(n, "open");
     upload(n, "open/new");
   }
   void remove(std::size_t n, const std::string& directory) {
-    for (const std::string& path : {directory + "/f", directory})
-      disk(n).app_remove(path), farm_.observe(n, path);
+    for (const std::string& path : {directory + "/f", directory}) {
+      disk(n).app_remove(path);
+      farm_.observe(n, path);
+    }
     settle();
   }
   // Node 0 starts after a power loss.
@@ -41,13 +47,16 @@ class PrivateDirectoryTest : public ::testing::Test {
     farm_.machines[0].kv->make_durable();
     farm_.restart_after_power_loss(0);
     farm_.link(0, 1);
-    farm_.observe(0, "unsynced"), farm_.feed(0, ScanFinished{1});
+    farm_.observe(0, "unsynced");
+    farm_.feed(0, ScanFinished{1});
   }
   // Node 2 gets the log of node 0, which has the files. The record of `closed` is in that of
   // node 1.
   void join_without_the_record() {
-    disk(1).app_chmod("closed", 0750), farm_.observe(1, "closed");
-    disk(1).app_chmod("closed", 0700), upload(1, "closed/new");
+    disk(1).app_chmod("closed", 0750);
+    farm_.observe(1, "closed");
+    disk(1).app_chmod("closed", 0700);
+    upload(1, "closed/new");
     const ActorId late = farm_.machines[1].index->get(1, "closed")->live->dot.actor;
     farm_.withhold_log(late, 2);
     farm_.link(0, 2);
@@ -68,7 +77,8 @@ class PrivateDirectoryTest : public ::testing::Test {
 
 TEST_F(PrivateDirectoryTest, ALaterUploadDoesNotUndoAChmod) {
   farm_.cut(0, 1);
-  disk(0).app_chmod("open", 0700), farm_.observe(0, "open");
+  disk(0).app_chmod("open", 0700);
+  farm_.observe(0, "open");
   upload(1, "open/new");
   expect_private_after_the_split("open");
 }
@@ -89,13 +99,15 @@ TEST_F(PrivateDirectoryTest, ALaterUploadBringsItBackPrivate) {
 
 TEST_F(PrivateDirectoryTest, ItComesBackPrivateThoughItsRemoverKnewItOpen) {
   farm_.cut(0, 1);
-  close_for_an_upload(1), remove(0, "open");
+  close_for_an_upload(1);
+  remove(0, "open");
   expect_private_after_the_split("open");
 }
 
 TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRevivedItFirst) {
   farm_.cut(0, 1);
-  close_for_an_upload(1), remove(0, "open");
+  close_for_an_upload(1);
+  remove(0, "open");
   farm_.held = [](const ReplicaFarm::Packet& packet) {
     return packet.to == 1 && packet.is<Entries>();
   };
@@ -108,9 +120,12 @@ TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRevivedItFirst) {
 }
 
 TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRevival) {
-  farm_.cut(0, 1), farm_.link(0, 2);
-  close_for_an_upload(1), remove(2, "open");
-  farm_.cut(0, 2), farm_.link(0, 1);
+  farm_.cut(0, 1);
+  farm_.link(0, 2);
+  close_for_an_upload(1);
+  remove(2, "open");
+  farm_.cut(0, 2);
+  farm_.link(0, 1);
   const ActorId uploader = farm_.machines[1].index->get(1, "open/new")->live->dot.actor;
   farm_.withhold_log(uploader, 2);
   farm_.link(0, 2);
@@ -121,12 +136,15 @@ TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRevival) {
 
 TEST_F(PrivateDirectoryTest, ItsGroupLosesItsRightsIfTheTwoSidesKnewOtherOwners) {
   for (std::size_t n = 0; n < 3; ++n) {
-    disk(n).owned_by(33), farm_.machines[n].folder->configure({});
+    disk(n).owned_by(33);
+    farm_.machines[n].folder->configure({});
     farm_.feed(n, DiskOpened{1, farm_.machines[n].folder->traits()});
   }
   farm_.cut(0, 1);
   farm_.advance(1000);
-  disk(1).app_chown("open", 1000), disk(1).app_chmod("open", 0750), farm_.observe(1, "open");
+  disk(1).app_chown("open", 1000);
+  disk(1).app_chmod("open", 0750);
+  farm_.observe(1, "open");
   upload(1, "open/new");
   remove(0, "open");
   expect_private_after_the_split("open");
@@ -135,9 +153,11 @@ TEST_F(PrivateDirectoryTest, ItsGroupLosesItsRightsIfTheTwoSidesKnewOtherOwners)
 TEST_F(PrivateDirectoryTest, OnlyAChmodThatHasSeenItClosedOpensIt) {
   farm_.cut(0, 1);
   close_for_an_upload(1);
-  disk(0).app_chmod("open", 0751), farm_.observe(0, "open");
+  disk(0).app_chmod("open", 0751);
+  farm_.observe(0, "open");
   expect_private_after_the_split("open");
-  disk(0).app_chmod("open", 0775), farm_.observe(0, "open");
+  disk(0).app_chmod("open", 0775);
+  farm_.observe(0, "open");
   farm_.link_all();
   settle();
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(disk(n).stat("open")->mode, 0775u) << "node " << n;
@@ -147,7 +167,8 @@ TEST_F(PrivateDirectoryTest, ItComesBackPrivateInThePlaceOfAFile) {
   farm_.cut(0, 1);
   upload(1, "closed/new");
   remove(0, "closed");
-  farm_.upload(0, "closed", "a file"), farm_.upload(0, "closed", "an edit");
+  farm_.upload(0, "closed", "a file");
+  farm_.upload(0, "closed", "an edit");
   expect_private_after_the_split("closed");
 }
 
@@ -188,7 +209,8 @@ TEST_F(PrivateDirectoryTest, ItWaitsAgainAfterALinkWasLost) {
 
 TEST_F(PrivateDirectoryTest, ItWaitsForNoOtherRecords) {
   join_without_the_record();
-  disk(0).app_chmod("closed", 0750), farm_.observe(0, "closed");
+  disk(0).app_chmod("closed", 0750);
+  farm_.observe(0, "closed");
   settle();
   EXPECT_TRUE(disk(2).app_stat("closed/f"));
 }
@@ -198,7 +220,8 @@ TEST(PrivateDirectorySendOnlyTest, AnUploadDoesNotUndoAChmodThatIsHeldBack) {
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
   const auto change = [&](std::size_t n, const auto& action) {
-    action(*farm.machines[n].disk), farm.observe(n, "d");
+    action(*farm.machines[n].disk);
+    farm.observe(n, "d");
     for (int i = 0; i < 10; ++i) farm.advance(200);
   };
   change(1, [](auto& disk) { disk.app_make_directory("d", 0755); });

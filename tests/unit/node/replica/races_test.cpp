@@ -21,7 +21,11 @@ class RacesTest : public ::testing::Test {
     races_.note_change(changed, true);
     for (int n = 0; n < 10'000; ++n) races_.note_change("d/" + std::to_string(n));
     const bool is_stale = races_.is_stale(core::observation_of("d/large"), as_of);
-    is_stale ? races_.look_again("d/large") : races_.on_believed("d/large");
+    if (is_stale) {
+      races_.look_again("d/large");
+    } else {
+      races_.on_believed("d/large");
+    }
     return !is_stale;
   }
 

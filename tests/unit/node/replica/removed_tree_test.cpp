@@ -86,7 +86,10 @@ TEST_F(RemovedTreeTest, ALateLookAtAFileDoesNotEmptyTheDirectoryInItsPlace) {
 }
 
 TEST_F(RemovedTreeTest, AnIgnoredFileDoesNotBringItsDirectoryBack) {
-  for (std::size_t n = 0; n < 3; ++n) ignore(n, "f\n"), farm_.feed(n, ScanFinished{1});
+  for (std::size_t n = 0; n < 3; ++n) {
+    ignore(n, "f\n");
+    farm_.feed(n, ScanFinished{1});
+  }
   disk(0).app_remove("d/f");
   remove(0, "d");
   settle();

@@ -109,7 +109,8 @@ TEST_F(RenameTest, TheDirectoryMovesOnlyOnceItsIntentIsDurable) {
 TEST_F(RenameTest, WhereTheOldNameLivesOnTheFilesMove) {
   rename();
   farm_.machines[0].disk->app_make_directory("old", 0700);
-  farm_.observe(0, "old/below"), farm_.observe(0, "old");
+  farm_.observe(0, "old/below");
+  farm_.observe(0, "old");
   settle();
   EXPECT_EQ(inode("old"), inode_);
   expect_equal();
@@ -167,9 +168,12 @@ TEST_F(RenameTest, AfterAKillItIsFoundDone) {
   farm_.restart(1);
   farm_.machines[1].slow = false;
   farm_.machines[1].disk->app_write("new/a", "written since");
-  for (const std::string& name : kInside)
-    farm_.observe(1, "new" + name), farm_.observe(1, "old" + name);
-  farm_.observe(1, "new"), farm_.observe(1, "old");
+  for (const std::string& name : kInside) {
+    farm_.observe(1, "new" + name);
+    farm_.observe(1, "old" + name);
+  }
+  farm_.observe(1, "new");
+  farm_.observe(1, "old");
   farm_.feed(1, ScanFinished{1});
   farm_.link_all();
   settle();

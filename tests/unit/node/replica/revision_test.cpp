@@ -17,16 +17,23 @@ class RevisionTest : public ::testing::Test, public ReplicaFarm {
     for (int i = 0; i < 30; ++i) advance(200);
   }
   void chmod(std::size_t n, const std::string& path, std::uint32_t mode) {
-    advance(1000), disk(n).app_chmod(path, mode), observe(n, path);
+    advance(1000);
+    disk(n).app_chmod(path, mode);
+    observe(n, path);
   }
   // All nodes have the file "a" with mode 644. Then node 2 is cut off.
   void share_and_split() {
-    link_all(), upload(0, "a", "first"), settle();
-    cut(0, 2), cut(1, 2);
+    link_all();
+    upload(0, "a", "first");
+    settle();
+    cut(0, 2);
+    cut(1, 2);
   }
   void expect_after_the_split(const std::string& bytes, std::uint32_t mode,
                               unsigned conflicts = 0) {
-    link(0, 2), link(1, 2), settle();
+    link(0, 2);
+    link(1, 2);
+    settle();
     for (std::size_t n = 0; n < 3; ++n) {
       EXPECT_EQ(shown(n, "a"), bytes) << "node " << n;
       EXPECT_EQ(disk(n).app_stat("a").value_or(FileStat{}).mode, mode) << "node " << n;
@@ -41,55 +48,82 @@ class RevisionTest : public ::testing::Test, public ReplicaFarm {
 
 TEST_F(RevisionTest, NoNumberOfChmodsBeatsARemovalThatAScanHasFound) {
   share_and_split();
-  restart(1), disk(1).app_remove("a"), observe(1, "a"), feed(1, ScanFinished{1}), link(0, 1);
+  restart(1);
+  disk(1).app_remove("a");
+  observe(1, "a");
+  feed(1, ScanFinished{1});
+  link(0, 1);
   for (std::uint32_t i = 0; i < 50; ++i) chmod(2, "a", 0600 + i);
   expect_after_the_split("(nothing)", 0);
 }
 
 TEST_F(RevisionTest, AChmodOpensNoBytesThatItHasNotSeen) {
   share_and_split();
-  upload(0, "a", "second"), chmod(2, "a", 0666);
+  upload(0, "a", "second");
+  chmod(2, "a", 0666);
   expect_after_the_split("second", 0644);
 }
 
 TEST_F(RevisionTest, AChmodClosesAnEarlierEdit) {
   share_and_split();
-  upload(0, "a", "second"), chmod(2, "a", 0600);
+  upload(0, "a", "second");
+  chmod(2, "a", 0600);
   expect_after_the_split("second", 0600);
 }
 
 TEST_F(RevisionTest, AChmodClosesALaterEditThoughAnotherChmodHasReplacedIt) {
   share_and_split();
-  chmod(2, "a", 0600), chmod(2, "a", 0400), advance(1000), upload(0, "a", "second");
+  chmod(2, "a", 0600);
+  chmod(2, "a", 0400);
+  advance(1000);
+  upload(0, "a", "second");
   expect_after_the_split("second", 0400);
 }
 
 TEST_F(RevisionTest, ConcurrentChmodsAreJoined) {
   share_and_split();
-  chmod(0, "a", 0700), chmod(2, "a", 0664);
+  chmod(0, "a", 0700);
+  chmod(2, "a", 0664);
   expect_after_the_split("first", 0720);
 }
 
 TEST_F(RevisionTest, AClosingThatWasSeenDoesNotReturn) {
-  link_all(), upload(0, "a", "first"), chmod(0, "a", 0600), settle();
-  cut(0, 2), cut(1, 2);
+  link_all();
+  upload(0, "a", "first");
+  chmod(0, "a", 0600);
+  settle();
+  cut(0, 2);
+  cut(1, 2);
   chmod(0, "a", 0644);
-  advance(1000), disk(2).app_set_mtime("a", 1000), observe(2, "a");
+  advance(1000);
+  disk(2).app_set_mtime("a", 1000);
+  observe(2, "a");
   expect_after_the_split("first", 0644);
 }
 
 TEST_F(RevisionTest, BytesThatLoseUnseenAreListedOnceAfterAChmod) {
   share_and_split();
-  upload(2, "a", "second"), advance(1000), upload(0, "a", "third"), chmod(2, "a", 0600);
+  upload(2, "a", "second");
+  advance(1000);
+  upload(0, "a", "third");
+  chmod(2, "a", 0600);
   expect_after_the_split("third", 0600, 1);
 }
 
 TEST_F(RevisionTest, AFileThatGivesWayToADirectoryIsListedAfterAChmod) {
   link_all();
-  disk(0).app_make_directory("d"), observe(0, "d"), settle();
-  cut(0, 2), cut(1, 2);
-  disk(0).app_remove("d"), upload(0, "d", "file"), chmod(0, "d", 0600), upload(2, "d/f", "entry");
-  link(0, 2), link(1, 2), settle();
+  disk(0).app_make_directory("d");
+  observe(0, "d");
+  settle();
+  cut(0, 2);
+  cut(1, 2);
+  disk(0).app_remove("d");
+  upload(0, "d", "file");
+  chmod(0, "d", 0600);
+  upload(2, "d/f", "entry");
+  link(0, 2);
+  link(1, 2);
+  settle();
   for (std::size_t n = 0; n < 3; ++n) {
     EXPECT_EQ(shown(n, "d/f"), "entry") << "node " << n;
     EXPECT_EQ(machines[n].index->counts(1).open_conflicts, 1u) << "node " << n;
@@ -98,14 +132,22 @@ TEST_F(RevisionTest, AFileThatGivesWayToADirectoryIsListedAfterAChmod) {
 
 // If nodes 0 and 1 were evicted in the middle, node 2 would have the only copy.
 TEST_F(RevisionTest, AConflictStaysUntilTheVersionThatRepeatsItHasArrived) {
-  link(0, 1), upload(0, "a", "first"), settle(), cut(0, 1);
+  link(0, 1);
+  upload(0, "a", "first");
+  settle();
+  cut(0, 1);
   const Record first = live(0, "a");
-  upload(2, "a", "second"), link(1, 2), settle();
+  upload(2, "a", "second");
+  link(1, 2);
+  settle();
   ASSERT_TRUE(lists(2, first));
 
-  advance(1000), disk(0).app_replace("a", "first"), observe(0, "a");
+  advance(1000);
+  disk(0).app_replace("a", "first");
+  observe(0, "a");
   withhold_log(first.dot.actor, 2);
-  link(0, 1), settle();
+  link(0, 1);
+  settle();
   ASSERT_EQ(shown(1, "a") + shown(2, "a"), "firstsecond");
   EXPECT_TRUE(lists(2, first));
 
@@ -117,21 +159,34 @@ TEST_F(RevisionTest, AConflictStaysUntilTheVersionThatRepeatsItHasArrived) {
 
 TEST_F(RevisionTest, ARemovalWhileTheNodeWasDownWinsOverAnUndoneRevival) {
   link_all();
-  disk(0).app_make_directory("d"), observe(0, "d"), upload(0, "d/f", "entry"), settle();
-  cut(0, 2), cut(1, 2);
-  disk(1).app_remove("d/f"), observe(1, "d/f"), settle();
-  disk(0).app_remove("d"), upload(0, "d", "file"), settle();
+  disk(0).app_make_directory("d");
+  observe(0, "d");
+  upload(0, "d/f", "entry");
+  settle();
+  cut(0, 2);
+  cut(1, 2);
+  disk(1).app_remove("d/f");
+  observe(1, "d/f");
+  settle();
+  disk(0).app_remove("d");
+  upload(0, "d", "file");
+  settle();
   const Record original = live(0, "d");
   restart(1);
-  disk(1).app_remove("d"), observe(1, "d"), feed(1, ScanFinished{1});
+  disk(1).app_remove("d");
+  observe(1, "d");
+  feed(1, ScanFinished{1});
 
   // Node 2 hears of the file before it hears that d/f is gone, and revives the directory.
   withhold_log(live(0, "d/f").dot.actor, 2);
-  link(0, 2), advance(100);
+  link(0, 2);
+  advance(100);
   ASSERT_GT(live(0, "d").hlc, original.hlc.next());
 
   held = nullptr;
-  link(0, 1), link(1, 2), settle();
+  link(0, 1);
+  link(1, 2);
+  settle();
   for (std::size_t n = 0; n < 3; ++n) {
     EXPECT_FALSE(disk(n).app_stat("d")) << "node " << n;
     EXPECT_EQ(machines[n].index->counts(1).open_conflicts, 0u) << "node " << n;
@@ -140,12 +195,20 @@ TEST_F(RevisionTest, ARemovalWhileTheNodeWasDownWinsOverAnUndoneRevival) {
 
 TEST_F(RevisionTest, AnOfflineRemovalLosesToAnOfflineEditByAClockThatIsBehind) {
   machines[0].ahead_ms = 20'000;
-  link_all(), upload(0, "a", "first"), settle();
-  restart(1), restart(2);
-  disk(1).app_write("a", "edit"), disk(2).app_remove("a");
+  link_all();
+  upload(0, "a", "first");
+  settle();
+  restart(1);
+  restart(2);
+  disk(1).app_write("a", "edit");
+  disk(2).app_remove("a");
   advance(1000);
-  for (std::size_t n : {1u, 2u}) observe(n, "a"), feed(n, ScanFinished{1});
-  link_all(), settle();
+  for (std::size_t n : {1u, 2u}) {
+    observe(n, "a");
+    feed(n, ScanFinished{1});
+  }
+  link_all();
+  settle();
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(shown(n, "a"), "edit") << "node " << n;
 }
 

@@ -10,7 +10,8 @@ class Tombstones : public ::testing::Test {
     for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
     farm_.link_all();
     farm_.upload(0, "stays", "stays");
-    disk(0).app_make_directory("d"), farm_.observe(0, "d");
+    disk(0).app_make_directory("d");
+    farm_.observe(0, "d");
     farm_.upload(0, "d/gone", "gone");
     pass_seconds(2);
   }
@@ -18,7 +19,10 @@ class Tombstones : public ::testing::Test {
   MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
   std::uint64_t tombstones(std::size_t n) { return farm_.machines[n].index->counts(1).tombstones; }
   void remove_directory() {
-    for (const char* path : {"d/gone", "d"}) disk(1).app_remove(path), farm_.observe(1, path);
+    for (const char* path : {"d/gone", "d"}) {
+      disk(1).app_remove(path);
+      farm_.observe(1, path);
+    }
     pass_seconds(2);
   }
   void pass_seconds(int seconds) {
@@ -28,8 +32,10 @@ class Tombstones : public ::testing::Test {
     for (int hour = 0; hour < days * 24; ++hour) farm_.advance(3'600'000);
   }
   void restart(std::size_t n) {
-    farm_.restart(n), farm_.feed(n, ScanFinished{1});
-    farm_.link(n, (n + 1) % 3), farm_.link(n, (n + 2) % 3);
+    farm_.restart(n);
+    farm_.feed(n, ScanFinished{1});
+    farm_.link(n, (n + 1) % 3);
+    farm_.link(n, (n + 2) % 3);
   }
   // Deletes "d", waits until its tombstones are collected, and gives node 2 its earlier disks.
   void go_back_to_an_old_backup() {
@@ -39,11 +45,13 @@ class Tombstones : public ::testing::Test {
     remove_directory();
     pass_days(31);
     ASSERT_EQ(tombstones(0) + tombstones(1), 0u);
-    farm_.cut(2, 0), farm_.cut(2, 1);
+    farm_.cut(2, 0);
+    farm_.cut(2, 1);
     machine.replica.reset();
     machine.index = *Index::open(*old_kv);
     machine.folder = *Folder::open(*old_disk, HashKey({}), {});
-    machine.kv = std::move(old_kv), machine.disk = std::move(old_disk);
+    machine.kv = std::move(old_kv);
+    machine.disk = std::move(old_disk);
   }
   void expect_deleted_everywhere() {
     for (std::size_t n = 0; n < 3; ++n) {
@@ -63,13 +71,16 @@ TEST_F(Tombstones, GoAfterThirtyDaysOfSeveralRuns) {
   pass_days(2);
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 0u) << n;
   expect_deleted_everywhere();
-  disk(2).app_make_directory("d"), farm_.observe(2, "d");
-  farm_.upload(2, "d/gone", "again"), farm_.run();
+  disk(2).app_make_directory("d");
+  farm_.observe(2, "d");
+  farm_.upload(2, "d/gone", "again");
+  farm_.run();
   EXPECT_EQ(farm_.shown(0, "d/gone"), "again");
 }
 
 TEST_F(Tombstones, WaitForAnAbsentMember) {
-  farm_.cut(2, 0), farm_.cut(2, 1);
+  farm_.cut(2, 0);
+  farm_.cut(2, 1);
   remove_directory();
   pass_days(60);
   EXPECT_EQ(tombstones(0), 2u);
@@ -87,7 +98,8 @@ TEST_F(Tombstones, AnOlderBackupLosesWhatWasDeletedSince) {
   pass_seconds(5);
   ASSERT_EQ(farm_.shown(2, "d/gone"), "gone");
   farm_.held = nullptr;
-  restart(0), restart(1);
+  restart(0);
+  restart(1);
   pass_seconds(30);
   expect_deleted_everywhere();
 }
@@ -95,8 +107,10 @@ TEST_F(Tombstones, AnOlderBackupLosesWhatWasDeletedSince) {
 TEST_F(Tombstones, ABootScriptOnAnOlderBackupBringsNothingBack) {
   go_back_to_an_old_backup();
   for (std::size_t n = 0; n < 3; ++n) farm_.restart(n);
-  for (const char* path : {"d", "d/gone", "stays"})
-    disk(2).app_chmod(path, 0700), farm_.observe(2, path);
+  for (const char* path : {"d", "d/gone", "stays"}) {
+    disk(2).app_chmod(path, 0700);
+    farm_.observe(2, path);
+  }
   for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
   farm_.link_all();
   pass_seconds(30);
@@ -110,11 +124,14 @@ TEST_F(Tombstones, ABootScriptOnAnOlderBackupBringsNothingBack) {
 // A log leaves out a version that a chmod has replaced, so the chmod comes to an unknown path.
 TEST_F(Tombstones, ANewIndexTakesTheChmodOfAnOldFile) {
   pass_days(31);
-  disk(1).app_chmod("stays", 0600), farm_.observe(1, "stays");
+  disk(1).app_chmod("stays", 0600);
+  farm_.observe(1, "stays");
   pass_seconds(2);
   auto& machine = farm_.machines[2];
-  farm_.cut(2, 0), farm_.cut(2, 1);
-  machine.replica.reset(), machine.index.reset();
+  farm_.cut(2, 0);
+  farm_.cut(2, 1);
+  machine.replica.reset();
+  machine.index.reset();
   machine.kv = make_memory_kv();
   machine.index = *Index::open(*machine.kv);
   disk(2).app_remove("stays");
@@ -126,7 +143,8 @@ TEST_F(Tombstones, ANewIndexTakesTheChmodOfAnOldFile) {
 // Nodes collect at different times. A node that still has the tombstone must not differ for ever.
 TEST_F(Tombstones, OneThatIsLeftStillBeatsAnOldCopyEverywhere) {
   Record copy = *farm_.machines[0].index->get(1, "d/gone")->live;
-  farm_.cut(2, 0), farm_.cut(2, 1);
+  farm_.cut(2, 0);
+  farm_.cut(2, 1);
   remove_directory();
   pass_days(31);
   farm_.link(2, 0);  // without the other link it does not sweep
@@ -144,7 +162,9 @@ TEST_F(Tombstones, AFalseHorizonIsNotPassedOn) {
   Hello hello{.name = "n1", .wall_ms = farm_.now().wall_ms, .actor = {}, .vector = {}};
   hello.horizon.raise(ActorId{{99}}, 1000);
   farm_.feed(0, Received{farm_.node(1), encode(hello)});
-  farm_.cut(0, 2), farm_.packets.clear(), farm_.link(0, 2);
+  farm_.cut(0, 2);
+  farm_.packets.clear();
+  farm_.link(0, 2);
   EXPECT_EQ(std::get<Hello>(*decode(farm_.packets.front().message)).horizon, VersionVector{});
 }
 
@@ -160,9 +180,12 @@ TEST_F(Tombstones, AFalseHorizonCollectsNoYoungOne) {
 TEST_F(Tombstones, GoThoughNoNodeLivesForAWeek) {
   auto pass = [this, next = std::size_t{0}](int days) mutable {
     for (; days > 0; days -= 2, next = (next + 1) % 3) {
-      farm_.replace(next), farm_.feed(next, ScanFinished{1});
-      farm_.link(next, (next + 1) % 3), farm_.link(next, (next + 2) % 3);
-      pass_seconds(5), pass_days(2);
+      farm_.replace(next);
+      farm_.feed(next, ScanFinished{1});
+      farm_.link(next, (next + 1) % 3);
+      farm_.link(next, (next + 2) % 3);
+      pass_seconds(5);
+      pass_days(2);
     }
   };
   remove_directory();
@@ -171,8 +194,11 @@ TEST_F(Tombstones, GoThoughNoNodeLivesForAWeek) {
   pass(4);
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 0u) << n;
   expect_deleted_everywhere();
-  disk(1).app_remove("stays"), farm_.observe(1, "stays");
-  pass_seconds(2), pass(62);  // only one snapshot is passed on, so there may be two in a row
+  disk(1).app_remove("stays");
+  farm_.observe(1, "stays");
+  // only one snapshot is passed on, so there may be two in a row
+  pass_seconds(2);
+  pass(62);
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 0u) << n;
 }
 
@@ -182,7 +208,8 @@ TEST_F(Tombstones, OfForgottenMembersGoButNoOtherValues) {
     farm_.machines[0].replica->put_value(path, "value", farm_.now());
     farm_.machines[0].replica->put_value(path, std::nullopt, farm_.now());
   }
-  pass_seconds(2), pass_days(31);
+  pass_seconds(2);
+  pass_days(31);
   EXPECT_FALSE(farm_.machines[1].index->get(kClusterFolder, member));
   EXPECT_TRUE(farm_.machines[1].index->get(kClusterFolder, "later/value"));
 }
@@ -192,10 +219,13 @@ struct SendOnlyTombstones : Tombstones {
 };
 
 TEST_F(SendOnlyTombstones, RepeatingOneDeletesNothingHere) {
-  farm_.upload(2, "own", "own"), farm_.run();
+  farm_.upload(2, "own", "own");
+  farm_.run();
   Record copy = *farm_.machines[0].index->get(1, "own")->live;
-  disk(0).app_remove("own"), farm_.observe(0, "own");
-  pass_seconds(2), pass_days(31);
+  disk(0).app_remove("own");
+  farm_.observe(0, "own");
+  pass_seconds(2);
+  pass_days(31);
   farm_.feed(2, Received{farm_.node(1), encode(farm_.log_of(1, {copy}))});
   pass_seconds(30);
   EXPECT_EQ(farm_.shown(2, "own"), "own");

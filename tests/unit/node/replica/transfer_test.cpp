@@ -19,7 +19,8 @@ class Transfers : public Ready {
   std::uint64_t pending(std::size_t n) { return farm_.machines[n].index->counts(1).pending; }
   // Leaves node 1 with an album to fetch, and a bulk lane on which nothing arrives.
   void fall_behind() {
-    farm_.cut(0, 2), farm_.cut(1, 2);
+    farm_.cut(0, 2);
+    farm_.cut(1, 2);
     farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
     upload_many(0, kPhotos, kPhotoBytes);
     farm_.run();
@@ -116,7 +117,8 @@ TEST_F(Transfers, a_fresh_upload_waits_only_for_what_is_on_the_link) {
 
 TEST_F(Transfers, a_photo_does_not_wait_for_a_video) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
-  farm_.cut(0, 2), farm_.cut(1, 2);
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
   farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
   farm_.upload(0, "video", std::string(24 << 20, 'v'));
   farm_.run();
@@ -184,7 +186,8 @@ TEST_F(SlowTransfers, the_one_slow_server_leaves_its_readers_to_the_others) {
 }
 
 TEST_F(SlowTransfers, the_age_counts_for_paths_that_have_not_begun) {
-  farm_.cut(0, 2), farm_.cut(1, 2);
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
   upload_many(0, kPhotos, kPhotoBytes);
   trickle(5, {1});
   bytes_until("f50");

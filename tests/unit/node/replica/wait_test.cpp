@@ -33,9 +33,12 @@ TEST(WaitForAReturningMember, APushThatOvertakesItsCatchUpCausesNoDelay) {
   for (int i = 0; i < 5; ++i) farm.advance(1000);
   // Node 2 asks node 0 for the log of node 1. The reply is slow.
   farm.held = [](const Farm::Packet& p) { return p.from == 0 && p.is<Entries>(); };
-  farm.link(0, 2), farm.run();
-  farm.link(1, 2), farm.run();
-  farm.upload(1, "new", "y"), farm.run();
+  farm.link(0, 2);
+  farm.run();
+  farm.link(1, 2);
+  farm.run();
+  farm.upload(1, "new", "y");
+  farm.run();
   farm.held = nullptr;
   for (int i = 0; i < 5; ++i) farm.advance(100);
   EXPECT_EQ(farm.shown(2, "new"), "y");

@@ -8,7 +8,10 @@ using Farm = testing::ReplicaFarm;
 
 class OldCluster : public ::testing::Test {
  protected:
-  void start(std::size_t n) { farm_.restart(n), farm_.feed(n, ScanFinished{1}); }
+  void start(std::size_t n) {
+    farm_.restart(n);
+    farm_.feed(n, ScanFinished{1});
+  }
   void limit(const GossipLimits& limits) {
     farm_.configure = [limits](std::size_t, ReplicaOptions& options) { options.gossip = limits; };
   }
@@ -63,7 +66,8 @@ TEST_F(OldCluster, LogsWithHolesCountOnlyWithTheLogThatOverwroteThem) {
 TEST_F(OldCluster, AJoinGoesOnWithAnotherMemberWhenItsSourceIsLost) {
   limit({.few_logs = 2});
   wear(12);
-  start(1), start(2);
+  start(1);
+  start(2);
   farm_.link(0, 2);
   pass_seconds(1);
   farm_.withhold_log(farm_.machines[0].index->get(1, "hot")->live->dot.actor, 1);
@@ -79,7 +83,8 @@ TEST_F(OldCluster, AJoinGoesOnWithAnotherMemberWhenItsSourceIsLost) {
 
 TEST_F(OldCluster, ANewcomerKnowsTheNameOfAWriterThatIsNoMember) {
   wear(1);
-  start(1), start(2);
+  start(1);
+  start(2);
   farm_.link(0, 2);
   pass_seconds(1);
   Replica& newcomer = *farm_.machines[1].replica;

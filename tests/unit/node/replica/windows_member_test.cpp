@@ -11,10 +11,12 @@ using ::testing::HasSubstr;
 class WindowsMemberTest : public ::testing::Test, public ReplicaFarm {
  protected:
   WindowsMemberTest() : ReplicaFarm(2, true) {
-    disk(0).with_fine_stamps(), disk(1).as_windows();
+    disk(0).with_fine_stamps();
+    disk(1).as_windows();
     machines[1].folder->configure({});
     feed(1, DiskOpened{1, kWindowsDisk});
-    feed(0, ScanFinished{1}), feed(1, ScanFinished{1});
+    feed(0, ScanFinished{1});
+    feed(1, ScanFinished{1});
     link_all();
     pass(5);
   }
@@ -57,10 +59,14 @@ TEST_F(WindowsMemberTest, ACaseTwinWaitsUntilItsNameIsFree) {
   EXPECT_THAT(status(), HasSubstr("'a.jpg' differs only in case from 'A.jpg'"));
   EXPECT_EQ(shown(1, "A.jpg"), "first");
   bool fetched = false;
-  held = [&](const Packet& packet) { return fetched |= packet.is<Want>(), false; };
+  held = [&](const Packet& packet) {
+    fetched |= packet.is<Want>();
+    return false;
+  };
   pass(70);
   EXPECT_FALSE(fetched);
-  disk(1).app_remove("A.jpg"), observe(1, "A.jpg");
+  disk(1).app_remove("A.jpg");
+  observe(1, "A.jpg");
   pass(2);
   EXPECT_EQ(shown(0, "a.jpg") + shown(1, "a.jpg") + status(), "secondsecond");
 }
@@ -68,12 +74,14 @@ TEST_F(WindowsMemberTest, ACaseTwinWaitsUntilItsNameIsFree) {
 TEST_F(WindowsMemberTest, AllLargeFilesFollowSoonOnceTheNameOfTheirDirectoryIsFree) {
   upload(0, "D", "in the way");
   pass(1);
-  disk(0).app_make_directory("d"), observe(0, "d");
+  disk(0).app_make_directory("d");
+  observe(0, "d");
   const std::string names = "abcdefghij";
   for (const char name : names) upload(0, {'d', '/', name}, std::string(2 << 20, name));
   pass(10);
   EXPECT_THAT(status(), HasSubstr("'d/j' differs only in case from 'D'"));
-  disk(0).app_remove("D"), observe(0, "D");
+  disk(0).app_remove("D");
+  observe(0, "D");
   pass(5);
   for (const char name : names) EXPECT_EQ(shown(1, {'d', '/', name}).size(), 2u << 20) << name;
 }
@@ -92,24 +100,32 @@ TEST_F(WindowsMemberTest, ALockedFileIsNamedAndReplacedLater) {
 }
 
 TEST_F(WindowsMemberTest, APrivateFileStaysPrivateThroughAnEditAndARename) {
-  disk(0).app_write("a", "old"), disk(0).app_chmod("a", 0600), observe(0, "a");
+  disk(0).app_write("a", "old");
+  disk(0).app_chmod("a", 0600);
+  observe(0, "a");
   pass(1);
   const VersionVector before = machines[1].index->vector();
   observe(1, "a");
   EXPECT_EQ(machines[1].index->vector(), before) << "neither mode nor mtime is news";
-  disk(1).app_replace("a", "new"), observe(1, "a");
-  disk(1).app_rename("a", "b"), observe(1, "b"), observe(1, "a");
+  disk(1).app_replace("a", "new");
+  observe(1, "a");
+  disk(1).app_rename("a", "b");
+  observe(1, "b");
+  observe(1, "a");
   pass(2);
   ASSERT_EQ(shown(0, "b"), "new");
   EXPECT_EQ(disk(0).app_stat("b")->mode, 0600u);
 }
 
 TEST_F(WindowsMemberTest, APrivateDirectoryStaysPrivateThroughARenameWhileTheNodeIsDown) {
-  disk(0).app_make_directory("a", 0700), observe(0, "a");
+  disk(0).app_make_directory("a", 0700);
+  observe(0, "a");
   upload(0, "a/f", "secret");
   pass(1);
   restart(1);
-  disk(1).app_rename("a", "b"), disk(1).app_make_directory("a"), disk(1).app_make_directory("new");
+  disk(1).app_rename("a", "b");
+  disk(1).app_make_directory("a");
+  disk(1).app_make_directory("new");
   feed(1, DiskOpened{1, kWindowsDisk});
   for (const char* path : {"a", "b", "b/f", "new", "a/f"}) observe(1, path);
   feed(1, ScanFinished{1});

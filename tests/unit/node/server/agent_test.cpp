@@ -30,7 +30,8 @@ class Agent : public ::testing::Test {
   std::string ask() const {
     const auto address = parse_address(server_->local_address());
     sockaddr_in to{};
-    to.sin_family = AF_INET, to.sin_port = htons(address->port),
+    to.sin_family = AF_INET;
+    to.sin_port = htons(address->port);
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
     std::string out;

@@ -170,7 +170,12 @@ TEST_F(HttpFetchTest, an_exception_ends_only_its_request) {
 
 TEST_F(HttpFetchTest, requests_are_counted) {
   source_.put("a", "x");
-  get("a"), get("a"), get("elsewhere"), get("nothing"), get("away"), get(".syncline/x");
+  get("a");
+  get("a");
+  get("elsewhere");
+  get("nothing");
+  get("away");
+  get(".syncline/x");
   const std::string metrics = client().Get("/metrics")->body;
   for (const char* line : {"{result=\"served\"} 2\n", "{result=\"fetched\"} 1\n",
                            "{result=\"missed\"} 2\n", "{result=\"unavailable\"} 1\n"})

@@ -121,13 +121,19 @@ TEST(ControlRequest, lengths_are_bounded) {
 // The strings and numbers are a contract with scripts: see protocol/CONTROL.md.
 TEST(ControlReply, status_has_the_promised_shape) {
   StatusReply s;
-  s.node = "web1", s.ready = true, s.now = {1'777'898'096'789};
+  s.node = "web1";
+  s.ready = true;
+  s.now = {1'777'898'096'789};
   s.id.bytes[0] = 0xab;
   s.peers.push_back({"web2", {}, "192.0.2.8:7440", true, true, 12, 350, 1000, 2000, 60});
-  s.state = NodeState::cut_off, s.healthy = false, s.unhealthy = "full";
+  s.state = NodeState::cut_off;
+  s.healthy = false;
+  s.unhealthy = "full";
   s.folders.push_back(
       {"uploads", "/srv/uploads", FolderState::catching_up, "why", 3, 4096, 2, 1, 0, 9});
-  s.folders[0].mode = "receive-only", s.folders[0].rules = 2, s.folders[0].unpublished = 1,
+  s.folders[0].mode = "receive-only";
+  s.folders[0].rules = 2;
+  s.folders[0].unpublished = 1;
   s.folders[0].held = {{"a\xff", true}};
   s.transfers.push_back({"uploads", "big.iso", 1000, 10, 5, "web2"});
   s.problems.push_back({"uploads", "bad\xff", "name is not UTF-8", {1}});
@@ -161,7 +167,8 @@ TEST(ControlReply, conflicts_print_as_an_array_with_the_promised_fields) {
   ConflictEntry c{"0123456789ab", "uploads", "a.jpg", {}, {}, {1000}};
   c.winner = {"web1", {2000}, Kind::file, 5, 0644, {1}, {}, ""};
   c.loser = {"web2", {1500}, Kind::symlink, 6, 0, {}, {}, "b.jpg"};
-  reply.conflicts = {c}, reply.total = 1;
+  reply.conflicts = {c};
+  reply.total = 1;
   const auto json = nlohmann::json::parse(json_text(reply));
   ASSERT_TRUE(json.is_array());
   EXPECT_EQ(json[0]["id"], "0123456789ab");
@@ -251,11 +258,14 @@ TEST(ParseWait, reads_the_http_body_of_the_design) {
 
 TEST(ConflictId, names_one_loser_of_one_path_for_ever) {
   Record loser;
-  loser.folder = 1, loser.path = "a.jpg", loser.dot = {{}, 7};
+  loser.folder = 1;
+  loser.path = "a.jpg";
+  loser.dot = {{}, 7};
   const std::string id = conflict_id(loser);
   EXPECT_EQ(id, "699b9667fff3");  // stored in people's notes and scripts: must not change
   Record other = loser;
-  other.content.size = 9, other.hlc = {5};
+  other.content.size = 9;
+  other.hlc = {5};
   EXPECT_EQ(conflict_id(other), id);
   for (const auto& change :
        {+[](Record& r) { r.folder = 2; }, +[](Record& r) { r.path = "b.jpg"; },

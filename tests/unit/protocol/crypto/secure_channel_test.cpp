@@ -101,7 +101,8 @@ TEST_P(Channel, NewKeysLeaveNoGap) {
   EXPECT_EQ(open(caller_, seal(responder_, "new keys too")), "new keys too");
   EXPECT_EQ(open(responder_, late), "late");
 
-  caller_.tick(60'000), responder_.tick(60'000);
+  caller_.tick(60'000);
+  responder_.tick(60'000);
   EXPECT_EQ(responder_.indices(), (std::vector<std::uint32_t>{22}));
   EXPECT_EQ(caller_.indices(), (std::vector<std::uint32_t>{21}));
 }

@@ -66,7 +66,10 @@ struct Made {
 inline Made make(const Signature& base, BytesView target, const DeltaSource& source,
                  const DeltaOptions& options = {}) {
   Made made{{base.file_hash, base.file_bytes, key().hash(target), target.size()}, {}, {}};
-  const DeltaSink sink = [&made](BytesView piece) { return made.delta.append(piece), Status{}; };
+  const DeltaSink sink = [&made](BytesView piece) {
+    made.delta.append(piece);
+    return Status{};
+  };
   made.stats = make_delta(base, key(), source, made.header.target_hash, sink, options).value();
   return made;
 }
@@ -81,7 +84,11 @@ inline Result<Bytes> patch(const Made& made, BytesView base, std::size_t piece_b
   Bytes out;
   DeltaPatcher patcher(
       made.header, reader_of(base, 1000),
-      [&out](BytesView piece) { return out.append(piece), Status{}; }, check);
+      [&out](BytesView piece) {
+        out.append(piece);
+        return Status{};
+      },
+      check);
   Status status;
   for (BytesView left = made.delta; !left.empty() && status;
        left.remove_prefix(std::min(piece_bytes, left.size()))) {

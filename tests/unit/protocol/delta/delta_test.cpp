@@ -36,7 +36,8 @@ TEST(WeakSum, IsWhatItsHeaderSaysForEveryLength) {
     std::uint32_t a = 0, b = 0;
     for (std::size_t i = 0; i < n; ++i) {
       const auto x = static_cast<std::uint8_t>(content[i]);
-      a += x, b += static_cast<std::uint32_t>(n - i) * x;
+      a += x;
+      b += static_cast<std::uint32_t>(n - i) * x;
     }
     const WeakSum sum = WeakSum::of(BytesView(content).substr(0, n));
     ASSERT_TRUE(sum.a == a && sum.b == b) << n;
@@ -146,7 +147,9 @@ TEST(Delta, HasNoSeamsBetweenSegments) {
   const Bytes base = random_bytes(7, 16 * kMiB + 77);
   const Bytes target = "x" + base;
   DeltaOptions options;
-  options.lanes = 4, options.segment_bytes = kMiB, options.run = run_on_threads;
+  options.lanes = 4;
+  options.segment_bytes = kMiB;
+  options.run = run_on_threads;
   const Made made = make(base, target, options);
   EXPECT_EQ(made.stats.copies, 1u);
   EXPECT_EQ(made.stats.literal_bytes, 1u);
@@ -244,7 +247,10 @@ TEST(Delta, SendsTheSameNewTextOnceHoweverFarApart) {
 TEST(Delta, StopsAtItsBound) {
   const Bytes target = random_bytes(14, kMiB);
   Bytes got;
-  const DeltaSink sink = [&got](BytesView piece) { return got.append(piece), Status{}; };
+  const DeltaSink sink = [&got](BytesView piece) {
+    got.append(piece);
+    return Status{};
+  };
   DeltaOptions options;
   options.max_delta_bytes = 300'000;
   const auto made = make_delta(signature_of(""), key(), DeltaSource::of(target), key().hash(target),
@@ -277,7 +283,9 @@ TEST(Delta, EndsWithTheErrorOfItsSourceOrSink) {
   const Signature signature = signature_of(base);
   const auto error_of = [&](const DeltaSource& source, const DeltaSink& sink) {
     DeltaOptions options;
-    options.lanes = 2, options.segment_bytes = 64 * 1024, options.run = run_on_threads;
+    options.lanes = 2;
+    options.segment_bytes = 64 * 1024;
+    options.run = run_on_threads;
     return make_delta(signature, key(), source, Hash128{}, sink, options).error().code;
   };
   const DeltaSink swallow = [](BytesView) { return Status{}; };
@@ -420,14 +428,18 @@ struct Forged {
     return *this;
   }
   Forged& copy(std::uint64_t bytes, std::int64_t moved) {
-    op(DeltaCode::copy, bytes), w.signed_varint(moved);
+    op(DeltaCode::copy, bytes);
+    w.signed_varint(moved);
     return *this;
   }
   // The error, and no more than `bytes_max` were put out.
   std::string error(std::size_t bytes_max = 0) {
     std::size_t out = 0;
     const Bytes base(1000, 'b');
-    const PatchOutput output = [&out](BytesView piece) { return out += piece.size(), Status{}; };
+    const PatchOutput output = [&out](BytesView piece) {
+      out += piece.size();
+      return Status{};
+    };
     DeltaPatcher patcher(header, reader_of(base), output, nullptr);
     const Status status = patcher.update(w.data());
     EXPECT_LE(out, bytes_max);

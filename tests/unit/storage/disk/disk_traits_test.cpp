@@ -59,7 +59,8 @@ TEST(WindowsInMemory, NamesIgnoreCaseButAreExact) {
 TEST(WindowsInMemory, AnOpenFileKeepsItsNameAndItsDirectory) {
   MemoryFileSystem disk([] { return 0; });
   disk.as_windows().app_make_directory("d");
-  disk.app_write("d/a", "old"), disk.app_write("new", "new");
+  disk.app_write("d/a", "old");
+  disk.app_write("new", "new");
   auto lock = disk.app_lock("d/a");
   EXPECT_EQ(disk.replace("new", "d/a").error().code, Error::Code::busy);
   lock.reset();

@@ -329,10 +329,14 @@ int count_wrong_where_something_is_mounted(const std::string& root, const std::s
     is_elsewhere(fs->stat("disk"));
     is_elsewhere(fs->stat_many("", std::vector<DirectoryItem>{{"disk", FileType::directory}})[0]);
     is_elsewhere(fs->list("disk"));
-    for (const char* path : {"disk/file", "disk/none"})
-      is_elsewhere(fs->stat(path)), is_elsewhere(fs->open(path));
-    if (open == &open_file_system)
-      is_elsewhere(fs->list("bound")), is_elsewhere(fs->stat("bound/none"));
+    for (const char* path : {"disk/file", "disk/none"}) {
+      is_elsewhere(fs->stat(path));
+      is_elsewhere(fs->open(path));
+    }
+    if (open == &open_file_system) {
+      is_elsewhere(fs->list("bound"));
+      is_elsewhere(fs->stat("bound/none"));
+    }
     wrong += !fs->stat("plain/file") || !fs->open("plain/file");
   }
   const auto watcher = std::move(open_watcher(root).value());
@@ -367,7 +371,8 @@ TEST(PosixFileSystem, ADirectoryThatLocksTheNodeOutIsNoDiskError) {
   const std::string root = std::filesystem::path(world->where()).string();
   for (const char* name : {"/closed", "/names"}) std::filesystem::create_directory(root + name);
   std::ofstream(root + "/names/file") << "x";
-  ::chmod(root.c_str(), 0755), ::chmod((root + "/closed").c_str(), 0);
+  ::chmod(root.c_str(), 0755);
+  ::chmod((root + "/closed").c_str(), 0);
   ::chmod((root + "/names").c_str(), 0444);
   const auto count_wrong = [&fs = world->fs()] {
     if (::geteuid() == 0 && ::setuid(65534) != 0) return 255;

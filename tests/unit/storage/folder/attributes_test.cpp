@@ -41,7 +41,8 @@ TEST_P(FolderAttributesTest, TheRightToRunAsItsOwnerStaysWhereAFileIs) {
   EXPECT_EQ(folder->observe("a", seen).state, State::unchanged) << "not told anew for ever";
 
   ApplyRequest program;
-  program.path = "b", program.content = file("program", 06755),
+  program.path = "b";
+  program.content = file("program", 06755);
   program.source = SharedBytes("program");
   const ApplyResult made = folder->apply(program);
   ASSERT_EQ(made.outcome, Outcome::applied) << made.problem;

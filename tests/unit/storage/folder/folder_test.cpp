@@ -333,7 +333,9 @@ TEST_P(FolderTest, ALookDoesNotRelyOnAFileToBeOneStill) {
 TEST_P(FolderTest, BytesThatLieAreRefused) {
   const Content content = file("right");
   ApplyRequest request;
-  request.path = "a", request.content = content, request.source = SharedBytes("wrong");
+  request.path = "a";
+  request.content = content;
+  request.source = SharedBytes("wrong");
   EXPECT_EQ(folder->apply(request).outcome, Outcome::no_content);
   EXPECT_EQ(put("a", content).outcome, Outcome::no_content) << "not staged";
   EXPECT_TRUE(world->paths().empty());

@@ -47,7 +47,9 @@ class HostileApplication : public ::testing::Test, public Bench {
         std::chrono::steady_clock::now() + std::chrono::seconds(seconds ? std::atoi(seconds) : 1);
     const FileStat before = prize.stat().value();
     const std::jthread application([&](const std::stop_token& stop) {
-      ::setfsgid(kSite), ::setfsuid(kSite);  // this thread only
+      // this thread only
+      ::setfsgid(kSite);
+      ::setfsuid(kSite);
       while (!stop.stop_requested()) attack();
     });
     std::size_t rounds = 0;
@@ -87,7 +89,10 @@ TEST_F(HostileApplication, RaceInAPlantedStagingDirectory) {
   world->write("program", "root's");
   const auto make_directory = [&] {
     put("d", directory(06755));
-    if (::rmdir(at("d").c_str()) != 0) exchange("d", "program"), ::rmdir(at("d").c_str());
+    if (::rmdir(at("d").c_str()) != 0) {
+      exchange("d", "program");
+      ::rmdir(at("d").c_str());
+    }
   };
   std::size_t swaps = 0;
   race(*open("program"), make_directory, [&] {
@@ -116,7 +121,11 @@ TEST_F(HostileApplication, RaceToBeGivenRootsDirectoryAsAMissingParent) {
     for (const std::string name : {".syncline/parent", ".syncline/roots"}) {
       const auto moved = world->fs().stat(name);  // the race may have kept "parent" from being made
       const bool is_prize = moved && moved->print.inode == prize->stat()->print.inode;
-      is_prize ? ::rename(at(name).c_str(), at("roots").c_str()) : ::rmdir(at(name).c_str());
+      if (is_prize) {
+        ::rename(at(name).c_str(), at("roots").c_str());
+      } else {
+        ::rmdir(at(name).c_str());
+      }
     }
   };
   race(*prize, make_parent, [&] { exchange("parent", "roots"); });

@@ -113,7 +113,8 @@ TEST_F(MetadataTest, AnAclThatAnOlderIndexLacksIsFoundAndNotRemoved) {
   world->make_directory("d");
   ASSERT_TRUE((*world->fs().open("d"))->set_extended_attribute(kDefaultAclXattr, acl_for_user_7()));
   DiskState old = known("d");
-  old.local.reset(), old.content.metadata.clear();
+  old.local.reset();
+  old.content.metadata.clear();
   EXPECT_FALSE(metadata_of(folder->observe("d", old).disk.content).default_acl.empty());
   EXPECT_EQ(put("d", directory(0750), old).outcome, ApplyResult::Outcome::applied);
   EXPECT_EQ(xattrs("d").size(), 1u);
@@ -121,7 +122,8 @@ TEST_F(MetadataTest, AnAclThatAnOlderIndexLacksIsFoundAndNotRemoved) {
 
 TEST_F(MetadataTest, SwappingNamesPutsNoAclOnRootsDirectory) {
   FileSystem& fs = world->fs();
-  world->make_directory("secret"), world->make_directory("decoy");
+  world->make_directory("secret");
+  world->make_directory("decoy");
   ASSERT_TRUE(fs.set_owner("decoy", 33, 33));
   ASSERT_TRUE((*fs.open("decoy"))->set_extended_attribute(kAclXattr, acl_for_user_7()));
   const std::jthread attacker([&](const std::stop_token& stop) {

@@ -25,7 +25,9 @@ TEST_P(PiecePipelineTest, HandsOverEqualPiecesInOrderHoweverTheyCome) {
   Bytes taken;
   std::vector<std::size_t> sizes;
   PiecePipeline pieces(given.size(), [&](BytesView piece) {
-    return taken += piece, sizes.push_back(piece.size()), Status{};
+    taken += piece;
+    sizes.push_back(piece.size());
+    return Status{};
   });
   std::size_t step = 1;
   for (BytesView rest = given; !rest.empty(); step = step * 7 % 700'001) {

@@ -82,12 +82,17 @@ struct Dots {
 
 inline Record random_record(Rng& rng, Dots& dots, FolderId folder, const std::string& path) {
   Record r;
-  r.folder = folder, r.path = path, r.content = random_content(rng);
+  r.folder = folder;
+  r.path = path;
+  r.content = random_content(rng);
   if (folder == kClusterFolder && r.content.kind != Kind::deleted) {
     r.content = {};
-    r.content.kind = Kind::value, r.content.target = "payload";
+    r.content.kind = Kind::value;
+    r.content.target = "payload";
   }
-  r.dot = dots.next(rng), r.context = random_context(rng), r.hlc.value = rng();
+  r.dot = dots.next(rng);
+  r.context = random_context(rng);
+  r.hlc.value = rng();
   if (rng() % 3 == 0) r.base = id_of<Hash128>(9);
   if (rng() % 5 == 0) r.cause = Cause::restore;
   if (rng() % 5 == 0) r.revision = {{{r.hlc.value / 2}, dots.next(rng)}, 044, r.dot};
@@ -103,9 +108,14 @@ inline OnDisk random_disk(Rng& rng, Dots& dots, const std::optional<Record>& liv
   if (rng() % 4 == 0) d.state.print.size += 7;
   d.state.print.trust = static_cast<Fingerprint::Trust>(rng() % 3);
   if (shows_live) {
-    d.dot = live->dot, d.context = live->context, d.hlc = live->hlc, d.revision = live->revision;
+    d.dot = live->dot;
+    d.context = live->context;
+    d.hlc = live->hlc;
+    d.revision = live->revision;
   } else if (rng() % 4 != 0) {
-    d.dot = dots.next(rng), d.context = random_context(rng), d.hlc.value = rng();
+    d.dot = dots.next(rng);
+    d.context = random_context(rng);
+    d.hlc.value = rng();
     if (rng() % 5 == 0) d.revision = {.origin = {{}, dots.next(rng)}, .metadata_by = d.dot};
   }
   return d;

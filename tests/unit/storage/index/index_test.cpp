@@ -32,7 +32,9 @@ TEST(Index, PreorderIsTheOrderOfAWalkThatSortsNames) {
 
 TEST(Index, OnlyATreeThatDoesNotShowTheLiveVersionIsPending) {
   Record file;
-  file.folder = 1, file.path = "f", file.content.kind = Kind::file,
+  file.folder = 1;
+  file.path = "f";
+  file.content.kind = Kind::file;
   file.dot = {id_of<ActorId>(1), 5};
   OnDisk shown{{file.content, {}}, file.dot, {}, {}};
   OnDisk older = shown, absent = shown;
@@ -40,7 +42,9 @@ TEST(Index, OnlyATreeThatDoesNotShowTheLiveVersionIsPending) {
   absent.state.content = {};
   Record tombstone = file, value = file;
   tombstone.content = {};
-  value.folder = kClusterFolder, value.content = {}, value.content.kind = Kind::value;
+  value.folder = kClusterFolder;
+  value.content = {};
+  value.content.kind = Kind::value;
   EXPECT_FALSE(PathEntry{}.pending());
   EXPECT_FALSE((PathEntry{std::nullopt, shown}.pending()));
   EXPECT_TRUE((PathEntry{file, std::nullopt}.pending()));
@@ -92,7 +96,9 @@ TEST(Index, AFileTakesFewBytes) {
   const std::string path = "uploads/2024/06/IMG_20240617_104532_a.jpg";
   PathEntry e;
   e.live.emplace();
-  e.live->folder = 1, e.live->path = path, e.live->dot = {id_of<ActorId>(1), 1'000'000},
+  e.live->folder = 1;
+  e.live->path = path;
+  e.live->dot = {id_of<ActorId>(1), 1'000'000};
   e.live->hlc = Hlc::at_ms(1'718'000'000'000);
   e.live->content = {.kind = Kind::file,
                      .hash = id_of<Hash128>(3),
@@ -120,7 +126,8 @@ TEST(Index, SignaturesAreKeptUntilDropped) {
   auto index = must_open(*kv);
   Signature signature;
   signature.file_bytes = 5000;
-  signature.weak = {1, 2}, signature.strong = {id_of<Hash128>(1), id_of<Hash128>(2)};
+  signature.weak = {1, 2};
+  signature.strong = {id_of<Hash128>(1), id_of<Hash128>(2)};
   const auto hash = id_of<Hash128>(7);
   EXPECT_EQ(index->signature(hash), nullptr);
   index->put_signature(hash, signature);
@@ -235,7 +242,8 @@ TEST(Index, ReadersOnOtherThreadsSeeCommittedEntriesWhole) {
     for (const char* path : {"a", "m/x", "z"}) {
       PathEntry e;
       e.live.emplace();
-      e.live->folder = 1, e.live->path = path,
+      e.live->folder = 1;
+      e.live->path = path;
       e.live->dot = {id_of<ActorId>(1), i * 3 + static_cast<std::uint64_t>(path[0] % 3)};
       e.live->hlc.value = i;
       if (i % 2 == 1) e.live->content.kind = Kind::directory;

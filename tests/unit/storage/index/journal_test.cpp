@@ -12,7 +12,8 @@ class JournalTest : public ::testing::Test {
     journal.emplace(*index, *kv, now_us, max_bytes);
   }
   void commit(BytesView record) {
-    journal->append(record), journal->flush();
+    journal->append(record);
+    journal->flush();
     ASSERT_TRUE(index->commit());
   }
 
@@ -37,13 +38,16 @@ TEST_F(JournalTest, PagesThroughCommittedRecordsOnly) {
 }
 
 TEST_F(JournalTest, ACursorSkipsNothingAfterAPowerLossOrWithAClockSetBack) {
-  open(1000), commit("durable");
+  open(1000);
+  commit("durable");
   kv->make_durable();
   commit("read, then lost");
   const std::uint64_t cursor = journal->last();
   kv->crash(true);
-  open(2000), commit("after the power loss");
-  open(5), commit("with a wrong clock");
+  open(2000);
+  commit("after the power loss");
+  open(5);
+  commit("with a wrong clock");
   const auto items = journal->read(cursor, 10);
   ASSERT_EQ(items.size(), 2u);
   EXPECT_EQ(items[1].bytes, "with a wrong clock");

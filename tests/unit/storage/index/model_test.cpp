@@ -30,12 +30,17 @@ struct Model {
     for (const auto& [id, e] : entries) {
       if (id.first != folder) continue;
       c.pending += e.pending() ? 1 : 0;
-      c.unapplied += e.held == Held::unapplied, c.unpublished += e.held == Held::unpublished;
+      c.unapplied += e.held == Held::unapplied;
+      c.unpublished += e.held == Held::unpublished;
       if (!e.live) continue;
       const Kind kind = e.live->content.kind;
-      c.tombstones += kind == Kind::deleted, c.directories += kind == Kind::directory,
-          c.symlinks += kind == Kind::symlink;
-      if (kind == Kind::file) ++c.files, c.bytes += e.live->content.size;
+      c.tombstones += kind == Kind::deleted;
+      c.directories += kind == Kind::directory;
+      c.symlinks += kind == Kind::symlink;
+      if (kind == Kind::file) {
+        ++c.files;
+        c.bytes += e.live->content.size;
+      }
       if (kind == Kind::file && e.pending()) c.pending_bytes += e.live->content.size;
     }
     for (const auto& [dot, conflict] : conflicts)
@@ -122,7 +127,8 @@ void expect_below(const Index& index, const Model& model, FolderId folder, Rng& 
   std::sort(expected.begin(), expected.end(), preorder_less);
   ASSERT_EQ(sorted(found), sorted(expected)) << "below '" << directory << "'";
   const auto is_long = [](const std::string& p) { return p.size() >= kPathHeadBytes; };
-  std::erase_if(expected, is_long), std::erase_if(found, is_long);
+  std::erase_if(expected, is_long);
+  std::erase_if(found, is_long);
   ASSERT_EQ(found, expected) << "preorder";
   const auto alive = [&](const std::string& p, const PathEntry& e) {
     return p != directory && below(p, directory) && e.live && e.live->content.kind != Kind::deleted;
@@ -136,7 +142,8 @@ void expect_conflicts(const Index& index, const Model& model) {
     std::size_t open = 0, all = 0;
     for (const auto& [dot, c] : model.conflicts) {
       if (c.loser.folder != folder) continue;
-      ++all, open += !c.resolved;
+      ++all;
+      open += !c.resolved;
       ASSERT_EQ(index.conflict(folder, c.loser.path, dot), c);
       const auto of_path = index.conflicts_of(folder, c.loser.path);
       ASSERT_NE(std::find(of_path.begin(), of_path.end(), c), of_path.end());
@@ -177,7 +184,9 @@ void random_step(Index& index, Model& model, Rng& rng, Dots& dots) {
   if (rng() % 10 == 0) {
     Conflict c;
     c.loser = random_record(rng, dots, folder, path);
-    c.winner = dots.next(rng), c.detected.value = rng(), c.resolved = rng() % 4 == 0,
+    c.winner = dots.next(rng);
+    c.detected.value = rng();
+    c.resolved = rng() % 4 == 0;
     c.dot = dots.next(rng);
     if (!model.conflicts.empty() && rng() % 2 == 0) c.loser = model.conflicts.begin()->second.loser;
     index.put_conflict(c);

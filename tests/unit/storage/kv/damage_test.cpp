@@ -225,7 +225,8 @@ TEST(KvLmdb, KeysOutOfOrderAreFoundAtTheOpen) {
   for (const std::size_t page : pages) {
     const auto first = load<std::uint16_t>(data, page + kPageHead),
                second = load<std::uint16_t>(data, page + kPageHead + 2);
-    store(data, page + kPageHead, second), store(data, page + kPageHead + 2, first);
+    store(data, page + kPageHead, second);
+    store(data, page + kPageHead + 2, first);
   }
   write_whole(temp / "index/data.mdb", data);
   const auto kv = open_lmdb_kv(options_for(temp / "index"));

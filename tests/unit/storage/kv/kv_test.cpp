@@ -184,7 +184,10 @@ TEST(KvLmdb, FilesAreSyncedBeforeTheIndexClaimsThem) {
   std::atomic<bool> synced = false;
   std::atomic<std::uint64_t> told = 0;
   KvOptions options = options_for(temp / "index");
-  options.sync_files = [&] { return synced = true, Status{}; };
+  options.sync_files = [&] {
+    synced = true;
+    return Status{};
+  };
   options.on_durable = [&](std::uint64_t durable) {
     EXPECT_TRUE(synced);
     told = durable;
@@ -232,7 +235,10 @@ TEST(KvLmdb, NobodyWaitsForASlowSync) {
   TempDirectory temp;
   std::promise<void> go;
   KvOptions options = options_for(temp / "index");
-  options.sync_files = [gone = go.get_future().share()] { return gone.wait(), Status{}; };
+  options.sync_files = [gone = go.get_future().share()] {
+    gone.wait();
+    return Status{};
+  };
   options.pending_bytes_max = 4096;
   auto kv = must_open(options);
   Status status;

@@ -56,7 +56,10 @@ class Churn {
   // Renames a directory, or takes the last such rename back.
   void swing() {
     const bool back = std::exchange(away_, false);
-    if (!back) from_ = place(), to_ = place();
+    if (!back) {
+      from_ = place();
+      to_ = place();
+    }
     away_ = ::rename(from_.c_str(), to_.c_str()) == 0 && !back;
     std::swap(from_, to_);
   }
@@ -150,7 +153,10 @@ class InterruptedInotify final : public InotifyCalls {
   explicit InterruptedInotify(const std::function<void()>& interrupt) : interrupt_(interrupt) {}
   int fd() const override { return real_->fd(); }
   int add(int directory, bool is_root) override { return after(real_->add(directory, is_root)); }
-  void remove(int watch) override { real_->remove(watch), after(0); }
+  void remove(int watch) override {
+    real_->remove(watch);
+    after(0);
+  }
   int read(std::span<char> into) override { return after(real_->read(into)); }
 
  private:
@@ -218,8 +224,13 @@ TEST_P(WatcherChurn, ChangesBetweenTheWatchersSystemCallsAreFollowed) {
   std::mt19937 random(~seed);
   int steps = 0;
   interrupt = [&] {
-    while (steps < 150 && random() % 100 < 20 + seed % 3 * 30)
-      ++steps % 3 == 0 ? churn.step() : churn.swing();
+    while (steps < 150 && random() % 100 < 20 + seed % 3 * 30) {
+      if (++steps % 3 == 0) {
+        churn.step();
+      } else {
+        churn.swing();
+      }
+    }
   };
   while (steps < 150) {
     folder.drain();

@@ -276,7 +276,10 @@ class LimitedInotify final : public InotifyCalls {
     real_->remove(watch);
     return -error_;
   }
-  void remove(int watch) override { watches_.erase(watch), real_->remove(watch); }
+  void remove(int watch) override {
+    watches_.erase(watch);
+    real_->remove(watch);
+  }
   int read(std::span<char> into) override { return real_->read(into); }
 
  private:
