@@ -50,7 +50,7 @@ Token new_cluster_key(const std::string& folder_name) {
   for (Key32* secret : {&token.seed, &secrets.hash_key, &secrets.psk})
     randombytes_buf(secret->bytes.data(), Key32::size);
   secrets.folder = folder_name;
-  token.door = door_key(secrets.psk);
+  token.join_key = derive_join_key(secrets.psk);
   return token;
 }
 
@@ -71,13 +71,13 @@ ClusterKey founder_key(const NodeId& founder, const SigningKey& key) {
   return {founder, derived_key("syncline founder", key.view()), WallTime{1}};
 }
 
-Key32 door_secret(const Key32& cluster_psk) {
+Key32 derive_join_secret(const Key32& cluster_psk) {
   return derived_key("syncline door", cluster_psk.view());
 }
 
-Key32 door_key(const Key32& cluster_psk) {
+Key32 derive_join_key(const Key32& cluster_psk) {
   Key32 key;
-  crypto_scalarmult_base(key.bytes.data(), door_secret(cluster_psk).bytes.data());
+  crypto_scalarmult_base(key.bytes.data(), derive_join_secret(cluster_psk).bytes.data());
   return key;
 }
 

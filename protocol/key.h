@@ -13,7 +13,7 @@ struct ClusterKey {
   Key32 secret;             // the pre-shared key of its join links
   WallTime expires{};       // 0: never
   std::uint32_t uses = 0;   // how many nodes it admits; 0: any number
-  NodeId issuer{};          // of an invitation; zero for a lasting key
+  NodeId issuer{};          // of an invitation; zero for a permanent key
   Signature64 signature{};  // by `issuer`
   bool revoked = false;     // counts only in the home directory
 
@@ -22,7 +22,7 @@ struct ClusterKey {
   bool operator==(const ClusterKey&) const = default;
 };
 
-// Returns a lasting key of a new cluster, from the system's random generator.
+// Returns a permanent key of a new cluster, from the system's random generator.
 Token new_cluster_key(const std::string& folder_name);
 
 // Returns the key with which the holder of `seed` signs its own admission.
@@ -33,8 +33,8 @@ ClusterKey key_of(const Token& token);
 ClusterKey founder_key(const NodeId& founder, const SigningKey& key);
 
 // Return the X25519 key pair with which every member of a cluster answers join links.
-Key32 door_secret(const Key32& cluster_psk);
-Key32 door_key(const Key32& cluster_psk);
+Key32 derive_join_secret(const Key32& cluster_psk);
+Key32 derive_join_key(const Key32& cluster_psk);
 
 // Sets `issuer` and `signature`.
 void sign(ClusterKey& key, const ClusterId& cluster, const SigningKey& issuer);

@@ -24,7 +24,7 @@ struct Member {
   std::string http;         // HOST:PORT of its HTTP server, possibly 0.0.0.0; empty if unknown
   Signature64 admission{};  // by `admitted_by`; zero for the founder
   Bytes extensions{};       // fields of later releases: stored and forwarded unchanged
-  bool ephemeral = false;   // its disk ends with it; otherwise the member is lasting
+  bool ephemeral = false;   // its disk ends with it; otherwise the member is persistent
   bool operator==(const Member&) const = default;
 };
 
@@ -98,7 +98,7 @@ Result<Actor> decode_actor(BytesView bytes);
 Result<Departure> decode_departure(BytesView bytes);
 Result<ClusterFolder> decode_folder(BytesView bytes);
 
-// The two messages of a join link, in `cluster join` and in a knock.
+// The two messages of a join link, in `cluster join` and in a join request.
 struct JoinRequest {
   std::uint32_t version = 0;  // the newest one that the new node speaks; always comes first
   Member member;              // signed by the new node; the inviter replaces wildcard addresses

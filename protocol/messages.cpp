@@ -10,16 +10,16 @@
 namespace syncline {
 namespace {
 
-constexpr unsigned kIsReady = 1, kIsComplete = 2, kIsHalted = 4, kIsLeaving = 8;
+constexpr unsigned kIsReady = 1, kIsFullySynced = 2, kIsHalted = 4, kIsLeaving = 8;
 
 void put_state(Writer& w, bool ready, const Standing& s) {
-  w.u8(static_cast<std::uint8_t>((ready ? kIsReady : 0) | (s.complete ? kIsComplete : 0) |
+  w.u8(static_cast<std::uint8_t>((ready ? kIsReady : 0) | (s.fully_synced ? kIsFullySynced : 0) |
                                  (s.halted ? kIsHalted : 0) | (s.leaving ? kIsLeaving : 0)));
 }
 void get_state(Reader& r, bool& ready, Standing& s) {
   const unsigned flags = r.u8();
   ready = (flags & kIsReady) != 0;
-  s = {(flags & kIsComplete) != 0, (flags & kIsHalted) != 0, (flags & kIsLeaving) != 0};
+  s = {(flags & kIsFullySynced) != 0, (flags & kIsHalted) != 0, (flags & kIsLeaving) != 0};
 }
 
 // Each message has one pair of functions. Its type byte is its index in the variant plus one.
@@ -27,7 +27,7 @@ void get_state(Reader& r, bool& ready, Standing& s) {
 void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor),
       put_state(w, m.ready, m.standing), write(w, m.vector);
-  w.varint(m.epoch), w.varint(m.oldest_version), write(w, m.horizon);
+  w.varint(m.epoch), w.varint(m.oldest_version), write(w, m.gc_watermark);
   write(w, m.snapshot), w.varint(m.snapshot_due_ms);
 }
 void get(Reader& r, Hello& m) {
@@ -39,7 +39,7 @@ void get(Reader& r, Hello& m) {
   m.vector = read_vector(r, limits::vector_entries);
   m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
   m.oldest_version = static_cast<std::uint32_t>(r.count(m.version));
-  m.horizon = read_vector(r, limits::vector_entries);
+  m.gc_watermark = read_vector(r, limits::vector_entries);
   m.snapshot = read_vector(r, limits::vector_entries);
   m.snapshot_due_ms = r.varint();
 }

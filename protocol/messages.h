@@ -18,14 +18,14 @@ namespace syncline {
 // How a content is sent.
 enum class Encoding : std::uint8_t { raw = 0, delta = 1 };
 
-// What the others may expect of a node's copy of the folders. See MEMBERSHIP.md, "Complete
+// What the others may expect of a node's copy of the folders. See MEMBERSHIP.md, "Fully synced
 // members".
 struct Standing {
-  bool complete = false;  // it has caught up with a complete member, or has begun
-  bool halted = false;    // it cannot show or send all of its copy now
-  bool leaving = false;   // it is about to go, and its copy with it
+  bool fully_synced = false;  // it has caught up with a fully synced member, or was bootstrapped
+  bool halted = false;        // it cannot show or send all of its copy now
+  bool leaving = false;       // it is about to go, and its copy with it
   // True if a new node may take this copy for the whole truth.
-  bool is_source() const { return complete && !halted; }
+  bool is_source() const { return fully_synced && !halted; }
   bool operator==(const Standing&) const = default;
 };
 
@@ -39,8 +39,8 @@ struct Hello {
   VersionVector vector;
   std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
   std::uint32_t oldest_version = kOldestProtocolVersion;
-  VersionVector horizon{};  // tombstones up to here may have been collected
-  // What the sender will add to its horizon next, after this much running time.
+  VersionVector gc_watermark{};  // tombstones up to here may have been collected
+  // What the sender will add to its GC watermark next, after this much running time.
   VersionVector snapshot{};
   std::uint64_t snapshot_due_ms = 0;
   Standing standing{};
@@ -59,7 +59,7 @@ struct Announce {
 
 // A part of a large vector. It precedes the Hello or Announce that carries the rest.
 struct VectorPage {
-  enum class Of : std::uint8_t { vector = 0, horizon = 1, snapshot = 2 };
+  enum class Of : std::uint8_t { vector = 0, gc_watermark = 1, snapshot = 2 };
   Of of = Of::vector;
   VersionVector entries{};
   bool operator==(const VectorPage&) const = default;

@@ -39,7 +39,7 @@ bool worth_a_conflict(const Content& winner, const Content& loser);
 enum class Cause : std::uint8_t {
   edit,     // an application has changed the path
   revival,  // a live path needs this directory
-  restore,  // an administrator has brought it back; the brake lets it pass
+  restore,  // an administrator has brought it back; it raises no mass-change alarm
   repeat,   // a tombstone that repeats a collected one; it is no deletion by its writer
   merge,    // see merge_attributes()
   loss,     // stands in for a version whose bytes no member had; `base` names those bytes

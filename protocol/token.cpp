@@ -48,7 +48,7 @@ bool is_well_formed(const Token& token) {
 
 Token read_token_fields(Reader& r) {
   Token token;
-  token.cluster = r.id<ClusterId>(), token.door = r.id<Key32>(), token.seed = r.id<Key32>();
+  token.cluster = r.id<ClusterId>(), token.join_key = r.id<Key32>(), token.seed = r.id<Key32>();
   token.expires.ms = r.u64();
   if (token.is_invitation()) {
     for (std::size_t n = r.count(limits::addresses); n > 0 && r.ok(); --n)
@@ -66,7 +66,8 @@ Token read_token_fields(Reader& r) {
 std::string token_text(const Token& token) {
   CHECK(is_well_formed(token));
   Writer w;
-  w.u8(kVersion), w.id(token.cluster), w.id(token.door), w.id(token.seed), w.u64(token.expires.ms);
+  w.u8(kVersion), w.id(token.cluster), w.id(token.join_key), w.id(token.seed),
+      w.u64(token.expires.ms);
   if (token.secrets) {
     w.id(token.secrets->hash_key), w.id(token.secrets->psk), w.bytes(token.secrets->folder);
   } else {

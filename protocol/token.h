@@ -14,8 +14,9 @@ namespace syncline {
 
 using TokenId = std::array<std::uint8_t, 8>;
 
-// A key as its holder has it. An invitation is a key with an end and some addresses. A lasting key
-// has the cluster's secrets instead, so that a server can start alone. See MEMBERSHIP.md, "Keys".
+// A key as its holder has it. An invitation is a key with an end and some addresses. A permanent
+// key has the cluster's secrets instead, so that a server can start alone. See MEMBERSHIP.md,
+// "Keys".
 struct Token {
   struct Secrets {
     Key32 hash_key, psk;
@@ -23,11 +24,11 @@ struct Token {
     bool operator==(const Secrets&) const = default;
   };
   ClusterId cluster;
-  Key32 door;                            // door_key() of the cluster
+  Key32 join_key;                        // derive_join_key() of the cluster
   Key32 seed;                            // never sent, and no member stores it
   WallTime expires{};                    // by the clock of the member that is asked; 0: never
   std::vector<std::string> addresses{};  // of an invitation: 1..limits::addresses HOST:PORT
-  std::optional<Secrets> secrets{};      // of a lasting key
+  std::optional<Secrets> secrets{};      // of a permanent key
 
   bool is_invitation() const { return expires.ms != 0; }
   bool operator==(const Token&) const = default;

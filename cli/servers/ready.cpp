@@ -35,8 +35,9 @@ void add_resume_command(Command above) {
 void add_begin_command(Command above) {
   Command command =
       above.add("begin", "declare this node's folder complete, if no other one is").with_json();
-  command.runs(
-      [](const Context& context) { return ask_and_tell(context, BeginRequest{}, render_ready); });
+  command.runs([](const Context& context) {
+    return ask_and_tell(context, BootstrapRequest{}, render_ready);
+  });
 }
 
 }  // namespace syncline

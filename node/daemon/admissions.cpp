@@ -87,7 +87,7 @@ Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {
   Admission admission = admit(message, caller.key, caller.token_id, caller.address, context());
   if (const auto& member = admission.admitted) {
     admission.reply.owner = read_folder_owner(home_.folders.front().settings.path);
-    if (admission.knocker.is_zero())
+    if (admission.requester.is_zero())
       members_.handle(Admitted{*member});
     else
       members_.handle(Introduced{*member});
@@ -97,7 +97,7 @@ Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {
         std::exchange(last_refusal_, why) == why ? spdlog::level::debug : spdlog::level::warn;
     spdlog::log(level, "a join from {} was refused: {}", caller.address, why);
   }
-  return {encode_join_reply(admission.reply), admission.knocker};
+  return {encode_join_reply(admission.reply), admission.requester};
 }
 
 }  // namespace syncline

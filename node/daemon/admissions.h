@@ -4,8 +4,8 @@
 
 namespace syncline {
 
-// Carries out `cluster invite` and `key`, and answers at the door. node/membership/admission.h has
-// the decisions.
+// Carries out `cluster invite` and `key`, and answers join requests. node/membership/admission.h
+// has the decisions.
 class Admissions {
  public:
   struct Caller {  // as authenticated by the handshake
@@ -14,8 +14,8 @@ class Admissions {
     std::string address;
   };
   struct Answer {
-    Bytes reply;       // send it after the next commit
-    NodeId knocker{};  // as in Admission
+    Bytes reply;         // send it after the next commit
+    NodeId requester{};  // as in Admission
   };
   Admissions(const Home& home, ReplicaDriver& driver, MemberDriver& members)
       : home_(home), driver_(driver), members_(members) {}
@@ -28,7 +28,7 @@ class Admissions {
   // Returns what this node knows now. Valid until the members change.
   AdmitContext context() const;
   // Returns nullopt if the key is unknown. A closed key opens a link, so that its holder learns why
-  // it is refused, and so that the members which it has admitted can knock.
+  // it is refused, and so that the members which it has admitted can send join requests.
   std::optional<Key32> token_secret(const TokenId& token_id) const;
   // Admits or refuses the caller, or answers its dry run.
   Answer answer(const Caller& caller, BytesView message);
@@ -40,7 +40,7 @@ class Admissions {
   const Home& home_;
   ReplicaDriver& driver_;
   MemberDriver& members_;
-  std::string last_refusal_;  // a refused node knocks again every second
+  std::string last_refusal_;  // a refused node asks again every second
 };
 
 }  // namespace syncline

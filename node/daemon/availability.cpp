@@ -104,8 +104,8 @@ void Availability::leave(const LeaveRequest& request, ControlAnswer answer) {
   driver_.post(Tick{});
 }
 
-void Availability::begin(ControlAnswer answer) {
-  members_.handle(Begin{});
+void Availability::bootstrap(ControlAnswer answer) {
+  members_.handle(Bootstrap{});
   resumes_.add(std::move(answer), kResumeTimeoutMs);
 }
 

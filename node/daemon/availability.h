@@ -6,7 +6,7 @@
 namespace syncline {
 
 // Tells balancers whether this node takes readers. Carries out `drain`, `resume`, `leave`
-// and `begin`.
+// and `bootstrap`.
 class Availability {
  public:
   Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members, const Folders& folders,
@@ -18,7 +18,7 @@ class Availability {
   void drain(const DrainRequest& request, ControlAnswer answer);
   void resume(ControlAnswer answer);
   void leave(const LeaveRequest& request, ControlAnswer answer);
-  void begin(ControlAnswer answer);
+  void bootstrap(ControlAnswer answer);
   // True once another member has all that is on this disk. May start the drain's last round anew.
   bool is_drained();
   void poll();  // call every turn

@@ -191,7 +191,7 @@ void ClientRequests::end_find(std::uint64_t id) {
   driver_.replica().end_find(id);
   FoundFile found;
   found.minority_silent = !view.silent.empty() && !is_cut_off(view.silent.size()) &&
-                          driver_.replica().standing().complete;
+                          driver_.replica().standing().fully_synced;
   if (view.state == FindView::State::here) {
     found.where = FoundFile::Where::here;
   } else if (view.state == FindView::State::nowhere) {

@@ -5,12 +5,12 @@
 #include "node/daemon/availability.h"
 #include "node/daemon/barrier_requests.h"
 #include "node/daemon/client_requests.h"
+#include "node/daemon/cluster_settings.h"
 #include "node/daemon/conflict_commands.h"
 #include "node/daemon/deleted_files.h"
 #include "node/daemon/discovery.h"
 #include "node/daemon/disk_gauge.h"
 #include "node/daemon/explainer.h"
-#include "node/daemon/farm_settings.h"
 #include "node/daemon/first_start.h"
 #include "node/daemon/handover.h"
 #include "node/daemon/history_commands.h"
@@ -83,7 +83,7 @@ class Daemon final : private ControlHandler {
   Discovery discovery_{home_, loop_, members_, admissions_, links_};
   JobRunner jobs_{scheduler_, [this](FolderId id) { return folders_.runner(id); },
                   [this](Event e) { driver_.post(std::move(e)); }};
-  FarmSettings settings_{home_, driver_, members_, folders_, links_};
+  ClusterSettings settings_{home_, driver_, members_, folders_, links_};
   SyncRecovery recovery_{scheduler_, driver_, folders_};
   UnsetOwners owners_{scheduler_, driver_, folders_};
   PathInspector inspector_{scheduler_, driver_, members_, folders_, owners_};
@@ -187,7 +187,7 @@ Result<Daemon::End> Daemon::run() {
 // met a member or has begun, nothing binds it to that cluster.
 bool Daemon::must_start_anew() {
   return discovery_.has_foreign_key() && members_.all().size() == 1 &&
-         !handover_.has_had_signal() && !driver_.replica().standing().complete &&
+         !handover_.has_had_signal() && !driver_.replica().standing().fully_synced &&
          is_first_try(home_);
 }
 
@@ -334,7 +334,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const ReadyRequest&) { answer(availability_.ready()); },
       [&](const DrainRequest& r) { availability_.drain(r, answer); },
       [&](const ResumeRequest&) { availability_.resume(answer); },
-      [&](const BeginRequest&) { availability_.begin(answer); },
+      [&](const BootstrapRequest&) { availability_.bootstrap(answer); },
       [&](const LeaveRequest& r) { availability_.leave(r, answer); },
       [&](const MembersRequest&) { answer(members_.list()); },
       [&](const EvictRequest& r) { members_.evict(r, answer); },

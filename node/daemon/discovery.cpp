@@ -74,7 +74,7 @@ void Discovery::take_answers() {
       note(name, fmt::format("cannot discover members: {}", answer->error().message));
       return true;
     }
-    // An IP address is its own name, and its trouble is that of its knocks.
+    // An IP address is its own name, and its trouble is that of its join requests.
     for (const Endpoint& endpoint : **answer) found_.insert(to_string(endpoint));
     if (!found_.contains(name)) note(name, "");
     return true;
@@ -94,31 +94,33 @@ void Discovery::end_round() {
     return subject != config.key_file && std::ranges::count(config.discover, subject) == 0;
   });
   for (const std::string& address : found_)
-    if (!reached.contains(address)) knock(address);
+    if (!reached.contains(address)) request_join(address);
   round_alarm_.set(Clock::now() + (links_.is_alone() ? kRoundWhenAlone : kRound));
 }
 
-void Discovery::knock(const std::string& address) {
-  if (members_.is_gone() || knocking_.contains(address) || knocking_.size() >= limits::members)
+void Discovery::request_join(const std::string& address) {
+  if (members_.is_gone() || requesting_.contains(address) || requesting_.size() >= limits::members)
     return;
-  const auto knock = make_knock(key_, admissions_.context());
-  if (!knock) return;
-  knocking_.insert(address);
-  links_.knock(address, *knock, [this, address, knock = *knock](const Result<Bytes>& reply) {
-    knocking_.erase(address);
-    const Status met = reply.and_then([&](const Bytes& b) { return meet(address, knock, b); });
-    if (met) return note(address, "");
-    // A node answers only callers with a key of its own cluster.
-    const bool silent = met.error().message.starts_with("no answer");
-    note(address,
-         fmt::format("cannot join at {}: {}", address,
-                     silent ? "no node of this key's cluster answers there" : met.error().message));
-  });
+  const auto attempt = make_join_attempt(key_, admissions_.context());
+  if (!attempt) return;
+  requesting_.insert(address);
+  links_.request_join(
+      address, *attempt, [this, address, attempt = *attempt](const Result<Bytes>& reply) {
+        requesting_.erase(address);
+        const Status met =
+            reply.and_then([&](const Bytes& b) { return meet(address, attempt, b); });
+        if (met) return note(address, "");
+        // A node answers only callers with a key of its own cluster.
+        const bool silent = met.error().message.starts_with("no answer");
+        note(address, fmt::format("cannot join at {}: {}", address,
+                                  silent ? "no node of this key's cluster answers there"
+                                         : met.error().message));
+      });
 }
 
-Status Discovery::meet(const std::string& address, const Knock& knock, BytesView reply) {
+Status Discovery::meet(const std::string& address, const JoinAttempt& attempt, BytesView reply) {
   const auto member = decode_join_reply(reply).and_then(
-      [&](const JoinReply& r) { return accept_knock(r, knock, admissions_.context()); });
+      [&](const JoinReply& r) { return accept_join_reply(r, attempt, admissions_.context()); });
   if (!member) return tl::unexpected(member.error());
   if (!members_.find(member->node)) {
     spdlog::info("found {} at {}", member->name, address);

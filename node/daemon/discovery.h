@@ -5,13 +5,14 @@
 namespace syncline {
 
 // Finds the other members for as long as the node runs. Each round reads the key file, resolves the
-// names in `discover`, and knocks at every address without a link. See MEMBERSHIP.md, "Knocking".
+// names in `discover`, and sends a join request to every address without a link. See MEMBERSHIP.md,
+// "Discovery".
 class Discovery {
  public:
   Discovery(const Home& home, Loop& loop, MemberDriver& members, Admissions& admissions,
             Links& links);
 
-  void start();  // reads the key file at once; the first knocks follow when the loop runs
+  void start();  // reads the key file at once; the first join requests follow when the loop runs
   // Returns what is wrong with the key file or the names, or "".
   std::string problem() const;
   // True if the key file holds a good key, but of another cluster.
@@ -22,8 +23,8 @@ class Discovery {
   void read_key();
   void take_answers();
   void end_round();
-  void knock(const std::string& address);
-  Status meet(const std::string& address, const Knock& knock, BytesView reply);
+  void request_join(const std::string& address);
+  Status meet(const std::string& address, const JoinAttempt& attempt, BytesView reply);
   void note(const std::string& subject, const std::string& trouble);
 
   const Home& home_;
@@ -37,7 +38,7 @@ class Discovery {
   std::vector<std::string> unanswered_;  // the names of this round that are being resolved
   std::set<std::string> found_;          // in this round
   bool is_whole_ = false;                // every name of this round has resolved
-  std::set<std::string> knocking_;       // addresses; at most limits::members
+  std::set<std::string> requesting_;     // addresses; at most limits::members
   // What was logged last about the key file, a name or an address, so that it is logged once.
   std::map<std::string, std::string> troubles_;
 };

@@ -20,13 +20,13 @@ Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& 
       driver_(driver),
       members_(members),
       admissions_(admissions),
-      door_{door_secret(home.cluster.psk), door_key(home.cluster.psk)},
+      join_keys_{derive_join_secret(home.cluster.psk), derive_join_key(home.cluster.psk)},
       rate_alarm_(loop.alarm([this] { apply_rate(); })) {}
 
 Status Links::listen() {
-  auto transport = Transport::create(
-      {home_.config.listen, home_.cluster.cluster, home_.cluster.psk, home_.identity.link, door_},
-      *this);
+  auto transport = Transport::create({home_.config.listen, home_.cluster.cluster, home_.cluster.psk,
+                                      home_.identity.link, join_keys_},
+                                     *this);
   if (!transport) return tl::unexpected(transport.error());
   transport_ = std::move(*transport);
   apply_rate();
@@ -286,30 +286,31 @@ void Links::caller_refused(const std::string& address, const std::string& reason
 
 std::optional<Key32> Links::token_secret(const TokenId& id) { return admissions_.token_secret(id); }
 
-void Links::knock(const std::string& address, const Knock& knock, KnockDone done) {
-  const JoinLinkId link = transport_->join({door_.public_key, knock.id, knock.secret, {address}});
-  knocks_[link] = {knock.request, std::move(done)};
+void Links::request_join(const std::string& address, const JoinAttempt& attempt, JoinDone done) {
+  const JoinLinkId link =
+      transport_->join({join_keys_.public_key, attempt.id, attempt.secret, {address}});
+  join_attempts_[link] = {attempt.request, std::move(done)};
 }
 
 void Links::join_opened(JoinLinkId link, const Key32& key, const TokenId& token_id,
                         const std::string& address) {
-  if (knocks_.contains(link))
-    transport_->join_send(link, knocks_.at(link).request);
+  if (join_attempts_.contains(link))
+    transport_->join_send(link, join_attempts_.at(link).request);
   else
     callers_[link] = {key, token_id, address};
 }
 
 // Joins are decided one per commit, so that each sees the member admitted before it.
 void Links::join_received(JoinLinkId link, BytesView message) {
-  if (const auto knock = knocks_.extract(link)) {
+  if (const auto attempt = join_attempts_.extract(link)) {
     transport_->join_close(link);
-    return knock.mapped().done(Bytes(message));
+    return attempt.mapped().done(Bytes(message));
   }
   const auto caller = callers_.extract(link);
   if (!caller) return;
   driver_.defer([this, link, who = caller.mapped(), request = Bytes(message)] {
     Admissions::Answer answer = admissions_.answer(who, request);
-    if (!answer.knocker.is_zero()) found_at(answer.knocker, who.address);
+    if (!answer.requester.is_zero()) found_at(answer.requester, who.address);
     driver_.defer([this, link, reply = std::move(answer.reply)] {
       transport_->join_send(link, reply);
       transport_->join_close(link);
@@ -319,8 +320,8 @@ void Links::join_received(JoinLinkId link, BytesView message) {
 
 void Links::join_closed(JoinLinkId link, const std::string& reason) {
   callers_.erase(link);
-  if (const auto knock = knocks_.extract(link))
-    knock.mapped().done(fail(Error::Code::refused, reason));
+  if (const auto attempt = join_attempts_.extract(link))
+    attempt.mapped().done(fail(Error::Code::refused, reason));
 }
 
 }  // namespace syncline

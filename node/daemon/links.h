@@ -31,15 +31,15 @@ class Links final : private TransportHandler {
   void remember_address(const NodeId& peer, const std::string& address);
   // Does that for every link. A link follows its peer to a new address without an event.
   void remember_addresses();
-  // Remembers where a knock has met a member, unless there is a link to it.
+  // Remembers where a join request has met a member, unless there is a link to it.
   void found_at(const NodeId& peer, const std::string& address);
   bool is_alone() const { return up_.empty(); }
   // Returns the addresses of the linked peers: where they are heard, and what they have published.
   std::set<std::string> linked_addresses() const;
 
   // Sends a request over a join link to `address`. Calls `done` once, within receive().
-  using KnockDone = std::function<void(const Result<Bytes>& reply)>;
-  void knock(const std::string& address, const Knock& knock, KnockDone done);
+  using JoinDone = std::function<void(const Result<Bytes>& reply)>;
+  void request_join(const std::string& address, const JoinAttempt& attempt, JoinDone done);
 
   // Reads the socket and posts events. Messages of Lane::small wait in the inbox.
   void receive();
@@ -67,9 +67,9 @@ class Links final : private TransportHandler {
   std::function<void(const NodeId& peer, const ExplainMessage& message)> on_explain_message;
 
  private:
-  struct Knocking {
+  struct PendingJoin {
     Bytes request;
-    KnockDone done;
+    JoinDone done;
   };
   struct Incoming {
     NodeId peer;
@@ -109,7 +109,7 @@ class Links final : private TransportHandler {
   ReplicaDriver& driver_;
   MemberDriver& members_;
   Admissions& admissions_;
-  const LinkKeys door_;
+  const LinkKeys join_keys_;
   Loop::Alarm& rate_alarm_;
   std::unique_ptr<Transport> transport_;
   std::map<NodeId, Link> up_;
@@ -120,7 +120,7 @@ class Links final : private TransportHandler {
   std::map<NodeId, ReceivedReport> reports_;
   std::vector<Latency> latencies_;
   std::map<JoinLinkId, Admissions::Caller> callers_;
-  std::map<JoinLinkId, Knocking> knocks_;
+  std::map<JoinLinkId, PendingJoin> join_attempts_;
   std::deque<Incoming> inbox_;
   std::size_t inbox_bytes_ = 0, bytes_while_stalled_ = 0;
   Bandwidth bandwidth_ = home_.config.bandwidth;

@@ -52,12 +52,12 @@ OwnerSurvey survey_owners(const IndexReader& index, FolderId folder, const Remed
       if (found == remedies.end() || path == kRootPath) continue;  // see folder_owner.h
       survey.in_use.insert(*found);
       if (found->second.kind == Remedy::Kind::possible) {
-        survey.mendable.push_back(path);
+        survey.fixable.push_back(path);
       } else if (is_closed(entry.disk->state, found->second) && ++survey.closed == 1) {
         survey.first_closed = path;
         survey.first_ownership = *ownership;
       }
-      if (survey.mendable.size() == OwnerSurvey::kMaxMendable) return survey;
+      if (survey.fixable.size() == OwnerSurvey::kMaxFixable) return survey;
     }
     after = page.back().first;
   }

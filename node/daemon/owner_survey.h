@@ -32,11 +32,11 @@ using Remedies = std::map<Ownership, Remedy>;
 Result<std::optional<Remedy>> find_remedy(const Ownership& ownership, const DiskTraits& traits);
 
 struct OwnerSurvey {
-  static constexpr std::size_t kMaxMendable = 1000;
+  static constexpr std::size_t kMaxFixable = 1000;
 
-  std::vector<std::string> mendable;  // the survey ends early at kMaxMendable
-  Remedies in_use;                    // those that have entries
-  std::uint64_t closed = 0;           // directories in which their user cannot create files
+  std::vector<std::string> fixable;  // the survey ends early at kMaxFixable
+  Remedies in_use;                   // those that have entries
+  std::uint64_t closed = 0;          // directories in which their user cannot create files
   std::string first_closed;
   Ownership first_ownership;
 };

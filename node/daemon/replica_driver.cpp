@@ -42,7 +42,7 @@ static ReplicaOptions replica_options(const Home& home) {
     if (!folder.removing) replica.folders[folder.id] = folder.settings;
   randombytes_buf(&replica.random_seed, sizeof replica.random_seed);
   replica.founder = home.founder;
-  replica.begins = home.config.begin;
+  replica.bootstraps = home.config.bootstrap;
   replica.ephemeral = home.config.ephemeral;
   replica.limits = {home.config.balancer.seconds_behind * 1000, home.config.ready_without_majority};
   return replica;

@@ -14,7 +14,7 @@ static std::uint64_t seconds_since(Clock::time_point time) {
   return static_cast<std::uint64_t>((Clock::now() - time) / std::chrono::seconds(1));
 }
 
-// Returns what a one-way folder holds back, or "". What the brake holds, its alarm tells.
+// Returns what a one-way folder holds back, or "". A mass-change alarm tells what it holds.
 static std::string held_text(const FolderStatus& f) {
   if (f.unpublished > 0)
     return fmt::format(
@@ -118,16 +118,16 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
   return f;
 }
 
-static bool is_complete_copy(const Standing& standing) {
+static bool is_fully_synced_copy(const Standing& standing) {
   return standing.is_source() && !standing.leaving;
 }
 
 void StatusReporter::add_peers(StatusReply& s) const {
   const auto views = driver_.replica().peers();
   s.ephemeral = home_.config.ephemeral;
-  s.complete = is_complete_copy(driver_.replica().standing());
-  s.complete_copies = s.complete;
-  s.lasting_copies = s.complete && !s.ephemeral;
+  s.fully_synced = is_fully_synced_copy(driver_.replica().standing());
+  s.fully_synced_copies = s.fully_synced;
+  s.persistent_copies = s.fully_synced && !s.ephemeral;
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
     if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
@@ -152,9 +152,9 @@ void StatusReporter::add_peers(StatusReply& s) const {
       p.behind = view->behind;
     }
     p.ephemeral = m.ephemeral;
-    p.complete = p.linked && is_complete_copy(view->standing);
-    s.complete_copies += p.complete;
-    s.lasting_copies += p.complete && !p.ephemeral;
+    p.fully_synced = p.linked && is_fully_synced_copy(view->standing);
+    s.fully_synced_copies += p.fully_synced;
+    s.persistent_copies += p.fully_synced && !p.ephemeral;
     describe(p);
     s.peers.push_back(std::move(p));
   }
@@ -252,7 +252,7 @@ void StatusReporter::add_problems(StatusReply& s, const std::vector<std::string>
     add(folders_.name_of(p.folder), p.path, p.text, WallTime{p.since_wall_ms});
 }
 
-// Reports lasting nodes that share a name, nodes that share keys, and a second cluster.
+// Reports persistent nodes that share a name, nodes that share keys, and a second cluster.
 std::vector<std::string> StatusReporter::member_problems() const {
   std::vector<std::string> out{members_.rivalry()};
   std::map<std::string, int> names;

@@ -130,13 +130,13 @@ void UnsetOwners::take(FolderId folder, Outcome outcome) {
   if (outcome.survey) {
     OwnerSurvey& survey = *outcome.survey;
     std::size_t begun = 0;
-    for (const std::string& path : survey.mendable)
+    for (const std::string& path : survey.fixable)
       begun += driver_.replica().reapply_owner(folder, path, current_time());
     if (begun > 0) driver_.post(Tick{});
-    const bool ended_early = survey.mendable.size() == OwnerSurvey::kMaxMendable;
+    const bool ended_early = survey.fixable.size() == OwnerSurvey::kMaxFixable;
     const bool was_whole = state.cursor.empty() && !ended_early;
-    state.cursor = ended_early ? survey.mendable.back() : "";
-    state.stale |= !was_whole || !survey.mendable.empty();
+    state.cursor = ended_early ? survey.fixable.back() : "";
+    state.stale |= !was_whole || !survey.fixable.empty();
     if (was_whole) {
       // A pair without entries is forgotten, and is fresh again with its next entry.
       if (!state.stale) outcome.unset = survey.in_use;

@@ -31,7 +31,7 @@ class UnsetOwners final : private IndexListener {
     std::set<Ownership> fresh;  // some of `seen`, not judged yet
     Remedies unset;             // the keys are in the index, too
     bool stale = true;          // a survey is due
-    std::string cursor;         // the last path that was mended, if the survey ended early
+    std::string cursor;         // the last path that was fixed, if the survey ended early
     OwnerSurvey survey;         // the last complete one
   };
   struct Outcome {

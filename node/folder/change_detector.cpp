@@ -40,7 +40,7 @@ struct CheckUp {
 CheckUp check_folder(const OpenFolder& open, const Folder::Identity& identity,
                      const std::vector<std::string>& mounts) {
   CheckUp found{open.fs->check_root()};
-  if (found.root) (void)open.fs->mend_store();  // whatever needs the store reports its errors
+  if (found.root) (void)open.fs->fix_store();  // whatever needs the store reports its errors
   found.marker = read_marker(*open.fs, identity);
   for (const std::string& path : mounts) {
     const auto here = open.fs->open(path);

@@ -48,7 +48,7 @@ struct LookQueue::Order {
   Cause cause = Cause::change;
   DiskState known{};
   bool moved = false;  // `known` is that of look.moved_from
-  bool owed = false;   // the file must be read, whatever its timestamps say
+  bool dirty = false;  // the file must be read, whatever its timestamps say
   bool doubts_absences = false;
   std::uint64_t number = 0, as_of = 0;
   ChangeTicket reads_upto = 0;  // the changes that were reported before it began
@@ -57,7 +57,7 @@ struct LookQueue::Order {
   // must leave a worker for uploads. And a peer gives its question only two seconds.
   WorkScheduler::Queue queue() const {
     if (cause == Cause::question) return WorkScheduler::Queue::first;
-    const bool rereads = is_large(known) && !look.only_attributes && !look.whole && !owed;
+    const bool rereads = is_large(known) && !look.only_attributes && !look.whole && !dirty;
     return rereads && known.content.size <= kBacklogReadBytesMax ? WorkScheduler::Queue::backlog
                                                                  : WorkScheduler::Queue::normal;
   }
@@ -88,7 +88,7 @@ LookQueue::LookQueue(const FolderContext& context, const FolderCondition& condit
                     recheck(path);
                     context_.scheduler.set_timer(timer_, context_.scheduler.now());
                   }),
-      owed_(context),
+      dirty_paths_(context),
       unread_(context, condition, intake_,
               {.has_work_at = std::bind_front(&LookQueue::has_work_at, this),
                .is_running = [this](const std::string& path) { return running_.contains(path); },
@@ -119,7 +119,7 @@ void LookQueue::add_event(const WatchEvent& event) {
   if (event.kind == WatchEvent::Kind::arrived && event.directory) recheck_below(event.path);
   if (event.kind != WatchEvent::Kind::vanished && event.kind != WatchEvent::Kind::attributes)
     running_.refill(event.path, true);
-  owed_.on_event(event, running_.last_number());
+  dirty_paths_.on_event(event, running_.last_number());
   intake_.on_event(event, context_.scheduler.now());
   unread_.on_event(event);
   if (event.kind != WatchEvent::Kind::vanished && event.kind != WatchEvent::Kind::moved) return;
@@ -286,10 +286,10 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->doubts_absences = condition_.doubts_absences;
   order->moved = !look.moved_from.empty() && !look.force && !order->known.present();
   if (order->moved) order->known = known_at(look.moved_from);
-  order->owed = owed_.check(look.path);
-  if (order->moved && order->owed) order->known.print = {};  // equals no file's
+  order->dirty = dirty_paths_.check(look.path);
+  if (order->moved && order->dirty) order->known.print = {};  // equals no file's
   // A scan or an earlier look may be about to find a write that `known` does not show yet.
-  look.only_attributes &= !order->owed && !condition_.scanning && !running_.contains(look.path);
+  look.only_attributes &= !order->dirty && !condition_.scanning && !running_.contains(look.path);
   order->number = running_.begin(look.path);
   if (order->moved) running_.expect_vacancy(order->number, look.moved_from);
   order->as_of = context_.options.looks_as_of();
@@ -315,7 +315,7 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
   Finding out;
   const Reading reading = look.only_attributes                  ? Reading::attributes
                           : look.file && !order.known.present() ? Reading::new_file
-                          : look.force || order.owed            ? Reading::always
+                          : look.force || order.dirty           ? Reading::always
                                                                 : Reading::if_changed;
   out.seen = order.moved ? folder.observe_moved(look.path, look.moved_from, order.known)
                          : folder.observe(look.path, order.known, reading);
@@ -339,9 +339,9 @@ void LookQueue::finish(const Order& order, Finding finding) {
   scan_looks_running_ -= order.cause == Cause::scan;
   if (finding.half_written) do_without_leases();
   // A write came while this look relied on there being none.
-  if (order.look.only_attributes && owed_.check(order.look.path))
+  if (order.look.only_attributes && dirty_paths_.check(order.look.path))
     finding.seen.state = Observation::State::busy;
-  owed_.on_look(order.number, order.known, finding.seen);
+  dirty_paths_.on_look(order.number, order.known, finding.seen);
   if (!finding.marker) {
     const bool is_deletion = known_at(order.look.path).present();
     if (is_deletion || !condition_.doubts_absences) listener_.absence_doubted();
@@ -430,7 +430,7 @@ bool LookQueue::look_at_new_directory(const Look& look) {
   Observation seen = open->folder->observe(look.path, {}, Reading::directory);
   if (seen.state != Observation::State::present) return false;
   seen.unordered = true;
-  owed_.on_look(running_.last_number() + 1, {}, seen);
+  dirty_paths_.on_look(running_.last_number() + 1, {}, seen);
   report(look, Cause::change, std::move(seen), context_.options.looks_as_of());
   unread_.on_look(look.path, unread_.last_ticket(), false);
   return true;
@@ -461,7 +461,7 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
       const Look& look = (*batch)[i];
       if (!running_.end(first + i)) continue;
       if (all[i]) {
-        owed_.on_look(first + i, {}, *all[i]);
+        dirty_paths_.on_look(first + i, {}, *all[i]);
         report(look, Cause::change, *std::move(all[i]), as_of);
         unread_.on_look(look.path, reads_upto, false);
       } else if (unread_.do_readers_await(look.path)) {
@@ -477,7 +477,7 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
 
 void LookQueue::applying(const std::string& path) {
   own_changes_.begin(path);
-  owed_.check(path);  // after the apply, the index no longer shows the write
+  dirty_paths_.check(path);  // after the apply, the index no longer shows the write
 }
 
 void LookQueue::applied(const std::vector<std::string>& paths) {
@@ -494,9 +494,9 @@ void LookQueue::applied(const std::vector<std::string>& paths) {
   look_at_own_changes(std::move(own));
 }
 
-// Only a real look settles an owed write. Without one, a later touch would pass for that write.
+// Only a real look cleans a dirty path. Without one, a later touch would pass for the write.
 bool LookQueue::may_be_own(const Look& look) {
-  return own_changes_.take_recent(look.path) && !look.force && !owed_.check(look.path);
+  return own_changes_.take_recent(look.path) && !look.force && !dirty_paths_.check(look.path);
 }
 
 // The watcher reports this node's applies, too. A stat shows whether anything else has happened.

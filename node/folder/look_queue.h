@@ -3,9 +3,9 @@
 #include <set>
 #include <vector>
 
+#include "node/folder/dirty_paths.h"
 #include "node/folder/folder_context.h"
 #include "node/folder/hard_links.h"
-#include "node/folder/owed_writes.h"
 #include "node/folder/own_changes.h"
 #include "node/folder/running_looks.h"
 #include "node/folder/unread_changes.h"
@@ -107,7 +107,7 @@ class LookQueue {
   const WorkScheduler::Timer timer_;
   HardLinks hard_links_;
   Intake intake_;
-  OwedWrites owed_;
+  DirtyPaths dirty_paths_;
   OwnChanges own_changes_;
   RunningLooks running_;
   UnreadChanges unread_;

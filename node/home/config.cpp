@@ -234,7 +234,7 @@ Keys top_keys(Config& c) {
       {"key_file",
        [&](Node n) { return text_of(n) == "" ? Problem{} : absolute_path(n, c.key_file); }},
       {"ephemeral", [&](Node n) { return flag(n, c.ephemeral); }},
-      {"begin", [&](Node n) { return flag(n, c.begin); }},
+      {"begin", [&](Node n) { return flag(n, c.bootstrap); }},
       {"grace_s", [&](Node n) { return number(n, 0, kGraceMax, c.grace_s); }},
       {"log", [&](Node n) { return word(n, kLevels, c.log); }},
       {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
@@ -271,9 +271,9 @@ Keys folder_keys(FolderSettings& folder) {
           {"min_free_percent", within(0, 100, history.min_free_percent)},
           {"max_versions", within(1, kMaxCount, history.max_versions)},
           {"protect_after_seconds", within(0, kMaxCount, history.protect_after_seconds)},
-          {"brake", [&](Node n) { return word(n, kBrakeModes, history.brake); }},
-          {"brake_files", within(1, kMaxCount, history.brake_files)},
-          {"brake_percent", within(0, 100, history.brake_percent)},
+          {"brake", [&](Node n) { return word(n, kMassChangeModes, history.mass_change); }},
+          {"brake_files", within(1, kMaxCount, history.mass_change_files)},
+          {"brake_percent", within(0, 100, history.mass_change_percent)},
           {"disposable", [&](Node n) { return flag(n, history.disposable); }}};
 }
 

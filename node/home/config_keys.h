@@ -18,7 +18,7 @@ inline constexpr std::array<std::string_view, 2> kDurabilities{"group", "strict"
 inline constexpr std::array<std::string_view, 3> kModes{"send-receive", "receive-only",
                                                         "send-only"};
 inline constexpr std::array<std::string_view, 3> kOwners{"name", "number", "off"};
-inline constexpr std::array<std::string_view, 3> kBrakeModes{"off", "alarm", "hold"};
+inline constexpr std::array<std::string_view, 3> kMassChangeModes{"off", "alarm", "hold"};
 
 // Describes a bad value. nullopt means that the value was stored in the config.
 using Problem = std::optional<std::string>;

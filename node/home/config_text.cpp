@@ -81,8 +81,8 @@ disposable = {}
       folder_heading(name), path_line(folder.path), quoted_word(folder.durability, kDurabilities),
       quoted_word(folder.mode, kModes), quoted_word(a.owners, kOwners), a.acls, a.xattrs, a.holes,
       a.safe_links, h.days, h.protect_after_seconds, h.max_disk_percent, h.min_free_percent,
-      h.max_versions, quoted_word(h.brake, kBrakeModes), h.brake_files, h.brake_percent,
-      h.disposable);
+      h.max_versions, quoted_word(h.mass_change, kMassChangeModes), h.mass_change_files,
+      h.mass_change_percent, h.disposable);
 }
 
 static std::string list_text(const std::vector<std::string>& items) {
@@ -115,7 +115,7 @@ ephemeral = {}
 grace_s = {}
 # Whether this server's folder counts as complete if it finds no member that has a complete one.
 begin = {})",
-      list_text(c.discover), quoted(c.key_file), c.ephemeral, c.grace_s, c.begin);
+      list_text(c.discover), quoted(c.key_file), c.ephemeral, c.grace_s, c.bootstrap);
 }
 
 std::string config_text(const Config& c) {

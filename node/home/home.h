@@ -14,7 +14,7 @@
 // - members: the verified members, so that a node that lost its index still knows its peers.
 // - keys: the keys of the cluster and their revocations, for the same reason.
 // - folders.json: the folders that are paused or being removed (home_folders.h).
-// - founder: this node's id, if `init` has made it. Its folder is then complete from the start.
+// - founder: this node's id, if `init` has made it. Its folder is then fully synced from the start.
 // - http-token: the bearer token for HTTP.
 // - lock, control.sock and index/.
 namespace syncline {

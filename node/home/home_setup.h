@@ -30,7 +30,7 @@ class HomeSetup {
  public:
   enum class MissingFolder : std::uint8_t { refuse, create };
   // Fails if the home already holds a node, an option is malformed, or the folder is unusable or
-  // has a marker. `keyed` is the cluster of a lasting key: its marker is welcome, and the node is
+  // has a marker. `keyed` is the cluster of a permanent key: its marker is welcome, and the node is
   // ephemeral unless a variable says otherwise.
   static Result<HomeSetup> begin(const SetupOptions& options,
                                  MissingFolder missing = MissingFolder::refuse,
@@ -76,9 +76,9 @@ class HomeSetup {
 // Founds a cluster, as `syncline init` does. Returns the new home.
 Result<Home> init_home(const SetupOptions& options);
 
-// Reads a lasting key. Fails with one line that names the file and never quotes it.
+// Reads a permanent key. Fails with one line that names the file and never quotes it.
 Result<Token> read_key_file(const std::string& path);
-// Makes the home of a node that has admitted itself with the lasting `key`, and a missing folder.
+// Makes the home of a node that has admitted itself with the permanent `key`, and a missing folder.
 // Asks nobody: the node finds the other members when it runs.
 Status make_keyed_home(const Token& key, const SetupOptions& options);
 // Undoes that, for a node that has no part in its cluster yet. Keeps config.toml under the name

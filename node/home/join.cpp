@@ -91,7 +91,7 @@ Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, c
   auto transport = factory(options, newcomer);
   if (!transport) return tl::unexpected(transport.error());
   const ClusterKey key = key_of(token);
-  const JoinTarget target{token.door, key.id(), key.secret, token.addresses};
+  const JoinTarget target{token.join_key, key.id(), key.secret, token.addresses};
   auto outcome = newcomer.run(**transport, target, Clock::now() + times.total);
   if (outcome) return *std::move(outcome);
   return refused(fmt::format(

@@ -153,7 +153,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   std::unique_ptr<DatagramSocket> socket_;
   Resolver resolver_;
   Responder for_members_;
-  std::optional<Responder> door_;
+  std::optional<Responder> for_joins_;
   HandshakeGate gate_;
   TokenBucket refusals_told_{1, 1};
   RateLimiter rate_;

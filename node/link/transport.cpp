@@ -51,7 +51,7 @@ LinkTransport::LinkTransport(const Options& options, const Tuning& tuning,
       socket_(std::move(socket)),
       resolver_(tuning.look_up),
       for_members_(options.keys),
-      door_(options.door) {}
+      for_joins_(options.join_keys) {}
 
 LinkTransport::Responder::Responder(const LinkKeys& link_keys)
     : keys{link_keys.secret, link_keys.public_key},
@@ -65,7 +65,7 @@ LinkTransport::~LinkTransport() {
   socket_->flush();
   sodium_memzero(&options_.cluster_psk, Key32::size);
   sodium_memzero(&options_.keys.secret, Key32::size);
-  if (options_.door) sodium_memzero(&options_.door->secret, Key32::size);
+  if (options_.join_keys) sodium_memzero(&options_.join_keys->secret, Key32::size);
 }
 
 void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {

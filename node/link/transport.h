@@ -32,7 +32,7 @@ struct LinkPeer {
 
 // What a caller needs to open a join link to any member of a cluster.
 struct JoinTarget {
-  Key32 door;  // the public key of Transport::Options::door
+  Key32 join_key;  // the public key of Transport::Options::join_keys
   std::array<std::uint8_t, 8> token_id{};
   Key32 token_secret;  // the PSK of Noise IKpsk1
   std::vector<std::string> addresses;
@@ -88,7 +88,7 @@ class Transport {
     ClusterId cluster;   // both ends must agree on it
     Key32 cluster_psk;   // PSK of Noise IKpsk2 between members
     LinkKeys keys;
-    std::optional<LinkKeys> door{};  // answers join links; the same on all members
+    std::optional<LinkKeys> join_keys{};  // answers join links; the same on all members
   };
   // Fails if the address is malformed or in use. `handler` must outlive the transport.
   static Result<std::unique_ptr<Transport>> create(const Options& options,

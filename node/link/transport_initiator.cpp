@@ -77,7 +77,7 @@ void LinkTransport::dial_inviter(Id id, Joining& joining) {
   if (!to) return;
   HandshakeInitiator::Options options;
   options.kind = HandshakeKind::join;
-  options.responder = joining.target.door;
+  options.responder = joining.target.join_key;
   options.psk = joining.target.token_secret;
   options.token_id = joining.target.token_id;
   const Status sent = send_init(Dial::For::join, {}, id, options, *to, joining.dialer);
@@ -148,7 +148,7 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
     const JoinTarget target = found->second.target;
     cancel_dials(found->second.dialer);
     joining_.erase(found);
-    add_link({call.id, Role::join_out, true, {}, target.door, target.token_id, from}, done);
+    add_link({call.id, Role::join_out, true, {}, target.join_key, target.token_id, from}, done);
     return;
   }
   const auto found = peers_.find(call.node);

@@ -38,8 +38,8 @@ const char* describe(HandshakeRefusal why) {
 void LinkTransport::answer(const DatagramSocket::Received& datagram) {
   if (datagram.bytes.size() != wire::init_bytes) return;
   const auto type = static_cast<DatagramType>(byte_at(datagram.bytes, wire::type_at));
-  if (type != DatagramType::init && (type != DatagramType::join_init || !door_)) return;
-  Responder& own = type == DatagramType::init ? for_members_ : *door_;
+  if (type != DatagramType::init && (type != DatagramType::join_init || !for_joins_)) return;
+  Responder& own = type == DatagramType::init ? for_members_ : *for_joins_;
   if (!own.mac1_ok(datagram.bytes)) return;
 
   const auto ms = static_cast<std::uint64_t>(

@@ -12,7 +12,7 @@
 namespace syncline {
 namespace {
 
-constexpr std::size_t kOtherDoors = 3;  // in an invitation; each makes it longer to paste
+constexpr std::size_t kOtherInviters = 3;  // in an invitation; each makes it longer to paste
 
 // "::ffff:192.0.2.7" is how a socket for both families names an IPv4 peer; the others may have
 // sockets for IPv4 only.
@@ -73,7 +73,7 @@ std::string newcomer_objection(const Member& m, const TokenId& id, const AdmitCo
   const ClusterKey& key = *c.keys.find(id);
   if (m.admitted_by != key.admitter || !verify_admission(m, c.cluster.cluster))
     return "the new node does not hold the key";
-  // A node with a lasting key runs already, and nobody is there to choose another name.
+  // A node with a permanent key runs already, and nobody is there to choose another name.
   if (key.is_invitation() && !m.ephemeral)
     if (std::string taken = name_objection(m.name, c.members); !taken.empty()) return taken;
   const auto joined = std::ranges::count(c.members, MemberState::joined, &Member::state);
@@ -107,7 +107,7 @@ Result<Token> new_token(const Key32& seed, const AdmitContext& c) {
   if (const std::size_t open = c.keys.open_keys(c.members, c.now).size(); open >= limits::open_keys)
     return fail(Error::Code::full,
                 fmt::format("{} keys and invitations are open; see: syncline key list", open));
-  return Token{c.cluster.cluster, door_key(c.cluster.psk), seed};
+  return Token{c.cluster.cluster, derive_join_key(c.cluster.psk), seed};
 }
 
 Admission rejection(std::string reason) {
@@ -141,8 +141,8 @@ Result<Token> issue_invitation(const Key32& seed, std::uint64_t ttl_ms,
   if (!token) return token;
   token->expires.ms = context.now.ms + ttl_ms;
   std::vector<std::string>& addresses = token->addresses = context.members.front().addresses;
-  addresses.resize(std::min(addresses.size(), limits::addresses - kOtherDoors));
-  for (const Member& other : others.first(std::min(others.size(), kOtherDoors)))
+  addresses.resize(std::min(addresses.size(), limits::addresses - kOtherInviters));
+  for (const Member& other : others.first(std::min(others.size(), kOtherInviters)))
     if (!other.addresses.empty()) addresses.push_back(other.addresses.front());
   if (addresses.empty()) return fail(Error::Code::refused, "no member has an address");
   return token;
@@ -196,7 +196,8 @@ Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token
   if (!reply.refusal.empty())
     return fail(Error::Code::refused, "the inviter refused: " + printable(reply.refusal));
   if (reply.cluster != token.cluster) return bad_answer("it belongs to another cluster");
-  if (reply.hash_key.is_zero() || door_key(reply.psk) != token.door) return bad_answer("no keys");
+  if (reply.hash_key.is_zero() || derive_join_key(reply.psk) != token.join_key)
+    return bad_answer("no keys");
   if (reply.you.node != self.node || reply.you.link_key != self.link_key ||
       reply.you.name != self.name)
     return bad_answer("it admitted a different node");
@@ -214,29 +215,31 @@ Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token
   return members;
 }
 
-std::optional<Knock> make_knock(const std::optional<Token>& held, const AdmitContext& context) {
+std::optional<JoinAttempt> make_join_attempt(const std::optional<Token>& held,
+                                             const AdmitContext& context) {
   const Member& self = context.members.front();
   const ClusterKey* key = context.keys.find(held ? key_of(*held).admitter : voucher_of(self));
   if (!key) return std::nullopt;
-  return Knock{key->id(), key->secret,
-               encode_join_request({kProtocolVersion, held ? with_admission(self, *held) : self})};
+  return JoinAttempt{
+      key->id(), key->secret,
+      encode_join_request({kProtocolVersion, held ? with_admission(self, *held) : self})};
 }
 
-Result<Member> accept_knock(const JoinReply& reply, const Knock& knock,
-                            const AdmitContext& context) {
+Result<Member> accept_join_reply(const JoinReply& reply, const JoinAttempt& attempt,
+                                 const AdmitContext& context) {
   if (!reply.refusal.empty()) return fail(Error::Code::refused, printable(reply.refusal));
   if (reply.members.empty() || reply.members.front().state != MemberState::joined ||
       !verify(reply.members.front(), context.cluster.cluster))
     return fail(Error::Code::invalid, "its answer names no member of this cluster");
-  const Member& door = reply.members.front();
-  if (const Member* known = with_either_key(door, context.members)) {
-    if (known->node == door.node && known->state == MemberState::joined) return *known;
+  const Member& inviter = reply.members.front();
+  if (const Member* known = with_either_key(inviter, context.members)) {
+    if (known->node == inviter.node && known->state == MemberState::joined) return *known;
     return fail(Error::Code::refused, known->name + " is not a member any more");
   }
-  if (const std::string closed = key_objection(knock.id, context); !closed.empty())
+  if (const std::string closed = key_objection(attempt.id, context); !closed.empty())
     return fail(Error::Code::refused,
-                fmt::format("{} is no known member, and {}", door.name, closed));
-  return door;
+                fmt::format("{} is no known member, and {}", inviter.name, closed));
+  return inviter;
 }
 
 }  // namespace syncline

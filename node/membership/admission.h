@@ -4,7 +4,7 @@
 #include "node/membership/keyring.h"
 #include "protocol/member.h"
 
-// The decisions on both sides of a join link. See MEMBERSHIP.md, "Joining" and "Knocking".
+// The decisions on both sides of a join link. See MEMBERSHIP.md, "Joining" and "Discovery".
 namespace syncline {
 
 struct ClusterSecrets {
@@ -25,7 +25,7 @@ struct AdmitContext {
   WallTime now;
 };
 
-// Returns a token for a new lasting key with the random `seed`. Fails with Error::full, or with
+// Returns a token for a new permanent key with the random `seed`. Fails with Error::full, or with
 // Error::refused on a former member.
 Result<Token> issue_key(const Key32& seed, const AdmitContext& context);
 // Likewise for an invitation. It names this node's addresses, and one each of a few of `others`.
@@ -38,7 +38,7 @@ std::string key_objection(const TokenId& id, const AdmitContext& context);
 struct Admission {
   JoinReply reply;                 // to be sent, whether it admits or refuses
   std::optional<Member> admitted;  // a new member; store it before the reply is sent
-  NodeId knocker{};                // set if the caller is a running node, new or known
+  NodeId requester{};              // set if the caller is a running node, new or known
 };
 // Answers a JoinRequest. `link_key`, `token_id` and `address` come from
 // TransportHandler::join_opened. The host of `address` replaces wildcard hosts in the request. A
@@ -53,17 +53,19 @@ Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token
                                              const Member& self);
 
 // What a running node needs to ask at an address who is there.
-struct Knock {
+struct JoinAttempt {
   TokenId id{};
   Key32 secret;
   Bytes request;
 };
-// Knocks with the lasting key `held`. Without one, it uses the key that admitted this node, which
-// only members know. Returns nullopt if that key has not arrived yet.
-std::optional<Knock> make_knock(const std::optional<Token>& held, const AdmitContext& context);
+// Requests to join with the permanent key `held`. Without one, it uses the key that admitted this
+// node, which only members know. Returns nullopt if that key has not arrived yet.
+std::optional<JoinAttempt> make_join_attempt(const std::optional<Token>& held,
+                                             const AdmitContext& context);
 // Returns the member that has answered, which may be this node. A stranger is believed only while
-// the key of the knock is open: former members can answer knocks with the keys that they knew.
-Result<Member> accept_knock(const JoinReply& reply, const Knock& knock,
-                            const AdmitContext& context);
+// the key of the join request is open: former members can answer join requests with the keys that
+// they knew.
+Result<Member> accept_join_reply(const JoinReply& reply, const JoinAttempt& attempt,
+                                 const AdmitContext& context);
 
 }  // namespace syncline

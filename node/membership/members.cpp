@@ -39,7 +39,7 @@ std::string Members::name_of(const NodeId& node) const {
   if (const Member* m = find(node)) return m->name;
   const std::string name = replica_ ? replica_->name_of(node) : std::string();
   if (name.empty()) return to_hex(node).substr(0, 12);
-  // A forgotten member must not be taken for a lasting one.
+  // A forgotten member must not be taken for a persistent one.
   const bool is_taken = std::ranges::any_of(
       members_, [&](const Member& m) { return m.name == name && !m.ephemeral; });
   return is_taken ? fmt::format("{} ({:.8})", name, to_hex(node)) : name;

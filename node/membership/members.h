@@ -16,7 +16,8 @@ struct Listening {  // at the start, and whenever the addresses change
 struct Admitted {  // by this node, with an invitation; see admit()
   Member member;
 };
-struct Introduced {  // a running node that a knock has found, on either side; it writes its record
+// A running node that a join request has found, on either side; it writes its record.
+struct Introduced {
   Member member;
 };
 struct AddKey {  // a key that this node has issued, or has in its key file
@@ -35,13 +36,13 @@ struct Disowned {  // a peer's authenticated claim that this node is no member a
 struct Discovered {                    // after each successful lookup of all names in `discover`
   std::vector<std::string> addresses;  // IP:PORT each
 };
-struct HandOver {};  // this ephemeral node is about to stop; drain it afterwards
-struct Begin {};     // an administrator says that this node's copy is the truth
+struct HandOver {};   // this ephemeral node is about to stop; drain it afterwards
+struct Bootstrap {};  // an administrator says that this node's copy is the truth
 // MembersChanged is the replica's effect. A Tick is due whenever peers may have acknowledged more,
 // and at least once a second. LinkUp and LinkDown go to the replica as well.
 using MemberEvent =
     std::variant<MembersChanged, Tick, Listening, Admitted, Introduced, AddKey, RevokeKey, Leave,
-                 Evict, Disowned, LinkUp, LinkDown, Discovered, HandOver, Begin>;
+                 Evict, Disowned, LinkUp, LinkDown, Discovered, HandOver, Bootstrap>;
 
 struct KeepMembers {  // for MemberOptions at the next start, even if the index is lost
   std::vector<Member> members;
@@ -136,7 +137,7 @@ class Members {
   void forget_deleted();
   void tidy_records(const std::map<std::string, Bytes>& notes, Now now);
   // In members_rivals.cpp.
-  void on(const Begin&, Now now);
+  void on(const Bootstrap&, Now now);
   void note_rival(const NodeId& node);
 
   const MemberOptions options_;

@@ -60,7 +60,7 @@ bool Members::is_record_deleted(const NodeId& node) const {
   return entry && entry->live && entry->live->content.kind == Kind::deleted;
 }
 
-// Any member can delete a record. That removes no lasting member, and none that is linked.
+// Any member can delete a record. That removes no persistent member, and none that is linked.
 void Members::forget_deleted() {
   for (const Member& m : members_) {
     const bool may_go = m.ephemeral || m.state != MemberState::joined;

@@ -26,10 +26,10 @@ bool Members::gives_way() const {
   return rivals_.size() > 1 || *rivals_.begin() < options_.self;
 }
 
-void Members::on(const Begin&, Now now) {
+void Members::on(const Bootstrap&, Now now) {
   for (const NodeId& rival : std::exchange(rivals_, {}))
     index_->put_meta(dismissal_key(rival), "1");
-  replica_->begin(now);
+  replica_->bootstrap(now);
   effects_.emplace_back(Tick{});
 }
 

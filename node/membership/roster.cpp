@@ -64,7 +64,7 @@ std::size_t Roster::update(std::span<const MemberRecord> records,
   return unknown.size() - unproven_.size();
 }
 
-// A closed key still vouches for its members: whether it admits was decided at the door.
+// A closed key still vouches for its members: whether it admits was decided when they joined.
 void Roster::add_admitted(const Records& unknown, const Keyring& keys) {
   for (const auto& [node, record] : unknown) {
     const Member& member = record->member;
@@ -114,7 +114,7 @@ std::vector<Member> Roster::members() const {
   return all;
 }
 
-// A member can make keys and founders that bear no trace of it, and may hold any lasting key. So
+// A member can make keys and founders that bear no trace of it, and may hold any permanent key. So
 // only those are cleared whom invitations connect with this node's first inviter, avoiding `node`.
 std::vector<Member> Roster::admitted_by(const NodeId& node, const Keyring& keys) const {
   std::map<NodeId, NodeId> inviter_of;

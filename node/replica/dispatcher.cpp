@@ -207,7 +207,7 @@ void Replica::Dispatcher::tick() {
   histories.tick(gossip.clock.problem().empty());
   deliver_notes();
   waits.tick();
-  if (drain.tick()) health.become_complete("handed over by a member that goes");
+  if (drain.tick()) health.become_fully_synced("handed over by a member that goes");
   health.tick(drain.phase());
 }
 

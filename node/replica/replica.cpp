@@ -42,7 +42,7 @@ void Replica::set_history(FolderId folder, const HistoryPolicy& policy, Now now)
   core::FolderHistory* history = at(now).histories.find(folder);
   if (!history) return;
   history->folder.ledger.conflicts.set_disposable(folder, policy.disposable);
-  if (std::exchange(history->store.policy, policy) != policy) history->brake.load();
+  if (std::exchange(history->store.policy, policy) != policy) history->guard.load();
 }
 void Replica::remove_folder(FolderId folder, Now now) { at(now).remove_folder(folder); }
 bool Replica::is_busy(FolderId folder) const { return core_->is_busy(folder); }
@@ -210,8 +210,8 @@ Status Replica::drain(Now now, bool for_good) { return at(now).drain.start(for_g
 void Replica::resume(Now now) { at(now).drain.resume(); }
 DrainView Replica::drain_view() const { return core_->drain.view(); }
 
-void Replica::begin(Now now) {
-  if (!at(now).gossip.peers.has_source()) core_->health.become_complete("by `syncline begin`");
+void Replica::bootstrap(Now now) {
+  if (!at(now).gossip.peers.has_source()) core_->health.become_fully_synced("by `syncline begin`");
 }
 const Standing& Replica::standing() const { return core_->gossip.announcer.standing; }
 

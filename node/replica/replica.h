@@ -143,8 +143,8 @@ class Replica {
   void resume(Now now);
   DrainView drain_view() const;
 
-  // Makes this node complete with what it has. Does nothing while it can fill from a peer.
-  void begin(Now now);
+  // Makes this node fully synced with what it has. Does nothing while it can fill from a peer.
+  void bootstrap(Now now);
   const Standing& standing() const;
 
   const Readiness& readiness() const;  // as of the last step

@@ -46,8 +46,9 @@ void add_node_metrics(Families& out, const StatusReply& s) {
   add("syncline_state", kGauge, "Always 1; the label says in which state the node is.", 1,
       {{"state", std::string(state_name(s.state))}});
   add("syncline_complete_copies", kGauge, "Linked servers with a complete copy, this one included.",
-      s.complete_copies);
-  add("syncline_lasting_copies", kGauge, "Those of them that are not ephemeral.", s.lasting_copies);
+      s.fully_synced_copies);
+  add("syncline_lasting_copies", kGauge, "Those of them that are not ephemeral.",
+      s.persistent_copies);
   add("syncline_absent_members", kGauge, "Ephemeral members that vanished within the last day.",
       s.absent.size());
   add("syncline_uptime_seconds", kGauge, "Since this process started.", s.uptime_seconds);

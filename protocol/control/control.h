@@ -270,10 +270,11 @@ struct ResumeRequest {
   using Reply = ReadyReply;
   bool operator==(const ResumeRequest&) const = default;
 };
-// Makes the node complete with what its folders hold, unless it can fill from a complete member.
-struct BeginRequest {
+// Makes the node fully synced with what its folders hold, unless it can fill from a fully synced
+// member.
+struct BootstrapRequest {
   using Reply = ReadyReply;
-  bool operator==(const BeginRequest&) const = default;
+  bool operator==(const BootstrapRequest&) const = default;
 };
 
 // A folder on this node. Its name is the same on all members, but each chooses its own path.
@@ -323,13 +324,15 @@ struct FolderResumeRequest {
   bool operator==(const FolderResumeRequest&) const = default;
 };
 
-using ControlRequest = std::variant<
-    StatusRequest, ConfigRequest, ReadyRequest, MembersRequest, InviteRequest, ConflictsRequest,
-    ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest, RevertRequest,
-    DrainRequest, ResumeRequest, LeaveRequest, EvictRequest, AddressRequest, VerifyRequest,
-    FolderAddRequest, FolderRemoveRequest, FolderPauseRequest, FolderResumeRequest, HistoryRequest,
-    RewindRequest, PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
-    DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BeginRequest, ExplainRequest>;
+using ControlRequest =
+    std::variant<StatusRequest, ConfigRequest, ReadyRequest, MembersRequest, InviteRequest,
+                 ConflictsRequest, ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest,
+                 WaitRequest, RevertRequest, DrainRequest, ResumeRequest, LeaveRequest,
+                 EvictRequest, AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
+                 FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
+                 PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
+                 DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest,
+                 ExplainRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,

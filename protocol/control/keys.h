@@ -12,7 +12,7 @@ struct KeyStatus {
   std::string id;              // key_name()
   std::string kind;            // key, invitation
   std::string state;           // open, revoked, expired, used
-  WallTime expires;            // 0 for a lasting key
+  WallTime expires;            // 0 for a permanent key
   std::string issuer;          // of an invitation: a member's name
   std::uint64_t admitted = 0;  // current members
   bool operator==(const KeyStatus&) const = default;
@@ -21,7 +21,7 @@ struct KeysReply {
   std::vector<KeyStatus> keys;  // at most limits::listed_keys
   bool operator==(const KeysReply&) const = default;
 };
-// Lists all lasting keys, and the invitations that are open.
+// Lists all permanent keys, and the invitations that are open.
 struct KeysRequest {
   using Reply = KeysReply;
   bool operator==(const KeysRequest&) const = default;
@@ -38,7 +38,7 @@ struct KeyReply {
   std::string key;  // secret: never log it
   bool operator==(const KeyReply&) const = default;
 };
-// Makes a further lasting key. Fails with Error::full if limits::open_keys are open.
+// Makes a further permanent key. Fails with Error::full if limits::open_keys are open.
 struct KeyIssueRequest {
   using Reply = KeyReply;
   bool operator==(const KeyIssueRequest&) const = default;

@@ -9,7 +9,7 @@ namespace syncline {
 struct SettingEntry {
   // Where the value comes from: this server's config.toml, the farm's setting for all folders, or
   // the farm's setting for this folder.
-  enum class Source : std::uint8_t { server, farm, folder };
+  enum class Source : std::uint8_t { server, cluster, folder };
   std::string key, value;
   std::string folder;  // empty for a key that is not set by folder
   Source source = Source::server;

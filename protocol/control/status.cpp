@@ -37,10 +37,10 @@ std::string summary_of(const StatusReply& s) {
       "{} of {} ready, {}, {}", ready, counted(s.peers.size() + 1, "server"), behind,
       s.totals.conflicts == 0 ? "no conflicts" : counted(s.totals.conflicts, "conflict"));
   if (problems > 0) line += ", " + counted(problems, "problem");
-  // In a farm of lasting servers that are complete, "ready" has said it all.
+  // In a cluster of persistent servers that are fully synced, "ready" has said it all.
   if (s.ephemeral || !s.absent.empty() || std::ranges::count(s.peers, true, &PeerStatus::ephemeral))
-    line += fmt::format("; {} complete {}, {} lasting", s.complete_copies,
-                        s.complete_copies == 1 ? "copy" : "copies", s.lasting_copies);
+    line += fmt::format("; {} complete {}, {} lasting", s.fully_synced_copies,
+                        s.fully_synced_copies == 1 ? "copy" : "copies", s.persistent_copies);
   if (!s.absent.empty()) line += fmt::format(", {} absent", s.absent.size());
   return line;
 }

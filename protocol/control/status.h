@@ -59,8 +59,9 @@ struct PeerStatus {
   std::vector<ProblemStatus> problems{};  // the first kMaxProblems
   DiskRoom disk{};
   bool ephemeral = false;
-  bool complete = false;  // it is linked, has a complete copy that works, and is not leaving
-  WallTime now{};         // its clock at the moment of StatusReply::now; unknown without a link
+  // It is linked, has a fully synced copy that works, and is not leaving.
+  bool fully_synced = false;
+  WallTime now{};  // its clock at the moment of StatusReply::now; unknown without a link
 
   std::optional<std::uint64_t> lacks() const { return behind ? *behind + pending : behind; }
   bool operator==(const PeerStatus&) const = default;
@@ -193,15 +194,15 @@ struct StatusReply {
   std::string summary{};  // see summary_of()
   std::string address{};  // the first one that peers dial
   Progress progress{};
-  std::vector<MinuteStatus> minutes{};       // of the last hour, ascending, without the idle ones
-  std::uint64_t median_us = 0;               // of all those minutes together
-  DiskRoom disk{};                           // of the folder with the least free space
-  std::optional<UploadTotals> uploads{};     // only for /metrics: not part of the JSON
-  bool ephemeral = false, complete = false;  // as in PeerStatus
+  std::vector<MinuteStatus> minutes{};    // of the last hour, ascending, without the idle ones
+  std::uint64_t median_us = 0;            // of all those minutes together
+  DiskRoom disk{};                        // of the folder with the least free space
+  std::optional<UploadTotals> uploads{};  // only for /metrics: not part of the JSON
+  bool ephemeral = false, fully_synced = false;  // as in PeerStatus
   // Ephemeral members that have vanished without a hand-over. They are not among `peers`.
   std::vector<std::string> absent{};
-  std::uint64_t complete_copies = 0;  // on this node and its peers
-  std::uint64_t lasting_copies = 0;   // those of them that are not ephemeral
+  std::uint64_t fully_synced_copies = 0;  // on this node and its peers
+  std::uint64_t persistent_copies = 0;    // those of them that are not ephemeral
   BarrierStatus barriers{};
   bool operator==(const StatusReply&) const = default;
 };

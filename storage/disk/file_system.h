@@ -93,7 +93,7 @@ class FileSystem {
   // Returns the store's absolute path, or "" if it is the folder's own .syncline.
   virtual std::string store_path() const { return {}; }
   // Restores the store if a program has removed, renamed or opened it.
-  virtual Status mend_store() { return {}; }
+  virtual Status fix_store() { return {}; }
   // Tries what this disk can keep, where the platform alone does not tell (disk_probe.h). Fails
   // with Error::refused if a folder cannot be synced here. Call it before other threads use this
   // object.

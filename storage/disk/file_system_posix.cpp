@@ -44,7 +44,7 @@ class PosixFileSystem : public FileSystem {
     return paths_.open_store(root_path_, in_home);
   }
   std::string store_path() const override { return paths_.store_path(); }
-  Status mend_store() override { return paths_.mend_store(); }
+  Status fix_store() override { return paths_.fix_store(); }
   Status probe() override;
   DiskTraits traits() const override {
     return {.time_grain_ns = time_grain_ns_,

@@ -22,7 +22,7 @@ class WindowsFileSystem final : public FileSystem {
       : paths_(std::move(paths)), root_(std::move(root)), volume_(std::move(volume)) {}
 
   Status open_store(const std::string&) override;
-  Status mend_store() override;
+  Status fix_store() override;
   DiskTraits traits() const override { return kWindowsDisk; }
   Status check_spelling(std::string_view path) override { return paths_->check_spelling(path); }
   Result<FileStat> stat(std::string_view path) override {
@@ -129,7 +129,7 @@ Status WindowsFileSystem::open_store(const std::string&) {
   return {};
 }
 
-Status WindowsFileSystem::mend_store() {
+Status WindowsFileSystem::fix_store() {
   if (pinned_store_ && !stat(kOwnDirectory)) return make_directory(kOwnDirectory, 0700);
   return {};
 }

@@ -56,7 +56,7 @@ Status Resolver::open_store(const std::string& root_path, const std::string& in_
   root_path_ = root_path;
   store_in_home_ = in_home;
   private_directories_.clear();
-  return mend_store();
+  return fix_store();
 }
 
 std::string Resolver::store_path() const {
@@ -64,9 +64,9 @@ std::string Resolver::store_path() const {
   return store_ ? store_->path() : "";
 }
 
-Status Resolver::mend_store() {
+Status Resolver::fix_store() {
   if (root_path_.empty()) return {};
-  return store().and_then(&Store::mend).and_then([this] {
+  return store().and_then(&Store::fix).and_then([this] {
     return private_directory(kOwnDirectory).map([](const auto&) {});
   });
 }

@@ -42,7 +42,7 @@ class Resolver {
   // See FileSystem.
   Status open_store(const std::string& root_path, const std::string& in_home);
   std::string store_path() const;
-  Status mend_store();
+  Status fix_store();
   // True if `inode` is that of a store inside the folder.
   bool is_inner_store(ino_t inode) const { return inode != 0 && inode == inner_store_; }
 

@@ -217,7 +217,7 @@ Result<Store> Store::open(int root, const std::string& root_path, const std::str
 
 bool Store::is_removed() const { return status_at(fd()).st_nlink == 0; }
 
-Status Store::mend() const {
+Status Store::fix() const {
   if (const Status taken = take_back(outer_.get(), parent_.get(), name_); !taken) return taken;
   sign_store(outer_.get());
   const ino_t inode = status_at(outer_.get()).st_ino;

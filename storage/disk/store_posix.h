@@ -28,7 +28,7 @@ class Store {
   bool is_inside() const { return path_.empty(); }
   bool is_removed() const;
   // Gives the directory its name and its rights back, if a program has changed them.
-  Status mend() const;
+  Status fix() const;
 
  private:
   Store(Fd parent, std::string name, Fd outer, Fd directory, std::string path);

@@ -137,7 +137,7 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
 }
 
 Status write_marker(FileSystem& fs, const Folder::Identity& identity, std::int64_t mtime_ns) {
-  if (const Status mended = fs.mend_store(); !mended) return mended;
+  if (const Status fixed = fs.fix_store(); !fixed) return fixed;
   if (fs.store_path().empty()) {
     const std::string unfinished = fmt::format("{}/marker.new", kOwnDirectory);
     (void)fs.remove_file(names::kSeal);

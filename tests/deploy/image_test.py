@@ -61,7 +61,7 @@ class Image(PodmanTest):
 
     def test_a_container_hands_over_and_may_start_again(self):
         key = self.new_key(self.directory / "farm")
-        lasting = self.start(self.create(key, "--env=SYNCLINE_EPHEMERAL=false",
+        persistent = self.start(self.create(key, "--env=SYNCLINE_EPHEMERAL=false",
                                          "--env=SYNCLINE_BEGIN=true"))
         name = self.create(key)
         for start in ("first", "second"):
@@ -70,7 +70,7 @@ class Image(PodmanTest):
             upload(node, start)
             podman("stop", "--time=60", name)
             self.assertEqual("0\n", podman("wait", name), node.report())
-            self.assertEqual(start, (lasting.folder / start).read_text())
+            self.assertEqual(start, (persistent.folder / start).read_text())
 
     def one_round(self, number):
         """Returns the seconds until all three are ready, and have a file of each."""

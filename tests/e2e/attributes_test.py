@@ -263,7 +263,7 @@ class BootScripts(e2e_case.ClusterTest):
     """Boot scripts and Kubernetes' fsGroup change every owner and mode at each start."""
 
     links_can_be_cut = True
-    MEND = "chown -R www-data: *; chmod -R g+w *"
+    FIX = "chown -R www-data: *; chmod -R g+w *"
 
     def setUp(self):
         needs.root()
@@ -293,14 +293,14 @@ class BootScripts(e2e_case.ClusterTest):
     def test_a_server_that_was_down_undoes_nothing(self):
         self.c.stop()
         self.work()
-        shell(self.MEND, self.c.folder)
+        shell(self.FIX, self.c.folder)
         self.c.start()
         self.expect_the_work(0o644)
 
     def test_a_server_that_was_cut_off_undoes_nothing_and_closes_an_edit(self):
         self.farm.isolate(self.c)
         self.work()
-        shell(f"{self.MEND}; chmod 600 edited", self.c.folder)
+        shell(f"{self.FIX}; chmod 600 edited", self.c.folder)
         for path in tree.snapshot(self.c.folder):
             self.c.command("wait", path, "--nodes", "1")
         self.farm.reunite(self.c)
@@ -310,7 +310,7 @@ class BootScripts(e2e_case.ClusterTest):
         shell("umask 022; for d in $(seq 10); do mkdir $d; for f in $(seq 30); do echo $f > $d/$f; "
               "done; done", self.a.folder)
         self.wait_equal()
-        scripts = [subprocess.Popen(["sh", "-ec", self.MEND], cwd=n.folder) for n in self.farm.nodes]
+        scripts = [subprocess.Popen(["sh", "-ec", self.FIX], cwd=n.folder) for n in self.farm.nodes]
         self.assertEqual([0, 0, 0], [script.wait() for script in scripts])
         paths = [node.folder / path for node in self.farm.nodes for path in tree.snapshot(node.folder)]
         for node in self.farm.nodes:

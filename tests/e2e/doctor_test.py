@@ -1,4 +1,4 @@
-"""`syncline doctor` finds each planted fault, and what it says to type mends it."""
+"""`syncline doctor` finds each planted fault, and what it says to type fixes it."""
 import json
 import os
 import pathlib
@@ -140,7 +140,7 @@ class Machine(DoctorTest):
         def line(before=self.nginx("nobody"), options="--json"):
             return self.findings(self.shell(self.node, before, options), "site's user")
 
-        def mend(finding):
+        def fix(finding):
             subprocess.run(["sh", "-ec", "PATH=$PATH:/usr/sbin; " + finding.split(" -> ")[1]], check=True)
 
         outside.mkdir()
@@ -148,7 +148,7 @@ class Machine(DoctorTest):
         self.assertRegex(line(":"), "^note .* belongs to root.*--user NAME")
         self.assertRegex(line(":", "--json --user daemon"), "^bad daemon cannot write")
         self.assertRegex(finding := line(), f"^bad nobody cannot write to {folder} ")
-        mend(finding)
+        fix(finding)
         self.assertEqual((f"ok nobody can write to {folder}", 0), (line(), outside.stat().st_uid))
         self.assertRegex(line(self.nginx("daemon")), "^note no worker .* which nobody owns -> [^>]*--user NAME$")
 
@@ -156,7 +156,7 @@ class Machine(DoctorTest):
         shutil.chown(folder / "2026", "nobody")
         self.assertIn(r"/2026/$(id)\x0a\x1b[2J -> ", finding := line())
         self.assertNotIn("2026", finding.split(" -> ")[1])
-        mend(finding)
+        fix(finding)
         folder.parent.chmod(0o700)
         self.assertRegex(line(), f"^bad nobody cannot enter {folder.parent} -> setfacl")
         subprocess.run(["setfacl", "-m", "u:nobody:x", folder.parent], check=True)

@@ -22,12 +22,12 @@ LOSER, WINNER, DELETED = "by web1\n", "by web2, later\n", "deleted by mistake\n"
 
 
 def write_key(path):
-    """Writes a lasting key whose secrets are all one letter. See MEMBERSHIP.md, "Token"."""
+    """Writes a permanent key whose secrets are all one letter. See MEMBERSHIP.md, "Token"."""
     cluster, seed, hash_key, psk = b"c" * 16, b"s" * 32, b"h" * 32, b"p" * 32
-    door = ctypes.create_string_buffer(32)
+    join_key = ctypes.create_string_buffer(32)
     ctypes.CDLL(ctypes.util.find_library("sodium")).crypto_scalarmult_base(
-        door, hashlib.blake2b(b"syncline door", key=psk, digest_size=32).digest())
-    body = b"\2" + cluster + door.raw + seed + bytes(8) + hash_key + psk + b"\7uploads"
+        join_key, hashlib.blake2b(b"syncline door", key=psk, digest_size=32).digest())
+    body = b"\2" + cluster + join_key.raw + seed + bytes(8) + hash_key + psk + b"\7uploads"
     body += hashlib.blake2b(body, digest_size=16).digest()[:4]
     path.write_bytes(b"syncline-" + base64.urlsafe_b64encode(body).rstrip(b"="))
     return path

@@ -291,10 +291,10 @@ class HistoryTest(e2e_case.ClusterTest):
         chmod(one, 0o640)
         self.damage(one, files)
         chmod(two, 0o664)
-        self.write(two, {"f0": "mended"})
+        self.write(two, {"f0": "fixed"})
         output = two.command("reject", "--yes")
         self.assertRegex(output, "(?s)19 changed back.*still damaged: 1 .*f0: another server")
-        self.expect({**files, "f0": "mended", "barrier": "web3"})
+        self.expect({**files, "f0": "fixed", "barrier": "web3"})
 
     def test_a_verdict_is_about_one_alarm(self):
         one, two, three = self.farm.nodes

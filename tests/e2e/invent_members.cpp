@@ -13,7 +13,7 @@ int main(int argc, char** argv) {
   ReplicaDriver driver;  // signs the log, as the attacker can
   if (!driver.open(home, options)) return 1;
   const Token token{home.cluster.cluster, {}, home.identity.link.secret, WallTime{1}};
-  ClusterKey key = key_of(token);  // an invitation: only a door heeds its end
+  ClusterKey key = key_of(token);  // an invitation: only an inviter heeds its end
   sign(key, home.cluster.cluster, home.identity.signing);
   driver.replica().put_value(key_path(key.admitter), encode_key(key), current_time());
   for (int number = 1; number <= std::stoi(argv[2]); ++number) {

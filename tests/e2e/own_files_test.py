@@ -117,7 +117,7 @@ class OwnFiles(e2e_case.ClusterTest):
         self.assert_undisturbed()
         self.assert_history_is_kept_and_private()
 
-    def test_a_store_inside_mends_itself(self):
+    def test_a_store_inside_fixes_itself(self):
         self.begin(mount="folder")
         store = self.two.store()
         self.assertEqual(self.two.folder / ".syncline", store)

@@ -42,7 +42,7 @@ class UnsetOwners(e2e_case.ClusterTest):
                 return words in text if words else "2 of 2 servers ready" in text and "problem" not in text
             e2e_case.wait_until(is_so, lambda: node.cli("status").stdout, self.deadline(20))
 
-    def assert_mended(self, paths):
+    def assert_fixed(self, paths):
         def owners():
             return {(node.folder / path).owner() for node in self.farm.nodes for path in paths}
         e2e_case.wait_until(lambda: owners() == {"www-data"}, lambda: f"owners: {owners()}", self.deadline(30))
@@ -65,7 +65,7 @@ class UnsetOwners(e2e_case.ClusterTest):
         self.assertFalse(as_site("echo b > 2026/05/b.jpg", self.b.folder))
         for node in self.farm.nodes:
             self.restart(node)
-        self.assert_mended(["2026", "2026/05", "open", "2026/05/1", "2026/05/999"])
+        self.assert_fixed(["2026", "2026/05", "open", "2026/05/1", "2026/05/999"])
 
     def test_a_user_that_is_created_later(self):
         needs.mounts()
@@ -77,7 +77,7 @@ class UnsetOwners(e2e_case.ClusterTest):
                        shell=True, cwd=self.a.folder, check=True)
         self.wait_told("www-data cannot write to this directory and 1 more: that user does not exist")
         shutil.copyfile("/etc/passwd", passwd)
-        self.assert_mended(["2026", "2026/05", "2026/05/a.jpg"])
+        self.assert_fixed(["2026", "2026/05", "2026/05/a.jpg"])
 
 
 if __name__ == "__main__":

@@ -56,7 +56,7 @@ Seeds message_seeds() {
       Hello{kProtocolVersion, "web1", kNowMs, kSender, true, vector},
       Hello{5, "web1", kNowMs, kSender, true, vector},  // as 1.0 writes it
       Announce{kSender, true, vector},
-      VectorPage{VectorPage::Of::horizon, vector},
+      VectorPage{VectorPage::Of::gc_watermark, vector},
       Digest{old},
       AskVector{},
       Need{{{kSender, 1}}},

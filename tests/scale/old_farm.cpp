@@ -11,7 +11,7 @@
 namespace syncline::scale {
 namespace {
 
-constexpr std::size_t kLasting = 0;
+constexpr std::size_t kPersistent = 0;
 // Numbers for node_id().
 constexpr std::size_t kRelay = 10, kFirstNewcomer = 100, kFirstServer = 10'000;
 constexpr std::uint64_t kJoinMs = 600'000, kServerFileBytes = 16;
@@ -55,20 +55,20 @@ Entries OldFarm::log_of_server(std::size_t number) {
 
 Work OldFarm::replace_up_to(std::size_t total) {
   const NodeId relay = node_id(kRelay);
-  cluster_.cut_node(kLasting);
+  cluster_.cut_node(kPersistent);
   Hello hello;
   hello.wall_ms = cluster_.wall_ms();
-  cluster_.feed(kLasting, LinkUp{relay});
-  cluster_.feed(kLasting, Received{relay, encode(hello)});
+  cluster_.feed(kPersistent, LinkUp{relay});
+  cluster_.feed(kPersistent, Received{relay, encode(hello)});
   const Work before = work_so_far();
   for (; replaced_ < total; ++replaced_) {
-    cluster_.feed(kLasting, Received{relay, encode(log_of_server(replaced_))});
-    cluster_.forget_member(kLasting, node_id(kFirstServer + replaced_));
+    cluster_.feed(kPersistent, Received{relay, encode(log_of_server(replaced_))});
+    cluster_.forget_member(kPersistent, node_id(kFirstServer + replaced_));
     cluster_.run_ms(1);
   }
   const Work work = work_so_far() - before;
-  cluster_.feed(kLasting, LinkDown{relay});
-  if (cluster_.vector_entries(kLasting) < total) throw std::runtime_error("a log was refused");
+  cluster_.feed(kPersistent, LinkDown{relay});
+  if (cluster_.vector_entries(kPersistent) < total) throw std::runtime_error("a log was refused");
   return work;
 }
 

@@ -10,8 +10,8 @@ struct Work {
   double cpu_ms = 0;                                   // the only figure that differs between runs
 };
 
-// A farm with one lasting node, whose other servers are replaced again and again. The folder keeps
-// its size, so all growth of a cost comes from the farm's age.
+// A farm with one persistent node, whose other servers are replaced again and again. The folder
+// keeps its size, so all growth of a cost comes from the farm's age.
 class OldFarm {
  public:
   static constexpr std::size_t kFiles = 100;
@@ -19,8 +19,8 @@ class OldFarm {
   OldFarm();
 
   // Lets servers come and go until there have been `total`. Each writes its member record and
-  // overwrites a file; then the lasting node forgets it. Only their signed logs are simulated, as
-  // the lasting node receives them: a full join of each would take a square of the time.
+  // overwrites a file; then the persistent node forgets it. Only their signed logs are simulated,
+  // as the persistent node receives them: a full join of each would take a square of the time.
   Work replace_up_to(std::size_t total);
   // Starts two empty nodes at once, and runs until they are ready and have everything.
   Work join_two();

@@ -28,7 +28,7 @@ ElasticFarm::ElasticFarm(const Schedule& schedule, bool trace)
 // ---- the orchestrator
 
 ElasticServer& ElasticFarm::found(bool ephemeral) {
-  ElasticServer& first = *add({.ephemeral = ephemeral, .begins = true});
+  ElasticServer& first = *add({.ephemeral = ephemeral, .bootstraps = true});
   for (std::size_t i = 0; i < kOldestFiles; ++i) {
     const std::string path = oldest_.emplace_back(fmt::format("oldest{}", i));
     first.write(path, path);
@@ -110,7 +110,7 @@ void ElasticFarm::discover(std::size_t slot, std::size_t number) {
       found.addresses.push_back(other->address);
       is_alone = is_alone && !server.has_link(other->slot);
       if (other != &server && !server.has_link(other->slot) && are_together(server, *other))
-        server.knock_at(*other);
+        server.request_join_at(*other);
     }
     server.tell(found);
     network_.node_up(slot);  // dials again

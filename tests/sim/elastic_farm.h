@@ -17,7 +17,7 @@ class ElasticFarm : private Network::User {
 
   ElasticFarm(const Schedule& schedule, bool trace);
 
-  // Starts the first server, which begins, and gives it the site's oldest files.
+  // Starts the first server, which bootstraps, and gives it the site's oldest files.
   ElasticServer& found(bool ephemeral);
   // Starts a new ephemeral server. Returns null if all slots are taken.
   ElasticServer* add();

@@ -57,7 +57,7 @@ ReplicaOptions ElasticServer::replica_options() {
   options.random_seed = random_.next();
   options.folders[kFirstFolder] = {.history = kNoHistory};
   options.founder = false;
-  options.begins = role.begins;
+  options.bootstraps = role.bootstraps;
   options.ephemeral = role.ephemeral;
   return options;
 }
@@ -149,13 +149,13 @@ AdmitContext ElasticServer::context(const ClusterSecrets& secrets) const {
 }
 
 // As Discovery and Admissions of the daemon, without the handshake.
-void ElasticServer::knock_at(ElasticServer& door) {
+void ElasticServer::request_join_at(ElasticServer& inviter) {
   const ClusterSecrets secrets = shared_.secrets();
-  const Knock knock = make_knock(shared_.key, context(secrets)).value();
-  const Admission admission = admit(knock.request, members().all().front().link_key, knock.id,
-                                    address, door.context(secrets));
-  if (admission.admitted) door.tell(Introduced{*admission.admitted});
-  const auto met = accept_knock(admission.reply, knock, context(secrets));
+  const JoinAttempt attempt = make_join_attempt(shared_.key, context(secrets)).value();
+  const Admission admission = admit(attempt.request, members().all().front().link_key, attempt.id,
+                                    address, inviter.context(secrets));
+  if (admission.admitted) inviter.tell(Introduced{*admission.admitted});
+  const auto met = accept_join_reply(admission.reply, attempt, context(secrets));
   if (!met) return world_.violation("joins work", fmt::format("{}: {}", name, met.error().message));
   if (!members().find(met->node)) tell(Introduced{*met});
 }

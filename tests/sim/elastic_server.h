@@ -27,7 +27,7 @@ struct ElasticWorld {
 class ElasticServer {
  public:
   struct Role {
-    bool ephemeral = true, begins = false;
+    bool ephemeral = true, bootstraps = false;
   };
   enum class End : std::uint8_t { killed, handed_over, gave_up };
 
@@ -45,7 +45,7 @@ class ElasticServer {
   void received(std::size_t peer, Bytes message);
   void writable(std::size_t peer, Lane lane);
   bool has_link(std::size_t peer) const { return process_->links.contains(peer); }
-  void knock_at(ElasticServer& door);
+  void request_join_at(ElasticServer& inviter);
   void tell(const MemberEvent& event);
 
   void write(const std::string& path, std::string bytes);

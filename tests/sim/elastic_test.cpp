@@ -23,7 +23,7 @@ class ElasticTest : public testing::Test {
   ElasticFarm farm_{schedule_, false};
 };
 
-TEST_F(ElasticTest, TheLastingOneServesWithin15SecondsOfTenKills) {
+TEST_F(ElasticTest, ThePersistentOneServesWithin15SecondsOfTenKills) {
   ElasticServer& archive = farm_.found(false);
   for (int i = 0; i < 10; ++i) farm_.add();
   ASSERT_TRUE(all_become_ready());

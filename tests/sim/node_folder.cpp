@@ -15,10 +15,10 @@ FolderSettings Node::folder_settings() const {
   const Conditions& conditions = world_.conditions;
   HistoryPolicy history = kNoHistory;
   if (conditions.history != 0) history = {.days = 36'500};  // clocks jump by years
-  history.brake = static_cast<BrakeMode>(conditions.history * conditions.brake);
+  history.mass_change = static_cast<MassChangeMode>(conditions.history * conditions.mass_change);
   if (conditions.hostile != 0) {
     history.protect_after_seconds = kProtectAfterSeconds;
-    history.brake_files = 5;
+    history.mass_change_files = 5;
   }
   return {.mode = mode_, .history = history};
 }

@@ -200,7 +200,7 @@ class RewindDrill {
 
 void check_kept_versions(World& world, const std::vector<Node*>& members) {
   for (Node* node : members) {
-    // A full disk is below the floor, and a rotten file is kept as it is.
+    // A full disk is below the minimum free space, and a rotten file is kept as it is.
     if (has_step(world, Verb::full, node->number()) || has_step(world, Verb::rot, node->number()))
       continue;
     for (const ReplacedFile& file : world.replaced) {

@@ -125,8 +125,8 @@ struct Conditions {
   std::uint64_t rewinds = 0;    // rounds of damage and rewind at the end
   // The node whose application is hostile, counted from 1. Only a Siege judges such a schedule.
   std::uint64_t hostile = 0;
-  std::uint64_t disk_bytes = 0;  // 0: endless. Applications may write beyond it
-  std::uint64_t brake = 1;       // a BrakeMode
+  std::uint64_t disk_bytes = 0;   // 0: endless. Applications may write beyond it
+  std::uint64_t mass_change = 1;  // a MassChangeMode
   // Bit n set: node n runs the next release. It is downgraded at its second start, updated again at
   // its third, and so on.
   std::uint64_t next_release = 0;

@@ -17,7 +17,7 @@ class SiegeMaker {
     c.history = 1;
     c.hostile = hostile_ + 1;
     c.disk_bytes = kDiskBytes;
-    c.brake = random_.below(3);
+    c.mass_change = random_.below(3);
     c.sync_ms = random_.between(1, 4'000);
     if (random_.chance(500)) c.job_us_max = random_.between(1, 100'000);
     if (random_.chance(500)) c.watch_us_max = random_.between(1, 500'000);

@@ -159,7 +159,7 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "rewinds") return &w.rewinds;
   if (name == "hostile") return &w.hostile;
   if (name == "disk_bytes") return &w.disk_bytes;
-  if (name == "brake") return &w.brake;
+  if (name == "mass_change") return &w.mass_change;
   if (name == "owners") return &w.owners;
   if (name == "windows") return &w.windows;
   if (name == "receive_only") return &w.receive_only;
@@ -235,7 +235,7 @@ std::string to_text(const Schedule& schedule) {
         "no_leases",      "no_exchange",    "late_nodes",    "next_release",     "one_near",
         "faultless",      "owners",         "windows",       "receive_only",     "send_only",
         "modes_end",      "history",        "rewinds",       "hostile",          "disk_bytes",
-        "brake",          "many_logs"}) {
+        "mass_change",    "many_logs"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

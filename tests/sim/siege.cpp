@@ -134,9 +134,9 @@ void Siege::check_way_back() {
   ++world_.stats.rewinds;
   run_for(5 * kSecondUs);
   check_rule();
-  // BrakeMode::hold lets the removal of the attacker's own names wait for a verdict, too.
+  // MassChangeMode::hold lets the removal of the attacker's own names wait for a verdict, too.
   for (const MassChange& alarm : node.replica().history_summary(1).alarms) {
-    if (static_cast<BrakeMode>(world_.conditions.brake) != BrakeMode::hold) break;
+    if (static_cast<MassChangeMode>(world_.conditions.mass_change) != MassChangeMode::hold) break;
     if (const Status done = node.replica().approve(1, alarm.writer, node.now()); !done)
       world_.violation(kWayBack, done.error().message);
     node.feed(Tick{});

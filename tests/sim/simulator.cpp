@@ -390,7 +390,7 @@ bool Simulator::converge(std::uint64_t begin) {
 }
 
 // Runs `verify` on all nodes until it finds no more damage.
-void Simulator::mend_rot() {
+void Simulator::fix_rot() {
   for (unsigned round = 0; round < kVerifyRounds; ++round) {
     const std::uint64_t damaged = world_.stats.damaged;
     const std::uint64_t begin = world_.queue.now_us();
@@ -419,7 +419,7 @@ void Simulator::heal_and_converge() {
   if (took > bound)
     world_.violation("liveness",
                      fmt::format("{} messages after healing, more than {}", took, bound));
-  if (!world_.rotten.empty()) mend_rot();
+  if (!world_.rotten.empty()) fix_rot();
 }
 
 // Checks that rescanning unchanged trees causes no new version and no traffic but gossip.

@@ -46,7 +46,7 @@ class Simulator : private Network::User {
   std::vector<Node*> members() const;  // Without departed nodes.
   void heal();
   bool converge(std::uint64_t begin);  // Returns false on a timeout, counted from `begin`.
-  void mend_rot();
+  void fix_rot();
   void heal_and_converge();
   void check_quiescence();
   std::vector<NodeView> views();

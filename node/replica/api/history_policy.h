@@ -4,24 +4,25 @@
 namespace syncline {
 
 // What a node does about another node's mass change.
-enum class BrakeMode : std::uint8_t { off, alarm, hold };
+enum class MassChangeMode : std::uint8_t { off, alarm, hold };
 
 // How much of a folder's past a node keeps, and what it takes for a mass change.
 struct HistoryPolicy {
   std::uint64_t days = 7;               // 0 turns the history off
   std::uint64_t max_disk_percent = 10;  // the quota
-  std::uint64_t min_free_percent = 5;   // the floor
+  std::uint64_t min_free_percent = 5;   // the minimum free space
   std::uint64_t max_versions = 2'000'000;
-  std::uint64_t protect_after_seconds = 600;  // what has been live so long stays for all its days
-  BrakeMode brake = BrakeMode::alarm;
+  // What has been live so long stays for the whole retention.
+  std::uint64_t protect_after_seconds = 600;
+  MassChangeMode mass_change = MassChangeMode::alarm;
   // A mass change destroys at least so many files, and this share of the folder's bytes.
-  std::uint64_t brake_files = 200, brake_percent = 30;
+  std::uint64_t mass_change_files = 200, mass_change_percent = 30;
   // The files are worth little, like sessions. The loser of a conflict is dropped, and a scan that
   // misses most of the files does not stop the folder.
   bool disposable = false;
   bool operator==(const HistoryPolicy&) const = default;
 };
 
-inline constexpr HistoryPolicy kNoHistory{.days = 0, .brake = BrakeMode::off};
+inline constexpr HistoryPolicy kNoHistory{.days = 0, .mass_change = MassChangeMode::off};
 
 }  // namespace syncline

@@ -21,7 +21,7 @@ struct GossipLimits {
   // Which peers are told at once that another node's version has arrived here.
   std::size_t all_up_to = 8;  // with up to this many links: all peers
   std::size_t factor = 2;     // with more: the peers at distance 1, factor, factor², ... by id
-  // Work on up to this many logs is done at once, and messages list them. See Pace and Claims.
+  // Work on up to this many logs is done at once, and messages list them. See Throttle and Claims.
   std::size_t few_logs = 64;
   std::size_t actors = limits::actors;  // lower only in tests
 };
@@ -38,9 +38,9 @@ struct ReplicaOptions {
   std::map<FolderId, FolderSettings> folders{};
   std::vector<NodeId> members{};  // known before their records arrive
   std::uint64_t random_seed = 0;  // for jitter and the choice among peers
-  bool founder = true;            // made by `init`, so its folder was complete from the start
-  bool begins = false;            // becomes complete by itself if it meets no complete member
-  bool ephemeral = false;         // its disk ends with it
+  bool founder = true;            // made by `init`, so its folder was fully synced from the start
+  bool bootstraps = false;  // becomes fully synced by itself if it meets no fully synced member
+  bool ephemeral = false;   // its disk ends with it
   ReadyLimits limits{};
   GossipLimits gossip{};
   std::size_t whole_from_paths = 128;  // a renamed directory with this many paths moves as a whole

@@ -4,14 +4,14 @@
 
 namespace syncline::core {
 
-// Keeps the floor free of the changes that have caused an alarm, and lets the history give way to
-// all others. A deletion needs no room, and neither does a rename.
+// Protects the minimum free space from the changes that have caused an alarm, and lets the history
+// give way to all others. A deletion needs no room, and neither does a rename.
 bool DiskSpace::find_room(const std::string& path, const Content& content) {
   constexpr std::size_t kNamesSearched = 4;
   Room& room = history_.room;
   const Footprint need = Footprint::of_file(content.size);
   if (content.kind == Kind::deleted || content.kind == Kind::directory ||
-      room.take_above_floor(need))
+      room.take_above_min_free(need))
     return true;
   const PathEntry entry = folder_.get(path);
   const auto is_leaving = [&](const std::string& source) {
@@ -24,7 +24,7 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
     return true;
   if (!folder_.policy.may_wait_for_room(entry)) {
     // A disk that is full already is probed, and says so.
-    if (room.take_below_floor(need, history_.table.totals().kept) || shortage_) return true;
+    if (room.take_below_min_free(need, history_.table.totals().kept) || shortage_) return true;
   } else if (room.is_measured()) {
     room.hold(need);
     folder_.paths.hold(path, Held::unapplied);

@@ -9,21 +9,21 @@ Footprint Room::quota() const {
   return disk_ ? disk_->total.percent(policy_.max_disk_percent) : Footprint{UINT64_MAX, UINT64_MAX};
 }
 
-bool Room::fits_above_floor(const Footprint& need) const {
-  return disk_ ? (floor() + need).fits(free_) : policy_.days == 0;  // then it is never measured
+bool Room::fits_above_min_free(const Footprint& need) const {
+  return disk_ ? (min_free() + need).fits(free_) : policy_.days == 0;  // then it is never measured
 }
 
-bool Room::take_above_floor(const Footprint& need) {
-  if (!fits_above_floor(need)) return false;
+bool Room::take_above_min_free(const Footprint& need) {
+  if (!fits_above_min_free(need)) return false;
   free_ -= need;
   return true;
 }
 
 // A margin is left for the site's own writes, as long as waiting can help. Each fruitless wait lets
 // one file try its luck, and the disk has the last word.
-bool Room::take_below_floor(const Footprint& need, const Footprint& history) {
+bool Room::take_below_min_free(const Footprint& need, const Footprint& history) {
   if (!disk_) return true;
-  const Footprint usable = free_ - floor().least(measured_free()) / 2;
+  const Footprint usable = free_ - min_free().least(measured_free()) / 2;
   const Footprint coming = env_.now.mono_ms < dropped_until_ms_ ? dropped_ : Footprint{};
   const bool may_help = !history.empty() && need.fits(measured_free() + history);
   if (may_help) asked_ = asked_.most(need);
@@ -39,9 +39,9 @@ void Room::on_measured(const DiskUsage& disk, const Footprint& unwritten,
   is_news_ = true;
   free_ = disk.free - unwritten;
   const Footprint asked = std::exchange(asked_, {});
-  const bool may_help = is_holding() && (floor() + *least_held_).fits(free_ + history);
-  deficit_ = floor() + asked.most(may_help ? *least_held_ : Footprint{}) - free_;
-  urgent_deficit_ = floor() / 2 + asked - free_;
+  const bool may_help = is_holding() && (min_free() + *least_held_).fits(free_ + history);
+  deficit_ = min_free() + asked.most(may_help ? *least_held_ : Footprint{}) - free_;
+  urgent_deficit_ = min_free() / 2 + asked - free_;
 }
 
 void Room::on_dropped(const Footprint& dropped) {

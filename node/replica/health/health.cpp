@@ -5,8 +5,8 @@
 namespace syncline::core {
 
 constexpr std::string_view kWasReadyKey = "been ready";
-constexpr std::string_view kMetCompleteKey = "met complete";
-constexpr std::uint64_t kBeginMs = 10'000;  // see ReplicaOptions::begins
+constexpr std::string_view kMetFullySyncedKey = "met complete";
+constexpr std::uint64_t kBootstrapMs = 10'000;  // see ReplicaOptions::bootstraps
 // A member that is not linked does not wait for this node. So it gets this long to link.
 constexpr std::uint64_t kSearchMs = 3'000;
 constexpr std::uint64_t kRepeatOfferMs = 10'000;
@@ -20,28 +20,30 @@ Health::Health(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees)
       trees_(trees),
       lag_(env, gossip, trees),
       has_caught_up_once_(!env.load(kWasReadyKey).empty()),
-      has_met_complete_(!env.load(kMetCompleteKey).empty()) {
-  gossip.announcer.standing.complete = has_caught_up_once_ || env.options.founder;
+      has_met_fully_synced_(!env.load(kMetFullySyncedKey).empty()) {
+  gossip.announcer.standing.fully_synced = has_caught_up_once_ || env.options.founder;
 }
 
-void Health::become_complete(std::string_view how) {
+void Health::become_fully_synced(std::string_view how) {
   if (std::exchange(has_caught_up_once_, true)) return;
   env_.save(kWasReadyKey, "1");
-  if (!std::exchange(gossip_.announcer.standing.complete, true))
+  if (!std::exchange(gossip_.announcer.standing.fully_synced, true))
     env_.info(fmt::format("this node has a complete copy now, {}", how));
 }
 
-// A node that has seen a complete member knows that it is not the first, even if that member dies.
-void Health::begin_if_first() {
-  if (gossip_.announcer.standing.complete || has_met_complete_) return;
-  has_met_complete_ = gossip_.peers.any([](const Peer& peer) { return peer.standing.complete; });
-  if (has_met_complete_) return env_.save(kMetCompleteKey, "1");
-  if (env_.options.begins && env_.now.mono_ms >= env_.started_ms + kBeginMs)
-    become_complete("because it may begin and has met no complete member");
+// A node that has seen a fully synced member knows that it is not the first, even if that member
+// dies.
+void Health::bootstrap_if_first() {
+  if (gossip_.announcer.standing.fully_synced || has_met_fully_synced_) return;
+  has_met_fully_synced_ =
+      gossip_.peers.any([](const Peer& peer) { return peer.standing.fully_synced; });
+  if (has_met_fully_synced_) return env_.save(kMetFullySyncedKey, "1");
+  if (env_.options.bootstraps && env_.now.mono_ms >= env_.started_ms + kBootstrapMs)
+    become_fully_synced("because it may begin and has met no complete member");
 }
 
 void Health::on_source(Peer& peer) {
-  if (gossip_.announcer.standing.complete) return;
+  if (gossip_.announcer.standing.fully_synced) return;
   peer.catch_up_goal = peer.vector;
   for (auto& [id, tree] : trees_) tree.search_again();
   lag_.measure_soon();
@@ -50,7 +52,7 @@ void Health::on_source(Peer& peer) {
 void Health::tick(DrainView::Phase drain) {
   const bool was_ready = ready_, was_fit = gossip_.announcer.fit;
   lag_.tick(ready_);
-  begin_if_first();
+  bootstrap_if_first();
   bool fit = judge_fitness(drain);
   if (was_fit && !fit && lag_.is_stale()) {
     lag_.measure(ready_);
@@ -117,7 +119,7 @@ std::optional<Health::Verdict> Health::find_isolation() {
   const bool may_find_more = !peers.all_members_linked() || (linked == 1 && members_.has_others());
   if (now_ms < env_.started_ms + kSearchMs && may_find_more)
     return Verdict{State::starting, kSearching};
-  if (!gossip_.announcer.standing.complete && !peers.has_source())
+  if (!gossip_.announcer.standing.fully_synced && !peers.has_source())
     return Verdict{State::starting,
                    "it has no complete copy yet, and no member with one is linked; if there is "
                    "none, restore the folder or leave it empty, and run `syncline begin`"};
@@ -249,8 +251,8 @@ void Health::confirm() {
   ready_ = offers_.empty() && lag_.has_caught_up() && !peers.is_catching_up();
   // While its source was away, a filling node has listed all that it lacks as stuck.
   const auto may_get_more = [](const Tree& t) { return t.folder().problems.may_find_source(); };
-  if (ready_ && !gossip_.announcer.standing.complete) ready_ = !any_tree(trees_, may_get_more);
-  if (ready_) return become_complete("like the member that it has caught up with");
+  if (ready_ && !gossip_.announcer.standing.fully_synced) ready_ = !any_tree(trees_, may_get_more);
+  if (ready_) return become_fully_synced("like the member that it has caught up with");
   readiness_.state = State::catching_up;
   readiness_.reason = offers_.empty() ? "fetching the last changes" : "telling the other members";
 }

@@ -11,8 +11,9 @@ namespace syncline::core {
 // confirmed that its waits count on this node, and what those waits passed before is here. So a
 // file that `wait` has confirmed is on every ready node.
 //
-// Only a *complete* node is ready. A new node becomes complete when it first becomes ready, and
-// that needs a complete peer to catch up with. So an empty folder is never taken for the truth.
+// Only a *fully synced* node is ready. A new node becomes fully synced when it first becomes ready,
+// and that needs a fully synced peer to catch up with. So an empty folder is never taken for the
+// truth.
 //
 // Lag ends fitness only if the other members are better for the readers. A burst puts all its
 // receivers behind, and the writer alone could not take their readers.
@@ -27,7 +28,7 @@ class Health {
   // Call when a linked peer has become a source: see Standing.
   void on_source(Peer& peer);
   // `how` ends a line of the log.
-  void become_complete(std::string_view how);
+  void become_fully_synced(std::string_view how);
   void on_link_down(const NodeId& peer) { offers_.erase(peer); }
   // Returns false if the answer is no confirmation of fitness.
   bool take_confirmation(Peer& peer, const LookupAnswer& answer);
@@ -51,7 +52,7 @@ class Health {
   bool are_others_better() const;
   void tell_lag();
   void tell_standing();
-  void begin_if_first();
+  void bootstrap_if_first();
   void set_fit(bool fit);
   void offer(Peer& peer);
   void confirm();
@@ -64,8 +65,8 @@ class Health {
   Readiness readiness_{.reason = "first scan under way"};
   std::map<NodeId, Offer> offers_;
   bool ready_ = false;
-  bool has_caught_up_once_;  // with this index; or it has begun
-  bool has_met_complete_;    // with this index, and while it was not complete itself
+  bool has_caught_up_once_;    // with this index; or it has begun
+  bool has_met_fully_synced_;  // with this index, and while it was not fully synced itself
   Standing told_standing_;
   std::uint64_t search_until_ms_ = 0;  // for all members, after the majority is back
 };

@@ -38,7 +38,7 @@ bool LagMeter::has_pending_goal() const {
 void LagMeter::measure_missing() {
   std::size_t leads = 0;
   for (const auto& [node, peer] : gossip_.peers) leads += peer.leads.size();
-  if (!pace_.allows(env_, leads)) return;
+  if (!throttle_.allows(env_, leads)) return;
   const VersionVector& own = env_.index.vector();
   VersionVector missing;
   for (const auto& [node, peer] : gossip_.peers) {

@@ -43,7 +43,7 @@ class LagMeter {
   std::uint64_t due_ms_ = 0;
   bool stale_ = false, caught_up_ = false;
   std::map<FolderId, Sample> samples_;
-  Pace pace_;  // of measure_missing()
+  Throttle throttle_;  // of measure_missing()
   std::uint64_t missing_ = 0;
   VersionVector watermark_;  // what was missing at watermark_ms_, and still is
   std::uint64_t watermark_ms_ = 0;

@@ -62,8 +62,9 @@ std::optional<MassChange> DamageMeter::judge(const HistoryPolicy& policy,
     sum.folder_bytes = std::max(sum.folder_bytes, slot.folder_bytes);
   }
   const bool is_much =
-      sum.files >= policy.brake_files || (sum.files > 1 && sum.bytes > quota.bytes / 2);
-  if (!is_much || sum.bytes < sum.folder_bytes / 100 * policy.brake_percent) return std::nullopt;
+      sum.files >= policy.mass_change_files || (sum.files > 1 && sum.bytes > quota.bytes / 2);
+  if (!is_much || sum.bytes < sum.folder_bytes / 100 * policy.mass_change_percent)
+    return std::nullopt;
   // Everyday changes before the burst are no part of it. They are few, or they are small.
   const auto most_of = [](std::uint64_t all) { return all - all / 3; };
   return MassChange{

@@ -14,7 +14,7 @@ void FolderHistory::deliver(const Note& note) {
   if (const auto* changed = std::get_if<ConflictChanged>(&note.body))
     on_conflict(changed->conflict);
   const auto* arrived = std::get_if<VersionArrived>(&note.body);
-  if (arrived && arrived->kind == Kind::file) brake.on_announced(note.path);
+  if (arrived && arrived->kind == Kind::file) guard.on_announced(note.path);
 }
 
 HistoryRow FolderHistory::row_of(const Record& version, const Record& successor) const {
@@ -72,7 +72,7 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
     HistoryRow row = row_of(*version, successor);
     row.is_protected = !store.ages.is_recent(*version);
     row.is_overruled = successor.cause == Cause::restore;
-    brake.on_replaced(row, successor, note.folder_bytes);
+    guard.on_replaced(row, successor, note.folder_bytes);
     // A conflict can arrive before its winner. The loser then has a row, but stays live for longer.
     if (HistoryRow known = row; record(known) && known != row) {
       row.has_bytes = known.has_bytes;

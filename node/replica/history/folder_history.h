@@ -1,5 +1,5 @@
 #pragma once
-#include "node/replica/history/brake.h"
+#include "node/replica/history/mass_change_guard.h"
 #include "node/replica/history/purges.h"
 #include "node/replica/tree/tree.h"
 
@@ -17,7 +17,7 @@ class FolderHistory {
   Purges purges;
   AlarmBook book{folder.env, folder.ledger, folder.id};
   Retention retention{folder, store, book};
-  Brake brake{folder, store, book, retention};
+  MassChangeGuard guard{folder, store, book, retention};
 
   // Takes a note of this folder, before the tree does.
   void deliver(const Note& note);

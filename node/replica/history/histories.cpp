@@ -136,7 +136,7 @@ void Histories::tick(bool trusts_clock) {
   resume();
   for (auto& [id, history] : folders_) {
     history.purges.tick(peers_);
-    history.brake.tick();
+    history.guard.tick();
     if (trusts_clock) history.retention.tick();
   }
   for (auto& [id, run] : runs_) run.tick();
@@ -146,7 +146,7 @@ void Histories::tick(bool trusts_clock) {
 std::uint64_t Histories::next_tick_ms() const {
   std::uint64_t due = kNever;
   for (const auto& [id, history] : folders_) {
-    due = std::min({due, history.purges.next_tick_ms(), history.brake.next_tick_ms(),
+    due = std::min({due, history.purges.next_tick_ms(), history.guard.next_tick_ms(),
                     trusts_clock_ ? history.retention.next_tick_ms() : kNever});
   }
   for (const auto& [id, run] : runs_) due = std::min(due, run.next_tick_ms());

@@ -65,11 +65,11 @@ Retention::Rank Retention::rank_of(const HistoryRow& row) const {
   return row.is_protected ? Rank::released : Rank::short_lived;
 }
 
-// A history that is much smaller than the floor is not what has filled the disk.
+// A history that is much smaller than the minimum free space is not what has filled the disk.
 Footprint Retention::allowance() const {
   const Room& room = store_.room;
-  return room.is_measured() && room.is_at_floor() ? room.quota().least(room.floor() / 2)
-                                                  : room.quota();
+  return room.is_measured() && room.is_at_min_free() ? room.quota().least(room.min_free() / 2)
+                                                     : room.quota();
 }
 
 // Under an alarm, its writer's uploads wait until the disk is measured. So that does not wait for

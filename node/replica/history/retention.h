@@ -8,10 +8,11 @@ namespace syncline::core {
 
 // The one place that drops past versions, a page of rows at a time. Its rule:
 //
-//   What had been live for long stays until its days are over, unless an administrator says so.
+//   What had been live for long stays until its retention ends, unless an administrator says so.
 //
-// All else goes when the history is over its quota, or the disk is below its floor, unless a
-// conflict or a restore needs it. Then the Brake may raise an alarm. Times are the wall clock's.
+// All else goes when the history is over its quota, or the disk is below its minimum free space,
+// unless a conflict or a restore needs it. Then the MassChangeGuard may raise an alarm. Times are
+// the wall clock's.
 class Retention {
  public:
   Retention(FolderScope& folder, HistoryStore& store, const AlarmBook& book);
@@ -24,7 +25,8 @@ class Retention {
 
   // True if the rule protects the row, and the row counts towards the quota.
   bool protects(const HistoryRow& row) const;
-  // What protected versions may take without an alarm. At the floor that is less than the quota.
+  // What protected versions may take without an alarm. At the minimum free space that is less than
+  // the quota.
   Footprint allowance() const;
   bool fits() const { return !has_too_many() && used().fits(allowance()); }
   // True if the history does not fit, and nothing more can go.

@@ -230,7 +230,7 @@ void Run::restore_choice() {
     version.record.content = {};
   const bool existed = version.record.content.kind != Kind::deleted;
   found_any_ = true;
-  // The rule has allowed this loss, and no second try would mend it. So it keeps no alarm open.
+  // The rule has allowed this loss, and no second try would fix it. So it keeps no alarm open.
   if (order.what == Action::reject && is_lost && existed &&
       version.until_ms < version.from_ms + history_.store.policy.protect_after_seconds * 1000)
     return spare(version.record, "it was short-lived, and no server has its bytes");

@@ -4,7 +4,7 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxBrakeValues = 16'384, kMaxVerdicts = 128;
+constexpr std::size_t kMaxAlarmValues = 16'384, kMaxVerdicts = 128;
 constexpr std::uint64_t kWarningMs = 24 * 3'600'000;
 constexpr unsigned kMass = 1, kOverQuota = 2, kHolds = 4;  // the flags of a report
 
@@ -20,7 +20,7 @@ void AlarmBook::load() {
   for (const auto& [kind, read] : {std::pair("/verdicts", &AlarmBook::read_verdicts),
                                    std::pair("/alarms", &AlarmBook::read_report)}) {
     for (const auto& [name, entry] :
-         env_.index.below(kClusterFolder, directory_ + kind, "", kMaxBrakeValues)) {
+         env_.index.below(kClusterFolder, directory_ + kind, "", kMaxAlarmValues)) {
       if (!exists(entry)) continue;
       Reader in(entry.live->content.target);
       (this->*read)(in, entry.live->hlc.ms() + limits::clock_ahead_ms);  // none names the future

@@ -17,7 +17,7 @@ Ledger::Ledger(Env& env, Index& index)
       guard(index, env.options),
       log(env, index, clock, guard),
       conflicts(env, index, log, members),
-      horizon(env),
+      gc_watermark(env),
       value_paths(index),
       env_(env),
       index_(index) {}
@@ -113,9 +113,9 @@ Bytes Ledger::value(const std::string& path) const {
 }
 
 // True for a change of attributes whose origin is older than all tombstones that this node keeps.
-static bool revises_old_version(const Record& record, const Horizon& horizon) {
+static bool revises_old_version(const Record& record, const GcWatermark& gc_watermark) {
   return record.revision && record.content.kind != Kind::deleted &&
-         record.cause != Cause::revival && horizon.has_outlived(record.revision->origin.dot);
+         record.cause != Cause::revival && gc_watermark.has_outlived(record.revision->origin.dot);
 }
 
 void Ledger::accept(Entries::Item item, const NodeId& sender) {
@@ -140,7 +140,7 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       record.content.kind == Kind::deleted
           ? exists(entry) && !record.context.covers(entry.live->dot)
           : has_tombstone(entry);
-  const bool revises_deleted_path = !entry.live && revises_old_version(record, horizon);
+  const bool revises_deleted_path = !entry.live && revises_old_version(record, gc_watermark);
   const auto loser = loser_with_attributes(entry, record);
   const Content replaced =
       entry.held == Held::unpublished && entry.live ? entry.live->content : Content{};
@@ -157,7 +157,8 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
   if (RULE(returning_node_undoes_loss, wins && record.cause == Cause::loss))
     undo_loss(record.folder, record.path);
   // On nodes that have collected the tombstone, the version has won.
-  if (unseen_version_meets_tombstone && has_tombstone(entry) && horizon.covers(entry.live->dot))
+  if (unseen_version_meets_tombstone && has_tombstone(entry) &&
+      gc_watermark.covers(entry.live->dot))
     repeat_deletion(*entry.live);
   VersionArrived arrival{record.content.kind, {record.dot, sender}};
   Payload& payload = arrival.payload;
@@ -266,7 +267,8 @@ void Ledger::prune_context(VersionVector& context) const {
   for (const Run& run : runs) context.raise(run.seen.actor, run.seen.seq);
 }
 
-// True if a version of this time may be as old as the horizon's. A member can claim any horizon.
+// True if a version of this time may be as old as the GC watermark's. A member can claim any GC
+// watermark.
 bool Ledger::is_old(Hlc time) const {
   return time.epoch() < clock.epoch() || time.ms() + kTombstoneMs < env_.now.wall_ms;
 }
@@ -277,7 +279,7 @@ void Ledger::collect(const Record& live) {
   const bool may_go = live.folder != kClusterFolder || is_within(live.path, "members") ||
                       is_within(live.path, "away");
   if (live.content.kind != Kind::deleted || !may_go || !is_old(live.hlc) ||
-      !horizon.held().covers(live.dot) || get(live.folder, live.path).disk ||
+      !gc_watermark.held().covers(live.dot) || get(live.folder, live.path).disk ||
       !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))
     return;
   index_.erase(live.folder, live.path);
@@ -285,7 +287,7 @@ void Ledger::collect(const Record& live) {
 
 void Ledger::delete_if_collected(const Record& version) {
   if (version.content.kind != Kind::deleted && version.folder != kClusterFolder &&
-      horizon.held().covers(version.dot) && version.hlc.epoch() <= clock.epoch() &&
+      gc_watermark.held().covers(version.dot) && version.hlc.epoch() <= clock.epoch() &&
       version.hlc.ms() + kTombstoneMs < env_.now.wall_ms && !get(version.folder, version.path).live)
     repeat_deletion(version);
 }
@@ -294,7 +296,8 @@ void Ledger::delete_if_collected(const Record& version) {
 void Ledger::repeat_deletion(Record version) {
   // A hostile peer could name versions that are still on their way, to keep them out of conflicts.
   if (version.content.kind != Kind::deleted) version.context = {};
-  if (revises_old_version(version, horizon)) version.context.raise(version.revision->origin.dot);
+  if (revises_old_version(version, gc_watermark))
+    version.context.raise(version.revision->origin.dot);
   Draft tombstone(version.folder, version.path);
   tombstone.follow(version);
   tombstone.record.cause = Cause::repeat;

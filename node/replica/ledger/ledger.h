@@ -3,7 +3,7 @@
 
 #include "node/replica/ledger/conflicts.h"
 #include "node/replica/ledger/draft.h"
-#include "node/replica/ledger/horizon.h"
+#include "node/replica/ledger/gc_watermark.h"
 #include "node/replica/ledger/transitions.h"
 #include "node/replica/ledger/value_paths.h"
 #include "storage/index/history_table.h"
@@ -24,7 +24,7 @@ class Ledger {
   LogGuard guard;
   OwnLog log;
   Conflicts conflicts;
-  Horizon horizon;
+  GcWatermark gc_watermark;
   ValuePaths value_paths;
 
   // The policy lives until remove_policy().

@@ -33,10 +33,11 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
     return Held::ignored;
   if (RULE(kept_directory_stays_kept, is_still_kept(path, entry))) return Held::kept;
   if (!entry.behind()) return Held::no;
-  if (entry.held == Held::unapplied && entry.live->cause == Cause::repeat && !braked.empty())
+  if (entry.held == Held::unapplied && entry.live->cause == Cause::repeat && !held_writers.empty())
     return Held::unapplied;
   if (entry.held == Held::unapplied && may_wait_for_room(entry)) return Held::unapplied;
-  if (is_braked(entry) || (!braked.empty() && is_below_held_file(path, Held::unapplied)))
+  if (is_by_held_writer(entry) ||
+      (!held_writers.empty() && is_below_held_file(path, Held::unapplied)))
     return Held::unapplied;
   if (RULE(held_file_holds_paths_below, receive_only() && index_.counts(folder_).unpublished > 0 &&
                                             is_below_held_file(path, Held::unpublished)))
@@ -54,11 +55,11 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   return restores ? Held::no : Held::unapplied;
 }
 
-// New files still arrive, so that uploads to the braked node keep working.
-bool Policy::is_braked(const PathEntry& entry) const {
-  return !braked.empty() && is_on_disk(entry) && entry.live->cause != Cause::restore &&
+// New files still arrive, so that uploads to the held node keep working.
+bool Policy::is_by_held_writer(const PathEntry& entry) const {
+  return !held_writers.empty() && is_on_disk(entry) && entry.live->cause != Cause::restore &&
          !same_data(entry.disk->state.content, entry.live->content) &&
-         braked.contains(members_.node_of(author_of(*entry.live).actor));
+         held_writers.contains(members_.node_of(author_of(*entry.live).actor));
 }
 
 // A directory is never held: others' uploads into it need its rights.

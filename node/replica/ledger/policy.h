@@ -16,8 +16,8 @@ class Policy {
   std::shared_ptr<const IgnoreRules> rules;  // null until they have been read
   bool awaits_scan = false;                  // the rules have changed, and no scan has used them
   DiskTraits traits;
-  std::set<NodeId> braked;    // whose changes may replace nothing on this disk
-  std::set<NodeId> crowding;  // whose changes get no room below the floor
+  std::set<NodeId> held_writers;  // whose changes may replace nothing on this disk
+  std::set<NodeId> crowding;      // whose changes get no room below the minimum free space
 
   bool receive_only() const;
   bool send_only() const;
@@ -30,7 +30,8 @@ class Policy {
 
   // Returns the hold that the entry should have.
   Held hold_for(const std::string& path, const PathEntry& entry) const;
-  // True if the live version needs room, and is held if the disk has none above its floor.
+  // True if the live version needs room, and is held if the disk has none above its minimum free
+  // space.
   bool may_wait_for_room(const PathEntry& entry) const;
   // True if a live path below `directory` needs it. An ignored path does not: its record stays live
   // when the application removes it.
@@ -41,7 +42,7 @@ class Policy {
   bool is_still_kept(const std::string& path, const PathEntry& entry) const;
 
  private:
-  bool is_braked(const PathEntry& entry) const;
+  bool is_by_held_writer(const PathEntry& entry) const;
   bool is_below_held_file(const std::string& path, Held held) const;
 
   const Index& index_;

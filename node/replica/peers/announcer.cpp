@@ -49,7 +49,7 @@ void Announcer::greet(const Peer& peer) {
                   .ready = fit,
                   .vector = send_pages(peer, Of::vector, env_.index.vector()),
                   .epoch = ledger_.clock.epoch(),
-                  .horizon = send_pages(peer, Of::horizon, ledger_.horizon.held()),
+                  .gc_watermark = send_pages(peer, Of::gc_watermark, ledger_.gc_watermark.held()),
                   .snapshot = send_pages(peer, Of::snapshot, collector_.next_snapshot()),
                   .snapshot_due_ms = collector_.next_due_ms(),
                   .standing = standing});

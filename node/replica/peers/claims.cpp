@@ -127,7 +127,7 @@ void Claims::count(const VersionVector& positions) {
 }
 
 VersionVector Claims::tick() {
-  if (claims_.empty() || !pace_.allows(env_, size())) return {};
+  if (claims_.empty() || !throttle_.allows(env_, size())) return {};
   VersionVector positions = find_met();
   if (positions.empty()) positions = expire();
   count(positions);

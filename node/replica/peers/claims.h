@@ -58,7 +58,7 @@ class Claims {
   const Peers& peers_;
   std::map<ActorId, Claim> claims_;
   std::map<NodeId, Source> sources_;
-  Pace pace_;
+  Throttle throttle_;
 };
 
 }  // namespace syncline::core

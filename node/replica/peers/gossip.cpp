@@ -61,9 +61,9 @@ void Gossip::on(Peer& peer, const VectorPage& page) {
 bool Gossip::on(Peer& peer, Hello& hello) {
   auto pages = std::exchange(peer.pages, {});
   hello.vector.merge(pages[VectorPage::Of::vector]);
-  hello.horizon.merge(pages[VectorPage::Of::horizon]);
+  hello.gc_watermark.merge(pages[VectorPage::Of::gc_watermark]);
   hello.snapshot.merge(pages[VectorPage::Of::snapshot]);
-  ledger_.horizon.raise(hello.horizon);
+  ledger_.gc_watermark.raise(hello.gc_watermark);
   collector.adopt(hello.snapshot, hello.snapshot_due_ms);
   if (peer.greeted) {
     clock.on_hello(peer, hello, false);
@@ -151,8 +151,8 @@ bool Gossip::is_in_agreement() const {
 }
 
 void Gossip::tick() {
-  const bool horizon_rose = collector.tick();
-  if (clock.tick() || horizon_rose) {
+  const bool watermark_rose = collector.tick();
+  if (clock.tick() || watermark_rose) {
     for (const auto& [node, peer] : peers) announcer.greet(peer);
   }
   if (env_.now.mono_ms >= announcer.next_tick_ms() && is_in_agreement()) problems.clear("");

@@ -27,7 +27,7 @@ void LogReceiver::on_greeted(Peer& peer) {
 
 void LogReceiver::fill_gaps(Peer& peer, bool at_once) {
   Peer::Pull& pull = peer.pull;
-  if (!pull.pace.allows(env_, peer.leads.size())) return;
+  if (!pull.throttle.allows(env_, peer.leads.size())) return;
   std::erase_if(pull.asked, [&](const auto& asked) {
     return env_.now.mono_ms >= asked.second + kRequestTimeoutMs;
   });

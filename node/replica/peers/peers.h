@@ -4,8 +4,8 @@
 #include <map>
 #include <set>
 
-#include "node/replica/base/pace.h"
 #include "node/replica/base/problems.h"
+#include "node/replica/base/throttle.h"
 #include "node/replica/ledger/member_ids.h"
 #include "node/replica/peers/goal.h"
 
@@ -79,7 +79,7 @@ struct Peer {
     ActorId lost_pushes{};                     // the peer has dropped pushes of this actor
     std::map<ActorId, std::uint64_t> asked{};  // the unanswered requests, and their times
     std::deque<ActorId> waiting{};             // leads to ask for when answers have come
-    Pace pace{};                               // of the passes over the leads
+    Throttle throttle{};                       // of the passes over the leads
   } pull{};
 };
 
@@ -111,7 +111,7 @@ class Peers {
     return any([this](const Peer& peer) { return !has_caught_up_with(peer); });
   }
 
-  // True if this node can fill from a peer, and be complete afterwards.
+  // True if this node can fill from a peer, and be fully synced afterwards.
   bool has_source() const {
     return any([](const Peer& peer) { return peer.standing.is_source(); });
   }

@@ -6,7 +6,7 @@
 
 namespace syncline::core {
 
-// Repeats deletions for members that were restored from a backup older than the Horizon.
+// Repeats deletions for members that were restored from a backup older than the GC watermark.
 //
 // Such a member holds files whose tombstones are collected, and no log would tell it. So this node
 // reads the member's old logs, and deletes again what is gone here. The work survives a restart.
@@ -14,7 +14,7 @@ class StalePeers {
  public:
   StalePeers(Env& env, Ledger& ledger, const Peers& peers);
 
-  // Call when a peer has greeted, after taking over its horizon.
+  // Call when a peer has greeted, after taking over its GC watermark.
   void on_greeted(const Peer& peer);
   bool empty() const { return audits_.empty(); }
   // Call with verified Entries before they are merged, but only while this node lacks nothing that

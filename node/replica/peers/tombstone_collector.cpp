@@ -6,7 +6,7 @@ constexpr std::string_view kSnapshotsKey = "snapshots", kRunningKey = "running";
 constexpr std::uint64_t kRoundMs = 600'000;
 constexpr std::uint64_t kSnapshotDayMs = 24 * 3'600'000, kSnapshotMs = 5 * kSnapshotDayMs;
 constexpr std::size_t kMaxSnapshots = kTombstoneMs / kSnapshotMs + 2;
-constexpr std::uint64_t kSweepDelayMs = 60'000;  // the peers hear of the new horizon first
+constexpr std::uint64_t kSweepDelayMs = 60'000;  // the peers hear of the new GC watermark first
 constexpr std::uint64_t kSweepPauseMs = 500;
 
 TombstoneCollector::TombstoneCollector(Env& env, Ledger& ledger, const Peers& peers)
@@ -39,7 +39,7 @@ std::uint64_t TombstoneCollector::next_due_ms() const {
 void TombstoneCollector::adopt(const VersionVector& snapshot, std::uint64_t due_ms) {
   drop_covered();
   due_ms = std::min(due_ms, kTombstoneMs);
-  if (ledger_.horizon.covers(snapshot) || snapshot.size() > limits::actors ||
+  if (ledger_.gc_watermark.covers(snapshot) || snapshot.size() > limits::actors ||
       (!snapshots_.empty() && due_ms + kSnapshotDayMs > next_due_ms()))
     return;
   snapshots_.push_front({running_ms() + due_ms, snapshot});
@@ -48,7 +48,8 @@ void TombstoneCollector::adopt(const VersionVector& snapshot, std::uint64_t due_
 }
 
 void TombstoneCollector::drop_covered() {
-  for (; !snapshots_.empty() && ledger_.horizon.covers(next_snapshot()); snapshots_.pop_front())
+  for (; !snapshots_.empty() && ledger_.gc_watermark.covers(next_snapshot());
+       snapshots_.pop_front())
     snapshots_changed_ = true;
 }
 
@@ -63,7 +64,7 @@ bool TombstoneCollector::is_settled_everywhere(const VersionVector& vector) cons
 void TombstoneCollector::take_snapshot() {
   const std::uint64_t due_ms = running_ms() + kTombstoneMs;
   if (!snapshots_.empty() && due_ms < snapshots_.back().due_ms + kSnapshotMs) return;
-  VersionVector news = env_.index.vector().beyond(ledger_.horizon.held());
+  VersionVector news = env_.index.vector().beyond(ledger_.gc_watermark.held());
   if (news.empty()) return;
   snapshots_.push_back({due_ms, std::move(news)});
   if (snapshots_.size() > kMaxSnapshots) snapshots_.pop_front();
@@ -71,11 +72,11 @@ void TombstoneCollector::take_snapshot() {
 }
 
 // A peer's snapshot may name logs that were lost since, or that never existed.
-bool TombstoneCollector::raise_horizon() {
+bool TombstoneCollector::raise_gc_watermark() {
   if (snapshots_.empty() || next_due_ms() > 0) return false;
   const VersionVector held = next_snapshot().within(env_.index.vector());
   if (!is_settled_everywhere(held)) return false;
-  ledger_.horizon.raise(held);
+  ledger_.gc_watermark.raise(held);
   snapshots_.pop_front();
   snapshots_changed_ = true;
   return true;
@@ -83,21 +84,21 @@ bool TombstoneCollector::raise_horizon() {
 
 bool TombstoneCollector::tick() {
   if (!unswept_.empty() && env_.now.mono_ms >= next_slice_ms_) sweep_slice();
-  Horizon& horizon = ledger_.horizon;
-  horizon.update();
+  GcWatermark& gc_watermark = ledger_.gc_watermark;
+  gc_watermark.update();
   if (running_ms() < round_ms_ + kRoundMs) return false;
   round_ms_ = running_ms();
   drop_covered();
-  const bool raised = raise_horizon();
+  const bool raised = raise_gc_watermark();
   take_snapshot();
   save();
-  // A node also sweeps below a horizon that it has adopted, or newcomers would copy from it what
-  // the others have collected.
-  if (unswept_.empty() && swept_rises_ != horizon.rises() &&
-      is_settled_everywhere(horizon.held())) {
-    swept_rises_ = horizon.rises();
-    horizon.confirm();
-    for (const auto& [actor, seq] : horizon.held().entries()) unswept_.push_back({actor, seq});
+  // A node also sweeps below a GC watermark that it has adopted, or newcomers would copy from it
+  // what the others have collected.
+  if (unswept_.empty() && swept_rises_ != gc_watermark.rises() &&
+      is_settled_everywhere(gc_watermark.held())) {
+    swept_rises_ = gc_watermark.rises();
+    gc_watermark.confirm();
+    for (const auto& [actor, seq] : gc_watermark.held().entries()) unswept_.push_back({actor, seq});
     next_slice_ms_ = env_.now.mono_ms + kSweepDelayMs;
   }
   return raised;

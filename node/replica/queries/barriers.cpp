@@ -112,7 +112,7 @@ std::string Barriers::own_problem() const {
   const Readiness& readiness = health_.readiness();
   const bool is_in_touch =
       readiness.takes_readers() || readiness.state == State::drained ||
-      (readiness.state == State::catching_up && gossip_.announcer.standing.complete);
+      (readiness.state == State::catching_up && gossip_.announcer.standing.fully_synced);
   if (is_in_touch || !members_.may_be_latecomer()) return {};
   return "this server is not ready: " + readiness.reason;
 }

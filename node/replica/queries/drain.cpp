@@ -94,18 +94,18 @@ bool Drain::answer_requests() {
   const Standing& own = gossip_.announcer.standing;
   check_requests_ms_ = env_.now.mono_ms + kCheckRequestsMs;
   if (own.leaving || !ledger_.members.departure().empty()) return false;
-  bool has_complete_copy = false;
+  bool has_fully_synced_copy = false;
   std::erase_if(requests_, [&](const auto& entry) {
     if (!has_everything(entry.second)) return false;
     env_.send(entry.first, Lane::control, Settled{entry.second.message.id});
-    has_complete_copy |= gossip_.peers.find(entry.first)->standing.is_source();
+    has_fully_synced_copy |= gossip_.peers.find(entry.first)->standing.is_source();
     return true;
   });
-  return has_complete_copy && !own.complete;
+  return has_fully_synced_copy && !own.fully_synced;
 }
 
 bool Drain::tick() {
-  const bool became_complete = env_.now.mono_ms >= check_requests_ms_ && answer_requests();
+  const bool became_fully_synced = env_.now.mono_ms >= check_requests_ms_ && answer_requests();
   // What was written after the last answer would go with this node.
   if (phase_ == Phase::drained && gossip_.announcer.standing.leaving &&
       ledger_.log.last_seq() > asked_seq_ && ledger_.members.departure().empty()) {
@@ -113,7 +113,7 @@ bool Drain::tick() {
     asking_ = false;
   }
   ask_if_due();
-  return became_complete;
+  return became_fully_synced;
 }
 
 void Drain::ask_if_due() {

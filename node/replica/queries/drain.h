@@ -22,7 +22,8 @@ class Drain {
   void on(const Peer& peer, const Settled& answer);
   void on_link_up(Peer& peer);
   void on_link_down(const NodeId& peer);
-  // Returns true if this node, not complete so far, has found that it has all of a complete peer.
+  // Returns true if this node, not fully synced so far, has found that it has all of a fully synced
+  // peer.
   bool tick();
   std::uint64_t next_tick_ms() const;
 

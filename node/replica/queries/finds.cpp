@@ -66,8 +66,9 @@ void Finds::advance(Find& find, bool index_is_current) {
   const auto is_held = [&](const Dot& dot) { return env_.index.vector().covers(dot); };
   if (!find.waiting.empty() || !std::ranges::all_of(find.reported, is_held)) return;
   // Nodes that are still empty cannot know that a path does not exist.
-  const bool has_asked_complete = gossip_.announcer.standing.complete || gossip_.peers.has_source();
-  finish(find, find.silent.empty() && has_asked_complete ? State::nowhere : State::unavailable);
+  const bool has_asked_fully_synced =
+      gossip_.announcer.standing.fully_synced || gossip_.peers.has_source();
+  finish(find, find.silent.empty() && has_asked_fully_synced ? State::nowhere : State::unavailable);
 }
 
 void Finds::ask(Find& find, const NodeId& member) {

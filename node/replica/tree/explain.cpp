@@ -11,8 +11,9 @@ static PathReason reason_of_hold(const FolderScope& folder, const PathEntry& ent
   if (entry.held == Held::unpublished) return PathReason::receive_only;
   if (folder.policy.send_only()) return PathReason::send_only;
   if (folder.policy.may_wait_for_room(entry)) return PathReason::min_free_space;
-  return folder.policy.braked.empty() && folder.policy.receive_only() ? PathReason::receive_only
-                                                                      : PathReason::mass_change;
+  return folder.policy.held_writers.empty() && folder.policy.receive_only()
+             ? PathReason::receive_only
+             : PathReason::mass_change;
 }
 
 static PathReason reason_of_stuck(const Problems& problems, const std::string& path) {

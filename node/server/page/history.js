@@ -1,4 +1,4 @@
-// The past: events, the versions of a path, and the alarms of the brake.
+// The past: events, the versions of a path, and mass-change alarms.
 
 const LATEST_EVENTS = 6;
 const EVENT_MOODS = new Map([

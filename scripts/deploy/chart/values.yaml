@@ -22,7 +22,7 @@ probeTimeoutSeconds: 10
 # How long a new pod may take to get all files.
 fillSeconds: 3600
 
-# The lasting members. They keep the files while no other pod runs.
+# The persistent members. They keep the files while no other pod runs.
 archive:
   replicas: 1
   # Lets a new farm start with an empty folder. Turn it off once you have files: after the loss of

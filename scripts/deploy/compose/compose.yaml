@@ -10,7 +10,7 @@ x-member: &member
   SYNCLINE_DISCOVER: web,archive
 
 services:
-  # The lasting member. It keeps the files while no web server runs.
+  # The persistent member. It keeps the files while no web server runs.
   archive:
     <<: *confined
     image: localhost/syncline:latest

@@ -310,7 +310,7 @@ constexpr Planted kPlanted[] = {
     {"grace_skipped", Fault::grace_skipped, "no lost write", 50, without_leases},
     {"directory_emptied", Fault::directory_emptied, "no lost write", 200},
     {"half_written_published", Fault::half_written_published, "no mixed content", 100},
-    {"write_not_owed", Fault::write_not_owed, "convergence of trees", 20, mtime_put_back},
+    {"path_not_dirty", Fault::path_not_dirty, "convergence of trees", 20, mtime_put_back},
     {"base_not_compared", Fault::base_not_compared, "no mixed content", 1000, large_files},
 };
 

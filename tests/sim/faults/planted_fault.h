@@ -42,7 +42,7 @@ enum class Fault : std::uint8_t {
   log_is_enough,        // a barrier ends when the versions are known, not when they are on disk
   lost_chunk_forgiven,  // an uploader goes on although the server of its last chunk is gone
   // servers that come and go
-  empty_is_ready,              // a new node is ready without having met a complete one
+  empty_is_ready,              // a new node is ready without having met a fully synced one
   leavers_confirm_each_other,  // a node that goes for good answers a Settle
   own_copy_is_enough,          // a wait on an ephemeral node needs no second copy
   absent_still_count,          // a silent ephemeral member never stops counting
@@ -74,7 +74,7 @@ enum class Fault : std::uint8_t {
   grace_skipped,           // a replaced file is removed though somebody may still write to it
   directory_emptied,       // a remote directory deletion removes new local files
   half_written_published,  // a file is read while an application writes it
-  write_not_owed,          // a write is forgotten at its first look, even if that is dropped
+  path_not_dirty,          // a write is forgotten at its first look, even if that is dropped
   base_not_compared,       // a delta is applied without checking its base or result
 };
 

@@ -15,7 +15,7 @@ using ::testing::Not;
 Token some_token() {
   Token t;
   t.cluster.bytes.fill(1);
-  t.door.bytes.fill(2);
+  t.join_key.bytes.fill(2);
   t.seed.bytes.fill(0xfb);
   t.expires = {1'777'898'096'789};
   t.addresses = {"192.0.2.7:7440", "[2001:db8::7]:7440"};
@@ -33,7 +33,7 @@ TEST(Token, survives_the_paste) {
   EXPECT_EQ(*back, some_token());
 }
 
-TEST(Token, a_lasting_key_carries_the_secrets_and_members_do_not_learn_its_seed) {
+TEST(Token, a_permanent_key_carries_the_secrets_and_members_do_not_learn_its_seed) {
   const Token key = new_cluster_key("uploads");
   EXPECT_EQ(parse_token(token_text(key)).value(), key);
   const Bytes known = encode_key(key_of(key));

@@ -40,7 +40,7 @@ readinessProbe:
   periodSeconds: {{ .Values.probeSeconds }}
   timeoutSeconds: {{ .Values.probeTimeoutSeconds }}
   failureThreshold: 2
-{{- /* Only a node that does not answer is restarted. A restart would not mend a full disk. */}}
+{{- /* Only a node that does not answer is restarted. A restart would not fix a full disk. */}}
 livenessProbe:
   exec: {command: [syncline, status]}
   periodSeconds: 60

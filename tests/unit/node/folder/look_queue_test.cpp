@@ -207,9 +207,9 @@ TEST_F(LookQueueTest, ALookThatTheIndexLacksIsRepeatedOnceItsDirectoryIsWatched)
 
 // The disk's clock stands still, and the index trusts the file's timestamps. So only the watcher's
 // report tells of the write. The replica of this test drops every look.
-class OwedWriteTest : public LookQueueTest {
+class DirtyPathTest : public LookQueueTest {
  protected:
-  OwedWriteTest() {
+  DirtyPathTest() {
     look("d/f");
     believe(finish("d/f"));
     disk_->app_write("d/f", "other");
@@ -235,7 +235,7 @@ class OwedWriteTest : public LookQueueTest {
   }
 };
 
-TEST_F(OwedWriteTest, EveryLookReadsTheFileUntilTheIndexShowsIt) {
+TEST_F(DirtyPathTest, EveryLookReadsTheFileUntilTheIndexShowsIt) {
   hear_of_file(EventKind::closed_write, "d/f");
   EXPECT_TRUE(finds_write("d/f"));
   look("d/f");
@@ -244,7 +244,7 @@ TEST_F(OwedWriteTest, EveryLookReadsTheFileUntilTheIndexShowsIt) {
   EXPECT_TRUE(finds_write("d/f"));
 }
 
-TEST_F(OwedWriteTest, ALookThatWasRunningAtTheReportDoesNotKeepTheOldHash) {
+TEST_F(DirtyPathTest, ALookThatWasRunningAtTheReportDoesNotKeepTheOldHash) {
   told_.clear();
   chmod();
   hear_of_file(EventKind::closed_write, "d/f");
@@ -252,7 +252,7 @@ TEST_F(OwedWriteTest, ALookThatWasRunningAtTheReportDoesNotKeepTheOldHash) {
   EXPECT_FALSE(told_.contains("d/f"));
 }
 
-TEST_F(OwedWriteTest, TheWriteFollowsARenameOfItsDirectory) {
+TEST_F(DirtyPathTest, TheWriteFollowsARenameOfItsDirectory) {
   looks_.add_event({EventKind::closed_write, "d/f", "", false, false, {}});
   disk_->app_rename("d", "e");
   hear(EventKind::moved, "e", "d");
@@ -260,7 +260,7 @@ TEST_F(OwedWriteTest, TheWriteFollowsARenameOfItsDirectory) {
   EXPECT_TRUE(finds_write("e/f"));
 }
 
-TEST_F(OwedWriteTest, ASaveThatRacedWithAnApplyDoesNotTurnALaterTouchIntoAWrite) {
+TEST_F(DirtyPathTest, ASaveThatRacedWithAnApplyDoesNotTurnALaterTouchIntoAWrite) {
   looks_.own_changes().begin("d/f");
   hear_of_file(EventKind::closed_write, "d/f.tmp");
   look("d/f");
@@ -273,7 +273,7 @@ TEST_F(OwedWriteTest, ASaveThatRacedWithAnApplyDoesNotTurnALaterTouchIntoAWrite)
   EXPECT_FALSE(finish("d/f").written);
 }
 
-TEST_F(OwedWriteTest, AWriteThroughAHardLinkIsNoChangeOfAttributes) {
+TEST_F(DirtyPathTest, AWriteThroughAHardLinkIsNoChangeOfAttributes) {
   disk_->app_link("d/f", "link");
   chmod();
   EXPECT_EQ(finish("d/f").disk.content.hash, key_.hash("other"));

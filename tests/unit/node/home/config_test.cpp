@@ -51,7 +51,7 @@ TEST(Config, variables_replace_what_belongs_to_one_server) {
   expected.key_file = "/run/key";
   expected.folders["up"].mode = FolderMode::receive_only;
   expected.ephemeral = true;
-  expected.begin = true;
+  expected.bootstrap = true;
   expected.grace_s = 1;
   expected.hook.command = {"/bin/purge", "--all"};
   expected.hook.user = "www-data";
@@ -75,7 +75,8 @@ TEST(Config, each_folder_has_its_own_settings) {
   const auto c = parse(kLeast + std::string("days = 3\n[folders.media]\nbrake = \"hold\"\n"));
   ASSERT_TRUE(c) << c.error().message;
   EXPECT_EQ(c->folders.at("up").history, HistoryPolicy{.days = 3});
-  EXPECT_EQ(c->folders.at("media"), FolderSettings{.history = {.brake = BrakeMode::hold}});
+  EXPECT_EQ(c->folders.at("media"),
+            FolderSettings{.history = {.mass_change = MassChangeMode::hold}});
 }
 
 TEST(Config, adding_and_removing_a_folder_keeps_all_other_lines) {
@@ -106,7 +107,7 @@ TEST(Config, what_is_written_is_read_back) {
                           DurabilityMode::strict,
                           FolderMode::receive_only,
                           {Owners::number, false, true, false, true},
-                          {1, 2, 3, 4, 5, BrakeMode::hold, 6, 7}};
+                          {1, 2, 3, 4, 5, MassChangeMode::hold, 6, 7}};
   c.folders["later"] = {};
   c.bandwidth = {"20 MiB/s", {"08:00-18:00 5 MiB/s", "22:00-06:00 unlimited"}};
   c.balancer = {"0.0.0.0:7442", 86400};

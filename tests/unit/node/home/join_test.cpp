@@ -9,7 +9,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/messages.h"
-#include "tests/unit/node/membership/door.h"
+#include "tests/unit/node/membership/inviter.h"
 
 namespace syncline::join_cases {
 namespace {
@@ -58,7 +58,7 @@ class FakeTransport final : public Transport {
   Clock::time_point service(Clock::time_point at) override {
     if (target_ && !opened_) {
       opened_ = true;
-      handler_.join_opened(1, target_->door, target_->token_id, "192.0.2.1:7440");
+      handler_.join_opened(1, target_->join_key, target_->token_id, "192.0.2.1:7440");
     } else if (sent_) {
       const auto answer = answer_(options_, *target_, *std::exchange(sent_, std::nullopt));
       if (answer && answer->empty()) handler_.join_closed(1, "unknown token");
@@ -86,7 +86,7 @@ class JoinTest : public ::testing::Test {
     for (const char* folder : {"a", "b"}) fs::create_directory(root_ / folder);
     founder_ = *init_home(
         {(root_ / "home-a").string(), (root_ / "a").string(), "web1", "192.0.2.1:7440", ""});
-    door_ = {founder_.cluster, founder_.members, {{}, {}}, now()};
+    inviter_ = {founder_.cluster, founder_.members, {{}, {}}, now()};
     invite();
   }
   ~JoinTest() override { fs::remove_all(root_); }
@@ -94,14 +94,14 @@ class JoinTest : public ::testing::Test {
   SetupOptions options() const {
     return {(root_ / "home-b").string(), (root_ / "b").string(), "web2", "", ""};
   }
-  void invite() { token_ = token_text(door_.invite()); }
+  void invite() { token_ = token_text(inviter_.invite()); }
 
   // The inviter as the running node has it: the handshake would have checked the token's secret.
   std::optional<Bytes> inviter(const Transport::Options& o, const JoinTarget& target,
                                BytesView request) {
-    const ClusterKey* key = door_.keys.find(target.token_id);
+    const ClusterKey* key = inviter_.keys.find(target.token_id);
     if (!key || key->secret != target.token_secret) return Bytes{};
-    const Admission admission = door_.answer(request, o.keys.public_key, target.token_id);
+    const Admission admission = inviter_.answer(request, o.keys.public_key, target.token_id);
     admitted_ = admission.admitted;
     return encode_join_reply(admission.reply);
   }
@@ -123,7 +123,7 @@ class JoinTest : public ::testing::Test {
 
   fs::path root_;
   Home founder_;
-  Door door_;
+  Inviter inviter_;
   std::string token_;
   std::optional<Member> admitted_;
 };
@@ -164,7 +164,7 @@ TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
   };
   refused(join_cluster("nonsense", options(), none), "this is not a join token");
   refused(join_cluster(token_.substr(0, token_.size() - 5), options(), none), "damaged or cut off");
-  refused(join_cluster(token_text(door_.issue()), options(), none), "SYNCLINE_KEY_FILE");
+  refused(join_cluster(token_text(inviter_.issue()), options(), none), "SYNCLINE_KEY_FILE");
   auto old = *parse_token(token_);
   old.expires = {1000};
   refused(join_cluster(token_text(old), options(), none),
@@ -178,7 +178,7 @@ TEST_F(JoinTest, what_this_machine_can_refuse_does_not_use_the_token_up) {
   o = options();
   o.folder = (root_ / "a").string();  // the founder's own
   refused(join_cluster(token_, o, factory()), "already belongs to a cluster");
-  EXPECT_EQ(door_.members.size(), 1u);
+  EXPECT_EQ(inviter_.members.size(), 1u);
 }
 
 TEST_F(JoinTest, nobody_answers) {
@@ -191,7 +191,7 @@ TEST_F(JoinTest, a_refusal_is_passed_on) {
   SetupOptions o = options();
   o.name = "web1";
   refused(join_cluster(token_, o, factory()), "a member named web1 is known already");
-  EXPECT_EQ(door_.members.size(), 1u);
+  EXPECT_EQ(inviter_.members.size(), 1u);
 }
 
 TEST_F(JoinTest, a_port_that_cannot_be_bound_is_passed_on) {
@@ -211,7 +211,7 @@ TEST_F(JoinTest, an_answer_that_does_not_fit_is_refused) {
     const auto answer = [&](const auto& o, const auto& t,
                             BytesView request) -> std::optional<Bytes> {
       const Admission admission =
-          admit(request, o.keys.public_key, t.token_id, "198.51.100.9:1", door_.context());
+          admit(request, o.keys.public_key, t.token_id, "198.51.100.9:1", inviter_.context());
       JoinReply reply = admission.reply;
       spoil(reply);
       return encode_join_reply(reply);

@@ -51,7 +51,7 @@ class Node final : public TransportHandler {
     options.cluster.bytes.fill(1);
     options.cluster_psk = filled_key(2);
     options.keys = link_keys(seed);
-    options.door = link_keys(200);
+    options.join_keys = link_keys(200);
   }
   void start() {
     auto made = LinkTransport::create(options, tuning, *this);

@@ -11,7 +11,7 @@ class JoinLinkTest : public TransportTest {
  protected:
   JoinTarget target(std::uint8_t secret = 77) {
     JoinTarget out;
-    out.door = a_.options.door->public_key;
+    out.join_key = a_.options.join_keys->public_key;
     out.token_id = kToken;
     out.token_secret = filled_key(secret);
     out.addresses = {a_.address()};
@@ -60,7 +60,7 @@ TEST_F(JoinLinkTest, AnUnknownTokenIsRefused) {
 TEST_F(JoinLinkTest, AnInviterThatDoesNotAnswerIsNamed) {
   start({&a_, &b_});
   JoinTarget nobody = target();
-  nobody.door = a_.options.keys.public_key;
+  nobody.join_key = a_.options.keys.public_key;
   b_.transport->join(nobody);
   skip(seconds(11));
   EXPECT_THAT(b_.join_reason, HasSubstr("no answer from " + a_.address()));

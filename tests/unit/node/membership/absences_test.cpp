@@ -6,7 +6,7 @@
 namespace syncline::absences_cases {
 namespace {
 
-// Member 0 is this node, member 1 is lasting, and the others are ephemeral.
+// Member 0 is this node, member 1 is persistent, and the others are ephemeral.
 class AbsencesTest : public ::testing::Test {
  protected:
   AbsencesTest() { grow_to(4); }

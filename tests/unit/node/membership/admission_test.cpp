@@ -5,7 +5,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/messages.h"
-#include "tests/unit/node/membership/door.h"
+#include "tests/unit/node/membership/inviter.h"
 
 namespace syncline::admission_cases {
 namespace {
@@ -15,49 +15,50 @@ using ::testing::HasSubstr;
 class AdmitTest : public ::testing::Test {
  protected:
   AdmitTest() {
-    door_.members = {make_member(founder_, door_.cluster.cluster, "web1", {"192.0.2.1:7440"}, {})};
-    token_ = door_.invite();
+    inviter_.members = {
+        make_member(founder_, inviter_.cluster.cluster, "web1", {"192.0.2.1:7440"}, {})};
+    token_ = inviter_.invite();
   }
   JoinRequest request(const Identity& identity, const std::string& name = "web2") const {
     const Member self = make_member(identity, token_.cluster, name, {"0.0.0.0:7440"}, {});
     return {kProtocolVersion, with_admission(self, token_)};
   }
   Admission ask(const JoinRequest& r, const std::string& address = "198.51.100.9:1") {
-    return door_.answer(encode_join_request(r), r.member.link_key, key_of(token_).id(), address);
+    return inviter_.answer(encode_join_request(r), r.member.link_key, key_of(token_).id(), address);
   }
   std::string refusal(const JoinRequest& r) {
     const Admission a = ask(r);
     EXPECT_FALSE(a.admitted);
-    EXPECT_TRUE(a.reply.psk.is_zero() && a.knocker.is_zero());
+    EXPECT_TRUE(a.reply.psk.is_zero() && a.requester.is_zero());
     return a.reply.refusal;
   }
   // Returns a running node that has only the key `token_`.
-  Door node_with_key(const std::string& name) const {
-    Door node{door_.cluster, {request(make_identity(), name).member}};
+  Inviter node_with_key(const std::string& name) const {
+    Inviter node{inviter_.cluster, {request(make_identity(), name).member}};
     node.add(token_);
     return node;
   }
   // Returns whom `node` believes to have met.
-  Result<Member> knock(const Door& node, Door& at) const {
-    const Knock k = make_knock(token_, node.context()).value();
-    return accept_knock(at.answer(k.request, node.members[0].link_key, k.id).reply, k,
-                        node.context());
+  Result<Member> request_join(const Inviter& node, Inviter& at) const {
+    const JoinAttempt k = make_join_attempt(token_, node.context()).value();
+    return accept_join_reply(at.answer(k.request, node.members[0].link_key, k.id).reply, k,
+                             node.context());
   }
 
   void fill(std::size_t members) {
-    while (door_.members.size() < members) {
-      Member m = door_.members[0];
-      const std::size_t i = door_.members.size();
+    while (inviter_.members.size() < members) {
+      Member m = inviter_.members[0];
+      const std::size_t i = inviter_.members.size();
       m.node.bytes[0] = static_cast<std::uint8_t>(i);
       m.node.bytes[1] = static_cast<std::uint8_t>(i >> 8);
       m.link_key = Key32::from(m.node.view());
       m.name = "n" + std::to_string(i);
-      door_.members.push_back(m);
+      inviter_.members.push_back(m);
     }
   }
 
   const Identity founder_ = make_identity();
-  Door door_{make_cluster("uploads"), {}};
+  Inviter inviter_{make_cluster("uploads"), {}};
   Token token_;
 };
 
@@ -65,7 +66,7 @@ TEST_F(AdmitTest, admit_takes_nobody_whose_keys_do_not_fit) {
   const Identity newcomer = make_identity();
   const TokenId id = key_of(token_).id();
   JoinRequest r = request(newcomer);
-  EXPECT_THAT(door_.answer(encode_join_request(r), founder_.link.public_key, id).reply.refusal,
+  EXPECT_THAT(inviter_.answer(encode_join_request(r), founder_.link.public_key, id).reply.refusal,
               HasSubstr("do not fit"));
   r.member = make_member(newcomer, ClusterId{}, "web2", {}, {});
   EXPECT_THAT(refusal(r), HasSubstr("do not fit"));
@@ -75,7 +76,7 @@ TEST_F(AdmitTest, admit_takes_nobody_whose_keys_do_not_fit) {
   r = request(newcomer);
   r.version = r.oldest_version = kProtocolVersion + 1;
   EXPECT_THAT(refusal(r), HasSubstr("protocol version"));
-  EXPECT_THAT(door_.answer("abc", {}, id).reply.refusal, HasSubstr("malformed"));
+  EXPECT_THAT(inviter_.answer("abc", {}, id).reply.refusal, HasSubstr("malformed"));
   r.oldest_version = kProtocolVersion;  // the next release may join
   EXPECT_TRUE(ask(r).admitted);
 }
@@ -85,61 +86,61 @@ TEST_F(AdmitTest, what_members_know_of_a_key_admits_nobody) {
   JoinRequest r = request(make_identity());
   r.member.admission.bytes[0] ^= 1;
   EXPECT_THAT(refusal(r), HasSubstr("does not hold the key"));
-  r.member = with_admission(r.member, door_.invite());
+  r.member = with_admission(r.member, inviter_.invite());
   EXPECT_THAT(refusal(r), HasSubstr("does not hold the key"));
 }
 
 TEST_F(AdmitTest, uses_are_counted_and_time_ends_them) {
-  token_ = door_.invite(3);
+  token_ = inviter_.invite(3);
   for (const char* name : {"a", "b", "c"})
     EXPECT_TRUE(ask(request(make_identity(), name)).admitted);
-  door_.members.back().state = MemberState::evicted;
+  inviter_.members.back().state = MemberState::evicted;
   EXPECT_THAT(refusal(request(make_identity())), HasSubstr("used up"));
-  token_ = door_.invite(3);
-  door_.now.ms = token_.expires.ms - 1;
+  token_ = inviter_.invite(3);
+  inviter_.now.ms = token_.expires.ms - 1;
   EXPECT_TRUE(ask(request(make_identity(), "d")).admitted);
-  door_.now = token_.expires;
+  inviter_.now = token_.expires;
   EXPECT_THAT(refusal(request(make_identity())), HasSubstr("expired"));
 }
 
 TEST_F(AdmitTest, open_keys_are_bounded_and_expired_ones_make_room) {
-  for (std::size_t i = 1; i < limits::open_keys; ++i) door_.invite();
-  EXPECT_EQ(issue_key({}, door_.context()).error().code, Error::Code::full);
-  door_.now = token_.expires;
-  EXPECT_TRUE(issue_key({}, door_.context()));
+  for (std::size_t i = 1; i < limits::open_keys; ++i) inviter_.invite();
+  EXPECT_EQ(issue_key({}, inviter_.context()).error().code, Error::Code::full);
+  inviter_.now = token_.expires;
+  EXPECT_TRUE(issue_key({}, inviter_.context()));
 }
 
-TEST_F(AdmitTest, a_revoked_key_admits_nobody_but_its_members_may_knock) {
-  token_ = door_.issue();
+TEST_F(AdmitTest, a_revoked_key_admits_nobody_but_its_members_may_still_use_it) {
+  token_ = inviter_.issue();
   const JoinRequest member = request(make_identity(), "web1");  // a name may repeat
   EXPECT_TRUE(ask(member).admitted);
-  door_.revoke(token_);
+  inviter_.revoke(token_);
   EXPECT_THAT(refusal(request(make_identity())), HasSubstr("was revoked"));
   const Admission again = ask(member);
   EXPECT_FALSE(again.admitted);
-  EXPECT_EQ(again.knocker, member.member.node);
+  EXPECT_EQ(again.requester, member.member.node);
 }
 
 TEST_F(AdmitTest, a_forgotten_member_comes_back_and_an_evicted_one_does_not) {
-  token_ = door_.issue();
+  token_ = inviter_.issue();
   const JoinRequest member = request(make_identity());
   ASSERT_TRUE(ask(member).admitted);
-  door_.members.pop_back();
+  inviter_.members.pop_back();
   ASSERT_TRUE(ask(member).admitted);
-  door_.members.back().state = MemberState::evicted;
+  inviter_.members.back().state = MemberState::evicted;
   EXPECT_THAT(refusal(member), HasSubstr("evicted"));
 }
 
-TEST_F(AdmitTest, a_knock_believes_a_stranger_only_while_the_key_is_open) {
-  token_ = door_.issue();
-  Door node = node_with_key("pod"), stranger = node_with_key("intruder");
-  node.members.push_back(knock(node, door_).value());
+TEST_F(AdmitTest, a_requester_believes_a_stranger_only_while_the_key_is_open) {
+  token_ = inviter_.issue();
+  Inviter node = node_with_key("pod"), stranger = node_with_key("intruder");
+  node.members.push_back(request_join(node, inviter_).value());
   EXPECT_EQ(node.members.back().name, "web1");
   node.revoke(token_);
-  EXPECT_TRUE(knock(node, door_)) << "it only finds a known member";
-  EXPECT_THAT(knock(node, stranger).error().message, HasSubstr("was revoked"));
+  EXPECT_TRUE(request_join(node, inviter_)) << "it only finds a known member";
+  EXPECT_THAT(request_join(node, stranger).error().message, HasSubstr("was revoked"));
   node.members.back().state = MemberState::evicted;
-  EXPECT_THAT(knock(node, door_).error().message, HasSubstr("not a member any more"));
+  EXPECT_THAT(request_join(node, inviter_).error().message, HasSubstr("not a member any more"));
 }
 
 TEST_F(AdmitTest, a_cluster_of_the_greatest_size_still_answers) {
@@ -157,7 +158,7 @@ TEST_F(AdmitTest, who_has_left_takes_nobodys_place) {
   fill(limits::members);
   const JoinRequest newcomer = request(make_identity());
   EXPECT_THAT(refusal(newcomer), HasSubstr("full"));
-  door_.members.back().state = MemberState::left;
+  inviter_.members.back().state = MemberState::left;
   EXPECT_TRUE(ask(newcomer).admitted);
 }
 

@@ -39,7 +39,7 @@ class MembersTest : public ::testing::Test {
     }
   }
 
-  // Returns a member as a knock introduces it. Its signatures are not checked there.
+  // Returns a member as a join request introduces it. Its signatures are not checked there.
   static Member stranger(std::size_t number, bool ephemeral) {
     Member member{};
     const std::string id = fmt::format("{:032}", number);
@@ -118,7 +118,7 @@ TEST_F(MembersTest, the_last_use_closes_an_invitation_for_good) {
   }
 }
 
-TEST_F(MembersTest, a_knock_writes_a_record_only_where_it_was_deleted) {
+TEST_F(MembersTest, a_join_request_writes_a_record_only_where_it_was_deleted) {
   const Member met = make_member(make_identity(), {}, "pod", {}, {});
   const std::string path = member_path(met.node);
   feed(Introduced{met});
@@ -162,7 +162,7 @@ TEST_F(MembersTest, old_former_members_are_forgotten_but_stay_out) {
   EXPECT_EQ(members_->peers().size(), 1u);
 }
 
-TEST_F(MembersTest, a_deleted_record_removes_no_member_that_is_lasting_or_linked) {
+TEST_F(MembersTest, a_deleted_record_removes_no_member_that_is_persistent_or_linked) {
   const Member pod = stranger(0, true);
   feed(Introduced{pod});
   feed(LinkUp{pod.node});
@@ -183,7 +183,7 @@ TEST_F(MembersTest, rivals_stop_only_a_node_that_is_alone) {
   EXPECT_FALSE(members_->rivalry().empty() || members_->gives_way());
   feed(Evict{peer_.node});
   EXPECT_TRUE(members_->gives_way());
-  feed(Begin{});
+  feed(Bootstrap{});
   feed(Disowned{stranger(0, false).node});
   EXPECT_EQ(members_->rivalry(), "");
 }

@@ -1,4 +1,4 @@
-// Complete members, leavers, absent members and ephemeral disks, as the replica sees them.
+// Fully synced members, leavers, absent members and ephemeral disks, as the replica sees them.
 #include "tests/unit/node/replica/ready_support.h"
 
 namespace syncline::testing {
@@ -11,7 +11,7 @@ class ComingAndGoing : public Ready {
     farm_.configure = [this](std::size_t n, ReplicaOptions& options) {
       options.founder = n == 0;
       options.ephemeral = n == 2;
-      options.begins = begins_;
+      options.bootstraps = bootstraps_;
     };
     for (std::size_t n = 0; n < 3; ++n) restart(n);
   }
@@ -35,7 +35,7 @@ class ComingAndGoing : public Ready {
     farm_.run();
   }
   void leave(std::size_t n) { ASSERT_TRUE(replica(n).drain(farm_.now(), true)); }
-  bool is_complete(std::size_t n) { return replica(n).standing().complete; }
+  bool is_fully_synced(std::size_t n) { return replica(n).standing().fully_synced; }
   // Node 2 writes a file and is cut off, after its record has spread and before its bytes have.
   void lose_film_with_writer() {
     start();
@@ -55,7 +55,7 @@ class ComingAndGoing : public Ready {
     return id ? replica(n).wait_state(*id) : WaitView{};
   }
 
-  bool begins_ = false;
+  bool bootstraps_ = false;
   const std::string film_ = std::string(600 * 1024, 'x');
 };
 
@@ -67,40 +67,40 @@ TEST_F(ComingAndGoing, empty_nodes_are_not_the_truth) {
   pass(1);
   EXPECT_EQ(farm_.state(1, *find), FindView::State::unavailable);
 
-  replica(1).begin(farm_.now());
+  replica(1).bootstrap(farm_.now());
   pass(4);
   EXPECT_TRUE(of(1).takes_readers() && of(2).takes_readers());
   restart(2);
-  EXPECT_TRUE(is_complete(2));
+  EXPECT_TRUE(is_fully_synced(2));
 }
 
-TEST_F(ComingAndGoing, a_node_begins_by_itself_only_if_it_has_met_no_complete_one) {
-  begins_ = true;
+TEST_F(ComingAndGoing, a_node_bootstraps_only_if_it_has_met_no_fully_synced_one) {
+  bootstraps_ = true;
   restart(1);
   restart(2);
   farm_.upload(0, "film", film_);
   hold_contents();
   link(0, 1);
-  replica(1).begin(farm_.now());  // it can fill
+  replica(1).bootstrap(farm_.now());  // it can fill
   restart(1);
   pass(9);
-  EXPECT_FALSE(is_complete(2));
+  EXPECT_FALSE(is_fully_synced(2));
   pass(2);
-  EXPECT_TRUE(is_complete(2));
-  EXPECT_FALSE(is_complete(1));
+  EXPECT_TRUE(is_fully_synced(2));
+  EXPECT_FALSE(is_fully_synced(1));
 }
 
-TEST_F(ComingAndGoing, a_founder_in_its_first_scan_completes_nobody) {
+TEST_F(ComingAndGoing, a_founder_in_its_first_scan_makes_nobody_fully_synced) {
   restart_with_new_index(0);
   farm_.link_all();
   pass(5);
-  EXPECT_FALSE(is_complete(1));
+  EXPECT_FALSE(is_fully_synced(1));
   farm_.feed(0, ScanFinished{1});
   pass(1);
-  EXPECT_TRUE(is_complete(1));
+  EXPECT_TRUE(is_fully_synced(1));
 }
 
-TEST_F(ComingAndGoing, a_filling_node_is_not_complete_when_its_source_returns) {
+TEST_F(ComingAndGoing, a_filling_node_is_not_fully_synced_when_its_source_returns) {
   farm_.upload(0, "film", film_);
   hold_contents();
   farm_.link_all();
@@ -111,10 +111,10 @@ TEST_F(ComingAndGoing, a_filling_node_is_not_complete_when_its_source_returns) {
   link(0, 1);
   link(0, 2);
   pass(5);
-  EXPECT_FALSE(is_complete(1) || of(1).takes_readers());
+  EXPECT_FALSE(is_fully_synced(1) || of(1).takes_readers());
   farm_.held = nullptr;
   pass(5);
-  EXPECT_TRUE(is_complete(1) && of(1).takes_readers());
+  EXPECT_TRUE(is_fully_synced(1) && of(1).takes_readers());
 }
 
 TEST_F(ComingAndGoing, leavers_wait_for_the_one_that_stays) {
@@ -129,13 +129,13 @@ TEST_F(ComingAndGoing, leavers_wait_for_the_one_that_stays) {
   pass(8);
   EXPECT_EQ(phase(0), Phase::spreading);
   EXPECT_EQ(phase(2), Phase::spreading);
-  EXPECT_FALSE(is_complete(1));
+  EXPECT_FALSE(is_fully_synced(1));
   farm_.held = nullptr;
   pass(5);
   EXPECT_EQ(phase(0), Phase::drained);
   EXPECT_EQ(phase(2), Phase::drained);
   EXPECT_EQ(farm_.shown(1, "film"), film_);
-  EXPECT_TRUE(is_complete(1));
+  EXPECT_TRUE(is_fully_synced(1));
 }
 
 TEST_F(ComingAndGoing, a_leaver_hands_over_what_it_finds_after_the_last_answer) {

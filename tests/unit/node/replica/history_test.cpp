@@ -26,7 +26,7 @@ TEST_F(HistoryTest, SharedBytesAreStoredOnceAndExpireWithTheirLastVersion) {
 }
 
 TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
-  start({.brake_files = 1});
+  start({.mass_change_files = 1});
   write("p", 'a');
   write("q", 'b');
   pass(kHourMs);
@@ -46,7 +46,10 @@ TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
 }
 
 TEST_F(HistoryTest, ARejectNamesADroppedShortLivedFileAndEndsTheHold) {
-  start({.max_disk_percent = 0, .brake = BrakeMode::hold, .brake_files = 3, .brake_percent = 70});
+  start({.max_disk_percent = 0,
+         .mass_change = MassChangeMode::hold,
+         .mass_change_files = 3,
+         .mass_change_percent = 70});
   write_old("abc");
   write("session", 's');
   pass(10);
@@ -132,7 +135,7 @@ TEST_F(HistoryTest, AForgedPastVersionIsNotListed) {
 }
 
 TEST_F(HistoryTest, CatchingUpOnDaysIsNoMassChange) {
-  start({.brake_files = 2});
+  start({.mass_change_files = 2});
   write("p", 'a');
   write("q", 'b');
   farm.cut(0, 1);
@@ -242,7 +245,7 @@ TEST_F(HistoryTest, ARestartDoesNotSaveAPurgedLoser) {
 }
 
 TEST_F(HistoryTest, ARejectReachesBackOverDamageThatDoesNotCountUntilAPause) {
-  start({.brake_files = 1, .brake_percent = 1});
+  start({.mass_change_files = 1, .mass_change_percent = 1});
   farm.upload(0, "empty", "");
   write("optimised", 'a');
   write("shrunk", 'b');
@@ -264,7 +267,7 @@ TEST_F(HistoryTest, ARejectReachesBackOverDamageThatDoesNotCountUntilAPause) {
 }
 
 TEST_F(HistoryTest, ALockFileThatComesAndGoesDoesNotProlongAMassChange) {
-  start({.brake_files = 1});
+  start({.mass_change_files = 1});
   write("p", 'a');
   for (int n = 0; n < 120; ++n) {
     farm.upload(0, "lock", "");

@@ -6,7 +6,7 @@
 namespace syncline::history_cases {
 namespace {
 
-constexpr HistoryPolicy kNoWarning{.brake = BrakeMode::off};
+constexpr HistoryPolicy kNoWarning{.mass_change = MassChangeMode::off};
 
 TEST_F(HistoryTest, TheQuotaTakesTheOldestShortLivedVersionsSilently) {
   set_quota(3);
@@ -21,7 +21,7 @@ TEST_F(HistoryTest, TheQuotaTakesTheOldestShortLivedVersionsSilently) {
   EXPECT_GT(summary().short_lived_since_ms, since_ms + kHourMs);
 }
 
-TEST_F(HistoryTest, ProtectedVersionsStayBeyondQuotaAndFloorUntilTheirDaysAreOver) {
+TEST_F(HistoryTest, ProtectedVersionsStayBeyondQuotaAndMinFreeUntilRetentionEnds) {
   set_quota(2);
   start(kNoWarning);
   write_old("abc");
@@ -41,7 +41,7 @@ TEST_F(HistoryTest, ProtectedVersionsStayBeyondQuotaAndFloorUntilTheirDaysAreOve
 }
 
 TEST_F(HistoryTest, NoNameModeOrDateMakesAContentYoung) {
-  start({.max_disk_percent = 0, .brake = BrakeMode::off});
+  start({.max_disk_percent = 0, .mass_change = MassChangeMode::off});
   write_old("abc");
   MemoryFileSystem& theirs = *farm.machines[0].disk;
   for (std::int64_t n = 1; n < 20; ++n) {
@@ -63,7 +63,7 @@ TEST_F(HistoryTest, NoNameModeOrDateMakesAContentYoung) {
 }
 
 TEST_F(HistoryTest, TouchingKeepsNoContentYoung) {
-  start({.max_disk_percent = 0, .brake = BrakeMode::off});
+  start({.max_disk_percent = 0, .mass_change = MassChangeMode::off});
   write("p", 'a');
   for (std::int64_t n = 1; n < 5; ++n) {
     pass(200'000);
@@ -76,7 +76,7 @@ TEST_F(HistoryTest, TouchingKeepsNoContentYoung) {
 }
 
 TEST_F(HistoryTest, WhatAScanHasFoundIsOldAtOnce) {
-  start({.max_disk_percent = 0, .brake = BrakeMode::off});
+  start({.max_disk_percent = 0, .mass_change = MassChangeMode::off});
   farm.restart(0);
   farm.upload(0, "p", bytes('a'));
   farm.feed(0, ScanFinished{1});
@@ -111,7 +111,7 @@ TEST_F(HistoryTest, AnApprovalReleasesItsMassChangeAndNothingBeforeOrAfter) {
 }
 
 TEST_F(HistoryTest, AWarningCountsOnAndEndsByItself) {
-  start({.brake_files = 2});
+  start({.mass_change_files = 2});
   write_old("abc");
   remove("p0");
   remove("p1");
@@ -134,7 +134,7 @@ TEST_F(HistoryTest, InodesCountLikeBytes) {
 }
 
 TEST_F(HistoryTest, AFloodOfVersionsTakesNoProtectedOne) {
-  start({.max_versions = 3, .brake = BrakeMode::off});
+  start({.max_versions = 3, .mass_change = MassChangeMode::off});
   write_old("a");
   const std::uint64_t before = mark();
   remove("p0");
@@ -179,7 +179,7 @@ TEST_F(HistoryTest, ConflictsHaveABudgetOfTheirOwn) {
 
 TEST_F(HistoryTest, UnprotectedVersionsGiveWayToAnUpload) {
   set_quota(1);
-  start({.max_disk_percent = 100, .brake = BrakeMode::off});
+  start({.max_disk_percent = 100, .mass_change = MassChangeMode::off});
   write_old("a");
   remove("p0");
   for (char letter = 'b'; letter < 'i'; ++letter) write("q", letter);
@@ -191,7 +191,7 @@ TEST_F(HistoryTest, UnprotectedVersionsGiveWayToAnUpload) {
   EXPECT_EQ(kept(), "afg");
 }
 
-TEST_F(ThreeHistoriesTest, AtTheFloorOnlyTheChangesThatCauseItAreHeld) {
+TEST_F(ThreeHistoriesTest, AtMinFreeOnlyTheChangesThatCauseItAreHeld) {
   set_quota(1);
   start(kNoWarning);
   write_old("abcdef");
@@ -233,7 +233,7 @@ TEST_F(HistoryTest, ARestartUnderAnAlarmHoldsNothingWhileThereIsRoom) {
   EXPECT_TRUE(farm.shown(1, "upload") == bytes('u'));
 }
 
-TEST_F(HistoryTest, ARestartLetsNoChangeOfAnAlarmsWriterBelowTheFloor) {
+TEST_F(HistoryTest, ARestartLetsNoChangeOfAnAlarmsWriterBelowMinFree) {
   set_quota(2);
   start(kNoWarning);
   write_old("abc");
@@ -397,7 +397,7 @@ TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
 }
 
 TEST_F(HistoryTest, ARejectBeginsAtTheBurstAndMayRemoveItsNewFiles) {
-  start({.brake_files = 10});
+  start({.mass_change_files = 10});
   write_old("abcdefghijklmn");
   write("p0", 'y');
   remove("p1");
@@ -428,7 +428,7 @@ TEST_F(HistoryTest, ARejectBeginsAtTheBurstAndMayRemoveItsNewFiles) {
 }
 
 TEST_F(HistoryTest, ARejectRemovesTheNewFilesThatLeadUpToTheBurst) {
-  start({.brake_files = 3});
+  start({.mass_change_files = 3});
   write_old("abcd");
   farm.upload(0, "edited", "");
   farm.upload(0, "earlier", "honest");
@@ -460,7 +460,7 @@ TEST_F(HistoryTest, ARejectRemovesTheNewFilesThatLeadUpToTheBurst) {
 }
 
 TEST_F(HistoryTest, ARejectBringsBackWhatANewDirectoryHasReplaced) {
-  start({.brake_files = 2});
+  start({.mass_change_files = 2});
   MemoryFileSystem& site = *farm.machines[0].disk;
   const auto make = [&](const char* path) {
     site.app_make_directory(path);

@@ -158,20 +158,20 @@ TEST_F(Tombstones, OneThatIsLeftStillBeatsAnOldCopyEverywhere) {
   expect_deleted_everywhere();
 }
 
-TEST_F(Tombstones, AFalseHorizonIsNotPassedOn) {
+TEST_F(Tombstones, AFalseGcWatermarkIsNotPassedOn) {
   Hello hello{.name = "n1", .wall_ms = farm_.now().wall_ms, .actor = {}, .vector = {}};
-  hello.horizon.raise(ActorId{{99}}, 1000);
+  hello.gc_watermark.raise(ActorId{{99}}, 1000);
   farm_.feed(0, Received{farm_.node(1), encode(hello)});
   farm_.cut(0, 2);
   farm_.packets.clear();
   farm_.link(0, 2);
-  EXPECT_EQ(std::get<Hello>(*decode(farm_.packets.front().message)).horizon, VersionVector{});
+  EXPECT_EQ(std::get<Hello>(*decode(farm_.packets.front().message)).gc_watermark, VersionVector{});
 }
 
-TEST_F(Tombstones, AFalseHorizonCollectsNoYoungOne) {
+TEST_F(Tombstones, AFalseGcWatermarkCollectsNoYoungOne) {
   remove_directory();
   Hello hello{.name = "n1", .wall_ms = farm_.now().wall_ms, .actor = {}, .vector = {}};
-  hello.horizon = farm_.machines[0].index->vector();
+  hello.gc_watermark = farm_.machines[0].index->vector();
   farm_.feed(0, Received{farm_.node(1), encode(hello)});
   pass_days(1);
   EXPECT_EQ(tombstones(0), 2u);

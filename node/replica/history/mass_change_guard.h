@@ -5,11 +5,11 @@
 namespace syncline::core {
 
 // Raises the alarms of one folder: a warning of a mass change, and an alarm when protected versions
-// exceed the quota. Holds back the changes of their writers: at the floor those that need room, and
-// with BrakeMode::hold all that destroy something.
-class Brake {
+// exceed the quota. Holds back the changes of their writers: at the minimum free space those that
+// need room, and with MassChangeMode::hold all that destroy something.
+class MassChangeGuard {
  public:
-  Brake(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retention& retention);
+  MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retention& retention);
 
   // Call when `successor` has replaced `past` in a folder of that size.
   void on_replaced(const PastVersion& past, const Record& successor, std::uint64_t folder_bytes);

@@ -1,4 +1,4 @@
-#include "node/home/farm_keys.h"
+#include "node/home/setting_keys.h"
 
 #include <fmt/format.h>
 
@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* kAnyFolder = "any";
 
-Config as_config(const FarmValues& values) {
+Config as_config(const SettingValues& values) {
   Config config;
   config.rescan_seconds = values.rescan_seconds;
   config.mass_delete_percent = values.mass_delete_percent;
@@ -23,7 +23,7 @@ Config as_config(const FarmValues& values) {
 }
 
 // Returns the file that has these values, and the defaults for all else.
-toml::table as_toml(const FarmValues& values) {
+toml::table as_toml(const SettingValues& values) {
   return toml::parse(config_text(as_config(values))).table();
 }
 
@@ -46,23 +46,23 @@ bool is_local_key(const std::string& name) {
 // Returns "" if no key is close. People also type a part of a long name.
 std::string closest_key(std::string_view word) {
   for (std::size_t edits = 0; edits <= 2 && 2 * edits <= word.size(); ++edits)
-    for (const FarmKey& key : farm_keys())
+    for (const SettingKey& key : setting_keys())
       if (within_edits(word, key.name, edits)) return key.name;
-  for (const FarmKey& key : farm_keys())
+  for (const SettingKey& key : setting_keys())
     if (word.size() > 2 && key.name.find(word) != std::string::npos) return key.name;
   return "";
 }
 
 }  // namespace
 
-FarmValues farm_values(const Config& config, const FolderSettings& folder) {
+SettingValues setting_values(const Config& config, const FolderSettings& folder) {
   return {folder.history, folder.attributes, config.rescan_seconds, config.mass_delete_percent,
           config.bandwidth};
 }
 
-const std::vector<FarmKey>& farm_keys() {
-  static const std::vector<FarmKey> keys = [] {
-    std::vector<FarmKey> all;
+const std::vector<SettingKey>& setting_keys() {
+  static const std::vector<SettingKey> keys = [] {
+    std::vector<SettingKey> all;
     FolderSettings folder;
     Config config;
     for (const auto& [name, take] : folder_keys(folder))
@@ -74,9 +74,9 @@ const std::vector<FarmKey>& farm_keys() {
   return keys;
 }
 
-Result<FarmKey> find_farm_key(const std::string& name) {
-  const auto found = std::ranges::find(farm_keys(), name, &FarmKey::name);
-  if (found != farm_keys().end()) return *found;
+Result<SettingKey> find_setting_key(const std::string& name) {
+  const auto found = std::ranges::find(setting_keys(), name, &SettingKey::name);
+  if (found != setting_keys().end()) return *found;
   const std::string last = name.substr(name.rfind('.') + 1);  // of history.days, for example
   const std::string closest = closest_key(last);
   if (closest != last && is_local_key(last))
@@ -87,17 +87,17 @@ Result<FarmKey> find_farm_key(const std::string& name) {
                           closest.empty() ? "" : " Did you mean `" + closest + "`?"));
 }
 
-Result<FarmValues> with_farm_value(const FarmValues& values, const FarmKey& key,
+Result<SettingValues> with_setting(const SettingValues& values, const SettingKey& key,
                                    const std::string& text) {
   Config config = as_config(values);
   FolderSettings& folder = config.folders.at(kAnyFolder);
   const Keys keys = key.is_per_folder ? folder_keys(folder) : limits_keys(config);
   if (const Problem problem = take_text(keys.at(key.name), text))
     return fail(Error::Code::invalid, fmt::format("{}: {}", key.name, *problem));
-  return farm_values(config, folder);
+  return setting_values(config, folder);
 }
 
-std::string farm_value_text(const FarmValues& values, const FarmKey& key) {
+std::string setting_text(const SettingValues& values, const SettingKey& key) {
   const toml::table file = as_toml(values);
   const auto section = key.is_per_folder ? file["folders"][kAnyFolder] : file["limits"];
   return typed_form(*section[key.name].node());

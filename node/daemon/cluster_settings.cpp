@@ -1,4 +1,4 @@
-#include "node/daemon/farm_settings.h"
+#include "node/daemon/cluster_settings.h"
 
 #include <spdlog/spdlog.h>
 
@@ -7,19 +7,19 @@
 namespace syncline {
 
 // kClusterFolder stands for all folders.
-static std::string setting_path(FolderId folder, const FarmKey& key) {
+static std::string setting_path(FolderId folder, const SettingKey& key) {
   return fmt::format("settings/{:08x}/{}", folder, key.name);
 }
 
 // Reads only the keys of this release, for the folders of this node. Any member can write others.
-FarmSettings::Texts FarmSettings::read() const {
+ClusterSettings::Texts ClusterSettings::read() const {
   Texts texts;
   const auto read_one = [&](const std::string& path) {
     const auto entry = driver_.index().get(kClusterFolder, path);
     if (entry && entry->live && entry->live->content.kind == Kind::value)
       texts[path] = entry->live->content.target;
   };
-  for (const FarmKey& key : farm_keys()) {
+  for (const SettingKey& key : setting_keys()) {
     read_one(setting_path(kClusterFolder, key));
     for (const auto& folder : folders_.all())
       if (key.is_per_folder) read_one(setting_path(folder->id(), key));
@@ -27,23 +27,24 @@ FarmSettings::Texts FarmSettings::read() const {
   return texts;
 }
 
-FarmSettings::InForce FarmSettings::in_force(const LocalFolder& folder, const Texts& texts) const {
-  InForce result{farm_values(home_.config, folder.home.settings), {}};
-  for (const FarmKey& key : farm_keys()) {
+ClusterSettings::InForce ClusterSettings::in_force(const LocalFolder& folder,
+                                                   const Texts& texts) const {
+  InForce result{setting_values(home_.config, folder.home.settings), {}};
+  for (const SettingKey& key : setting_keys()) {
     for (const FolderId scope : {kClusterFolder, folder.id()}) {
       const auto text = texts.find(setting_path(scope, key));
       if (text == texts.end()) continue;
-      const auto values = with_farm_value(result.values, key, text->second);
+      const auto values = with_setting(result.values, key, text->second);
       if (!values) continue;
       result.values = *values;
-      result.sources[key.name] = scope == kClusterFolder ? Source::farm : Source::folder;
+      result.sources[key.name] = scope == kClusterFolder ? Source::cluster : Source::folder;
     }
   }
   return result;
 }
 
-void FarmSettings::log_changes(const Texts& texts) {
-  const auto log = [&](const FarmKey& key, FolderId scope, const std::string& where) {
+void ClusterSettings::log_changes(const Texts& texts) {
+  const auto log = [&](const SettingKey& key, FolderId scope, const std::string& where) {
     const std::string path = setting_path(scope, key);
     const auto was = texts_.find(path);
     const auto is = texts.find(path);
@@ -51,23 +52,23 @@ void FarmSettings::log_changes(const Texts& texts) {
       spdlog::info("the farm does not set {}{} any more", key.name, where);
     if (is == texts.end() || (was != texts_.end() && was->second == is->second)) return;
     const std::string by = members_.writer_name(*driver_.index().get(kClusterFolder, path)->live);
-    if (const auto good = with_farm_value({}, key, is->second); !good)
+    if (const auto good = with_setting({}, key, is->second); !good)
       return spdlog::warn("a setting by {} is ignored: {}", by, printable(good.error().message));
     spdlog::info("{} has set {} to {}{}", by, key.name, printable(is->second), where);
   };
-  for (const FarmKey& key : farm_keys()) {
+  for (const SettingKey& key : setting_keys()) {
     log(key, kClusterFolder, "");
     for (const auto& folder : folders_.all()) log(key, folder->id(), " for " + folder->home.name);
   }
 }
 
-void FarmSettings::update() {
+void ClusterSettings::update() {
   Texts texts = read();
   if (texts != texts_) log_changes(texts);
   texts_ = std::move(texts);
   for (const auto& folder : folders_.all()) {
     if (folder->home.removing) continue;
-    const FarmValues values = in_force(*folder, texts_).values;
+    const SettingValues values = in_force(*folder, texts_).values;
     driver_.replica().set_history(folder->id(), values.history, current_time());
     const auto missing_percent = values.history.disposable ? 100 : values.mass_delete_percent;
     folder->runner->set_options(values.attributes, static_cast<std::uint32_t>(missing_percent),
@@ -76,11 +77,11 @@ void FarmSettings::update() {
   }
 }
 
-void FarmSettings::poll() {
+void ClusterSettings::poll() {
   if (std::exchange(dirty_, false) && read() != texts_) update();
 }
 
-Result<std::vector<const LocalFolder*>> FarmSettings::folders_of(
+Result<std::vector<const LocalFolder*>> ClusterSettings::folders_of(
     const ConfigRequest& request) const {
   using List = std::vector<const LocalFolder*>;
   if (!request.folder.empty())
@@ -92,7 +93,7 @@ Result<std::vector<const LocalFolder*>> FarmSettings::folders_of(
 }
 
 // The request's folder must exist.
-Status FarmSettings::change(const ConfigRequest& request, const FarmKey& key) {
+Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& key) {
   if (members_.is_gone())
     return fail(Error::Code::refused, "this node is not a member any more; use one that is");
   const FolderId scope = request.folder.empty() ? kClusterFolder : *folders_.id_of(request.folder);
@@ -101,9 +102,9 @@ Status FarmSettings::change(const ConfigRequest& request, const FarmKey& key) {
   next.erase(path);
   std::optional<Bytes> value;
   if (request.action == ConfigRequest::Action::set) {
-    const auto values = with_farm_value({}, key, request.value);
+    const auto values = with_setting({}, key, request.value);
     if (!values) return tl::unexpected(values.error());
-    value = next[path] = farm_value_text(*values, key);
+    value = next[path] = setting_text(*values, key);
   }
   for (const auto& folder : folders_.all()) {
     const std::uint64_t days = in_force(*folder, next).values.history.days;
@@ -119,13 +120,13 @@ Status FarmSettings::change(const ConfigRequest& request, const FarmKey& key) {
   return {};
 }
 
-Result<ConfigReply> FarmSettings::carry_out(const ConfigRequest& request) {
+Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
   using Action = ConfigRequest::Action;
   const auto folders = folders_of(request);
   if (!folders) return tl::unexpected(folders.error());
-  std::vector<FarmKey> keys = farm_keys();
+  std::vector<SettingKey> keys = setting_keys();
   if (request.action != Action::list) {
-    const auto key = find_farm_key(request.key);
+    const auto key = find_setting_key(request.key);
     if (!key) return tl::unexpected(key.error());
     if (!key->is_per_folder && !request.folder.empty())
       return fail(Error::Code::invalid, key->name + " counts for all folders; leave out --folder");
@@ -142,16 +143,16 @@ Result<ConfigReply> FarmSettings::carry_out(const ConfigRequest& request) {
   }
   for (const LocalFolder* folder : *folders) {
     InForce now = in_force(*folder, texts_);
-    for (const FarmKey& key : keys) {
+    for (const SettingKey& key : keys) {
       if (!key.is_per_folder && folder != folders->back()) continue;
-      reply.settings.push_back({key.name, farm_value_text(now.values, key),
+      reply.settings.push_back({key.name, setting_text(now.values, key),
                                 key.is_per_folder ? folder->home.name : "", now.sources[key.name]});
     }
   }
   return reply;
 }
 
-void FarmSettings::handle(const ConfigRequest& request, ControlAnswer answer) {
+void ClusterSettings::handle(const ConfigRequest& request, ControlAnswer answer) {
   poll();
   const auto reply = carry_out(request);
   if (!reply) return answer(tl::unexpected(reply.error()));

@@ -6,7 +6,7 @@ namespace syncline::core {
 // Spaces out a repeated pass over logs. A pass over few logs may run at every step. A pass over
 // many waits in proportion to their number, so it takes a small share of the time however many
 // there are. With a pass at every step, a join after 1,000 restarts took 25 CPU seconds.
-class Pace {
+class Throttle {
  public:
   // True if a pass over so many logs may run now. Counts that pass as done.
   bool allows(const Env& env, std::size_t logs) {

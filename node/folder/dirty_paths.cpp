@@ -1,27 +1,27 @@
-#include "node/folder/owed_writes.h"
+#include "node/folder/dirty_paths.h"
 
 #include "protocol/limits.h"
 
 namespace syncline {
 
-constexpr std::chrono::milliseconds kSweepOwedWrites{100};
+constexpr std::chrono::milliseconds kSweepDirtyPaths{100};
 
-OwedWrites::OwedWrites(const FolderContext& context)
+DirtyPaths::DirtyPaths(const FolderContext& context)
     : context_(context), sweep_timer_(context.scheduler.add_timer([this] { sweep(); })) {}
 
-void OwedWrites::on_event(const WatchEvent& event, std::uint64_t last_look) {
-  if (event.kind == WatchEvent::Kind::closed_write) owe(event.path, {last_look});
+void DirtyPaths::on_event(const WatchEvent& event, std::uint64_t last_look) {
+  if (event.kind == WatchEvent::Kind::closed_write) mark_dirty(event.path, {last_look});
   if (event.kind == WatchEvent::Kind::moved) follow_rename(event.from, event.path, last_look);
 }
 
-void OwedWrites::owe(const std::string& path, Write write) {
+void DirtyPaths::mark_dirty(const std::string& path, Write write) {
   if (writes_.size() >= limits::intake_paths) writes_.clear();  // the Intake orders a scan then
   if (write.read && !std::exchange(sweep_planned_, true))
-    context_.scheduler.set_timer(sweep_timer_, context_.scheduler.now() + kSweepOwedWrites);
+    context_.scheduler.set_timer(sweep_timer_, context_.scheduler.now() + kSweepDirtyPaths);
   writes_[path] = std::move(write);
 }
 
-void OwedWrites::follow_rename(const std::string& from, const std::string& to,
+void DirtyPaths::follow_rename(const std::string& from, const std::string& to,
                                std::uint64_t last_look) {
   std::vector<std::string> moved{from};
   const std::string prefix = from + "/";
@@ -31,44 +31,45 @@ void OwedWrites::follow_rename(const std::string& from, const std::string& to,
   for (const std::string& path : moved) {
     if (!check(path)) continue;
     writes_.erase(path);
-    owe(to + path.substr(from.size()), {last_look});
+    mark_dirty(to + path.substr(from.size()), {last_look});
   }
 }
 
-void OwedWrites::on_look(std::uint64_t look, const DiskState& known, Observation& seen) {
+void DirtyPaths::on_look(std::uint64_t look, const DiskState& known, Observation& seen) {
   using State = Observation::State;
   if (seen.state == State::busy || seen.state == State::failed || seen.state == State::unchanged)
     return;
   const Hash128& hash = seen.disk.content.hash;
-  if (const auto owed = writes_.find(seen.path); owed != writes_.end()) {
-    const Write& write = owed->second;
+  if (const auto dirty = writes_.find(seen.path); dirty != writes_.end()) {
+    const Write& write = dirty->second;
     if (look <= write.after_look) return;
     // Bytes that have changed again, without a report, may be bit rot.
     seen.written = !write.read || write.read->content.hash == hash;
-    writes_.erase(owed);
+    writes_.erase(dirty);
   }
   if (seen.state != State::present || seen.disk.content.kind != Kind::file) return;
   seen.written |= known.present() && known.print != seen.disk.print && known.content.hash != hash;
-  if (seen.written) owe(seen.path, {look, seen.disk});
+  if (seen.written) mark_dirty(seen.path, {look, seen.disk});
 }
 
-bool OwedWrites::check(const std::string& path) {
-  const auto owed = writes_.find(path);
-  if (owed == writes_.end()) return false;
-  if (!is_in_index(path, owed->second)) return true;
-  writes_.erase(owed);
+bool DirtyPaths::check(const std::string& path) {
+  const auto dirty = writes_.find(path);
+  if (dirty == writes_.end()) return false;
+  if (!is_in_index(path, dirty->second)) return true;
+  writes_.erase(dirty);
   return false;
 }
 
-bool OwedWrites::is_in_index(const std::string& path, const Write& write) const {
+bool DirtyPaths::is_in_index(const std::string& path, const Write& write) const {
   const PathEntry* entry = write.read ? context_.index.peek(context_.options.id, path) : nullptr;
   return entry && entry->disk && entry->disk->state.print == write.read->print &&
          entry->disk->state.content.hash == write.read->content.hash;
 }
 
-void OwedWrites::sweep() {
+void DirtyPaths::sweep() {
   sweep_planned_ = false;
-  std::erase_if(writes_, [this](const auto& owed) { return is_in_index(owed.first, owed.second); });
+  std::erase_if(writes_,
+                [this](const auto& dirty) { return is_in_index(dirty.first, dirty.second); });
 }
 
 }  // namespace syncline

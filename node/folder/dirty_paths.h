@@ -7,14 +7,14 @@
 
 namespace syncline {
 
-// A write is owed from its report until the index shows the bytes that were read after it. A look
-// alone is not enough: the replica may drop the look, or first make a delta. Meanwhile no look may
-// trust the index, because the writer can keep the file's size and put its mtime back.
+// A path is dirty from the report of a write until the index shows the bytes that were read after
+// it. A look alone is not enough: the replica may drop the look, or first make a delta. Meanwhile
+// no look may trust the index, because the writer can keep the file's size and put its mtime back.
 //
 // Looks are named by their numbers in RunningLooks. Loop thread; `context` must outlive this.
-class OwedWrites {
+class DirtyPaths {
  public:
-  explicit OwedWrites(const FolderContext& context);
+  explicit DirtyPaths(const FolderContext& context);
 
   // `last_look` has begun before the event, so only later looks can have read its write.
   void on_event(const WatchEvent& event, std::uint64_t last_look);
@@ -29,7 +29,7 @@ class OwedWrites {
     std::uint64_t after_look = 0;
     std::optional<DiskState> read{};  // by a later look
   };
-  void owe(const std::string& path, Write write);
+  void mark_dirty(const std::string& path, Write write);
   void follow_rename(const std::string& from, const std::string& to, std::uint64_t last_look);
   bool is_in_index(const std::string& path, const Write& write) const;
   void sweep();

@@ -1,5 +1,5 @@
 #pragma once
-#include "node/replica/base/pace.h"
+#include "node/replica/base/throttle.h"
 #include "protocol/limits.h"
 
 namespace syncline::core {
@@ -10,9 +10,9 @@ inline constexpr std::uint64_t kTombstoneHours = 30 * 24,
 
 // Covers the tombstones that this node or another member may have collected. A peer's claim is
 // stored and passed on only as far as this node holds the logs, so a false claim does not last.
-class Horizon {
+class GcWatermark {
  public:
-  explicit Horizon(Env& env) : env_(env), held_(load(kName)), own_(load(kOwnName)) {
+  explicit GcWatermark(Env& env) : env_(env), held_(load(kName)), own_(load(kOwnName)) {
     claimed_ = held_;
     rises_ = held_.empty() ? 0 : 1;
   }
@@ -23,9 +23,9 @@ class Horizon {
   // Changes whenever held() rises. Zero while that is empty.
   std::uint64_t rises() const { return rises_; }
 
-  // True if the version is below a horizon that this node has confirmed. If the index lacks that
-  // version's path, the path was deleted. A peer's claim alone proves no such thing: this node may
-  // be new, and the successor still on its way.
+  // True if the version is below a GC watermark that this node has confirmed. If the index lacks
+  // that version's path, the path was deleted. A peer's claim alone proves no such thing: this node
+  // may be new, and the successor still on its way.
   bool has_outlived(const Dot& dot) const { return own_.covers(dot); }
 
   // Call while every member holds held(), and this node lacks nothing of theirs.
@@ -38,7 +38,7 @@ class Horizon {
   }
   // Call now and then, while logs arrive.
   void update() {
-    if (lacks_logs_ && pace_.allows(env_, claimed_.size())) take_held();
+    if (lacks_logs_ && throttle_.allows(env_, claimed_.size())) take_held();
   }
 
  private:
@@ -68,7 +68,7 @@ class Horizon {
   VersionVector claimed_, held_, own_;
   bool lacks_logs_ = false;  // of the claims
   std::uint64_t rises_ = 0;
-  Pace pace_;
+  Throttle throttle_;
 };
 
 }  // namespace syncline::core

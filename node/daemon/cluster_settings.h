@@ -1,17 +1,17 @@
 #pragma once
 #include "node/daemon/folders.h"
 #include "node/daemon/links.h"
-#include "node/home/farm_keys.h"
+#include "node/home/setting_keys.h"
 
 namespace syncline {
 
 // Carries out `syncline config`, and puts the farm's settings into force on this node. They are
 // values of the cluster's own folder: see MEMBERSHIP.md, "Settings". A setting for one folder
 // counts before that for all folders, and both count before config.toml. Loop thread.
-class FarmSettings {
+class ClusterSettings {
  public:
-  FarmSettings(const Home& home, ReplicaDriver& driver, const MemberDriver& members,
-               Folders& folders, Links& links)
+  ClusterSettings(const Home& home, ReplicaDriver& driver, const MemberDriver& members,
+                  Folders& folders, Links& links)
       : home_(home), driver_(driver), members_(members), folders_(folders), links_(links) {}
 
   // Puts the settings into force. Call it before a folder starts.
@@ -23,7 +23,7 @@ class FarmSettings {
  private:
   using Source = SettingEntry::Source;
   struct InForce {
-    FarmValues values;
+    SettingValues values;
     std::map<std::string, Source> sources;  // by key; lacks what config.toml decides
   };
   using Texts = std::map<std::string, std::string>;  // by path in the cluster's own folder
@@ -32,7 +32,7 @@ class FarmSettings {
   InForce in_force(const LocalFolder& folder, const Texts& texts) const;
   void log_changes(const Texts& texts);
   Result<std::vector<const LocalFolder*>> folders_of(const ConfigRequest& request) const;
-  Status change(const ConfigRequest& request, const FarmKey& key);
+  Status change(const ConfigRequest& request, const SettingKey& key);
   Result<ConfigReply> carry_out(const ConfigRequest& request);
 
   const Home& home_;

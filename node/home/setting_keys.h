@@ -5,28 +5,28 @@
 namespace syncline {
 
 // What these keys change. Paths, addresses and the hook are out of their reach.
-struct FarmValues {
+struct SettingValues {
   HistoryPolicy history;
   AttributeOptions attributes;
   std::uint64_t rescan_seconds = 0, mass_delete_percent = 0;
   Bandwidth bandwidth;
-  bool operator==(const FarmValues&) const = default;
+  bool operator==(const SettingValues&) const = default;
 };
-FarmValues farm_values(const Config& config, const FolderSettings& folder);
+SettingValues setting_values(const Config& config, const FolderSettings& folder);
 
-struct FarmKey {
+struct SettingKey {
   std::string name;
   bool is_per_folder = false;  // otherwise it is in [limits]
 };
 // Returns all keys: those of a folder by name, then the others by name.
-const std::vector<FarmKey>& farm_keys();
+const std::vector<SettingKey>& setting_keys();
 // Fails with Error::invalid and a line that suggests what to type instead.
-Result<FarmKey> find_farm_key(const std::string& name);
+Result<SettingKey> find_setting_key(const std::string& name);
 
 // Convert to and from a value as it is typed: without quotes, and a list with commas. A bad value
 // fails with Error::invalid, "KEY: what".
-Result<FarmValues> with_farm_value(const FarmValues& values, const FarmKey& key,
+Result<SettingValues> with_setting(const SettingValues& values, const SettingKey& key,
                                    const std::string& text);
-std::string farm_value_text(const FarmValues& values, const FarmKey& key);
+std::string setting_text(const SettingValues& values, const SettingKey& key);
 
 }  // namespace syncline

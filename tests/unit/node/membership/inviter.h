@@ -4,7 +4,7 @@
 namespace syncline {
 
 // What one member knows when it answers a join link. Its clock stands still.
-struct Door {
+struct Inviter {
   ClusterSecrets cluster;
   std::vector<Member> members;
   Keyring keys{{}, {}};

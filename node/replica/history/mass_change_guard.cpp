@@ -1,17 +1,18 @@
-#include "node/replica/history/brake.h"
+#include "node/replica/history/mass_change_guard.h"
 
 #include "protocol/arrival.h"
 
 namespace syncline::core {
 
-Brake::Brake(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retention& retention)
+MassChangeGuard::MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book,
+                                 Retention& retention)
     : folder_(folder), store_(store), book_(book), retention_(retention) {
   load();
 }
 
 // Returns zero if the version does not count. An approved program may still be running.
-NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
-  if (store_.policy.brake == BrakeMode::off || version.cause == Cause::restore ||
+NodeId MassChangeGuard::writer_to_watch(const Record& version, std::uint64_t at_ms) {
+  if (store_.policy.mass_change == MassChangeMode::off || version.cause == Cause::restore ||
       version.cause == Cause::repeat)
     return {};
   const NodeId writer = folder_.ledger.members.node_of(author_of(version).actor);
@@ -21,8 +22,8 @@ NodeId Brake::writer_to_watch(const Record& version, std::uint64_t at_ms) {
   return counts ? writer : NodeId{};
 }
 
-void Brake::on_replaced(const PastVersion& past, const Record& successor,
-                        std::uint64_t folder_bytes) {
+void MassChangeGuard::on_replaced(const PastVersion& past, const Record& successor,
+                                  std::uint64_t folder_bytes) {
   const Content& content = past.record.content;
   const bool is_upload = !needs_bytes(content) && successor.content.kind == Kind::file;
   if (content.kind == Kind::deleted || is_upload) return;
@@ -38,8 +39,8 @@ void Brake::on_replaced(const PastVersion& past, const Record& successor,
   report(own);  // before the rest of this message is applied
 }
 
-void Brake::on_announced(const std::string& path) {
-  if (store_.policy.brake == BrakeMode::off) return;
+void MassChangeGuard::on_announced(const std::string& path) {
+  if (store_.policy.mass_change == MassChangeMode::off) return;
   const PathEntry& cached = folder_.peek(path);
   if (!exists(cached) || is_on_disk(cached)) return;
   if (folder_.path_with(Hash128(cached.live->content.hash)).empty()) return;
@@ -49,7 +50,7 @@ void Brake::on_announced(const std::string& path) {
   if (!writer.is_zero()) meters_[writer].add_copy(at_ms, entry.live->content);
 }
 
-void Brake::load() {
+void MassChangeGuard::load() {
   const AlarmBook::Verdicts before = book_.verdicts();
   book_.load();
   census_.reset();
@@ -57,19 +58,19 @@ void Brake::load() {
   retention_.reconsider();
   for (const auto& [writer, verdicts] : book_.verdicts())
     if (!before.contains(writer) || before.at(writer) != verdicts) meters_.erase(writer);
-  std::set<NodeId> braked, crowding;
+  std::set<NodeId> held_writers, crowding;
   for (const MassChange& alarm : book_.open()) {
     if (alarm.writer == folder_.env.options.self) continue;
-    if (store_.policy.brake == BrakeMode::hold) braked.insert(alarm.writer);
+    if (store_.policy.mass_change == MassChangeMode::hold) held_writers.insert(alarm.writer);
     if (alarm.is_mass || alarm.over_quota) crowding.insert(alarm.writer);
   }
   Policy& policy = folder_.policy;
-  if (braked != policy.braked || crowding != policy.crowding) release_after_.emplace();
-  policy.braked = std::move(braked);
+  if (held_writers != policy.held_writers || crowding != policy.crowding) release_after_.emplace();
+  policy.held_writers = std::move(held_writers);
   policy.crowding = std::move(crowding);
 }
 
-void Brake::begin_census() {
+void MassChangeGuard::begin_census() {
   const HistoryTable::Totals& totals = store_.table.totals();
   const bool has_pending = folder_.counts().pending > 0, is_crowded = retention_.is_crowded();
   const decltype(counted_state_) state{totals.versions, totals.kept.bytes, has_pending,
@@ -81,7 +82,7 @@ void Brake::begin_census() {
 }
 
 // A large history is counted less often, so that the walk takes a small part of the time.
-void Brake::end_census() {
+void MassChangeGuard::end_census() {
   census_ms_ = folder_.now_ms() + 500 + store_.table.totals().versions / 20;
   for (const MassChange& counted : census_->counted())
     if (counted.files > 0) book_.recount(counted);
@@ -94,12 +95,12 @@ void Brake::end_census() {
 }
 
 // Tells the members what this node holds back, and when its history fits again.
-void Brake::update_reports() {
+void MassChangeGuard::update_reports() {
   const bool fits = store_.room.is_measured() && retention_.fits();
   for (const MassChange& alarm : std::vector(book_.open())) {
     const Policy& policy = folder_.policy;
     MassChange own = book_.own(alarm.writer);
-    const bool holds = policy.braked.contains(alarm.writer) ||
+    const bool holds = policy.held_writers.contains(alarm.writer) ||
                        (policy.crowding.contains(alarm.writer) && store_.room.is_holding());
     if (holds != own.held_on.empty() && !(own.over_quota && fits)) continue;
     own.period = alarm.period;
@@ -111,14 +112,14 @@ void Brake::update_reports() {
   }
 }
 
-void Brake::release_page() {
+void MassChangeGuard::release_page() {
   if (release_after_->empty()) store_.room.forget_held();
   const auto page = folder_.index.held(folder_.id, *release_after_, kPageEntries);
   for (const std::string& path : page) {
     PathEntry entry = folder_.get(path);
     if (entry.held == Held::unapplied && folder_.policy.may_wait_for_room(entry)) {
       const Footprint need = Footprint::of_file(entry.live->content.size);
-      if (store_.room.fits_above_floor(need)) {
+      if (store_.room.fits_above_min_free(need)) {
         entry.held = Held::no;
       } else {
         store_.room.hold(need);
@@ -130,7 +131,7 @@ void Brake::release_page() {
   release_after_ = page.empty() ? std::nullopt : std::optional(page.back());
 }
 
-void Brake::tick() {
+void MassChangeGuard::tick() {
   if (book_.is_stale()) load();
   if (!release_after_ && store_.room.take_news_for_held()) release_after_.emplace();
   if (release_after_) return release_page();

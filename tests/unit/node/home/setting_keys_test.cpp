@@ -1,0 +1,33 @@
+#include "node/home/setting_keys.h"
+
+#include <gtest/gtest.h>
+
+namespace syncline::setting_keys_cases {
+namespace {
+
+const SettingValues kDefaults = setting_values({}, {});
+
+TEST(SettingKeys, every_value_reads_back_as_it_is_printed) {
+  for (const SettingKey& key : setting_keys())
+    EXPECT_EQ(with_setting(kDefaults, key, setting_text(kDefaults, key)), kDefaults) << key.name;
+}
+
+TEST(SettingKeys, a_list_is_typed_with_commas_and_replaces_the_old_one) {
+  const SettingKey key = find_setting_key("schedule").value();
+  const std::string two = "08:00-18:00 5 MiB/s, 18:00-22:00 9 MiB/s";
+  const SettingValues values = with_setting(kDefaults, key, two).value();
+  EXPECT_EQ(values.bandwidth.rate_at(19 * 60), 9u << 20);
+  EXPECT_EQ(setting_text(values, key), two);
+  EXPECT_EQ(with_setting(values, key, ""), kDefaults);
+}
+
+TEST(SettingKeys, what_belongs_to_one_server_is_no_key) {
+  for (const char* name :
+       {"path", "mode", "durability", "name", "listen", "http", "advertise", "discover", "key_file",
+        "ephemeral", "begin", "hook", "command", "agent"})
+    EXPECT_EQ(find_setting_key(name).error().message,
+              std::string(name) + " belongs to one server; set it in that server's config.toml");
+}
+
+}  // namespace
+}  // namespace syncline::setting_keys_cases
