@@ -62,7 +62,7 @@ void Alarms::poll() {
       if (told != known.end() && told->second >= level) continue;
       const AlarmStatus alarm = alarm_status(change, members_);
       spdlog::warn("folder {}: {}", folder->home.name, alarm_text(alarm));
-      events_.raise({.type = "brake",
+      events_.raise({.type = "mass_change",
                      .folder = folder->home.name,
                      .server = alarm.node,
                      .text = alarm_text(alarm)});

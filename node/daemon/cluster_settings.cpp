@@ -2,13 +2,14 @@
 
 #include <spdlog/spdlog.h>
 
+#include "node/home/old_names.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
 
-// kClusterFolder stands for all folders.
+// kClusterFolder stands for all folders. The path has the old name, which 1.0 nodes look for.
 static std::string setting_path(FolderId folder, const SettingKey& key) {
-  return fmt::format("settings/{:08x}/{}", folder, key.name);
+  return fmt::format("settings/{:08x}/{}", folder, old_name(key.name));
 }
 
 // Reads only the keys of this release, for the folders of this node. Any member can write others.

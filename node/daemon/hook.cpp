@@ -2,6 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include "node/home/old_names.h"
+
 namespace syncline {
 
 constexpr unsigned kMaxHookTimeouts = 3;
@@ -38,11 +40,18 @@ void Hook::save(std::uint64_t cursor) {
   driver_.post(Tick{});
 }
 
+// A hook that asks for an event by its old name is also called with that name.
+static std::string_view type_for(const HookConfig& hook, const NodeEvent& event) {
+  const std::string_view old = old_name(event.type);
+  return std::ranges::count(hook.events, old) > 0 ? old : current_name(event.type);
+}
+
 bool Hook::wants(const NodeEvent& event) const {
   if (event.type == "lost") return true;
   const bool is_alarm = event.path.empty() && event.type != "started";
   return is_alarm == (lane_ == Lane::alarms) &&
-         (config_.events.empty() || std::ranges::count(config_.events, event.type) > 0);
+         (config_.events.empty() ||
+          std::ranges::count(config_.events, type_for(config_, event)) > 0);
 }
 
 void Hook::poll() {
@@ -69,7 +78,7 @@ void Hook::call(const NodeEvent& event) {
     options.environment.push_back(fmt::format("SYNCLINE_{}={}", name, value));
   };
   const auto folder = folders_.named(event.folder);
-  set("EVENT", event.type);
+  set("EVENT", type_for(config_, event));
   set("CURSOR", event.cursor);
   set("TIME", iso8601(event.time));
   set("FOLDER", event.folder);

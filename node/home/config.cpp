@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "node/home/config_keys.h"
+#include "node/home/old_names.h"
 #include "protocol/address.h"
 #include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
@@ -146,7 +147,7 @@ Problem strings(const toml::node& node, std::vector<std::string>& into) {
 Keys hook_keys(HookConfig& hook) {
   static constexpr auto kTypes =
       std::to_array<std::string_view>({"arrived", "written", "deleted", "conflict", "unwell",
-                                       "well", "brake", "joined", "started", "lost"});
+                                       "well", "mass_change", "joined", "started", "lost"});
   constexpr std::int64_t kMaxSeconds = 24 * 3600;
   using Node = const toml::node&;
   const auto command = [&hook](Node n) -> Problem {
@@ -156,7 +157,7 @@ Keys hook_keys(HookConfig& hook) {
   const auto events = [&hook](Node n) -> Problem {
     Problem problem = strings(n, hook.events);
     for (std::size_t i = 0, type = 0; !problem && i < hook.events.size(); ++i)
-      problem = word((*n.as_array())[i], kTypes, type);
+      problem = word(toml::value(std::string(current_name(hook.events[i]))), kTypes, type);
     return problem;
   };
   return {{"command", command},
@@ -177,9 +178,13 @@ class Loader {
   Status take(const toml::table& table, const Keys& keys, const std::string& prefix) const {
     for (const auto& [key, value] : table) {
       const std::string name = prefix + printable(key.str());
-      const auto known = keys.find(key.str());
+      const auto known = keys.find(current_name(key.str()));
       if (known == keys.end())
         return bad(key.source().begin.line, fmt::format("unknown key \"{}\"", name));
+      if (known->first != key.str() && table.contains(known->first))
+        return bad(key.source().begin.line,
+                   fmt::format("\"{}\" is the old name of \"{}\": remove one of them", name,
+                               known->first));
       if (const Problem problem = known->second(value))
         return bad(value.source().begin.line, fmt::format("{}: {}", name, *problem));
     }
@@ -234,7 +239,7 @@ Keys top_keys(Config& c) {
       {"key_file",
        [&](Node n) { return text_of(n) == "" ? Problem{} : absolute_path(n, c.key_file); }},
       {"ephemeral", [&](Node n) { return flag(n, c.ephemeral); }},
-      {"begin", [&](Node n) { return flag(n, c.bootstrap); }},
+      {"bootstrap", [&](Node n) { return flag(n, c.bootstrap); }},
       {"grace_s", [&](Node n) { return number(n, 0, kGraceMax, c.grace_s); }},
       {"log", [&](Node n) { return word(n, kLevels, c.log); }},
       {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
@@ -271,9 +276,9 @@ Keys folder_keys(FolderSettings& folder) {
           {"min_free_percent", within(0, 100, history.min_free_percent)},
           {"max_versions", within(1, kMaxCount, history.max_versions)},
           {"protect_after_seconds", within(0, kMaxCount, history.protect_after_seconds)},
-          {"brake", [&](Node n) { return word(n, kMassChangeModes, history.mass_change); }},
-          {"brake_files", within(1, kMaxCount, history.mass_change_files)},
-          {"brake_percent", within(0, 100, history.mass_change_percent)},
+          {"mass_change", [&](Node n) { return word(n, kMassChangeModes, history.mass_change); }},
+          {"mass_change_files", within(1, kMaxCount, history.mass_change_files)},
+          {"mass_change_percent", within(0, 100, history.mass_change_percent)},
           {"disposable", [&](Node n) { return flag(n, history.disposable); }}};
 }
 
@@ -333,6 +338,12 @@ std::string process_variable(const char* name) {
   return value ? value : "";
 }
 
+static std::string variable_name(std::string_view section, std::string_view key) {
+  std::string name = fmt::format("SYNCLINE_{}{}", section, key);
+  for (char& c : name) c = static_cast<char>(std::toupper(c));
+  return name;
+}
+
 Result<Config> with_environment(Config config, const std::string& first_folder,
                                 const Environment& variable) {
   Keys top = top_keys(config);
@@ -344,8 +355,8 @@ Result<Config> with_environment(Config config, const std::string& first_folder,
       {"", top}, {"balancer_", balancer_keys(config.balancer)}, {"hook_", hook_keys(config.hook)}};
   for (const auto& [section, keys] : sections) {
     for (const auto& [key, take] : keys) {
-      std::string name = fmt::format("SYNCLINE_{}{}", section, key);
-      for (char& c : name) c = static_cast<char>(std::toupper(c));
+      std::string name = variable_name(section, key);
+      if (variable(name.c_str()).empty()) name = variable_name(section, old_name(key));
       const std::string text = variable(name.c_str());
       if (const Problem problem = text.empty() ? Problem{} : take_text(take, text))
         return fail(Error::Code::invalid, fmt::format("{}: {}", name, *problem));

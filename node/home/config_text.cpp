@@ -62,19 +62,19 @@ xattrs = {}
 holes = {}
 safe_links = {}
 
-# How long the history keeps replaced and deleted files; 0 keeps none.
+# The retention: for how many days the history keeps replaced and deleted files. 0 keeps none.
 days = {}
-# What had been live for so long is protected: it stays for all its days, unless you approve.
+# A version that was current for this long is protected: it is kept for the whole retention.
 protect_after_seconds = {}
-# The rest goes sooner if the history takes more of the disk than this, or leaves less of it free.
+# Other versions go sooner if the history takes more of the disk than this, or leaves less free.
 max_disk_percent = {}
 min_free_percent = {}
 max_versions = {}
 # What to do if another server destroys so many files, and this share of the folder's bytes, within
 # ten minutes: off, alarm, or hold (also apply no more of it until `syncline approve` or `reject`).
-brake = {}
-brake_files = {}
-brake_percent = {}
+mass_change = {}
+mass_change_files = {}
+mass_change_percent = {}
 # For sessions: drops the loser of a conflict, and accepts that most files vanish at once.
 disposable = {}
 )",
@@ -105,7 +105,7 @@ timeout_seconds = {})",
 
 static std::string membership_text(const Config& c) {
   return fmt::format(
-      R"(# Names or addresses at which other members are found, such as ["web.internal"], and the file with
+      R"(# Names or addresses at which other servers are found, such as ["web.internal"], and the file with
 # the cluster's key.
 discover = [{}]
 key_file = {}
@@ -113,8 +113,8 @@ key_file = {}
 # grace_s seconds, and stops counting when it falls silent.
 ephemeral = {}
 grace_s = {}
-# Whether this server's folder counts as complete if it finds no member that has a complete one.
-begin = {})",
+# Whether this server starts from its own folder if it finds no fully synced server.
+bootstrap = {})",
       list_text(c.discover), quoted(c.key_file), c.ephemeral, c.grace_s, c.bootstrap);
 }
 
@@ -124,14 +124,14 @@ std::string config_text(const Config& c) {
   const std::string example = c.advertise.empty() ? "# advertise = [\"192.0.2.7:7440\"]"
                                                   : "advertise = [" + list_text(c.advertise) + "]";
   return fmt::format(
-      R"(# The settings of this Syncline node. Restart the node after a change.
-# What `syncline config set` has set for the whole farm counts instead: see `syncline config list`.
+      R"(# The settings of this server. After a change, run: syncline restart
+# What `syncline config set` has set for the cluster overrides them: see `syncline config list`.
 name = {}
 
-# The UDP address for links to other nodes. [::] means every interface; 0.0.0.0 only their IPv4.
+# The UDP address for links to other servers. [::] means every interface; 0.0.0.0 only their IPv4.
 listen = {}
 
-# The addresses that other nodes should dial. Set them behind NAT or in a container.
+# The addresses that other servers should dial. Set them behind NAT or in a container.
 {}
 
 {}
@@ -143,7 +143,7 @@ http = {}
 # debug, info, warning, error
 log = {}
 
-# Whether to serve readers while cut off from the majority of three or more members.
+# Whether to stay ready while cut off from the majority of three or more servers.
 ready_without_majority = {}
 
 [limits]
@@ -152,7 +152,7 @@ rescan_seconds = {}
 # If a scan misses more than this share of the files, the folder stops and nothing is deleted. With
 # 100, only an empty folder stops. To go on: syncline folder resume NAME --accept-deletions
 mass_delete_percent = {}
-# The sending rate to all other nodes together: "unlimited", "20 MiB/s", "100 Mbit/s".
+# The sending rate to all other servers together: "unlimited", "20 MiB/s", "100 Mbit/s".
 upload = {}
 # Other rates by local time, such as ["08:00-18:00 5 MiB/s"]. The first match counts.
 schedule = [{}]
@@ -162,7 +162,7 @@ schedule = [{}]
 [balancer]
 # The TCP HOST:PORT for HAProxy's agent-check, open to anybody who can reach it. "" turns it off.
 agent = {}
-# A node that has lacked a change for so long leaves its visitors to the servers that keep up.
+# A server that has lacked a change for so long leaves its visitors to the servers that keep up.
 seconds_behind = {}
 {})",
       quoted(c.name), quoted(c.listen), example, membership_text(c), quoted(c.http),

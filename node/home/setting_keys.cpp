@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "node/home/config_keys.h"
+#include "node/home/old_names.h"
 #include "protocol/control/spelling.h"
 #include "protocol/control/text.h"
 
@@ -75,9 +76,10 @@ const std::vector<SettingKey>& setting_keys() {
 }
 
 Result<SettingKey> find_setting_key(const std::string& name) {
-  const auto found = std::ranges::find(setting_keys(), name, &SettingKey::name);
+  const auto found = std::ranges::find(setting_keys(), current_name(name), &SettingKey::name);
   if (found != setting_keys().end()) return *found;
-  const std::string last = name.substr(name.rfind('.') + 1);  // of history.days, for example
+  // People also type a section before the key, as in history.days.
+  const std::string last(current_name(name.substr(name.rfind('.') + 1)));
   const std::string closest = closest_key(last);
   if (closest != last && is_local_key(last))
     return fail(Error::Code::invalid,

@@ -43,13 +43,18 @@ void add_node_metrics(Families& out, const StatusReply& s) {
       {{"node", as_utf8(s.node)}, {"version", as_utf8(s.version)}});
   add("syncline_ready", kGauge, "1 when /readyz answers 200.", s.ready);
   add("syncline_healthy", kGauge, "1 when /healthz answers 200.", s.healthy);
-  add("syncline_state", kGauge, "Always 1; the label says in which state the node is.", 1,
+  add("syncline_state", kGauge, "Always 1; the label says in which state the server is.", 1,
       {{"state", std::string(state_name(s.state))}});
-  add("syncline_complete_copies", kGauge, "Linked servers with a complete copy, this one included.",
-      s.fully_synced_copies);
-  add("syncline_lasting_copies", kGauge, "Those of them that are not ephemeral.",
+  add("syncline_fully_synced_copies", kGauge,
+      "Linked servers that are fully synced, this one included.", s.fully_synced_copies);
+  add("syncline_persistent_copies", kGauge, "Those of them that are not ephemeral.",
       s.persistent_copies);
-  add("syncline_absent_members", kGauge, "Ephemeral members that vanished within the last day.",
+  // Without these two, the alert rules of release 1.0 would fall silent.
+  add("syncline_complete_copies", kGauge, "Old name of syncline_fully_synced_copies.",
+      s.fully_synced_copies);
+  add("syncline_lasting_copies", kGauge, "Old name of syncline_persistent_copies.",
+      s.persistent_copies);
+  add("syncline_absent_members", kGauge, "Ephemeral servers that vanished within the last day.",
       s.absent.size());
   add("syncline_uptime_seconds", kGauge, "Since this process started.", s.uptime_seconds);
   add("syncline_transfers", kGauge, "Large contents on their way here.", s.transfers.size());

@@ -44,7 +44,7 @@ void fields(Io& io, T& v) {
   io("sent_bytes", v.sent_bytes), io("received_bytes", v.received_bytes),
       io("since_seconds", v.since_seconds);
   io("state", v.state), io("reason", v.reason), io("version", v.version), io("pending", v.pending);
-  io("disk", v.disk), io("ephemeral", v.ephemeral), io("complete", v.fully_synced);
+  io("disk", v.disk), io("ephemeral", v.ephemeral), io("fully_synced", v.fully_synced);
   io("progress", v.progress), io("problem_count", v.problem_count);
   io("problems", v.problems, PeerStatus::kMaxProblems);
   io("now", v.now);
@@ -144,9 +144,9 @@ void fields(Io& io, T& v) {
   io("totals", v.totals);
   io("summary", v.summary), io("address", v.address), io("progress", v.progress);
   io("minutes", v.minutes, MinuteStatus::kKept), io("median_us", v.median_us), io("disk", v.disk);
-  io("ephemeral", v.ephemeral), io("complete", v.fully_synced),
+  io("ephemeral", v.ephemeral), io("fully_synced", v.fully_synced),
       io("absent", v.absent, limits::members);
-  io("complete_copies", v.fully_synced_copies), io("lasting_copies", v.persistent_copies);
+  io("fully_synced_copies", v.fully_synced_copies), io("persistent_copies", v.persistent_copies);
   io("barriers", v.barriers);
 }
 

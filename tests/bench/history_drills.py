@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Drills of the history and the brake, on real nodes. The defaults are the full sizes.
+"""Drills of the history and the mass-change alarm, on real nodes. The defaults are the full sizes.
 
   rewind    a program rewrites half of the files and deletes the rest; then `syncline rewind`
   kill      the same, with kill -9 of two nodes in the middle
   both      rewind, then kill, on the same files; needs 40 GB
   uploads   delay and CPU of uploads, with the history on and off in turns
   versions  `syncline history` and memory with many versions, on two nodes; needs 7 GB
-  brake     which changes to a site trip the default brake
+  alarm     which changes to a site trip the default alarm
 """
 import argparse
 import concurrent.futures
@@ -230,7 +230,7 @@ def uploads(farm, files=1000, size=65_536):
     lines = []
     with cluster.Cluster(farm.binaries, parent=farm.directory) as without:
         without.form(3)
-        configure(without, days=0, brake='"off"')
+        configure(without, days=0, mass_change='"off"')
         for kind in ("new files", "overwrites"):
             figures = time_uploads([farm, without], list(map(str, range(files))), size)
             lines += [f"{kind}, {name}: {on:.2f} ms on, {off:.2f} ms off ({on / off - 1:+.0%})"
@@ -269,7 +269,7 @@ def versions(farm, files=1_000_000, size=100, rounds=50):
             f"history PATH: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms")
 
 
-def brake(farm, files=1000, size=100_000):
+def alarm(farm, files=1000, size=100_000):
     """The site has `files` images, three thumbnails of each, and as many static assets."""
     one, two, _ = farm.nodes
     root = one.folder
@@ -312,7 +312,7 @@ def brake(farm, files=1000, size=100_000):
 
 
 def main():
-    drills = {drill.__name__: drill for drill in (rewind, kill, uploads, versions, brake)}
+    drills = {drill.__name__: drill for drill in (rewind, kill, uploads, versions, alarm)}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("drill", choices=[*drills, "both"])

@@ -56,13 +56,13 @@ class Image(PodmanTest):
         wait_until(lambda: "NOT READY" in project.attempt(
             "podman", "exec", node.id, "syncline", "ready").stdout, node.report, PATIENCE)
         self.assertFalse(healthy(), "an empty node is not the truth")
-        node.syncline("begin")
+        node.syncline("bootstrap")
         wait_until(healthy, node.report, PATIENCE)
 
     def test_a_container_hands_over_and_may_start_again(self):
         key = self.new_key(self.directory / "farm")
         persistent = self.start(self.create(key, "--env=SYNCLINE_EPHEMERAL=false",
-                                         "--env=SYNCLINE_BEGIN=true"))
+                                         "--env=SYNCLINE_BOOTSTRAP=true"))
         name = self.create(key)
         for start in ("first", "second"):
             node = self.start(name)
@@ -75,7 +75,7 @@ class Image(PodmanTest):
     def one_round(self, number):
         """Returns the seconds until all three are ready, and have a file of each."""
         key = self.new_key(self.directory / f"farm{number}")
-        names = [self.create(key, "--env=SYNCLINE_BEGIN=true") for _ in range(3)]
+        names = [self.create(key, "--env=SYNCLINE_BOOTSTRAP=true") for _ in range(3)]
         began = time.monotonic()
         nodes = in_parallel(self.start, names, 3)
 

@@ -82,9 +82,9 @@ class Servers(containers.ServerTest):
         archive, web1 = servers = [self.boot("archive"), self.boot("web1")]
         archive.run(FILES)
         listing = archive.run(LISTING)
-        self.assertNotIn(0, self.play(servers, "-e", "syncline_begin_on=archive", "--diff"))
+        self.assertNotIn(0, self.play(servers, "-e", "syncline_bootstrap_on=archive", "--diff"))
         self.assert_serves(web1, listing)
-        self.assertEqual([0, 0], self.play(servers, "-e", "syncline_begin_on=archive"))
+        self.assertEqual([0, 0], self.play(servers, "-e", "syncline_bootstrap_on=archive"))
 
         web2 = self.start_from_user_data("web2")
         self.assert_serves(web2, listing)
@@ -97,7 +97,7 @@ class Servers(containers.ServerTest):
         archive = self.boot("archive")
         archive.run(FILES)
         listing = archive.run(LISTING)
-        self.play([archive], "-e", "syncline_begin_on=archive")
+        self.play([archive], "-e", "syncline_bootstrap_on=archive")
         pages.Reader([archive]).follow(pages.steps(BACKUPS, "Back up"))
         for kept in ("/mnt/backup", "/etc/restic-password"):
             project.run("cp", "-a", archive.path(kept), self.directory)

@@ -56,7 +56,7 @@ class Ephemeral(e2e_case.ClusterTest):
         self.say("nobody stays")
         archive.stop()
         (pod.folder / "alone").write_text("x")
-        self.until(lambda: pod.status()["complete_copies"] == 1, "the archive is missed")
+        self.until(lambda: pod.status()["fully_synced_copies"] == 1, "the archive is missed")
         self.assert_refused(pod.cli("wait", "alone"), 1, "no server that stays")
         self.assertEqual(1, pod.stop(self.deadline(60)))
         self.assertIn("not handed over", pod.log.read_text())
@@ -64,7 +64,7 @@ class Ephemeral(e2e_case.ClusterTest):
     def test_killed_members_stop_counting(self):
         archive = self.found()
         pods = [self.add_pod(archive) for _ in range(3)]
-        self.until(lambda: archive.status()["complete_copies"] == 4, "all have filled")
+        self.until(lambda: archive.status()["fully_synced_copies"] == 4, "all have filled")
         self.assertEqual([], archive.status()["problems"])
         for pod in pods:
             pod.kill9()
@@ -83,9 +83,9 @@ class Ephemeral(e2e_case.ClusterTest):
         second.start()
         self.until(lambda: "syncline begin" in second.http("/readyz")[1], "it says what to do")
         self.assertEqual(503, second.http("/v1/fetch/uploads/none")[0])
-        second.command("begin")
+        second.command("bootstrap")
         second.wait_ready(self.deadline(60))
-        self.assertTrue(second.status()["complete"])
+        self.assertTrue(second.status()["fully_synced"])
 
     def test_of_two_that_evict_each_other_one_serves(self):
         first, second = self.farm.form(2)
@@ -99,7 +99,7 @@ class Ephemeral(e2e_case.ClusterTest):
             self.until(lambda: "evicted each other" in node.cli("status").stdout, "both say so")
         self.until(lambda: first.ready() != second.ready(), "one serves")
         loser = second if first.ready() else first
-        loser.command("begin")
+        loser.command("bootstrap")
         loser.wait_ready(self.deadline(60))
 
 

@@ -82,7 +82,7 @@ class Explain(e2e_case.ClusterTest):
 
     def test_a_held_mass_change(self):
         one, two = self.begin()
-        for key, value in {"brake": "hold", "brake_files": "10", "protect_after_seconds": "0"}.items():
+        for key, value in {"mass_change": "hold", "mass_change_files": "10", "protect_after_seconds": "0"}.items():
             one.command("config", "set", key, value)
         (one.folder / "d").mkdir()
         for n in range(60):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""history, restore, undelete, rewind, purge and the brake, on real nodes."""
+"""history, restore, undelete, rewind, purge and the mass-change alarm, on real nodes."""
 import datetime
 import os
 import shutil
@@ -209,9 +209,9 @@ class HistoryTest(e2e_case.ClusterTest):
     def test_rewind_survives_kill_9_of_two_nodes(self):
         self.say(drills.rewind(self.farm, files=2500, size=500, kill=True))
 
-    def test_the_brake_holds_until_a_verdict(self):
+    def test_the_alarm_holds_until_a_verdict(self):
         one, two, three = self.farm.nodes
-        configure(self.farm, brake='"hold"', brake_files=10)
+        configure(self.farm, mass_change='"hold"', mass_change_files=10)
         files = {f"d/{n}": f"file {n:03}" * 20 for n in range(60)}
         self.write(one, files)
 
@@ -226,7 +226,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.assertIn("mass change: web1", two.command("status"))
         self.assertIn('syncline_folder_mass_changes{folder="uploads"} 1', two.http("/metrics")[1])
         self.until(lambda: "mass change: web1" in two.log.read_text(), "the alarm is logged")
-        self.until(lambda: "brake" in two.command("events"), "the alarm is an event")
+        self.until(lambda: "mass_change" in two.command("events"), "the alarm is an event")
         two.kill9()
         two.start()
         self.farm.wait_linked()
@@ -243,7 +243,7 @@ class HistoryTest(e2e_case.ClusterTest):
         one, two, _ = self.farm.nodes
         files = {f"{n}.jpg": f"image {n}" for n in range(5)}
         self.write(one, files)
-        configure(self.farm, max_disk_percent=0, brake='"off"')  # a restart makes all files old
+        configure(self.farm, max_disk_percent=0, mass_change='"off"')  # a restart makes all files old
         for path in files:
             (one.folder / f"{path}.locked").write_text(f"noise {path}")
             (one.folder / path).unlink()
@@ -278,7 +278,7 @@ class HistoryTest(e2e_case.ClusterTest):
 
     def test_no_chmod_hides_damage(self):
         one, two, _ = self.farm.nodes
-        configure(self.farm, brake_files=10)
+        configure(self.farm, mass_change_files=10)
         files = {f"f{n}": str(n).ljust(100) for n in range(20)}
         self.write(one, files)
 
@@ -298,7 +298,7 @@ class HistoryTest(e2e_case.ClusterTest):
 
     def test_a_verdict_is_about_one_alarm(self):
         one, two, three = self.farm.nodes
-        configure(self.farm, brake_files=10)
+        configure(self.farm, mass_change_files=10)
         first, second = ({f"{d}{n}": f"{d}{n}".ljust(100) for n in range(12)} for d in "ab")
         self.write(three, {**first, **second})
         self.damage(one, first)

@@ -142,12 +142,12 @@ class BadInput(KeyTest):
         member, running, stopped, begun = (self.farm.new_node() for _ in range(4))
         self.start(member, key, [])
         self.wait_together(member)
-        member.command("begin")
+        member.command("bootstrap")
         for node in (running, stopped, begun):
             (node.folder / node.name).write_text("x")
             self.start(node, self.key_file(f"{node.name}.key"), [member])
             self.wait_together(node)
-        begun.command("begin")
+        begun.command("bootstrap")
         stopped.stop()
         for node in (running, stopped, begun):
             self.key_file("next", key.read_text()).rename(self.farm.directory / f"{node.name}.key")

@@ -62,14 +62,14 @@ class Settings(e2e_case.ClusterTest):
 
     def test_a_restart_a_new_server_and_a_new_folder_get_the_settings(self):
         first, second = self.farm.nodes
-        self.set("brake", "hold")
+        self.set("brake", "hold")  # its name in release 1.0
         second.stop()
         self.until(lambda: first.json("config", "set", "days", "30")["absent"] == ["web2"], "the reply names web2")
         third = self.farm.new_node()
         third.join(first.invite())
         for node in (second, third):
             node.start()
-            self.until(lambda: (self.value(node, "brake"), self.value(node, "days")) == ("hold", "30"), f"{node.name} has both")
+            self.until(lambda: (self.value(node, "mass_change"), self.value(node, "days")) == ("hold", "30"), f"{node.name} has both")
 
         media = first.folder.with_name("media")
         media.mkdir()
@@ -77,7 +77,7 @@ class Settings(e2e_case.ClusterTest):
         first.command("config", "set", "days", "40", "--folder", "media")
         entries = first.json("config", "get", "days")["settings"]
         self.assertEqual([("uploads", "30", "farm"), ("media", "40", "folder")], [(e["folder"], e["value"], e["source"]) for e in entries])
-        self.assertEqual("hold", self.value(first, "brake", "--folder", "media"))
+        self.assertEqual("hold", self.value(first, "mass_change", "--folder", "media"))
         self.assert_refused(first.cli("config", "unset", "days"), 1, "over 7 days", "--yes")
 
     def test_bad_input_gets_one_line_and_changes_nothing(self):
@@ -86,7 +86,7 @@ class Settings(e2e_case.ClusterTest):
         for words, said in ((["dais", "3"], "did you mean `days`"),
                             (["history.days", "3"], "did you mean `days`"),
                             (["links", "true"], "did you mean `safe_links`"),
-                            (["brake", "stop"], '"off", "alarm", "hold"'),
+                            (["mass_change", "stop"], '"off", "alarm", "hold"'),
                             (["days", "soon"], "a number from 0 to"),
                             (["upload", "fast"], "20 MiB/s"),
                             (["upload", "1 MiB/s", "--folder", "uploads"], "leave out --folder"),

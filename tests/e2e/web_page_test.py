@@ -129,7 +129,7 @@ class Page(WatchingTest):
         first.kill9()
         self.shows("#verdict", "does not answer")
 
-    def test_history_and_the_brake(self):
+    def test_history_and_the_alarm(self):
         first, second, _ = self.farm.nodes
         self.upload(second, "terms.txt", b"the good text")
         self.upload(second, "terms.txt", b"a mistake")
@@ -141,7 +141,7 @@ class Page(WatchingTest):
         self.confirm("Restore")
         self.until_everywhere("terms.txt", b"the good text")
 
-        self.restart(first, brake_files=10)
+        self.restart(first, mass_change_files=10)
         for n in range(20):
             self.upload(second, f"{n}.jpg", b"picture %d" % n)
         self.open(first.command("ui"))
@@ -153,7 +153,7 @@ class Page(WatchingTest):
         self.shows("#events", "deleted")
         self.browser.choose(".jpg")
         self.shows("#versions", "deleted on web2")
-        self.browser.screenshot(SCREENSHOTS / "brake.png", 1280)
+        self.browser.screenshot(SCREENSHOTS / "mass-change.png", 1280)
         self.confirm("Bring the files back")
         for n in range(20):
             self.until_everywhere(f"{n}.jpg", b"picture %d" % n)

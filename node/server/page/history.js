@@ -3,7 +3,7 @@
 const LATEST_EVENTS = 6;
 const EVENT_MOODS = new Map([
   ["arrived", "info"], ["written", "info"], ["conflict", "warn"], ["well", "good"],
-  ["unwell", "bad"], ["brake", "bad"],
+  ["unwell", "bad"], ["mass_change", "bad"],
 ]);
 
 // Runs a rewind request to its end.

@@ -27,7 +27,7 @@ archive:
   replicas: 1
   # Lets a new farm start with an empty folder. Turn it off once you have files: after the loss of
   # all disks, the site then waits for your backup.
-  begin: true
+  bootstrap: true
   size: 10Gi
   storageClass: null # the cluster's default
   resources:

@@ -18,7 +18,7 @@ services:
       <<: *member
       SYNCLINE_NAME: archive
       SYNCLINE_EPHEMERAL: "false"
-      SYNCLINE_BEGIN: "true"
+      SYNCLINE_BOOTSTRAP: "true"
     secrets: [syncline]
     volumes: ["archive:/data"]
 

@@ -34,7 +34,9 @@ spec:
       containers:
         - {{- include "syncline.container" . | nindent 10 }}
             - {name: SYNCLINE_EPHEMERAL, value: "false"}
-            - {name: SYNCLINE_BEGIN, value: {{ .Values.archive.begin | quote }}}
+            {{- /* `begin` is the name of release 1.0, and --reuse-values keeps it. Either turns it off. */}}
+            {{- $isOff := has "false" (toStrings (list .Values.archive.bootstrap (get .Values.archive "begin"))) }}
+            - {name: SYNCLINE_BOOTSTRAP, value: {{ not $isOff | quote }}}
             {{- if .Values.metrics.enabled }}
             - {name: SYNCLINE_HTTP, value: "[::]:7441"}
             - name: SYNCLINE_HTTP_TOKEN

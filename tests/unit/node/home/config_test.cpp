@@ -37,7 +37,7 @@ TEST(Config, variables_replace_what_belongs_to_one_server) {
                                  {"SYNCLINE_MODE", "receive-only"},
                                  {"SYNCLINE_KEY_FILE", "/run/key"},
                                  {"SYNCLINE_EPHEMERAL", "1"},
-                                 {"SYNCLINE_BEGIN", "true"},
+                                 {"SYNCLINE_BOOTSTRAP", "true"},
                                  {"SYNCLINE_GRACE_S", "1"},
                                  {"SYNCLINE_HOOK_COMMAND", "/bin/purge,--all"},
                                  {"SYNCLINE_HOOK_USER", "www-data"},
@@ -64,15 +64,31 @@ TEST(Config, a_bad_variable_is_named) {
     const auto c = with_variables({{name, value}});
     return c ? "accepted" : c.error().message;
   };
-  EXPECT_EQ(error("SYNCLINE_BEGIN", "yes"), "SYNCLINE_BEGIN: must be true or false");
+  EXPECT_EQ(error("SYNCLINE_BOOTSTRAP", "yes"), "SYNCLINE_BOOTSTRAP: must be true or false");
   EXPECT_EQ(error("SYNCLINE_FOLDER", "uploads"), "SYNCLINE_FOLDER: must be an absolute path");
   EXPECT_THAT(error("SYNCLINE_GRACE_S", "25s"), StartsWith("SYNCLINE_GRACE_S: must be a number"));
   EXPECT_THAT(error("SYNCLINE_DISCOVER", "a:0"), StartsWith("SYNCLINE_DISCOVER: the port"));
   EXPECT_THAT(error("SYNCLINE_HOOK_COMMAND", "/bin/true"), HasSubstr("SYNCLINE_HOOK_USER"));
 }
 
+TEST(Config, the_names_of_release_1_0_still_work) {
+  const auto file = [](const std::string& top, const std::string& folder) {
+    return parse(top + kLeast + folder);
+  };
+  EXPECT_EQ(
+      file("begin = true\n", "brake = \"hold\"\nbrake_files = 3\nbrake_percent = 4\n").value(),
+      file("bootstrap = true\n",
+           "mass_change = \"hold\"\nmass_change_files = 3\nmass_change_percent = 4\n")
+          .value());
+  EXPECT_TRUE(file("", "[hook]\nevents = [\"brake\"]\n"));
+  EXPECT_THAT(file("begin = true\nbootstrap = false\n", "").error().message, HasSubstr("old name"));
+  EXPECT_TRUE(with_variables({{"SYNCLINE_BEGIN", "true"}})->bootstrap);
+  EXPECT_FALSE(
+      with_variables({{"SYNCLINE_BEGIN", "true"}, {"SYNCLINE_BOOTSTRAP", "false"}})->bootstrap);
+}
+
 TEST(Config, each_folder_has_its_own_settings) {
-  const auto c = parse(kLeast + std::string("days = 3\n[folders.media]\nbrake = \"hold\"\n"));
+  const auto c = parse(kLeast + std::string("days = 3\n[folders.media]\nmass_change = \"hold\"\n"));
   ASSERT_TRUE(c) << c.error().message;
   EXPECT_EQ(c->folders.at("up").history, HistoryPolicy{.days = 3});
   EXPECT_EQ(c->folders.at("media"),

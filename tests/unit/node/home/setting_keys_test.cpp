@@ -24,7 +24,7 @@ TEST(SettingKeys, a_list_is_typed_with_commas_and_replaces_the_old_one) {
 TEST(SettingKeys, what_belongs_to_one_server_is_no_key) {
   for (const char* name :
        {"path", "mode", "durability", "name", "listen", "http", "advertise", "discover", "key_file",
-        "ephemeral", "begin", "hook", "command", "agent"})
+        "ephemeral", "bootstrap", "begin", "hook", "command", "agent"})
     EXPECT_EQ(find_setting_key(name).error().message,
               std::string(name) + " belongs to one server; set it in that server's config.toml");
 }

@@ -13,7 +13,7 @@ syncline_discover: >-
 
 # The host whose folder is the truth for a new cluster. Give it once, with -e. In an inventory it
 # would one day make an empty replacement of that host serve its folder.
-syncline_begin_on: ""
+syncline_bootstrap_on: "{{ syncline_begin_on | default('') }}"  # its name in release 1.0
 
 # Further variables for the node, such as {SYNCLINE_HTTP: "[::]:7441"}.
 syncline_environment: {}

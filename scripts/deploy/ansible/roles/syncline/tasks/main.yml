@@ -3,8 +3,8 @@
     that:
       - syncline_package | length > 0
       - syncline_key | length > 0
-      - syncline_begin_on in [''] + groups['all']
-    fail_msg: Set syncline_package and syncline_key. syncline_begin_on must be a host's name.
+      - syncline_bootstrap_on in [''] + groups['all']
+    fail_msg: Set syncline_package and syncline_key. syncline_bootstrap_on must be a host's name.
     quiet: true
 
 - name: Copy the package
@@ -57,11 +57,11 @@
   # A dry run on a new server has installed no service.
   when: not ansible_check_mode
 
-- name: Begin a new cluster
-  ansible.builtin.shell: syncline ready || { syncline begin && echo has begun; }
-  register: syncline_begin
-  changed_when: "'has begun' in syncline_begin.stdout"
-  when: inventory_hostname == syncline_begin_on
+- name: Bootstrap a new cluster
+  ansible.builtin.shell: syncline ready || { syncline bootstrap && echo bootstrapped; }
+  register: syncline_bootstrap
+  changed_when: "'bootstrapped' in syncline_bootstrap.stdout"
+  when: inventory_hostname == syncline_bootstrap_on
 
 - name: Wait until the node is ready
   ansible.builtin.command: syncline ready
