@@ -52,19 +52,20 @@ tl::unexpected<Error> not_running(const std::string& home, const std::string& pa
   if (!user_is_root() && ::access(home.c_str(), F_OK) != 0 &&
       ::access(root_home.c_str(), F_OK) == 0)
     return fail(Error::Code::refused,
-                fmt::format("this server's node belongs to root ({}): use sudo", root_home));
+                fmt::format("Syncline runs as root here ({}): use sudo", root_home));
   if (::access((home + "/cluster").c_str(), F_OK) != 0 && errno == ENOENT) return no_node(home);
   return fail(Error::Code::refused,
-              fmt::format("node is not running (no answer at {}); start it with: {}", path,
+              fmt::format("Syncline is not running (no answer at {}); start it with: {}", path,
                           home == root_home ? "systemctl start synclined"
                                             : "syncline run --home " + shell_word(home)));
 }
 tl::unexpected<Error> hung_up(const std::string& path) {
-  return fail(Error::Code::io, fmt::format("the node hung up ({}); see: syncline doctor", path));
+  return fail(Error::Code::io,
+              fmt::format("Syncline closed the connection ({}); see: syncline doctor", path));
 }
 tl::unexpected<Error> too_slow() {
   return fail(Error::Code::timed_out,
-              "the node does not answer in time; see its log: journalctl -u synclined");
+              "Syncline does not answer in time; see its log: journalctl -u synclined");
 }
 
 }  // namespace
@@ -84,8 +85,9 @@ Result<std::string> ask_node(const std::string& home, std::string line, std::uin
     return fail(Error::Code::io, fmt::format("no socket: {}", std::strerror(errno)));
   if (::connect(socket.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     if (errno == EACCES || errno == EPERM)
-      return fail(Error::Code::refused, fmt::format("{}: {}: use sudo, or run as the node's user",
-                                                    path, std::strerror(errno)));
+      return fail(Error::Code::refused,
+                  fmt::format("{}: {}: use sudo, or run as the user that runs Syncline", path,
+                              std::strerror(errno)));
     return not_running(home, path);
   }
   ::fcntl(socket.fd(), F_SETFL, O_NONBLOCK);
@@ -110,7 +112,7 @@ Result<std::string> ask_node(const std::string& home, std::string line, std::uin
     answer += got.substr(0, end);
     if (end != std::string_view::npos) return answer;
     if (answer.size() > limits::control_reply_bytes)
-      return fail(Error::Code::full, "the node's answer is too long");
+      return fail(Error::Code::full, "Syncline's answer is too long");
   }
 }
 

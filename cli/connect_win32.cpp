@@ -24,7 +24,7 @@ tl::unexpected<Error> not_running(const std::string& home) {
   std::error_code error;
   if (!std::filesystem::exists(home + "/cluster", error) && !error) return no_node(home);
   return fail(Error::Code::refused,
-              fmt::format("node is not running (no answer in {}); start it with: {}", home,
+              fmt::format("Syncline is not running (no answer in {}); start it with: {}", home,
                           service_manages(home) ? "net start Syncline"
                                                 : "syncline run --home " + shell_word(home)));
 }
@@ -32,7 +32,7 @@ tl::unexpected<Error> not_running(const std::string& home) {
 tl::unexpected<Error> too_slow() {
   return fail(
       Error::Code::timed_out,
-      "the node does not answer in time; see its log: Get-EventLog Application -Source Syncline");
+      "Syncline does not answer in time; see its log: Get-EventLog Application -Source Syncline");
 }
 
 Result<std::wstring> read_pipe_name(const std::string& home) {
@@ -75,7 +75,7 @@ Result<std::size_t> transfer(Call call, HANDLE pipe, std::span<char> bytes, Dead
     if (DWORD size = 0; ::GetOverlappedResult(pipe, &request, &size, TRUE)) return size;
     if (late) return too_slow();
   }
-  return fail(Error::Code::io, "the node hung up; see: syncline doctor");
+  return fail(Error::Code::io, "Syncline closed the connection; see: syncline doctor");
 }
 
 }  // namespace
@@ -95,7 +95,7 @@ Result<std::string> ask_node(const std::string& home, std::string line, std::uin
     answer += got.substr(0, got.find('\n'));
     if (got.find('\n') != got.npos) return answer;
   }
-  return fail(Error::Code::full, "the node's answer is too long");
+  return fail(Error::Code::full, "Syncline's answer is too long");
 }
 
 }  // namespace syncline

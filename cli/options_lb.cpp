@@ -141,7 +141,7 @@ int check_lb(const Context& context, const CheckLb& check) {
   if (!check.folder.empty() && !options.member)
     return failed(
         {Error::Code::not_found,
-         fmt::format("--folder {}: no running node here has it; see: syncline folder list",
+         fmt::format("--folder {}: this server does not sync it; see: syncline folder list",
                      check.folder)});
   catch_interrupts();
   const auto seen = observe(options);

@@ -111,7 +111,7 @@ Status start_service() {
     if (!done) return tl::unexpected(done.error());
     if (done->status != 0)
       return fail(Error::Code::io,
-                  "the node is set up, but does not start; see why with `journalctl -u synclined`, "
+                  "Syncline is set up, but does not start; see why with `journalctl -u synclined`, "
                   "then run: systemctl restart synclined");
   }
   return {};

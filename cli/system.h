@@ -36,7 +36,7 @@ bool is_interrupted();
 Error become_synclined(const std::vector<std::string>& arguments);
 
 inline tl::unexpected<Error> no_node(const std::string& home) {
-  return fail(Error::Code::refused, "no node in " + home +
+  return fail(Error::Code::refused, "Syncline is not set up in " + home +
                                         " yet; on the first server run `syncline init FOLDER`, and "
                                         "on the others the `join` line that it prints");
 }

@@ -134,7 +134,7 @@ int main(int argc, char** argv) {
   auto* join = app.add_subcommand("join", "join a cluster, with the token in SYNCLINE_JOIN_TOKEN");
   add_setup_options(*join, a);
   join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
-  app.add_subcommand("run", "run the node in the foreground");
+  app.add_subcommand("run", "run Syncline in the foreground");
   app.add_subcommand("needs", "print what the node needs from a sandbox");
   app.add_subcommand("try-disk", "try what a disk and this system can do")
       ->add_option("FOLDER", a.setup.folder, "a folder on that disk")

@@ -47,7 +47,7 @@ constexpr PathReasonText kPathReasons[] = {
      "rename or remove the file on another server"},
     {"stuck", "cannot write the file", "fix that there; the server tries again by itself"},
     {"unknown_owner", "has the file, but cannot give it its owner",
-     "create that user there, and run the node as root"},
+     "create that user there, and run the server as root"},
 };
 static_assert(std::size(kPathReasons) == static_cast<std::size_t>(PathReason::unknown_owner) + 1);
 

@@ -105,7 +105,7 @@ Result<Token> parse_token_as(std::string_view noun, std::string_view text) {
 
   Reader r(content);
   if (r.u8() != kVersion)
-    return bad("is from another version of syncline: use the same version on all nodes");
+    return bad("is from another version of syncline: use the same version on all servers");
   Token token = read_token_fields(r);
   if (!r.done() || !is_well_formed(token)) return bad("is malformed");
   return token;

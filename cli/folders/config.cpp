@@ -10,7 +10,7 @@ namespace syncline {
 namespace {
 
 const char* source_text(SettingEntry::Source source) {
-  constexpr const char* kTexts[] = {"this server", "the farm", "the farm, for this folder"};
+  constexpr const char* kTexts[] = {"this server", "the cluster", "the cluster, for this folder"};
   return kTexts[static_cast<std::size_t>(source)];
 }
 
@@ -53,7 +53,7 @@ std::string render_config(const ConfigReply& reply, ConfigRequest::Action action
 void add_config_command(Command above) {
   using Action = ConfigRequest::Action;
   const Command config =
-      above.add_group("config", "show and change the settings of the whole farm");
+      above.add_group("config", "show and change the settings of the whole cluster");
   add_config_action(config, "list", Action::list,
                     "list the settings that are in force on this server");
   add_config_action(config, "get", Action::get, "print one setting").hidden();

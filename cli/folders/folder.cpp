@@ -98,7 +98,7 @@ void declare_folder_add(Command add) {
   auto& request = add.values<FolderAddRequest>();
   auto& dry_run = add.values<bool>();
   add.option("PATH", request.path, "where it is on this machine").required();
-  add.option("--name", request.name, "its name on all nodes (default: the last part of PATH)");
+  add.option("--name", request.name, "its name on all servers (default: the last part of PATH)");
   add.flag("--dry-run", dry_run, "only show what would happen to the files");
   add.option("--mode", request.mode, "the direction of syncing (default: send-receive)")
       .one_of({"send-receive", "receive-only", "send-only"});
@@ -111,7 +111,7 @@ void declare_folder_add(Command add) {
   });
 }
 
-constexpr const char* kOptionalName = "as listed; optional if the node has only one folder";
+constexpr const char* kOptionalName = "as listed; optional if the server has only one folder";
 
 void declare_folder_pause(Command pause) {
   auto& request = pause.values<FolderPauseRequest>();
@@ -124,10 +124,10 @@ void declare_folder_resume(Command resume) {
   auto& request = resume.values<FolderResumeRequest>();
   resume.option("NAME", request.name, kOptionalName);
   resume.flag("--accept-deletions", request.accept_deletions,
-              "the missing files were deleted on purpose: delete them on all nodes");
+              "the missing files were deleted on purpose: delete them on all servers");
   resume
       .flag("--refill", request.refill,
-            "the disk is new: fetch the missing files from the other nodes")
+            "the disk is new: fetch the missing files from the other servers")
       .excludes("--accept-deletions");
   resume.runs(
       [&request](const Context& context) { return ask_and_tell(context, request, render_folder); });
@@ -161,11 +161,11 @@ void add_folder_command(Command above) {
   add("list", "list the cluster's folders, and the paths that a one-way mode holds back")
       .runs(list_folders);
   declare_folder_add(
-      add("add", "sync another folder; the same name on other nodes means the same folder"));
+      add("add", "sync another folder; the same name on other servers means the same folder"));
   declare_folder_pause(
       add("pause", "stop syncing a folder until it is resumed, also across restarts"));
   declare_folder_resume(add("resume", "continue with a paused or stopped folder"));
-  declare_folder_remove(add("remove", "stop syncing a folder on this node; its files stay"));
+  declare_folder_remove(add("remove", "stop syncing a folder on this server; its files stay"));
   declare_folder_revert(add("revert", "undo local changes in a receive-only folder"));
 }
 

@@ -14,15 +14,16 @@ std::string render_verified(const VerifyReply& v) {
                                 v.kept == 1 ? "" : "s");
   if (v.changed > 0)
     out += fmt::format("skipped because they are being changed: {}\n", human_count(v.changed));
-  if (v.pending > 0) out += fmt::format("on their way to this node: {}\n", human_count(v.pending));
+  if (v.pending > 0)
+    out += fmt::format("on their way to this server: {}\n", human_count(v.pending));
   for (const std::string& path : v.damaged) out += fmt::format("damaged: {}\n", printable(path));
   for (const std::string& path : v.unreadable)
     out += fmt::format("cannot be read: {}\n", printable(path));
   if (v.repair && v.damaged_count > 0)
     out +=
         fmt::format("repaired: {} of {}\n", human_count(v.repaired), human_count(v.damaged_count));
-  return out + name_line("nodes with the same versions", v.agree) +
-         name_line("nodes that differ at this moment", v.differ) +
+  return out + name_line("servers with the same versions", v.agree) +
+         name_line("servers that differ at this moment", v.differ) +
          name_line("not linked", v.absent);
 }
 
@@ -50,7 +51,7 @@ void add_verify_command(Command above) {
   Command command =
       above.add("verify", "hash everything again, compare with the cluster").with_json();
   auto& request = command.values<VerifyRequest>();
-  command.flag("--repair", request.repair, "fetch what is damaged from another node");
+  command.flag("--repair", request.repair, "fetch what is damaged from another server");
   command.runs([&request](const Context& context) { return run_verify(context, request); });
 }
 

@@ -38,7 +38,8 @@ Status show_events(const std::string& home, const ShowEvents& show, bool json) {
     if (!reply) {
       if (!show.follow || !connected || reply.error().code == Error::Code::invalid)
         return tl::unexpected(reply.error());
-      if (!std::exchange(warned, true)) fmt::print(stderr, "syncline: waiting for the node\n");
+      if (!std::exchange(warned, true))
+        fmt::print(stderr, "syncline: waiting for Syncline to answer\n");
       std::this_thread::sleep_for(kReconnectPause);
       continue;
     }

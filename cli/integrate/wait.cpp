@@ -33,7 +33,7 @@ int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
                    fmt::format("never there: {} cannot hold this path; see: syncline status",
                                fmt::join(reply.never, ", "))});
   std::string why = reply.lacking.empty()
-                        ? "too few nodes are in service"
+                        ? "too few servers are in service"
                         : fmt::format("not confirmed by {}", fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
     why += fmt::format("; {} ha{} it", fmt::join(reply.have, ", "),
@@ -60,7 +60,7 @@ std::string check_node_count(const std::string& text) {
 
 void add_wait_command(Command above) {
   Command command =
-      above.add("wait", "wait until other nodes have this version of a file").with_json();
+      above.add("wait", "wait until other servers have this version of a file").with_json();
   auto& options = command.values<WaitOptions>();
   WaitRequest& request = options.request;
   command.option("PATH", request.path, "absolute, or relative to the folder").required();
@@ -68,7 +68,7 @@ void add_wait_command(Command above) {
       .check(check_node_count, "all|majority|N")
       .shows_default();
   command.flag("--strict", options.strict,
-               "exit 1 unless every member confirms, also one that is down");
+               "exit 1 unless every server confirms, also one that is down");
   command.flag("--durable", request.durable, "also wait until it is flushed to their disks");
   command.duration("--timeout", request.timeout_ms, "5s", limits::wait_timeout_ms, "time limit");
   command.option("--folder", request.folder, "the folder of this name");

@@ -43,7 +43,7 @@ void declare_commands(Parser& parser) {
   CLI::App& app = parser.app;
   app.require_subcommand(1);
   app.set_version_flag("--version", "syncline " SYNCLINE_VERSION);
-  app.add_option("--home", parser.context.home, "where the node keeps its keys and its index")
+  app.add_option("--home", parser.context.home, "where Syncline keeps its keys and its index")
       ->envname("SYNCLINE_HOME");
   add_all_commands({parser, app});
   app.formatter_fn(help_by_group);  // last, or the commands would inherit it

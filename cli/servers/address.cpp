@@ -17,7 +17,7 @@ std::string render_address(const AddressReply& reply) {
 }  // namespace
 
 void add_address_command(Command above) {
-  Command command = above.add("address", "tell this node where another one is now").with_json();
+  Command command = above.add("address", "tell this server where another one is now").with_json();
   auto& request = command.values<AddressRequest>();
   command.option("NODE", request.node, "its name, or the start of its id").required();
   command.option("HOST", request.address, "its address or host name, perhaps with :PORT")

@@ -17,7 +17,7 @@ std::string render_drained(const DrainReply& drain) {
 
 std::string why_not_drained(const DrainReply& reply) {
   std::string why = reply.lacking.empty()
-                        ? "no other node is linked"
+                        ? "no other server is linked"
                         : fmt::format("files are still missing on {}, or it is leaving too",
                                       fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
@@ -37,11 +37,12 @@ int tell_drained(const Context& context, const Result<DrainReply>& answer) {
   }
   if (reply.state == NodeState::stopped) {
     fmt::print(stderr,
-               "syncline: timed out: this node has left, and no other has heard of it yet; let it "
-               "run until one has\n");
+               "syncline: timed out: this server has left, and no other has heard of it yet; let "
+               "it run until one has\n");
     return kTimedOut;
   }
-  fmt::print(stderr, "syncline: timed out: {}; the node goes on draining until `syncline resume`\n",
+  fmt::print(stderr,
+             "syncline: timed out: {}; the server goes on draining until `syncline resume`\n",
              printable(why_not_drained(reply)));
   return kTimedOut;
 }
@@ -50,11 +51,11 @@ int tell_drained(const Context& context, const Result<DrainReply>& answer) {
 
 void add_drain_command(Command above) {
   Command command =
-      above.add("drain", "take this node out of service once another one has everything")
+      above.add("drain", "take this server out of service once another one has everything")
           .with_json();
   auto& request = command.values<DrainRequest>();
   command.duration("--timeout", request.timeout_ms, "1m", limits::wait_timeout_ms,
-                   "time limit; the node goes on draining after it");
+                   "time limit; the server goes on draining after it");
   command.runs([&request](const Context& context) {
     return tell_drained(context, ask(context.home, request));
   });
@@ -62,11 +63,11 @@ void add_drain_command(Command above) {
 
 void add_leave_command(Command above) {
   Command command =
-      above.add("leave", "take this node out of the cluster once another one has everything")
+      above.add("leave", "take this server out of the cluster once another one has everything")
           .with_json();
   auto& request = command.values<LeaveRequest>();
   command.duration("--timeout", request.timeout_ms, "1m", limits::wait_timeout_ms,
-                   "time limit; after it the node stays a member, out of service");
+                   "time limit; after it the server stays in the cluster, out of service");
   command.runs([&request](const Context& context) {
     return tell_drained(context, ask(context.home, request));
   });

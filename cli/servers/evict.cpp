@@ -9,7 +9,7 @@ namespace {
 
 int tell_evicted(const Context& context, const EvictReply& reply) {
   print(context.json ? json_text(reply) + "\n"
-                     : fmt::format("{} is not a member any more; its files stay on its disk\n",
+                     : fmt::format("{} is no longer in the cluster; its files stay on its disk\n",
                                    printable(reply.name)));
   if (!context.json && !reply.open_keys.empty())
     fmt::print(stderr,
@@ -24,7 +24,7 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
   for (const std::string& path : reply.awaited) print("  " + printable(path) + "\n");
   if (reply.admitted.empty()) return kDone;
   print(
-      "It may have admitted these members. Remove any that you do not know: syncline cluster evict "
+      "It may have admitted these servers. Remove any that you do not know: syncline cluster evict "
       "ID\n");
   for (const auto& member : reply.admitted)
     print(fmt::format("  {:.16}  {}\n", to_hex(member.id), printable(member.name)));
@@ -35,7 +35,7 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
 
 void add_evict_command(Command above) {
   Command command =
-      above.add("evict", "remove another node for good, even one that is down").with_json();
+      above.add("evict", "remove another server for good, even one that is down").with_json();
   auto& request = command.values<EvictRequest>();
   command.option("NODE", request.node, "its name, or the start of its id").required();
   command.runs([&request](const Context& context) {

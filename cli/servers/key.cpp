@@ -49,8 +49,8 @@ void add_key_command(Command above) {
   Command key =
       above.add_group("key", "keys with which servers join alone: new, issue, list, revoke");
 
-  Command make =
-      key.add("new", "print the key of a new cluster, for SYNCLINE_KEY_FILE; needs no node");
+  Command make = key.add(
+      "new", "print the key of a new cluster, for SYNCLINE_KEY_FILE; works without the service");
   make.with_json().without_home();
   auto& folder = make.values<std::string>();
   folder = "uploads";
@@ -66,7 +66,8 @@ void add_key_command(Command above) {
       [](const Context& context) { return ask_and_tell(context, KeysRequest{}, render_keys); });
 
   Command revoke =
-      key.add("revoke", "let a key or an invitation admit nobody any more; its members stay")
+      key.add("revoke",
+              "let a key or an invitation admit nobody any more; the servers that it admitted stay")
           .with_json();
   auto& request = revoke.values<KeyRevokeRequest>();
   revoke.option("ID", request.id, "as listed; a unique prefix is enough").required();

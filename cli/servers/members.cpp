@@ -26,7 +26,7 @@ std::string render_members(const MembersReply& reply) {
 }
 
 void add_members_command(Command above) {
-  Command command = above.add("members", "list the members").with_json();
+  Command command = above.add("members", "list the servers").with_json();
   command.runs([](const Context& context) {
     return ask_and_tell(context, MembersRequest{}, render_members);
   });

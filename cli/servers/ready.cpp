@@ -27,14 +27,15 @@ void add_ready_command(Command above) {
 
 // `resume` and `begin` have done their work even if the node must still catch up.
 void add_resume_command(Command above) {
-  Command command = above.add("resume", "put this node back into service after drain").with_json();
+  Command command =
+      above.add("resume", "put this server back into service after drain").with_json();
   command.runs(
       [](const Context& context) { return ask_and_tell(context, ResumeRequest{}, render_ready); });
 }
 
 void add_begin_command(Command above) {
   Command command =
-      above.add("begin", "declare this node's folder complete, if no other one is").with_json();
+      above.add("begin", "declare this server fully synced, if it is the first one").with_json();
   command.runs([](const Context& context) {
     return ask_and_tell(context, BootstrapRequest{}, render_ready);
   });

@@ -13,7 +13,7 @@ namespace {
 int restart_node(const std::string& home) {
   if (!service_manages(home))
     return failed({Error::Code::refused,
-                   "no service looks after " + home + "; stop the node and run it again"});
+                   "no service looks after " + home + "; stop Syncline and run it again"});
   const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
   if (!needs) return failed(needs.error());
   if (needs->status != 0) return needs->status;  // synclined has said why

@@ -34,7 +34,7 @@ void print_manual_start(const SetupReport& node) {
   fmt::print("{} as {}, with the folder {}.\n",
              node.inviter.empty() ? "Founded a cluster" : "Joined " + node.inviter, node.node,
              printable(node.folder));
-  fmt::print("No service looks after {}. Start the node, and keep it running:\n  syncline run{}\n",
+  fmt::print("No service looks after {}. Start Syncline, and keep it running:\n  syncline run{}\n",
              printable(node.home), option);
   if (node.inviter.empty())
     fmt::print("Then, for each further server:\n  syncline invite{}\n", option);
@@ -43,7 +43,7 @@ void print_manual_start(const SetupReport& node) {
 Status print_founded(const SetupReport& node, const StatusReply& status) {
   const std::string folder = printable(node.folder), files = human_count(status.totals.files);
   if (!status.ready)
-    fmt::print("Syncline runs. It is reading {}: {} files so far.\n", folder, files);
+    fmt::print("Syncline runs. It is reading {}. Files so far: {}.\n", folder, files);
   else if (status.totals.files == 1)
     fmt::print("Syncline runs. 1 file in {} is ready to be shared.\n", folder);
   else
@@ -148,7 +148,7 @@ std::string check_node_name(const std::string& text) {
 
 void declare_setup(Command command, SetupOptions& setup) {
   command.option("FOLDER", setup.folder, "the folder to sync").required();
-  command.option("--name", setup.name, "this node's name (default: the host name)")
+  command.option("--name", setup.name, "this server's name (default: the host name)")
       .check(check_node_name, "NODE");
   command.option("--listen", setup.listen, "UDP, for the links (default: [::]:7440, IPv4 and IPv6)")
       .check(check_host_port, "HOST:PORT");

@@ -30,7 +30,7 @@ void add_invite_command(Command above) {
   Command command =
       above.add("invite", "print the command with which another server joins").with_json();
   auto& request = command.values<InviteRequest>();
-  command.option("--uses", request.uses, "how many nodes may use it")
+  command.option("--uses", request.uses, "how many servers may use it")
       .between(1, limits::invite_uses);
   command.duration("--ttl", request.ttl_ms, "1h", limits::invite_ttl_ms,
                    "how long the token is valid");

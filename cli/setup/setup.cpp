@@ -50,7 +50,7 @@ Result<StatusReply> await_first_sync(const std::string& home) {
     auto status = ask(home, StatusRequest{});
     if (status && status->state == NodeState::stopped)
       return fail(Error::Code::refused,
-                  "the node runs, but does not sync: " + status->reason + "; see: syncline doctor");
+                  "Syncline runs, but does not sync: " + status->reason + "; see: syncline doctor");
     if (!status || status->ready || std::chrono::steady_clock::now() > until) return status;
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }

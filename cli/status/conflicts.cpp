@@ -22,7 +22,7 @@ std::string describe(const char* head, const ConflictSide& side, const std::stri
         "  size      {} ({} bytes)\n  mode      {:04o}\n  modified  {}\n  hash      {}\n",
         human_size(side.size), human_count(side.size), side.mode, iso8601(side.mtime),
         to_hex(side.hash));
-    out += fmt::format("  bytes     {}\n", file.empty() ? "not on this node" : printable(file));
+    out += fmt::format("  bytes     {}\n", file.empty() ? "not on this server" : printable(file));
   }
   return out;
 }
@@ -93,7 +93,7 @@ void add_conflicts_command(Command above) {
   });
   Command diff = with_id("diff", "show how the loser differs from the live file");
   diff.runs([&one](const Context& context) { return show_diff(context, one.id); });
-  Command restore = with_id("restore", "replace the live file with the loser, on all nodes");
+  Command restore = with_id("restore", "replace the live file with the loser, on all servers");
   restore.option("--as", one.as, "restore to this path instead, relative to the folder");
   restore.runs(
       [&one](const Context& context) { return ask_and_tell(context, one, render_restored); });

@@ -64,8 +64,9 @@ Result<Diff> diff_conflict(const ConflictShowReply& reply) {
   if (std::max(c.winner.size, c.loser.size) > kTextBytes)
     return Diff{false, false, sides + "the bytes differ\n"};
   if (reply.winner_file.empty() || reply.loser_file.empty())
-    return fail(Error::Code::not_found,
-                "the bytes are not on this node yet; try again, or on the node that wrote them");
+    return fail(
+        Error::Code::not_found,
+        "the bytes are not on this server yet; try again, or on the server that wrote them");
   const auto live = read_file(reply.winner_file), loser = read_file(reply.loser_file);
   if (!live) return tl::unexpected(live.error());
   if (!loser) return tl::unexpected(loser.error());

@@ -12,6 +12,7 @@
 #include "cli/system.h"
 #include "cli/table.h"
 #include "protocol/address.h"
+#include "protocol/control/plural.h"
 
 namespace syncline {
 namespace {
@@ -24,8 +25,8 @@ std::string history_line(const FolderStatus& folder, bool is_alone) {
                   iso8601(history.since), human_count(history.versions),
                   history.versions == 1 ? "" : "s", human_size(history.bytes));
   if (history.short_lived_since.ms > history.since.ms)
-    out += "; short-lived ones since " + iso8601(history.short_lived_since);
-  return out + (is_alone ? "; a server that is alone keeps no deleted files\n" : "\n");
+    out += "; of short-lived files only since " + iso8601(history.short_lived_since);
+  return out + (is_alone ? "; a single server cannot keep deleted files\n" : "\n");
 }
 
 // Returns this server and its peers in one form, by name.
@@ -189,13 +190,13 @@ std::string render_folder_table(const StatusReply& s) {
   for (const FolderStatus& f : s.folders) {
     out += history_line(f, s.peers.empty());
     if (f.rules > 0)
-      out += fmt::format("  {}: {} rules in .synclineignore\n", printable(f.name), f.rules);
+      out += fmt::format("  {}: .synclineignore has {}\n", printable(f.name),
+                         counted(f.rules, "rule"));
     if (!f.mode.empty() && f.mode != "send-receive")
       out += fmt::format(
-          "  {}: {}: {} paths changed here and not published, {} changed elsewhere and not taken "
-          "over: "
+          "  {}: {}: {} changed here and not sent, {} changed elsewhere and not applied; see: "
           "syncline folder list\n",
-          printable(f.name), printable(f.mode), human_count(f.unpublished),
+          printable(f.name), printable(f.mode), counted(f.unpublished, "path"),
           human_count(f.unapplied));
   }
   return out;

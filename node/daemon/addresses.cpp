@@ -48,7 +48,7 @@ void Addresses::check() {
     scheduler_.set_timer(timer_, scheduler_.now() + kAddressCheck);
     const Member* self = members_.find(home_.identity.node);
     if (!self || members_.is_gone() || self->addresses == present) return;
-    spdlog::info("this node's addresses are now {}", fmt::join(present, ", "));
+    spdlog::info("this server's addresses are now {}", fmt::join(present, ", "));
     members_.handle(Listening{std::move(present), http_});
   });
 }

@@ -5,6 +5,7 @@
 
 #include "node/daemon/previews.h"
 #include "node/home/folder_owner.h"
+#include "protocol/control/plural.h"
 
 namespace syncline {
 
@@ -46,14 +47,14 @@ void Admissions::issue(ControlAnswer answer) {
   if (!token) return answer(tl::unexpected(token.error()));
   const ClusterKey key = key_of(*token);
   members_.handle(AddKey{key});
-  spdlog::info("key {} was issued by this node", key_name(key.admitter));
+  spdlog::info("key {} was issued by this server", key_name(key.admitter));
   answer_when_stored(KeyReply{key_name(key.admitter), token_text(*token)}, std::move(answer));
 }
 
 void Admissions::revoke(const KeyRevokeRequest& request, ControlAnswer answer) {
   if (members_.is_gone())
-    return answer(
-        fail(Error::Code::refused, "this node is not a member any more; use one that is"));
+    return answer(fail(Error::Code::refused,
+                       "this server is no longer in the cluster; run the command on another one"));
   const auto named = members_.keys().named(request.id);
   if (!named) return answer(tl::unexpected(named.error()));
   KeysReply reply;
@@ -62,7 +63,7 @@ void Admissions::revoke(const KeyRevokeRequest& request, ControlAnswer answer) {
     key.revoked = true;
     reply.keys.push_back(members_.describe(key, context().now));
     members_.handle(RevokeKey{admitter});
-    spdlog::info("key {} was revoked by this node", key_name(admitter));
+    spdlog::info("key {} was revoked by this server", key_name(admitter));
   }
   answer_when_stored(std::move(reply), std::move(answer));
 }
@@ -73,7 +74,8 @@ std::optional<Key32> Admissions::token_secret(const TokenId& token_id) const {
 }
 
 Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query) const {
-  spdlog::info("a dry run from {} asks about {} paths", caller.address, query.paths.size());
+  spdlog::info("a dry run from {} asks about {}", caller.address,
+               counted(query.paths.size(), "path"));
   JoinReply reply;
   reply.refusal = key_objection(caller.token_id, context());
   if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());

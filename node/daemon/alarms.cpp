@@ -2,6 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include "protocol/control/plural.h"
+
 namespace syncline {
 
 constexpr std::string_view kAlarmHead = "mass change: ", kAlarmVerb = " has deleted or rewritten ";
@@ -26,14 +28,15 @@ void add_history(FolderStatus& status, const HistorySummary& summary, const Memb
 }
 
 std::string alarm_text(const AlarmStatus& alarm) {
-  std::string text = fmt::format("{}{}{}{} file{} since {}", kAlarmHead, alarm.node, kAlarmVerb,
-                                 alarm.files, alarm.files == 1 ? "" : "s", iso8601(alarm.since));
-  if (alarm.over_quota) text += "; the history keeps them beyond its quota";
+  std::string text = fmt::format("{}{}{}{} since {}", kAlarmHead, alarm.node, kAlarmVerb,
+                                 counted(alarm.files, "file"), iso8601(alarm.since));
+  if (alarm.over_quota) text += "; keeping the old versions has put the history over its quota";
   if (!alarm.held_on.empty())
     text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
   return text + (alarm.over_quota || !alarm.held_on.empty()
-                     ? "; run `syncline approve` or `syncline reject`"
-                     : "; `syncline reject` undoes that. If it was meant, this ends in a day");
+                     ? "; run `syncline reject` to undo that, or `syncline approve` to accept it"
+                     : "; `syncline reject` undoes that. If it was intended, do nothing: the alarm "
+                       "ends in a day");
 }
 
 void drop_repeated_alarms(StatusReply& status) {

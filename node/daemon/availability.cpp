@@ -96,8 +96,8 @@ void Availability::resume(ControlAnswer answer) {
 
 void Availability::leave(const LeaveRequest& request, ControlAnswer answer) {
   if (members_.is_gone())
-    return answer(
-        fail(Error::Code::refused, "this node is not a member any more; use one that is"));
+    return answer(fail(Error::Code::refused,
+                       "this server is no longer in the cluster; run the command on another one"));
   if (const Status s = driver_.replica().drain(current_time(), true); !s)
     return answer(tl::unexpected(s.error()));
   leaves_.add(std::move(answer), request.timeout_ms);

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/home/old_names.h"
+#include "protocol/control/plural.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -50,7 +51,7 @@ void ClusterSettings::log_changes(const Texts& texts) {
     const auto was = texts_.find(path);
     const auto is = texts.find(path);
     if (is == texts.end() && was != texts_.end())
-      spdlog::info("the farm does not set {}{} any more", key.name, where);
+      spdlog::info("the cluster-wide setting {}{} was removed", key.name, where);
     if (is == texts.end() || (was != texts_.end() && was->second == is->second)) return;
     const std::string by = members_.writer_name(*driver_.index().get(kClusterFolder, path)->live);
     if (const auto good = with_setting({}, key, is->second); !good)
@@ -96,7 +97,8 @@ Result<std::vector<const LocalFolder*>> ClusterSettings::folders_of(
 // The request's folder must exist.
 Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& key) {
   if (members_.is_gone())
-    return fail(Error::Code::refused, "this node is not a member any more; use one that is");
+    return fail(Error::Code::refused,
+                "this server is no longer in the cluster; run the command on another one");
   const FolderId scope = request.folder.empty() ? kClusterFolder : *folders_.id_of(request.folder);
   const std::string path = setting_path(scope, key);
   Texts next = texts_;
@@ -113,7 +115,8 @@ Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& k
       return fail(Error::Code::refused,
                   fmt::format("all servers would drop {} at once; to do that, add --yes",
                               days == 0 ? "their whole history"
-                                        : fmt::format("what was replaced over {} days ago", days)));
+                                        : fmt::format("what was replaced over {} ago",
+                                                      counted(days, "day"))));
   }
   driver_.replica().put_value(path, value, current_time());
   update();

@@ -99,7 +99,7 @@ Result<ControlReply> ConflictCommands::restore(const ConflictRestoreRequest& req
   if (content.kind == Kind::file && content.size > 0 &&
       !(folder && folder->folder->versions().has(content.hash))) {
     return fail(Error::Code::busy,
-                "this version has not arrived yet; try again, or use the node that wrote it");
+                "this version has not arrived yet; try again, or use the server that wrote it");
   }
   const Record& loser = conflict->loser;
   driver_.post(Tick{});

@@ -173,7 +173,7 @@ Result<Daemon::End> Daemon::run() {
   addresses_.start(http_->local_address());
   for (const auto& f : folders_.all())
     if (f->runner) f->runner->start();
-  spdlog::info("node {} serves {}; links on {}, HTTP on {}", home_.config.name,
+  spdlog::info("server {} syncs {}; links on {}, HTTP on {}", home_.config.name,
                folders_.all().front()->path(), address, http_->local_address());
   discovery_.start();
   process_events();  // loads members and keys, or the first handshakes would be refused
@@ -383,7 +383,8 @@ Result<Daemon::End> run_daemon(const std::string& path) {
   set_log_format();
   const auto end = Daemon(*home).run();
   if (end != Daemon::End::other_key) return end;
-  spdlog::info("this node has met no member of its cluster, so it starts anew with the new key");
+  spdlog::info(
+      "this server has met no other one of its cluster, so it starts anew with the new key");
   return discard_keyed_home(*home).map([&] { return *end; });
 }
 

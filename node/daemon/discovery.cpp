@@ -55,8 +55,8 @@ void Discovery::read_key() {
       key && (key->cluster != home_.cluster.cluster || key->secrets->psk != home_.cluster.psk);
   if (!key) return note(file, key.error().message);
   if (has_foreign_key_)
-    return note(file, fmt::format("key file {}: the key is of another cluster than the node in {}; "
-                                  "give it the right key, or a new home and folder",
+    return note(file, fmt::format("key file {}: the key belongs to another cluster than the server "
+                                  "in {}; give it the right key, or a new home and folder",
                                   printable(file), printable(home_.path)));
   const ClusterKey held = key_of(*key);
   if (std::exchange(key_, *key) != *key) members_.handle(AddKey{held});
@@ -71,7 +71,7 @@ void Discovery::take_answers() {
     if (!answer) return false;
     if (!*answer) {
       is_whole_ = false;
-      note(name, fmt::format("cannot discover members: {}", answer->error().message));
+      note(name, fmt::format("cannot discover servers: {}", answer->error().message));
       return true;
     }
     // An IP address is its own name, and its trouble is that of its join requests.
@@ -113,7 +113,7 @@ void Discovery::request_join(const std::string& address) {
         // A node answers only callers with a key of its own cluster.
         const bool silent = met.error().message.starts_with("no answer");
         note(address, fmt::format("cannot join at {}: {}", address,
-                                  silent ? "no node of this key's cluster answers there"
+                                  silent ? "no server with this cluster's key answers there"
                                          : met.error().message));
       });
 }

@@ -55,7 +55,7 @@ std::optional<FolderId> Folders::id_of(const std::string& name) const {
 Result<LocalFolder*> Folders::named(const std::string& name) const {
   if (const auto id = id_of(name)) return find(*id);
   return fail(Error::Code::not_found,
-              "this node has no folder named " + name + "; see: syncline folder list");
+              "this server has no folder named " + name + "; see: syncline folder list");
 }
 
 // For requests without a path: the name may be left out only if there is a single folder.
@@ -65,7 +65,7 @@ Result<LocalFolder*> Folders::named_or_only(const std::string& name) const {
     if (!f->home.removing) names.push_back(f->home.name);
   if (!name.empty() || names.size() == 1) return named(name);
   return fail(Error::Code::invalid,
-              fmt::format("this node has several folders; name the one you mean: {}",
+              fmt::format("this server has several folders; name the one you mean: {}",
                           fmt::join(names, ", ")));
 }
 
@@ -99,7 +99,7 @@ Result<Folders::Location> Folders::locate(const std::string& name, const std::st
     if (!is_below(path, root))
       return fail(Error::Code::not_found,
                   given + " is not inside " +
-                      (name.empty() && folders_.size() > 1 ? "a folder of this node" : root));
+                      (name.empty() && folders_.size() > 1 ? "a folder of this server" : root));
     path.erase(0, root.size() + 1);
   }
   while (path.starts_with("./")) path.erase(0, 2);

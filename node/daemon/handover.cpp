@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
+#include "protocol/control/plural.h"
+
 namespace syncline {
 
 Handover::Handover(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& members,
@@ -19,7 +21,7 @@ void Handover::on_stop_signal() {
   if (phase_ != Phase::running) return give_up();
   if (!home_.config.ephemeral || members_.is_gone()) return end();
   phase_ = Phase::handing_over;
-  spdlog::info("handing over to a member that stays, for at most {} s", home_.config.grace_s);
+  spdlog::info("handing over to a server that stays, for at most {} s", home_.config.grace_s);
   deadline_.set(Clock::now() + std::chrono::seconds(home_.config.grace_s));
   members_.handle(HandOver{});
 }
@@ -49,9 +51,9 @@ void Handover::give_up() {
   std::uint64_t files = 0;
   for (const auto& f : folders_.all()) files += driver_.index().counts(f->id()).files;
   result_ = fail(Error::Code::timed_out,
-                 fmt::format("not handed over: no member that stays has confirmed the {} files of "
-                             "this node; those that only it has are lost with its disk",
-                             files));
+                 fmt::format("not handed over: no other server has confirmed this server's {}; "
+                             "files that exist only here are lost with its disk",
+                             counted(files, "file")));
   end();
 }
 

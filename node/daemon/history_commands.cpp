@@ -230,7 +230,7 @@ void HistoryCommands::poll() {
   for (Client& client : std::exchange(clients_, {})) {
     const HistoryView* view = driver_.replica().history_state(client.run);
     if (!view)
-      client.answer(fail(Error::Code::not_found, "the node has lost track of it; see its log"));
+      client.answer(fail(Error::Code::not_found, "Syncline has lost track of it; see its log"));
     else if (!view->over && Clock::now() < client.deadline &&
              !(view->order.lists_all && view->has_many_lines()))
       clients_.push_back(std::move(client));

@@ -281,7 +281,7 @@ void Links::dial_failed(const NodeId& peer, DialFailure how, const std::string& 
 }
 
 void Links::caller_refused(const std::string& address, const std::string& reason) {
-  spdlog::info("refused a link from {}: that node {}", address, reason);
+  spdlog::info("refused a link from {}: that server {}", address, reason);
 }
 
 std::optional<Key32> Links::token_secret(const TokenId& id) { return admissions_.token_secret(id); }

@@ -48,7 +48,7 @@ void MemberDriver::evict(const EvictRequest& request, ControlAnswer answer) {
   driver_.defer([this, reply = *reply, answer] {
     if (const std::string& why = driver_.problem(); !why.empty())
       return answer(fail(Error::Code::full, why + "; the eviction waits until that is fixed"));
-    spdlog::info("{} was evicted by this node", reply.name);
+    spdlog::info("{} was evicted by this server", reply.name);
     answer(reply);
   });
 }

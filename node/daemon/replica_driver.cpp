@@ -53,14 +53,14 @@ Status ReplicaDriver::open(const Home& home, const KvOptions& options) {
   if (!opened && opened.error().code == Error::Code::invalid) {
     const auto name = set_aside(options.directory);
     if (!name) return tl::unexpected(name.error());
-    spdlog::warn("{}; the index was moved to {} and is rebuilt from the folder and other members",
+    spdlog::warn("{}; the index was moved to {} and is rebuilt from the folder and other servers",
                  opened.error().message, *name);
     opened = open_index(options);
   }
   if (!opened && opened.error().code == Error::Code::unsupported)
     opened.error().message += fmt::format(
-        "; install that one again, or move {} away: the node then rebuilds its index from the "
-        "folder and the other members",
+        "; install that one again, or move {} away: Syncline then rebuilds its index from the "
+        "folder and the other servers",
         options.directory);
   if (!opened) return opened;
   ReplicaOptions settings = replica_options(home);
@@ -91,7 +91,7 @@ Result<std::vector<Effect>> ReplicaDriver::commit() {
   const Error& why = batch.error();
   if (why.code == Error::Code::busy) return tl::unexpected(why);
   if (problem_.empty() && why.code != Error::Code::invalid)
-    spdlog::error("{}; the node pauses until it can write its index", why.message);
+    spdlog::error("{}; syncing pauses until the index can be written", why.message);
   problem_ = why.code == Error::Code::full ? "no space left for the index" : why.message;
   return tl::unexpected(why);
 }

@@ -259,9 +259,9 @@ std::vector<std::string> StatusReporter::member_problems() const {
   for (const Member& m : members_.all()) {
     if (m.state != MemberState::joined) continue;
     if (!m.ephemeral && ++names[m.name] == 2)
-      out.push_back("more than one member is named " + m.name + ": change `name` in config.toml");
+      out.push_back("more than one server is named " + m.name + ": change `name` in config.toml");
     if (const std::string at = links_.transport().stats(m.node).second_address; !at.empty())
-      out.push_back("two nodes run with " + m.name + "'s keys, one of them at " + at +
+      out.push_back("two servers run with " + m.name + "'s keys, one of them at " + at +
                     ": stop the copy, remove its home and join it again");
   }
   return out;

@@ -7,7 +7,8 @@ namespace syncline {
 constexpr std::size_t kMaxParallelRereads = 4;
 
 void SyncRecovery::sync_failed(const Error& error, const std::vector<Bytes>& keys) {
-  std::string problem = error.message + "; recent files count as durable only after rereading";
+  std::string problem =
+      error.message + "; recent files are read again to check that they are on the disk";
   if (problem_ != problem) spdlog::error("{}", problem);
   problem_ = std::move(problem);
   for (auto& [folder, path] : driver_.index().files_of(keys)) {

@@ -177,7 +177,7 @@ std::optional<UnsetOwners::Problem> UnsetOwners::closed_directories(FolderId fol
   const std::string user = printable(survey.first_ownership.user);
   const std::string reason =
       survey.in_use.at(survey.first_ownership).kind == Remedy::Kind::needs_root
-          ? fmt::format("this node cannot set owners; run it as root, or as {}", user)
+          ? fmt::format("Syncline cannot set owners here; run it as root, or as {}", user)
           : "that user does not exist on this server; create it";
   const std::string more = survey.closed > 1 ? fmt::format(" and {} more", survey.closed - 1) : "";
   return Problem{survey.first_closed,

@@ -96,7 +96,7 @@ void ChangeDetector::resume(bool accept_deletions) {
   if (stopped().empty()) return rescan();
   if (RULE(resume_ends_pause, paused())) {
     condition_.pause = Pause::resuming;
-    condition_.stopped = "the scan after its pause is under way";
+    condition_.stopped = "scanning the folder after its pause";
     context_.tell(FolderStopped{options().id, stopped(), true});
     reopen_delay_ = kReopen;
   }
@@ -146,7 +146,7 @@ void ChangeDetector::try_open() {
   const auto origin = tree_origin(context_.index, **disk, options());
   if (!origin) return stop(origin.error().message);
   if (origin != TreeOrigin::known && options().is_busy())
-    return stop("it was replaced, and work in the old one is under way");
+    return stop("the directory was replaced; finishing the work in the old one");
   if (origin == TreeOrigin::unsynced) return probe_disk(*std::move(disk));
   if (origin == TreeOrigin::replaced) return forget_tree("replaced by a copy or a backup");
   // Only the old Folder would know the files that its running applies retire. on_period() retries.
@@ -188,7 +188,7 @@ void ChangeDetector::probe_disk(std::shared_ptr<FileSystem> disk) {
 
 // Makes the index forget what was on disk. The tree then counts as a new member's.
 void ChangeDetector::forget_tree(std::string_view why) {
-  spdlog::warn("{} was {}: what is older in it than in the cluster gives way", options().path, why);
+  spdlog::warn("{} was {}: its outdated files are replaced by the cluster's", options().path, why);
   forget_cursor_ = "";
   forget_slice();
 }
@@ -461,7 +461,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   if (const auto error = std::ranges::find_if(slice.problems, &ScanProblem::is_disk_error);
       RULE(unlisted_directory_stops_recovery,
            error != slice.problems.end() && context_.index.is_recovering(options().id)))
-    return stop("after a power loss all of it must be scanned: " + error->reason);
+    return stop("after a power loss the whole folder must be scanned: " + error->reason);
   if (RULE(full_scan_resumes_folder,
            slice.state == State::done && is_full_scan && !stopped().empty())) {
     back_in_service();

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "protocol/control/plural.h"
+
 namespace syncline {
 
 void Exclusions::set_file_rules(IgnoreRules rules) {
   if (!rules.empty() || !file_rules_.empty())
-    spdlog::info("{}: {} rules say what is not synced", kIgnoreFile, rules.size());
+    spdlog::info("{}: loaded {}", kIgnoreFile, counted(rules.size(), "rule"));
   for (const IgnoreProblem& problem : rules.problems())
     spdlog::warn("{}: {}", kIgnoreFile, problem.text);
   file_rules_ = std::move(rules);

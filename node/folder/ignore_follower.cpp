@@ -60,7 +60,7 @@ bool IgnoreFollower::accepts(Result<IgnoreRules>& found, const std::string& last
   problem_.clear();
   if (!found && found.error().code == Error::Code::unsupported) {
     // Rules that stayed for good could differ from server to server.
-    problem_ = found.error().message + "; without it nothing is left out";
+    problem_ = found.error().message + "; without it no file is ignored";
     found = IgnoreRules{};
   }
   if (!found) {

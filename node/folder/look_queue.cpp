@@ -411,8 +411,8 @@ void LookQueue::do_without_leases() {
   if (!std::exchange(has_leases_, false)) return;
   intake_.set_lease_known(false);
   spdlog::warn(
-      "{}: this node may not ask who is writing a file (CAP_LEASE): one is taken up when it is "
-      "closed, or has not changed for {} s",
+      "{}: without CAP_LEASE, Syncline cannot tell whether a file is being written: it syncs a "
+      "file when that is closed, or has not changed for {} s",
       context_.options.path, kAtRestNs / 1'000'000'000);
 }
 

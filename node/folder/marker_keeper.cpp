@@ -13,16 +13,16 @@ constexpr std::chrono::seconds kJobHasEnded{2}, kLongestDoubt{30};
 void log_store(const FolderOptions& options, const std::string& store) {
   if (store.empty())
     spdlog::warn(
-        "{}: the store is in its .syncline, which the site's user cannot enter; see "
-        "\"What the node keeps\" in the manual's folders.md",
+        "{}: the store is in its .syncline, which the site's user cannot enter; see \"What "
+        "Syncline keeps\" in the manual's folders.md",
         options.path);
   else
     spdlog::info("{}: the store is {}", options.path, store);
   std::error_code ignored;
   if (store != options.store_in_home && std::filesystem::exists(options.store_in_home, ignored))
     spdlog::warn(
-        "{} is on another mount than {} now, so its past versions are out of reach: stop "
-        "the node, and move its entries to the store",
+        "{} is on another mount than {} now, so its past versions are out of reach: stop Syncline, "
+        "and move its entries to the store",
         options.store_in_home, options.path);
 }
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "protocol/control/plural.h"
 #include "protocol/limits.h"
 #include "storage/folder/history_files.h"
 #include "storage/folder/version_files.h"
@@ -64,8 +65,8 @@ void clean_store(const FolderContext& context, Folder& folder) {
     }
   }
   if (orphaned.contents.empty()) return;
-  spdlog::info("{} files in .syncline/versions belong to no open conflict; they are kept",
-               orphaned.contents.size());
+  spdlog::info("keeping {} in .syncline/versions that no open conflict needs",
+               counted(orphaned.contents.size(), "file"));
   context.tell(std::move(orphaned));
 }
 

@@ -93,8 +93,8 @@ Result<TreeOrigin> tree_origin(const Index& index, FileSystem& fs, const FolderO
   if (!is_backup && has_only_lost_its_marker(index, fs, options.id)) return TreeOrigin::known;
   if (is_genuine) return TreeOrigin::replaced;
   return fail(Error::Code::refused,
-              "the marker is not the one that this node left, and files have changed: if you have "
-              "restored a backup, run `syncline folder resume --refill`");
+              "the marker is not the one that this server wrote, and files have changed: if you "
+              "have restored a backup, run `syncline folder resume --refill`");
 }
 
 bool is_marker_intact(const Index& index, FolderId id, const Result<Marker>& found) {

@@ -34,7 +34,8 @@ Problem address(const toml::node& node, bool any_port, std::string& into) {
   if (!text) return "must be a string, \"HOST:PORT\"";
   const auto parsed = parse_address(*text);
   if (!parsed) return parsed.error().message;
-  if (parsed->port == 0 && !any_port) return "the port must not be 0: the other nodes must find it";
+  if (parsed->port == 0 && !any_port)
+    return "the port must not be 0: the other servers must find it";
   into = *text;
   return std::nullopt;
 }

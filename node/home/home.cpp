@@ -80,11 +80,11 @@ Result<std::vector<Member>> parse_members(std::string_view text, const std::stri
     const auto bytes = line.key == "member" ? from_hex(line.value) : std::nullopt;
     if (!bytes)
       return bad_line(file, line.number,
-                      "is not a valid member; copy this file from another member");
+                      "is not a valid entry; copy this file from another server");
     auto member = decode_member(*bytes);
     if (!member) return bad_line(file, line.number, member.error().message);
     if (!verify(*member, cluster))
-      return bad_line(file, line.number, "is a member of another cluster, or forged");
+      return bad_line(file, line.number, "belongs to another cluster, or forged");
     members.push_back(*std::move(member));
   }
   return members;
@@ -99,7 +99,7 @@ Result<std::vector<ClusterKey>> load_keys(const std::string& file) {
   for (const HomeLine& line : home_lines(*text)) {
     const auto key = decode_key(from_hex(line.value).value_or(""));
     if (line.key != "key" || !key)
-      return bad_line(file, line.number, "is not a valid key; copy this file from another member");
+      return bad_line(file, line.number, "is not a valid key; copy this file from another server");
     keys.push_back(*key);
   }
   return keys;
@@ -176,8 +176,8 @@ Result<Home> load_home(const std::string& path) {
   if (!cluster && cluster.error().code == Error::Code::not_found)
     return fail(
         Error::Code::not_found,
-        fmt::format("no node in {}; create a cluster with: syncline init FOLDER, or join one with: "
-                    "syncline cluster join - FOLDER, or set SYNCLINE_KEY_FILE",
+        fmt::format("Syncline is not set up in {}; create a cluster with: syncline init FOLDER, or "
+                    "join one with: syncline cluster join - FOLDER, or set SYNCLINE_KEY_FILE",
                     path));
   const auto identity = read("identity"), config = read("config.toml");
   const auto members = read_private(path + "/members", limits::members_file_bytes);
@@ -200,8 +200,9 @@ Result<Home> load_home(const std::string& path) {
   auto list = parse_members(*members, path + "/members", secrets->cluster);
   if (!list) return tl::unexpected(list.error());
   if (std::ranges::none_of(*list, [&](const Member& m) { return m.node == keys->node; }))
-    return bad_line(path + "/members", 1,
-                    "does not list this node; the files of this home come from different nodes");
+    return bad_line(
+        path + "/members", 1,
+        "does not list this server; the files of this home come from different servers");
   auto folders = load_folders(path, secrets->folders.front(), *settings);
   if (!folders) return tl::unexpected(folders.error());
   auto cluster_keys = load_keys(path + "/keys");

@@ -87,7 +87,7 @@ Result<Bytes> read_private(const std::string& path, std::size_t limit) {
 
 Status make_private_directory(const std::string& path, std::vector<std::string>& made) {
   if (!win32::is_administrator())  // only they may flush a volume
-    return fail(Error::Code::refused, "a node needs more rights: run as administrator");
+    return fail(Error::Code::refused, "Syncline needs more rights: run as administrator");
   std::error_code error;
   const fs::path directory = path;
   fs::path above;

@@ -123,7 +123,7 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     above = above.parent_path();
     if (const fs::path marker = above / folder_names::kMarker; fs::exists(marker, error))
       return refuse(fmt::format(
-          "it is inside {}, which a node syncs; if that node is gone for good, remove {}",
+          "it is inside {}, which Syncline syncs; if that installation is gone for good, remove {}",
           printable(above.string()), printable(marker.string())));
   }
   return text;

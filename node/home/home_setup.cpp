@@ -31,7 +31,7 @@ Status take_address(const char* option, const std::string& given, bool any_port,
     return fail(Error::Code::invalid, fmt::format("{}: {}", option, address.error().message));
   if (address->port == 0 && !any_port)
     return fail(Error::Code::invalid,
-                fmt::format("{}: the port must not be 0: the other nodes must find it", option));
+                fmt::format("{}: the port must not be 0: the other servers must find it", option));
   into = address->text();
   return {};
 }
@@ -40,7 +40,7 @@ Status take_name(const std::string& given, std::string& into) {
   if (!given.empty()) into = given;
   if (into.empty()) into = host_name().substr(0, limits::node_name_bytes);
   if (valid_node_name(into)) return {};
-  return fail(Error::Code::invalid, fmt::format("\"{}\" is not a valid node name: use 1 to {} "
+  return fail(Error::Code::invalid, fmt::format("\"{}\" is not a valid server name: use 1 to {} "
                                                 "letters, digits, '.', '-' or '_' (--name NODE)",
                                                 printable(into), limits::node_name_bytes));
 }
@@ -91,11 +91,10 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
   setup.lock_ = *std::move(lock);
   const auto cluster = read_private(setup.home_ + "/cluster", limits::home_file_bytes);
   if (cluster)
-    return fail(
-        Error::Code::refused,
-        fmt::format("{} already belongs to a node. For one more folder: syncline folder add PATH. "
-                    "To start anew, stop the node and move that directory away",
-                    setup.home_));
+    return fail(Error::Code::refused,
+                fmt::format("{} is set up already. For one more folder: syncline folder add PATH. "
+                            "To start anew, stop Syncline and move that directory away",
+                            setup.home_));
   if (cluster.error().code != Error::Code::not_found) return tl::unexpected(cluster.error());
   setup.written_.push_back(setup.home_ + "/lock");
   if (good = setup.check_marker(keyed); !good) return tl::unexpected(good.error());
@@ -140,10 +139,10 @@ Status HomeSetup::check_marker(const std::optional<ClusterId>& keyed) {
     return fail(found.error().code,
                 fmt::format("the key does not fit {}: {}", folder_.path, found.error().message));
   }
-  const auto in_use = fail(
-      Error::Code::refused,
-      fmt::format("folder {} already belongs to a cluster; if its node is gone for good, remove {}",
-                  folder_.path, marker));
+  const auto in_use =
+      fail(Error::Code::refused, fmt::format("folder {} already belongs to a cluster; if that "
+                                             "installation is gone for good, remove {}",
+                                             folder_.path, marker));
   const auto text = read_private(home_ + kPending, limits::home_file_bytes);
   const auto pending =
       text ? parse_cluster(*text, home_ + kPending) : Result<ClusterSecrets>(in_use);

@@ -95,7 +95,7 @@ Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, c
   auto outcome = newcomer.run(**transport, target, Clock::now() + times.total);
   if (outcome) return *std::move(outcome);
   return refused(fmt::format(
-      "no answer from {} in {} s: a member of the token's cluster must run there, and its UDP port "
+      "no answer from {} in {} s: a server of the token's cluster must run there, and its UDP port "
       "be reachable",
       fmt::join(token.addresses, ", "), static_cast<double>(times.total.count()) / 1000));
 }
@@ -104,12 +104,12 @@ Result<Token> unexpired_token(const std::string& text) {
   auto token = parse_token(text);
   if (token && !token->is_invitation())
     return refused(
-        "this key is for SYNCLINE_KEY_FILE and `syncline run`; get a token for `join` on a member "
-        "with: syncline invite");
+        "this key is for SYNCLINE_KEY_FILE and `syncline run`; get a token for `join` on a server "
+        "of the cluster with: syncline invite");
   if (const WallTime now = wall_clock(); token && token->expires <= now)
     return refused(
-        fmt::format("the token has expired: it was valid until {}, and it is {} here; "
-                    "get a new one on a member with: syncline invite",
+        fmt::format("the token has expired: it was valid until {}, and it is {} here; get a new "
+                    "one on a server of the cluster with: syncline invite",
                     iso8601(token->expires), iso8601(now)));
   return token;
 }

@@ -31,21 +31,21 @@ std::uint64_t to_ms(Clock::time_point t) {
 const char* describe(std::uint32_t code) {
   switch (static_cast<LinkEnd>(code)) {
     case LinkEnd::none:
-      return "the peer stopped answering";
+      return "the other server stopped answering";
     case LinkEnd::stopping:
-      return "the peer is stopping";
+      return "the other server is stopping";
     case LinkEnd::not_member:
-      return "the peer does not list this node as a member";
+      return "the other server does not count this server as part of the cluster";
     case LinkEnd::replaced:
-      return "the peer has a newer link";
+      return "the other server has a newer link";
     case LinkEnd::finished:
-      return "the peer is done";
+      return "the other server is done";
     case LinkEnd::overflow:
-      return "the peer's queue to this node overflowed";
+      return "the other server's queue to this server overflowed";
     case LinkEnd::broken:
-      return "the peer could not read what this node sent";
+      return "the other server could not read what this server sent";
   }
-  return "closed by the peer";
+  return "closed by the other server";
 }
 
 }  // namespace
@@ -209,7 +209,8 @@ void LinkConnection::take_chunk(std::size_t lane, BytesView chunk) {
     owner_.link_message(*this, static_cast<Lane>(lane), *std::move(message));
     if (over()) return;
   }
-  if (receiver.broken()) end(LinkEnd::broken, "the peer sent a message longer than allowed", now_);
+  if (receiver.broken())
+    end(LinkEnd::broken, "the other server sent a message longer than allowed", now_);
 }
 
 bool LinkConnection::push(Lane lane, const SharedParts& message, Clock::time_point now) {
@@ -217,7 +218,7 @@ bool LinkConnection::push(Lane lane, const SharedParts& message, Clock::time_poi
   const auto at = static_cast<std::size_t>(lane);
   if (over() || finishing_ || !up_) return false;
   if (bytes > limits::message_bytes) {  // the size of an answer may depend on what peers have sent
-    end(LinkEnd::overflow, "a message for the peer was longer than allowed", now);
+    end(LinkEnd::overflow, "a message for the other server was longer than allowed", now);
     return false;
   }
   if (lanes_[at].bytes() + bytes > kQueueBytes[at]) {

@@ -89,7 +89,8 @@ void LinkTransport::set_peers(const std::vector<LinkPeer>& peers) {
     std::deque<Id> all = peer.unconfirmed;
     all.push_back(peer.link);
     for (Id id : all)
-      if (LinkConnection* link = connections_.live(id)) link->end(code, "no longer a member", now);
+      if (LinkConnection* link = connections_.live(id))
+        link->end(code, "no longer in the cluster", now);
     cancel_dials(peer.dialer);
     node_of_key_.erase(peer.config.public_key);
     at = peers_.erase(at);

@@ -22,13 +22,13 @@ const char* describe(HandshakeRefusal why) {
     case HandshakeRefusal::cannot_read:
       return "belongs to another cluster";
     case HandshakeRefusal::not_member:
-      return "is not on the member list";
+      return "is not on the list of servers";
     case HandshakeRefusal::token:
       return "has no valid token";
     case HandshakeRefusal::stale:
       return "has a clock that went backwards, or somebody replays its handshakes";
     case HandshakeRefusal::second:
-      return "runs with the keys of a node that is linked already";
+      return "runs with the keys of a server that is linked already";
   }
   return "was refused";
 }
@@ -92,7 +92,7 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
     cancel_dials(peer.dialer);
     if (peer.unconfirmed.size() == limits::pending_inits) {
       if (LinkConnection* oldest = connections_.live(peer.unconfirmed.front()))
-        oldest->end(LinkEnd::none, "the peer dialed again", now_);
+        oldest->end(LinkEnd::none, "the other server dialed again", now_);
       peer.unconfirmed.pop_front();
     }
     const Id id = next_id_++;

@@ -101,15 +101,16 @@ void LinkTransport::serve(Id id) {
 void LinkTransport::on_confirmed(LinkConnection& link) {
   if (link.identity().role != LinkConnection::Role::member) return;
   const auto found = peers_.find(link.identity().node);
-  if (found == peers_.end()) return link.end(LinkEnd::finished, "no longer a member", now_);
-  if (found->second.config.gone) return link.end(LinkEnd::not_member, "no longer a member", now_);
+  if (found == peers_.end()) return link.end(LinkEnd::finished, "no longer in the cluster", now_);
+  if (found->second.config.gone)
+    return link.end(LinkEnd::not_member, "no longer in the cluster", now_);
   Peer& peer = found->second;
   std::erase(peer.unconfirmed, link.identity().id);
-  end_unconfirmed(peer, "the peer finished another handshake");
+  end_unconfirmed(peer, "the other server finished another handshake");
   LinkConnection* other = connections_.live(peer.link);
   if (other) {
     peer.clones.replaced(other->remote(), link.remote(), now_);
-    other->end(LinkEnd::replaced, "the peer started a new link", now_);
+    other->end(LinkEnd::replaced, "the other server started a new link", now_);
   }
   peer.link = link.identity().id;
   cancel_dials(peer.dialer);
@@ -140,10 +141,10 @@ void LinkTransport::check_timeouts(LinkConnection& link) {
   using Role = LinkConnection::Role;
   const auto age = now_ - link.born();
   if (!link.confirmed() && age >= kUnconfirmed)
-    return link.end(LinkEnd::none, "the peer did not finish the handshake", now_);
+    return link.end(LinkEnd::none, "the other server did not finish the handshake", now_);
   if (!link.up() && age >= kConnecting) return link.end(LinkEnd::none, "no answer", now_);
   if (link.identity().calls_gone && age >= kConnecting)
-    return link.end(LinkEnd::not_member, "no longer a member", now_);
+    return link.end(LinkEnd::not_member, "no longer in the cluster", now_);
   if (now_ - link.last_heard() >= kSilence)
     return link.end(LinkEnd::none, "no answer for 9 seconds", now_);
   if (link.up() && link.unanswered_since() <= now_ - kUnanswered)
@@ -261,7 +262,7 @@ void LinkTransport::redial_others(const NodeId& but) {
 void LinkTransport::link_message(LinkConnection& link, Lane lane, SharedBytes message) {
   const LinkConnection::Identity& who = link.identity();
   // Not sooner: a former member that has evicted this node must get the chance to say so.
-  if (who.calls_gone) return link.end(LinkEnd::not_member, "no longer a member", now_);
+  if (who.calls_gone) return link.end(LinkEnd::not_member, "no longer in the cluster", now_);
   if (who.role == LinkConnection::Role::member)
     handler_.received(who.node, lane, std::move(message));
   else

@@ -68,7 +68,7 @@ std::optional<int> ChildProcess::run_launcher(int argc, char** argv) {
   } else {
     std::fprintf(
         stderr,
-        "%sthe node lacks CAP_SETUID and CAP_SETGID; under systemd, run: syncline restart\n",
+        "%sSyncline lacks CAP_SETUID and CAP_SETGID; under systemd, run: syncline restart\n",
         kLauncherSays.data());
   }
   return kNotLaunched;

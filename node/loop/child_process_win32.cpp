@@ -11,7 +11,8 @@ Status ChildProcess::isolate(Options& options, uv_process_options_t& spawn) {
   const std::string own = account.username;
   uv_os_free_passwd(&account);
   if (options.user != own)
-    return fail(Error::Code::unsupported, "on Windows the user must be the node's own, " + own);
+    return fail(Error::Code::unsupported,
+                "on Windows the user must be the one that runs Syncline, " + own);
   spawn.flags = UV_PROCESS_WINDOWS_HIDE;
   return {};
 }

@@ -54,16 +54,18 @@ std::string request_objection(const JoinRequest& request, const Key32& link_key,
   const Member& m = request.member;
   if (!negotiate_version(request.oldest_version, request.version))
     return fmt::format(
-        "the inviter speaks protocol version {}, the new node {}: update Syncline on the older one",
+        "the inviter speaks protocol version {}, the new server {}: update Syncline on the older "
+        "one",
         kProtocolVersion, request.version);
   if (m.link_key != link_key || m.state != MemberState::joined || !verify(m, c.cluster.cluster))
-    return "the new node's keys do not fit together";
-  if (c.members.front().state != MemberState::joined) return "it is not a member any more";
+    return "the new server's keys do not fit together";
+  if (c.members.front().state != MemberState::joined) return "it is no longer in the cluster";
   const Member* known = with_either_key(m, c.members);
   if (known && (known->node != m.node || known->link_key != m.link_key))
-    return fmt::format("a member with these keys is known already: {}", known->name);
+    return fmt::format("a server with these keys is known already: {}", known->name);
   if (known && known->state != MemberState::joined)
-    return "this node has left or was evicted; to come back it joins with a new home";
+    return "this server has left or was evicted; to come back, delete its home directory and join "
+           "again";
   return {};
 }
 
@@ -72,15 +74,15 @@ std::string newcomer_objection(const Member& m, const TokenId& id, const AdmitCo
   if (std::string closed = key_objection(id, c); !closed.empty()) return closed;
   const ClusterKey& key = *c.keys.find(id);
   if (m.admitted_by != key.admitter || !verify_admission(m, c.cluster.cluster))
-    return "the new node does not hold the key";
+    return "the new server does not hold the key";
   // A node with a permanent key runs already, and nobody is there to choose another name.
   if (key.is_invitation() && !m.ephemeral)
     if (std::string taken = name_objection(m.name, c.members); !taken.empty()) return taken;
   const auto joined = std::ranges::count(c.members, MemberState::joined, &Member::state);
   if (static_cast<std::size_t>(joined) >= limits::members)
-    return "the cluster is full; remove a member with: syncline cluster evict NODE";
+    return "the cluster is full; remove a server with: syncline cluster evict NODE";
   if (c.members.size() >= limits::known_members)
-    return "the cluster cannot remember any more members; create a new cluster";
+    return "the cluster cannot remember any more servers; create a new cluster";
   return {};
 }
 
@@ -103,7 +105,7 @@ tl::unexpected<Error> bad_answer(std::string_view what) {
 
 Result<Token> new_token(const Key32& seed, const AdmitContext& c) {
   if (c.members.front().state != MemberState::joined)
-    return fail(Error::Code::refused, "this node is not a member any more: ask one that is");
+    return fail(Error::Code::refused, "this server is no longer in the cluster: ask another one");
   if (const std::size_t open = c.keys.open_keys(c.members, c.now).size(); open >= limits::open_keys)
     return fail(Error::Code::full,
                 fmt::format("{} keys and invitations are open; see: syncline key list", open));
@@ -122,8 +124,8 @@ std::string name_objection(const std::string& name, std::span<const Member> memb
   for (const Member& other : members)
     if (other.state == MemberState::joined && !other.ephemeral && other.name == name)
       return fmt::format(
-          "a member named {0} is known already: choose another name with --name; or, if this "
-          "server replaces it, run on a member: syncline cluster evict {0}",
+          "a server named {0} is known already: choose another name with --name; or, if this "
+          "server replaces it, run on another server: syncline cluster evict {0}",
           name);
   return {};
 }
@@ -144,12 +146,12 @@ Result<Token> issue_invitation(const Key32& seed, std::uint64_t ttl_ms,
   addresses.resize(std::min(addresses.size(), limits::addresses - kOtherInviters));
   for (const Member& other : others.first(std::min(others.size(), kOtherInviters)))
     if (!other.addresses.empty()) addresses.push_back(other.addresses.front());
-  if (addresses.empty()) return fail(Error::Code::refused, "no member has an address");
+  if (addresses.empty()) return fail(Error::Code::refused, "no server has an address");
   return token;
 }
 
 std::string key_objection(const TokenId& id, const AdmitContext& context) {
-  constexpr const char* kInvite = "get a new one on a member with: syncline invite";
+  constexpr const char* kInvite = "get a new one on a server of the cluster with: syncline invite";
   const ClusterKey* key = context.keys.find(id);
   if (!key) return "the key or token is unknown";
   switch (state_of(*key, context.members, context.now)) {
@@ -200,12 +202,12 @@ Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token
     return bad_answer("no keys");
   if (reply.you.node != self.node || reply.you.link_key != self.link_key ||
       reply.you.name != self.name)
-    return bad_answer("it admitted a different node");
-  if (!verify(reply.you, token.cluster)) return bad_answer("this node's signature is invalid");
+    return bad_answer("it admitted a different server");
+  if (!verify(reply.you, token.cluster)) return bad_answer("this server's signature is invalid");
   for (const Member& m : reply.members)
     if (!verify(m, token.cluster))
       return bad_answer(fmt::format("{}'s signature is wrong", m.name));
-  if (reply.members.empty()) return bad_answer("it is not in its own list of members");
+  if (reply.members.empty()) return bad_answer("it is not in its own list of servers");
   if (reply.folders.empty()) return bad_answer("no folder");
   for (const JoinFolder& f : reply.folders)
     if (f.id == kClusterFolder || !valid_folder_name(f.name))
@@ -230,15 +232,15 @@ Result<Member> accept_join_reply(const JoinReply& reply, const JoinAttempt& atte
   if (!reply.refusal.empty()) return fail(Error::Code::refused, printable(reply.refusal));
   if (reply.members.empty() || reply.members.front().state != MemberState::joined ||
       !verify(reply.members.front(), context.cluster.cluster))
-    return fail(Error::Code::invalid, "its answer names no member of this cluster");
+    return fail(Error::Code::invalid, "its answer names no server of this cluster");
   const Member& inviter = reply.members.front();
   if (const Member* known = with_either_key(inviter, context.members)) {
     if (known->node == inviter.node && known->state == MemberState::joined) return *known;
-    return fail(Error::Code::refused, known->name + " is not a member any more");
+    return fail(Error::Code::refused, known->name + " is no longer in the cluster");
   }
   if (const std::string closed = key_objection(attempt.id, context); !closed.empty())
     return fail(Error::Code::refused,
-                fmt::format("{} is no known member, and {}", inviter.name, closed));
+                fmt::format("{} is not in the cluster, and {}", inviter.name, closed));
   return inviter;
 }
 

@@ -151,7 +151,7 @@ void Members::on(const MembersChanged&, Now now) {
     effects_.emplace_back(LogLine{
         true,
         fmt::format(
-            "{} member records are ignored: no known key admitted them, or the cluster is full",
+            "ignoring {} of the listed servers: no known key admitted them, or the cluster is full",
             ignored)});
   members_ = roster_.members();
   forget_deleted();
@@ -195,7 +195,7 @@ void Members::finish_leaving() {
   index_->put_meta(kDepartureConfirmed, "1");
   effects_.emplace_back(MembersChanged{});
   effects_.emplace_back(Tick{});
-  effects_.emplace_back(LogLine{false, "this node has left the cluster"});
+  effects_.emplace_back(LogLine{false, "this server has left the cluster"});
 }
 
 // Peers may close their links before the departure record, or its acknowledgement, gets here.
@@ -204,14 +204,14 @@ void Members::on(const Disowned& event, Now now) {
   if (by && by->state == MemberState::evicted) return note_rival(event.by);
   if (!by || by->state != MemberState::joined) return;
   if (is_gone()) return keeps_links() ? finish_leaving() : void();
-  effects_.emplace_back(
-      LogLine{true, by->name + " does not list this node as a member any more: it was evicted"});
+  effects_.emplace_back(LogLine{true, by->name + " says that this server was evicted"});
   put({options_.self, MemberState::evicted, event.by}, now);
 }
 
 Result<const Member*> Members::find_peer(const std::string& word, std::string_view if_self) const {
   if (is_gone())
-    return fail(Error::Code::refused, "this node is not a member any more; use one that is");
+    return fail(Error::Code::refused,
+                "this server is no longer in the cluster; run the command on another one");
   const Member* found = nullptr;
   for (const Member& m : members_) {
     const bool by_id = word.size() >= kIdDigits && to_hex(m.node).starts_with(word);
@@ -219,15 +219,15 @@ Result<const Member*> Members::find_peer(const std::string& word, std::string_vi
     // A former member may have had the same name.
     if (found && found->state == MemberState::joined && m.state == MemberState::joined)
       return fail(Error::Code::invalid,
-                  word + " is more than one member; give more digits of the id");
+                  word + " is more than one server; give more digits of the id");
     if (!found || m.state == MemberState::joined) found = &m;
   }
   if (!found)
-    return fail(Error::Code::not_found, "no member " + word + "; see: syncline cluster members");
+    return fail(Error::Code::not_found, "no server " + word + "; see: syncline cluster members");
   if (found->node == options_.self)
-    return fail(Error::Code::refused, fmt::format("{} is this node; {}", found->name, if_self));
+    return fail(Error::Code::refused, fmt::format("{} is this server; {}", found->name, if_self));
   if (found->state != MemberState::joined)
-    return fail(Error::Code::refused, found->name + " is not a member any more");
+    return fail(Error::Code::refused, found->name + " is no longer in the cluster");
   return found;
 }
 

@@ -16,7 +16,7 @@ std::string Members::rivalry() const {
   if (rivals_.empty() || is_gone()) return {};
   return fmt::format(
       "this server and {} have evicted each other, so there are two clusters: let one side join "
-      "the other anew, and run `syncline begin` on the side that stays",
+      "the other anew, and run `syncline bootstrap` on the side that stays",
       name_of(*rivals_.begin()));
 }
 

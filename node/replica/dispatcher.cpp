@@ -207,7 +207,8 @@ void Replica::Dispatcher::tick() {
   histories.tick(gossip.clock.problem().empty());
   deliver_notes();
   waits.tick();
-  if (drain.tick()) health.become_fully_synced("handed over by a member that goes");
+  if (drain.tick())
+    health.become_fully_synced("a server that is leaving has handed its files over");
   health.tick(drain.phase());
 }
 

@@ -6,7 +6,7 @@
 namespace syncline {
 
 static tl::unexpected<Error> no_such_folder() {
-  return fail(Error::Code::not_found, "this node does not have the folder");
+  return fail(Error::Code::not_found, "this server does not have the folder");
 }
 static tl::unexpected<Error> no_such_conflict() {
   return fail(Error::Code::not_found, "no such open conflict");
@@ -131,7 +131,7 @@ Status Replica::approve(FolderId folder, const NodeId& writer, Now now) {
   core::FolderHistory* history = at(now).histories.find(folder);
   if (!history) return no_such_folder();
   if (!core_->histories.idle())
-    return fail(Error::Code::busy, "this node is still restoring files; try again later");
+    return fail(Error::Code::busy, "this server is still restoring files; try again later");
   history->book.decide(writer, true);
   return {};
 }
@@ -211,7 +211,8 @@ void Replica::resume(Now now) { at(now).drain.resume(); }
 DrainView Replica::drain_view() const { return core_->drain.view(); }
 
 void Replica::bootstrap(Now now) {
-  if (!at(now).gossip.peers.has_source()) core_->health.become_fully_synced("by `syncline begin`");
+  if (!at(now).gossip.peers.has_source())
+    core_->health.become_fully_synced("`syncline bootstrap` was run");
 }
 const Standing& Replica::standing() const { return core_->gossip.announcer.standing; }
 

@@ -74,7 +74,7 @@ void HttpBarrier::answer(HttpExchange& exchange) {
       [this, visit](BarrierAnswer answer) { source_.enter(visit, std::move(answer)); },
       visit.may_wait_long ? kLongBarrierPatience : kBarrierPatience,
       [this, visit, &exchange](const std::optional<BarrierResult>& result) {
-        write_barrier(exchange, result ? *result : give_up(visit, "the node does not answer"));
+        write_barrier(exchange, result ? *result : give_up(visit, "Syncline does not answer"));
       });
 }
 

@@ -10,7 +10,7 @@ namespace syncline {
 int http_status_of(Error::Code code);
 void http_reply_error(http::Response& response, int status, Error::Code code, std::string message);
 inline void http_reply_silent(http::Response& response) {
-  http_reply_error(response, 503, Error::Code::busy, "the node does not answer");
+  http_reply_error(response, 503, Error::Code::busy, "Syncline does not answer");
 }
 
 }  // namespace syncline

@@ -15,6 +15,7 @@
 #include "node/server/http_reply.h"
 #include "node/server/web_page.h"
 #include "protocol/address.h"
+#include "protocol/control/plural.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -189,7 +190,7 @@ struct HttpServer::Impl final : HttpListener::Site {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->healthy ? 200 : 503;
     response.headers["Syncline-Node"] = options.tag;
-    response.set_content(!state           ? "the node does not answer\n"
+    response.set_content(!state           ? "Syncline does not answer\n"
                          : state->healthy ? "ok\n"
                                           : told(request, "not healthy", state->unhealthy),
                          kText);
@@ -198,15 +199,16 @@ struct HttpServer::Impl final : HttpListener::Site {
   void ready(Request request, Outcome reply, Response response) {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->ready ? 200 : 503;
-    if (!state) return response.set_content("the node does not answer\n", kText);
+    if (!state) return response.set_content("Syncline does not answer\n", kText);
     std::string text = state->ready
                            ? std::string(state_name(state->state)) + "\n"
                            : told(request, "not ready",
                                   fmt::format("{}: {}", state_name(state->state), state->reason));
     if (gets_details(request)) {
       for (const FolderBehind& f : state->folders)
-        text += fmt::format("{}: {} changes, {} s behind\n", as_utf8(f.name), f.changes, f.seconds);
-      text += fmt::format("{} changes not heard of yet\n", state->missing);
+        text += fmt::format("{}: {}, {} s behind\n", as_utf8(f.name), counted(f.changes, "change"),
+                            f.seconds);
+      text += fmt::format("{} still to be received\n", counted(state->missing, "change"));
     }
     response.set_content(text, kText);
   }

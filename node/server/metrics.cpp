@@ -105,13 +105,14 @@ void add_peer_metrics(Families& out, const StatusReply& s) {
   using P = const PeerStatus&;
   each(out, s.peers, "syncline_peer_linked", kGauge, "1 while a link is up.",
        [](P p) { return p.linked ? 1 : 0; });
-  each(out, s.peers, "syncline_peer_ready", kGauge, "1 when the peer says it has caught up.",
-       [](P p) { return p.ready ? 1 : 0; });
+  each(out, s.peers, "syncline_peer_ready", kGauge,
+       "1 when the other server says it has caught up.", [](P p) { return p.ready ? 1 : 0; });
   each(out, s.peers, "syncline_peer_behind_entries", kGauge,
-       "Log entries that the peer has not confirmed; NaN if unknown.",
+       "Log entries that the other server has not confirmed; NaN if unknown.",
        [](P p) { return p.behind ? static_cast<double>(*p.behind) : std::nan(""); });
   each(out, s.peers, "syncline_peer_pending", kGauge,
-       "Versions that the peer knows but does not show yet.", [](P p) { return p.pending; });
+       "Versions that the other server knows but does not show yet.",
+       [](P p) { return p.pending; });
   each(out, s.peers, "syncline_peer_rtt_seconds", kGauge, "Round-trip time of the link.",
        [](P p) { return p.rtt_us / 1e6; });
   each(out, s.peers, "syncline_peer_sent_bytes_total", kCounter, "UDP payload sent.",
@@ -129,10 +130,10 @@ void add_folder_metrics(Families& out, const StatusReply& s) {
   each(out, s.folders, "syncline_folder_history_bytes", kGauge,
        "Size of the past versions kept here.", [](F f) { return f.history.bytes; });
   each(out, s.folders, "syncline_folder_history_start_seconds", kGauge,
-       "Unix time back to which this node's history reaches; 0 if it is off.",
+       "Unix time back to which this server's history reaches; 0 if it is off.",
        [](F f) { return f.history.since.ms / 1000; });
   each(out, s.folders, "syncline_folder_stopped", kGauge,
-       "1 when the node refuses to sync this folder.",
+       "1 when the server refuses to sync this folder.",
        [](F f) { return f.state == FolderState::stopped ? 1 : 0; });
   each(out, s.folders, "syncline_folder_files", kGauge, "Live files.", [](F f) { return f.files; });
   each(out, s.folders, "syncline_folder_bytes", kGauge, "Bytes of live files.",

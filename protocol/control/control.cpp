@@ -124,7 +124,7 @@ Result<ControlRequest> decode_request(std::string_view text) {
   auto request = request_named(name->get_ref<const std::string&>());
   if (!request)
     return fail(Error::Code::unsupported,
-                fmt::format("this node knows no request \"{}\"",
+                fmt::format("this server knows no request \"{}\"",
                             printable(name->get_ref<const std::string&>().substr(0, 40))));
   const Status done = std::visit(
       [&](auto& r) -> Status {
@@ -153,7 +153,7 @@ std::string encode_reply(const Result<ControlReply>& reply) {
 template <class Reply>
 Result<Reply> decode_reply(std::string_view text) {
   const auto bad = [](const std::string& why) {
-    return fail(Error::Code::invalid, "bad answer from the node: " + why);
+    return fail(Error::Code::invalid, "bad answer from Syncline: " + why);
   };
   const auto object = parse_object(text, limits::control_reply_bytes);
   if (!object) return bad(object.error().message);
@@ -161,7 +161,7 @@ Result<Reply> decode_reply(std::string_view text) {
   if (ok == object->end() || !ok->is_boolean()) return bad("\"ok\" is missing");
   if (!ok->template get<bool>()) {
     Error::Code code = Error::Code::io;
-    std::string message = "the node gave no reason";
+    std::string message = "Syncline gave no reason";
     json::In io(*object);
     io("code", code), io("error", message);
     if (!io.ok()) return bad(io.error());

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "protocol/control/plural.h"
+
 namespace syncline {
 
 void LatencyHistogram::add(std::uint64_t us) {
@@ -18,9 +20,6 @@ std::string state_text(std::string_view state, std::string_view reason) {
 }
 
 std::string summary_of(const StatusReply& s) {
-  const auto counted = [](std::uint64_t n, const char* noun) {
-    return fmt::format("{} {}{}", n, noun, n == 1 ? "" : "s");
-  };
   std::uint64_t ready = s.ready, problems = s.totals.problems;
   std::uint64_t lacks = std::max(s.progress.left, s.totals.pending);
   bool unknown = false;
@@ -39,8 +38,8 @@ std::string summary_of(const StatusReply& s) {
   if (problems > 0) line += ", " + counted(problems, "problem");
   // In a cluster of persistent servers that are fully synced, "ready" has said it all.
   if (s.ephemeral || !s.absent.empty() || std::ranges::count(s.peers, true, &PeerStatus::ephemeral))
-    line += fmt::format("; {} complete {}, {} lasting", s.fully_synced_copies,
-                        s.fully_synced_copies == 1 ? "copy" : "copies", s.persistent_copies);
+    line +=
+        fmt::format("; {} fully synced, {} persistent", s.fully_synced_copies, s.persistent_copies);
   if (!s.absent.empty()) line += fmt::format(", {} absent", s.absent.size());
   return line;
 }

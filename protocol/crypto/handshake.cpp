@@ -68,14 +68,14 @@ std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version
     case HandshakeRefusal::cannot_read:
       return "the other side belongs to another cluster";
     case HandshakeRefusal::not_member:
-      return "this node's key is not on the other side's member list";
+      return "this server's key is not on the other side's list of servers";
     case HandshakeRefusal::token:
       return "the key or token is unknown there";
     case HandshakeRefusal::stale:
-      return "this node's clock is behind the time of its earlier handshakes; check the clock";
+      return "this server's clock is behind the time of its earlier handshakes; check the clock";
     case HandshakeRefusal::second:
-      return "a second node with this node's keys is linked there: the copy must be stopped, and "
-             "join with a new home";
+      return "a second server with this server's keys is linked there: stop the copy, delete its "
+             "home directory, and let it join";
   }
   return std::nullopt;
 }
@@ -116,7 +116,8 @@ Result<HandshakeInitiator> HandshakeInitiator::start(const Options& options,
                                                     options.own, options.responder, options.psk));
   const std::optional<Bytes> noise =
       self.state_.write_first(options.ephemeral, init_payload(options));
-  if (!noise) return fail(Error::Code::invalid, "the peer's link key is not a usable X25519 key");
+  if (!noise)
+    return fail(Error::Code::invalid, "the other server's link key is not a usable X25519 key");
   self.init_ = header + *noise;
   append_macs(self.init_, options.responder, cookie);
   // The Noise state has copies and wipes them.
@@ -157,7 +158,7 @@ HandshakeInitiator::Outcome HandshakeInitiator::receive_response(BytesView datag
     if (options_.kind == HandshakeKind::join)
       return Ignored{};  // its key was checked with the init
     return Refused{
-        "the other side's answer is not authentic: its cluster secret differs from this node's"};
+        "the other side's answer is not authentic: its cluster secret differs from this server's"};
   }
   Reader r(*payload);
   const std::uint32_t peer_index = r.u32();

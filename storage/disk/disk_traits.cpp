@@ -71,7 +71,7 @@ std::string DiskTraits::refusal(std::string_view path, const Content& content) c
     return "the link leads out of the folder, and safe_links is on; remove it or change its target";
   // Such a link could be a marker's seal, which no application may get from a node.
   if (content.kind == Kind::symlink && is_own_path(content.target))
-    return "the link leads to the node's own files; remove it";
+    return "the link leads to Syncline's own files; remove it";
   while (windows_names && !path.empty()) {
     if (const std::string why = windows_name_problem(take_component(path)); !why.empty())
       return fmt::format("Windows cannot hold this name: {}; rename it on another server", why);

@@ -69,7 +69,7 @@ constexpr Meaning kMeanings[] = {
     {EXDEV, Error::Code::unsupported, ": another file system is mounted inside the folder"},
     {EFBIG, Error::Code::unsupported, ": too large for this file system"},
     {EMLINK, Error::Code::unsupported, ": too many links to one file"},
-    {EACCES, Error::Code::io, ": let the node's user read and write it"},
+    {EACCES, Error::Code::io, ": let Syncline's user read and write it"},
     {EPERM, Error::Code::io, ": it belongs to another user, or is immutable (see lsattr)"},
     {EROFS, Error::Code::io, kReadOnlyAdvice},
     {EIO, Error::Code::io, ": the disk has an error (see dmesg)"},
@@ -161,7 +161,7 @@ constexpr std::size_t kDirectBytes = 256 << 10,
                       kDirectAlign = 4096;       // for O_DIRECT reads
 constexpr std::uint64_t kShortBytes = 64 << 20;  // reads and copies up to here are not interrupted
 
-tl::unexpected<Error> interruption() { return fail(Error::Code::io, "the node is stopping"); }
+tl::unexpected<Error> interruption() { return fail(Error::Code::io, "Syncline is stopping"); }
 
 class PosixFile : public File {
  public:

@@ -465,9 +465,8 @@ Status PosixFileSystem::check_root() {
   if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return {};
   return fail(
       Error::Code::refused,
-      fmt::format("'{}' is no longer the directory that the node opened: it was moved, or a "
-                  "file system was mounted "
-                  "or unmounted there; restart the node if that was intended",
+      fmt::format("'{}' is no longer the directory that the server opened: it was moved, or a file "
+                  "system was mounted or unmounted there; restart Syncline if that was intended",
                   root_path_));
 }
 

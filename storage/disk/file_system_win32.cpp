@@ -116,7 +116,7 @@ Status WindowsFileSystem::open_store(const std::string&) {
     if (directory && Security(directory->get()).is_private() && stat(item.name + "/staging") &&
         stat(item.name + "/versions"))
       return fail(Error::Code::refused,
-                  fmt::format("'{}' holds the node's working files: rename it to {}, or remove it",
+                  fmt::format("'{}' holds Syncline's working files: rename it to {}, or remove it",
                               item.name, kOwnDirectory));
   }
   (void)make_directory(kOwnDirectory, 0700);
@@ -266,10 +266,9 @@ Status WindowsFileSystem::check_root() {
       now.dwVolumeSerialNumber == held.dwVolumeSerialNumber &&
       now.nFileIndexHigh == held.nFileIndexHigh && now.nFileIndexLow == held.nFileIndexLow)
     return {};
-  return fail(Error::Code::refused,
-              fmt::format("the folder '{}' is gone or was replaced: put it back, or restart the "
-                          "node if that was intended",
-                          root_));
+  return fail(Error::Code::refused, fmt::format("the folder '{}' is gone or was replaced: put it "
+                                                "back, or restart Syncline if that was intended",
+                                                root_));
 }
 
 // Returns "//?/Volume{GUID}". A share has no such name, and FAT has neither links nor ACLs.

@@ -83,7 +83,7 @@ class ReopenedFile final : public HandleFile {
 
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     if (offset >= kUninterruptedBytes && files_->interrupted)
-      return fail(Error::Code::io, "the node is stopping");
+      return fail(Error::Code::io, "Syncline is stopping");
     return HandleFile::read_at(offset, into);
   }
 

@@ -55,7 +55,7 @@ Status rename_into_junction(Resolver& paths, const NtFile& directory, const NtFi
   const auto escaped = paths.open(kEscaped);
   if (escaped)
     return fail(Error::Code::refused,
-                "a junction can lead a rename out of the folder on this disk, so the node writes "
+                "a junction can lead a rename out of the folder on this disk, so Syncline writes "
                 "nothing there; please send us the output of `syncline doctor`");
   if (escaped.error().code != Error::Code::not_found) return tl::unexpected(escaped.error());
   return {};

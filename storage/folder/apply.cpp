@@ -249,7 +249,7 @@ bool PathWriter::guard(Current& current) {
   const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->print.mtime_ns;
   if (RULE(current_mtime_is_waited_out,
            mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick))
-    return give_up(Outcome::busy, "its modification time is the current time; trying again");
+    return give_up(Outcome::busy, "it is being changed right now; trying again");
   return true;
 }
 

@@ -38,7 +38,7 @@ void PathWriter::dispose(const std::string& at, const FileStat& came, bool expec
   if (removed.error().code != Error::Code::exists) return void(out_.disk = placed);
   set(Outcome::failed,
       fmt::format(
-          "what was at '{}' is now at '{}' and could not be put back: restart the node to retry",
+          "what was at '{}' is now at '{}' and could not be put back: restart Syncline to retry",
           r_.path, at));
 }
 

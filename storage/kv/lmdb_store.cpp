@@ -62,9 +62,11 @@ tl::unexpected<Error> LmdbStore::error(int rc, const char* doing) const {
       code = Error::Code::full;
       break;
     case MDB_PANIC:
-      return fail(Error::Code::refused, fmt::format("the disk failed as the index in {} was "
-                                                    "written; check the disk and restart the node",
-                                                    directory_));
+      return fail(
+          Error::Code::refused,
+          fmt::format(
+              "the disk failed as the index in {} was written; check the disk and restart Syncline",
+              directory_));
     case EIO: {
       // LMDB reports the short write of a full disk as EIO (mdb_page_flush, 0.9.24).
       std::error_code ec;

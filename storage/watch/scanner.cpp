@@ -114,7 +114,8 @@ bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
     end(slice, ScanSlice::State::refused, marker.error().message);
   else
     end(slice, ScanSlice::State::missing,
-        fmt::format("{} of {} files are missing since they were last looked at: nothing is deleted",
+        fmt::format("{} of {} files have disappeared since the last scan; nothing was deleted on "
+                    "other servers",
                     missing_contents_.gone(), known_files_));
   return false;
 }
@@ -146,7 +147,8 @@ void Scanner::begin(ScanSlice& slice) {
   }
   if (options_.accept_deletions || !index_has_files()) return;
   end(slice, ScanSlice::State::emptied,
-      "the folder is empty, but it had files when it was last looked at: nothing is deleted");
+      "the folder is empty, but it had files at the last scan; nothing was deleted on other "
+      "servers");
 }
 
 bool Scanner::index_has_files() const {

@@ -14,6 +14,7 @@
 #include <system_error>
 #include <vector>
 
+#include "protocol/control/plural.h"
 #include "protocol/limits.h"
 #include "storage/watch/tracking_inotify.h"
 #include "storage/watch/watcher_directories.h"
@@ -146,8 +147,8 @@ WatchHealth InotifyWatcher::health() const {
   const WatchTree& tree = directories_.tree();
   WatchHealth out{tree.watched(), directories_.unwatched(), {}};
   if (out.unwatched > 0) {
-    out.problem = std::to_string(out.unwatched) +
-                  " directories are not watched, so scans find their changes some seconds late: " +
+    out.problem = counted(out.unwatched, "directory", "directories") +
+                  " cannot be watched, so changes there are found some seconds late: " +
                   directories_.problem();
   } else if (foreign_ != nullptr) {
     out.problem = std::string(foreign_) +

@@ -109,7 +109,7 @@ def cpu_seconds(farm):
 
 
 def times_unready(farm):
-    return sum(node.log.read_text().count("readers may not come") for node in farm.nodes)
+    return sum(node.log.read_text().count("this server is not ready") for node in farm.nodes)
 
 
 def upload_until(stop, node):

@@ -97,7 +97,7 @@ class Machine(DoctorTest):
         for check in ("replacing a file", "files being read", "modes", "symlinks", "flush"):
             self.assertRegex(self.findings(done, check), "^ok ")
         self.assertEqual(before, (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*"))))
-        self.assertRegex(self.findings(node.cli("doctor", "--json"), "node"), "^bad .*not running.*syncline run")
+        self.assertRegex(self.findings(node.cli("doctor", "--json"), "service"), "^bad .*not running.*syncline run")
 
     def test_a_pause_and_the_limit_of_inotify(self):
         needs.user_namespaces()
@@ -107,7 +107,7 @@ class Machine(DoctorTest):
         self.node.found()
         self.run_node()
         self.node.command("folder", "pause")
-        self.assertRegex(self.findings(self.node.cli("doctor", "--json"), "node"), "^note .*paused.* -> syncline folder resume")
+        self.assertRegex(self.findings(self.node.cli("doctor", "--json"), "service"), "^note .*paused.* -> syncline folder resume")
         for limit, line in ((5, "bad 10 of 5 .*max_inotify_watches=20 "), (11, "note 10 of 11")):
             done = self.shell(self.node, f"echo {limit} > /proc/sys/user/max_inotify_watches", within=needs.NAMESPACES)
             self.assertRegex(self.findings(done, "inotify"), line)
@@ -196,7 +196,7 @@ class Machine(DoctorTest):
         self.assertRegex(line(f"{self.nginx('nobody')}; touch -d '1 hour' {etc}/syncline.conf"),
                          "^note nginx was not reloaded .* -> systemctl reload nginx")
         (etc / "syncline.conf").write_text(snippet.replace(f":{self.node.http_port}", f":{self.node.http_port}0"))
-        self.assertRegex(line(), f"^bad .* the node's port {self.node.http_port} ")
+        self.assertRegex(line(), f"^bad .* Syncline's port {self.node.http_port} ")
         for server, word, file, include in (("apache2", "apache", "apache2.conf", "IncludeOptional"),
                                             ("caddy", "caddy", "Caddyfile", "import")):
             needs.program(server)

@@ -29,7 +29,7 @@ class HostileMember(e2e_case.ClusterTest):
             return len(first.json("cluster", "members")["members"])
 
         self.invent(2000, "unsigned")
-        self.until(lambda: "2000 member records are ignored" in first.log.read_text(), "a warning")
+        self.until(lambda: "ignoring 2000 of the listed servers" in first.log.read_text(), "a warning")
         self.restart_and_sync("one")
         first.wait_ready(self.deadline(30))
         self.assertEqual(3, members())

@@ -152,7 +152,7 @@ class BadInput(KeyTest):
         for node in (running, stopped, begun):
             self.key_file("next", key.read_text()).rename(self.farm.directory / f"{node.name}.key")
         stopped.start()
-        self.wait_log(begun, "the key is of another cluster")
+        self.wait_log(begun, "the key belongs to another cluster")
         self.wait_together(member, running, stopped)
         self.wait_files(member, running.name, stopped.name)
         self.assertEqual([], running.status()["problems"])
@@ -165,14 +165,14 @@ class BadInput(KeyTest):
         self.start(stranger, other, [node])
         names = f"127.0.0.1:{stranger.port},nowhere.invalid,127.0.0.1:{friend.port}"
         self.start(node, key, [], SYNCLINE_DISCOVER=names, RES_OPTIONS="attempts:0")  # no query
-        self.wait_log(node, "cannot discover members")
-        line = f"cannot join at 127.0.0.1:{stranger.port}: no node of this key's cluster"
+        self.wait_log(node, "cannot discover servers")
+        line = f"cannot join at 127.0.0.1:{stranger.port}: no server with this cluster's key"
         self.wait_log(node, line)
         self.assertIn("cannot ", str(node.status()["problems"]))
         self.start(friend, key, [])
         self.wait_together(node, friend)
         os.replace(other, key)
-        self.wait_log(node, "the key is of another cluster")
+        self.wait_log(node, "the key belongs to another cluster")
         self.wait_together(node, friend)
         self.assertEqual(1, node.log.read_text().count(line))
         self.assertEqual(1, len(stranger.json("members")["members"]))

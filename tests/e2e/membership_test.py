@@ -46,7 +46,7 @@ class Membership(e2e_case.ClusterTest):
         for i in range(30):
             self.assertEqual((third.folder / f"upload-{i}").read_bytes(), (holder.folder / f"upload-{i}").read_bytes())
         self.wait_out(third, "left")
-        self.assert_refused(third.cli("cluster", "leave"), 1, "not a member")
+        self.assert_refused(third.cli("cluster", "leave"), 1, "no longer in the cluster")
         self.assert_refused(third.cli("wait", "upload-1"), 1, "left")
         third.stop()
         third.start()
@@ -68,10 +68,10 @@ class Membership(e2e_case.ClusterTest):
         self.assert_refused(first.cli("cluster", "evict", "web9"), 1, "web9", "cluster members")
         self.assert_refused(first.cli("cluster", "evict", "web1"), 1, "leave")
         self.assertEqual("web3", first.json("cluster", "evict", "web3")["name"])
-        self.assert_refused(first.cli("cluster", "evict", "web3"), 1, "not a member")
+        self.assert_refused(first.cli("cluster", "evict", "web3"), 1, "no longer in the cluster")
         self.wait_members(second, {"web1": "joined", "web2": "joined", "web3": "evicted"})
         self.wait_out(third, "evicted")
-        self.assert_refused(third.cli("cluster", "invite"), 1, "not a member")
+        self.assert_refused(third.cli("cluster", "invite"), 1, "no longer in the cluster")
         self.assert_apart(third, first)
         self.say("it comes back with a new home, and with what it had")
         third.stop()
@@ -143,11 +143,11 @@ class MixedUp(e2e_case.ClusterTest):
         (first.folder / "large").write_bytes(os.urandom(30_000_000))
         first.command("wait", "large", "--timeout", "20s")
         self.assertEqual((first.folder / "large").read_bytes(), (second.folder / "large").read_bytes())
-        e2e_case.wait_until(lambda: "a second node with this node's keys" in copy.http("/readyz")[1],
+        e2e_case.wait_until(lambda: "a second server with this server's keys" in copy.http("/readyz")[1],
                             lambda: f"the copy knows; it says {copy.http('/readyz')}", self.deadline(20))
         self.assertEqual(503, copy.http("/readyz")[0])
         (copy.folder / "upload").write_text("reaches nobody")
-        self.assert_refused(copy.cli("wait", "upload"), 1, "the copy must be stopped")
+        self.assert_refused(copy.cli("wait", "upload"), 1, "stop the copy")
         self.assertEqual([True, True], [first.ready(), second.ready()])
         self.assertLess(first.log.read_text().count("link to web2 is down"), 10)
 

@@ -120,7 +120,7 @@ class Readiness(e2e_case.ClusterTest):
 
         def ready():
             status, text = third.http("/readyz")
-            behind = re.search(r"uploads: (\d+) changes, \d+ s behind", text)
+            behind = re.search(r"uploads: (\d+) changes?, \d+ s behind", text)
             seen.add((status, "catching up" in text and behind is not None and int(behind[1]) > 5))
             return status == 200
 
@@ -244,7 +244,7 @@ class Health(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: first.http("/healthz")[0] == 200, "it goes on", self.deadline(30))
 
     def test_a_folder_beyond_the_limit_of_watches(self):
-        self.serves_without_watching("max_inotify_watches", 4, "not watched")
+        self.serves_without_watching("max_inotify_watches", 4, "cannot be watched")
 
     def test_a_folder_beyond_the_limit_of_instances(self):
         self.serves_without_watching("max_inotify_instances", 0, "scans only")

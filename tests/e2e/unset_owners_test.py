@@ -58,7 +58,7 @@ class UnsetOwners(e2e_case.ClusterTest):
             self.restart(node, AS_NOBODY, "nobody")
         self.assertTrue(as_site("mkdir -p 2026/05; mkdir -m 777 open; cd 2026/05; touch $(seq 1100)", self.a.folder))
         self.wait_equal(30)
-        told = "! on web2: 2026: www-data cannot write to this directory and 1 more: this node cannot set owners"
+        told = "! on web2: 2026: www-data cannot write to this directory and 1 more: Syncline cannot set owners"
         self.wait_told(told)
         self.restart(self.b, AS_NOBODY, "nobody")
         self.wait_told(told)

@@ -155,7 +155,7 @@ void Node::carry_out(std::vector<Effect> effects) {
     } else if (std::holds_alternative<FlushIndex>(effect)) {
       plan_group(1000);
     } else if (const auto* line = std::get_if<LogLine>(&effect)) {
-      for (const char* what : {": the bytes of its latest version are lost",
+      for (const char* what : {": no server has its latest version any more",
                                ": what was at '"}) {  // and could not be put back
         const std::size_t path_bytes = line->text.find(what);
         if (path_bytes != std::string::npos)
@@ -376,7 +376,8 @@ std::uint64_t Node::pending() const {
   // A search for a path's content is still work. It has to end before the cluster is at rest.
   const auto is_named = [&](const std::string& path) {
     return std::ranges::any_of(problems, [&](const ProblemView& problem) {
-      return problem.path == path && !problem.text.starts_with("no linked member has its content");
+      return problem.path == path &&
+             !problem.text.starts_with("no reachable server has this file's content");
     });
   };
   return index().counts(1).pending -

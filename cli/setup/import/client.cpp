@@ -145,8 +145,8 @@ class ClientReader {
     out_.source = places[0].text;
     out_.destination = places[1].text;
     say("SRC", printable(out_.source), Verdict::differs,
-        "a member; there is no direction any more");
-    say("DEST", printable(out_.destination), Verdict::differs, "a member, as the source is");
+        "a server; there is no direction any more");
+    say("DEST", printable(out_.destination), Verdict::differs, "a server, as the source is");
   }
 
   const ShellCommand& words_;

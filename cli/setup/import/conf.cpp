@@ -116,7 +116,7 @@ class ConfReader {
     if (name == "global") return;
     if (!in_module_) return say("[", "", Verdict::unknown, "a section without a name");
     sections_.push_back({std::string(name)});
-    say("[" + printable(name) + "]", "", Verdict::taken, "a folder that every member holds");
+    say("[" + printable(name) + "]", "", Verdict::taken, "a folder that every server holds");
   }
 
   void parameter(std::string_view name, std::string_view value) {

@@ -130,7 +130,7 @@ void read_line(const std::string& line, const std::string& where, const ImportCo
   if (!commands) return result.doubts.push_back(where + ": " + commands.error().message);
   if (line.find("RSYNC_PASSWORD=") != line.npos)
     add_note(result,
-             "members prove themselves by keys: change RSYNC_PASSWORD where else it is used");
+             "servers prove themselves by keys: change RSYNC_PASSWORD where else it is used");
   for (const ShellCommand& arguments : *commands) {
     ImportClient client = read_client(arguments, where, files);
     if (client.doubts.empty()) take_job(job_of(client, where, conf.modules), where, jobs, result);

@@ -14,10 +14,10 @@ constexpr const char* kOtherOwner =
 constexpr const char* kHistory =
     "old versions are kept for 7 days, outside the folder: syncline history, restore and rewind";
 constexpr const char* kDevices =
-    "refused: the node runs as root, so a device would let the site reach beyond the folder; "
+    "refused: the server runs as root, so a device would let the site reach beyond the folder; "
     "syncline status names them";
 constexpr const char* kSymlinks =
-    "refused: the node runs as root, so following a link would let the site reach beyond the "
+    "refused: the server runs as root, so following a link would let the site reach beyond the "
     "folder";
 constexpr const char* kOutput =
     "output for people: syncline status and journalctl -u synclined tell what happens";
@@ -27,12 +27,12 @@ constexpr const char* kDelta = "deltas are made where they are worth it; nothing
 constexpr const char* kCompression =
     "small files and deltas are compressed where it pays (zstd); large files travel as they are";
 constexpr const char* kResume =
-    "always: parts wait in the node's store and transfers go on where they were";
+    "always: parts wait in the server's store and transfers go on where they were";
 constexpr const char* kCompare =
     "versions are known by their contents' hashes and logical clocks, not by time and size";
 constexpr const char* kLinks = "UDP links of its own: listen and advertise in config.toml";
 constexpr const char* kBatch = "no batch files: a server that was away fetches what it missed";
-constexpr const char* kOnce = "a node runs all the time; there is no single run to shape";
+constexpr const char* kOnce = "a server runs all the time; there is no single run to shape";
 constexpr const char* kNames = "names are bytes and travel as they are";
 constexpr const char* kReference =
     "contents that a server has already are never sent, under whatever name";
@@ -114,9 +114,9 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
      "owners travel by name; see: syncline config set owners number"},
     {"copy-as", 0, true, true, kDiffers, kOtherOwner},
     {"fake-super", 0, false, false, kNot,
-     "a node that runs as root sets owners; any other passes them on unchanged"},
+     "a server that runs as root sets owners; any other passes them on unchanged"},
     {"super", 0, false, false, kNot,
-     "a node that runs as root sets owners; any other passes them on unchanged"},
+     "a server that runs as root sets owners; any other passes them on unchanged"},
     {"devices", 0, false, false, kDiffers, kDevices},
     {"specials", 0, false, false, kDiffers,
      "sockets and FIFOs are named in syncline status and left alone"},
@@ -143,10 +143,10 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"one-file-system", 'x', false, false, kTaken,
      "always: mounts inside the folder are left alone"},
     {"rsh", 'e', true, false, kNot, "encrypted links of its own; no ssh, no keys to hand out"},
-    {"rsync-path", 0, true, false, kNot, "both sides run a node"},
+    {"rsync-path", 0, true, false, kNot, "both sides run a server"},
     {"remote-option", 'M', true, false, kNo, "give that option in its plain form, or leave it out"},
     {"blocking-io", 0, false, false, kNot, kLinks},
-    {"protocol", 0, true, true, kNot, "the members agree on a version by themselves"},
+    {"protocol", 0, true, true, kNot, "the servers agree on a version by themselves"},
     {"cvs-exclude", 'C', false, false, kNo,
      ".cvsignore files are not read; write what is to be left out with --exclude"},
     {"exclude", 0, true, true, kTaken, kRules},
@@ -182,13 +182,13 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"ignore-errors", 0, false, false, kNot,
      "an error reading a file never deletes it anywhere; it is a line in syncline status"},
     {"max-delete", 0, true, true, kDiffers,
-     "a mass deletion raises an alarm; to hold it as well: syncline config set brake hold"},
+     "a mass deletion raises an alarm; to hold it as well: syncline config set mass_change hold"},
     {"force", 0, false, false, kNot, "a directory gives way only when nothing in it is live"},
     {"partial", 0, false, false, kNot, kResume},
     {"partial-dir", 0, true, true, kNot, kResume},
     {"P", 'P', false, false, kNot, kResume},
     {"temp-dir", 'T', true, true, kNot,
-     "files on their way wait in the node's store, on the same file system"},
+     "files on their way wait in the server's store, on the same file system"},
     {"fsync", 0, false, false, kDiffers,
      "files are synced to disk in groups; see durability in config.toml"},
     {"timeout", 0, true, true, kNot,
@@ -207,10 +207,9 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"zc", 0, true, true, kNot, kCompression},
     {"skip-compress", 0, true, true, kNot, kCompression},
     {"password-file", 0, true, true, kNot,
-     "no passwords: members prove themselves by keys; a newcomer needs one token (syncline cluster "
-     "invite). "
-     "The file was not read"},
-    {"early-input", 0, true, false, kNot, "members prove themselves by keys"},
+     "no passwords: servers prove themselves by keys; a newcomer needs one token (syncline cluster "
+     "invite). The file was not read"},
+    {"early-input", 0, true, false, kNot, "servers prove themselves by keys"},
     {"port", 0, true, true, kNot, kLinks},
     {"address", 0, true, true, kNot, kLinks},
     {"sockopts", 0, true, true, kNot, kLinks},
@@ -220,7 +219,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"protect-args", 's', false, false, kNot, kNames},
     {"secluded-args", 0, false, false, kNot, kNames},
     {"old-args", 0, false, false, kNot, kNames},
-    {"trust-sender", 0, false, false, kNot, "members of a cluster trust each other's records"},
+    {"trust-sender", 0, false, false, kNot, "servers of a cluster trust each other's records"},
     {"write-batch", 0, true, true, kNo, kBatch},
     {"only-write-batch", 0, true, true, kNo, kBatch},
     {"read-batch", 0, true, true, kNo, kBatch},
@@ -228,7 +227,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"daemon", 0, false, false, kNo, "this is the daemon; give its rsyncd.conf as FILE"},
     {"config", 0, true, true, kNot, "give that file to syncline import as well"},
     {"dparam", 0, true, false, kNot, "give the daemon's rsyncd.conf to syncline import"},
-    {"detach", 0, false, false, kNot, "systemd runs the node"},
+    {"detach", 0, false, false, kNot, "systemd runs the server"},
     {"version", 'V', false, false, kNot, kOutput},
     {"help", 0, false, false, kNot, kOutput},
 });

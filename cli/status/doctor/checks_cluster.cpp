@@ -44,7 +44,7 @@ Finding link_finding(const PeerStatus& peer, std::uint16_t own_port) {
   return {bad,
           "UDP",
           where + ": " + peer.reason,
-          {fmt::format("on {}, check the node and its port: syncline doctor", name),
+          {fmt::format("on {}, check the service and its port: syncline doctor", name),
            fmt::format("open the port here: ufw allow {0}/udp, or firewall-cmd --permanent "
                        "--add-port={0}/udp && firewall-cmd --reload",
                        own_port),

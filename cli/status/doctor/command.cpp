@@ -26,7 +26,7 @@ void add_doctor_command(Command above) {
   Command command =
       above.add("doctor", "check this server in one go, and say what to type").with_json();
   auto& options = command.values<RunDoctor>();
-  command.option("FOLDER", options.folder, "check only this directory; needs no node");
+  command.option("FOLDER", options.folder, "check only this directory; works without the service");
   command.option("--user", options.user, "the user that the site runs as (default: found)");
   command.flag("--report", options.report, "print what a bug report needs, without secrets")
       .excludes("--json");

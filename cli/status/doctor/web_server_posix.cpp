@@ -146,7 +146,7 @@ Finding check_web_server(std::optional<std::uint16_t> port) {
     if (port && !lines.name_the_port) {
       return {bad,
               kWebServer,
-              fmt::format("the lines in {} do not name the node's port {}", name, *port),
+              fmt::format("the lines in {} do not name Syncline's port {}", name, *port),
               {print_the_lines(server), reload}};
     }
     if (runs_since_before(server, lines.changed_s))

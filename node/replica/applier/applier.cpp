@@ -375,12 +375,15 @@ void Applier::finish(Task& task, const ApplyResult& result) {
         retries.add(path, kMaxRetryMs);
         break;
       }
-      on_obstacle(path, known.empty() ? "what is here in its place is not synced, or keeps changing"
-                                      : known);
+      on_obstacle(
+          path,
+          known.empty()
+              ? "cannot be written here: something at this path is not synced, or keeps changing"
+              : known);
       break;
     }
     case Outcome::busy:
-      on_obstacle(path, "what is here cannot be replaced yet: " + result.problem);
+      on_obstacle(path, "the local file cannot be replaced yet: " + result.problem);
       break;
     case Outcome::not_empty:
       on_not_empty(path);
@@ -388,7 +391,8 @@ void Applier::finish(Task& task, const ApplyResult& result) {
     case Outcome::blocked:
       if (!parent_path(path).empty()) folder_.look_at(parent_of(path));
       on_obstacle(path,
-                  "what is here in the place of its directory is not synced, or keeps changing");
+                  "cannot be written here: something in the place of its directory is not synced, "
+                  "or keeps changing");
       break;
     case Outcome::no_content:
       retries.add(path);
@@ -467,10 +471,12 @@ void Applier::on_not_empty(const std::string& path) {
   const unsigned failures = retries.failures(path);
   if (failures >= kFailuresUntilScan) folder_.look_below(path);
   if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path))
-    return on_obstacle(path, "deleted elsewhere, but it has entries here that are not synced");
+    return on_obstacle(
+        path, "deleted on another server, but here it still holds files that are not synced");
   folder_.paths.hold(path, Held::kept);  // as rsync keeps a directory with excluded files
   folder_.problems.clear(path);
-  folder_.env.info(path + ": deleted elsewhere, but kept here: it has entries that are not synced");
+  folder_.env.info(
+      path + ": deleted on another server, but kept here: it holds files that are not synced");
 }
 
 void Applier::on_obstacle(const std::string& path, std::string what) {

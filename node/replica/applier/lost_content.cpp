@@ -85,8 +85,9 @@ void on_content_lost(FolderScope& folder, Contents& contents, const std::string&
     draft.on_disk = disk_state(entry);
   if (RULE(stand_in_keeps_its_bytes, loser && loser->content.kind == Kind::file))
     contents.kept.pin(loser->content.hash);
-  folder.env.warn(path +
-                  ": the bytes of its latest version are lost; what this node has stands instead");
+  folder.env.warn(
+      path +
+      ": no server has its latest version any more, so the version on this server replaces it");
   folder.ledger.write(std::move(draft), entry);
   if (RULE(stand_in_is_no_conflict, loser))
     folder.ledger.conflicts.resolve(folder.id, path, loser->dot);

@@ -94,7 +94,7 @@ std::vector<std::string> Problems::next_unholdable(std::size_t limit) {
 }
 
 void Problems::report_sourceless(const std::string& path) {
-  report_stuck(path, "no linked member has its content; waiting for one that does");
+  report_stuck(path, "no reachable server has this file's content; waiting for one that does");
   if (is_stuck(path)) sourceless_[path] = false;
 }
 

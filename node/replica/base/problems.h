@@ -7,7 +7,8 @@
 
 namespace syncline::core {
 
-inline constexpr const char* kNoSpace = "no space left on this node for it; free some";
+inline constexpr const char* kNoSpace =
+    "no space left on this server for this file; free some disk space";
 
 // What `status` shows about the paths of one folder. The path "" stands for the whole node.
 class Problems {

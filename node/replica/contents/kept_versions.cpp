@@ -7,8 +7,9 @@ namespace syncline::core {
 constexpr std::size_t kMaxKeepJobs = 4;
 constexpr unsigned kLoserDenials = 3;
 constexpr std::uint64_t kAskAbsentMs = 300'000;  // by then the writer may be forgotten
-constexpr std::string_view kCannotKeep = "what lost here cannot be kept: ";
-constexpr const char* kOverBudget = "conflicts have used up their budget; see: syncline conflicts";
+constexpr std::string_view kCannotKeep = "cannot keep the losing version of a conflict: ";
+constexpr const char* kOverBudget =
+    "open conflicts have used up the disk space reserved for them; see: syncline conflicts";
 
 // Calls `done` only if the conflict is still open.
 template <class Outcome>
@@ -123,7 +124,7 @@ void KeptVersions::on_fetched(const Record& loser, const FetchResult& result) {
   // Most likely the loser was overwritten before its bytes had travelled.
   fetcher_.forget_denials(hash);
   folder_.env.warn(loser.path +
-                   ": no member has the bytes of a version that lost; its conflict is closed");
+                   ": no server has the losing version any more, so its conflict is closed");
   folder_.ledger.conflicts.resolve(*conflict);
 }
 

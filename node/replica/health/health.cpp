@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "protocol/control/plural.h"
+
 namespace syncline::core {
 
 constexpr std::string_view kWasReadyKey = "been ready";
@@ -28,7 +30,7 @@ void Health::become_fully_synced(std::string_view how) {
   if (std::exchange(has_caught_up_once_, true)) return;
   env_.save(kWasReadyKey, "1");
   if (!std::exchange(gossip_.announcer.standing.fully_synced, true))
-    env_.info(fmt::format("this node has a complete copy now, {}", how));
+    env_.info(fmt::format("this server is fully synced now: {}", how));
 }
 
 // A node that has seen a fully synced member knows that it is not the first, even if that member
@@ -39,7 +41,7 @@ void Health::bootstrap_if_first() {
       gossip_.peers.any([](const Peer& peer) { return peer.standing.fully_synced; });
   if (has_met_fully_synced_) return env_.save(kMetFullySyncedKey, "1");
   if (env_.options.bootstraps && env_.now.mono_ms >= env_.started_ms + kBootstrapMs)
-    become_fully_synced("because it may begin and has met no complete member");
+    become_fully_synced("`bootstrap` is set, and it has found no fully synced server");
 }
 
 void Health::on_source(Peer& peer) {
@@ -63,7 +65,7 @@ void Health::tick(DrainView::Phase drain) {
   if (fit && !ready_) confirm();
   tell_standing();
   if (ready_ != was_ready)
-    env_.info(ready_ ? "readers may come" : "readers may not come: " + readiness_.reason);
+    env_.info(ready_ ? "this server is ready" : "this server is not ready: " + readiness_.reason);
 }
 
 bool Health::judge_fitness(DrainView::Phase drain) {
@@ -79,11 +81,11 @@ bool Health::judge_fitness(DrainView::Phase drain) {
   gossip_.announcer.standing.halted = verdict || scans;
   if (!verdict && drain >= Phase::leaving)
     verdict = {State::drained, "out of service until `syncline resume`"};
-  if (!verdict && scans) verdict = {State::starting, "first scan under way"};
+  if (!verdict && scans) verdict = {State::starting, "first scan in progress"};
   if (!verdict) verdict = find_isolation();
   if (!verdict) verdict = find_lag();
   if (!verdict && drain == Phase::spreading)
-    verdict = {State::draining, "waiting until another member has everything"};
+    verdict = {State::draining, "waiting until another server has everything"};
   std::tie(readiness_.state, readiness_.reason) = verdict.value_or(Verdict{State::ready, ""});
   return readiness_.takes_readers();
 }
@@ -102,15 +104,15 @@ std::optional<Health::Verdict> Health::find_stop() const {
     if (lag.full == 0) continue;
     const std::string refusal = trees_.at(lag.folder).disk_refusal();
     if (!refusal.empty())
-      return Verdict{State::stopped, "this node's disk takes no files: " + refusal};
+      return Verdict{State::stopped, "cannot write to this server's disk: " + refusal};
     return Verdict{State::stopped,
-                   fmt::format("no space left on this node for {} files", lag.full)};
+                   fmt::format("no space left on this server for {}", counted(lag.full, "file"))};
   }
   return std::nullopt;
 }
 
 std::optional<Health::Verdict> Health::find_isolation() {
-  constexpr const char* kSearching = "looking for the other members";
+  constexpr const char* kSearching = "looking for the other servers";
   const Peers& peers = gossip_.peers;
   const std::uint64_t now_ms = env_.now.mono_ms;
   if (std::string why = gossip_.exclusion(); !why.empty()) return Verdict{State::cut_off, why};
@@ -121,15 +123,15 @@ std::optional<Health::Verdict> Health::find_isolation() {
     return Verdict{State::starting, kSearching};
   if (!gossip_.announcer.standing.fully_synced && !peers.has_source())
     return Verdict{State::starting,
-                   "it has no complete copy yet, and no member with one is linked; if there is "
-                   "none, restore the folder or leave it empty, and run `syncline begin`"};
+                   "it is not fully synced yet, and reaches no server that is; if this is the "
+                   "first server, put your files into the folder and run `syncline bootstrap`"};
   // Two members may go on without each other, but not a founder with a new index.
   if (linked == 1 && members >= 2 && !has_caught_up_once_)
     return Verdict{State::starting,
-                   "it has not caught up with the cluster yet, and no member is linked"};
+                   "it has not caught up with the cluster yet, and reaches no other server"};
   if (!env_.options.limits.without_majority && members >= 3 && linked * 2 <= members) {
     search_until_ms_ = now_ms + kSearchMs;
-    return Verdict{State::cut_off, "linked to less than a majority of the members"};
+    return Verdict{State::cut_off, "it cannot reach a majority of the servers"};
   }
   if (now_ms < search_until_ms_ && !peers.all_members_linked())
     return Verdict{State::catching_up, kSearching};
@@ -147,14 +149,15 @@ std::optional<Health::Verdict> Health::find_lag() const {
   }
   const bool too_old = lag_ms() > env_.options.limits.behind_ms && are_others_better();
   if (too_old && readiness_.missing_ms == lag_ms())
-    return Verdict{State::catching_up,
-                   fmt::format("{} changes not heard of yet, {} s behind", readiness_.missing,
-                               readiness_.missing_ms / 1000)};
+    return Verdict{State::catching_up, fmt::format("{} still to be received, {} s behind",
+                                                   counted(readiness_.missing, "change"),
+                                                   readiness_.missing_ms / 1000)};
   for (const FolderLag& lag : readiness_.folders) {
     if ((!fit && !lag_.has_caught_up() && lag.changes > 0) ||
         (too_old && lag.behind_ms == lag_ms()))
-      return Verdict{State::catching_up, fmt::format("{} files on their way, {} s behind",
-                                                     lag.changes, lag.behind_ms / 1000)};
+      return Verdict{State::catching_up,
+                     fmt::format("{} still to be transferred, {} s behind",
+                                 counted(lag.changes, "file"), lag.behind_ms / 1000)};
   }
   return std::nullopt;
 }
@@ -252,9 +255,10 @@ void Health::confirm() {
   // While its source was away, a filling node has listed all that it lacks as stuck.
   const auto may_get_more = [](const Tree& t) { return t.folder().problems.may_find_source(); };
   if (ready_ && !gossip_.announcer.standing.fully_synced) ready_ = !any_tree(trees_, may_get_more);
-  if (ready_) return become_fully_synced("like the member that it has caught up with");
+  if (ready_) return become_fully_synced("it has caught up with a fully synced server");
   readiness_.state = State::catching_up;
-  readiness_.reason = offers_.empty() ? "fetching the last changes" : "telling the other members";
+  readiness_.reason =
+      offers_.empty() ? "fetching the last changes" : "telling the other servers that it is ready";
 }
 
 }  // namespace syncline::core

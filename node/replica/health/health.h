@@ -62,7 +62,7 @@ class Health {
   Gossip& gossip_;
   Trees& trees_;
   LagMeter lag_;
-  Readiness readiness_{.reason = "first scan under way"};
+  Readiness readiness_{.reason = "first scan in progress"};
   std::map<NodeId, Offer> offers_;
   bool ready_ = false;
   bool has_caught_up_once_;    // with this index; or it has begun

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "protocol/control/plural.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxRuns = 16;
@@ -18,14 +20,14 @@ void Histories::remove_folder(FolderId folder) {
 Result<std::uint64_t> Histories::start(HistoryOrder order) {
   resume();
   FolderHistory* history = find(order.folder);
-  if (!history) return fail(Error::Code::not_found, "this node does not have the folder");
+  if (!history) return fail(Error::Code::not_found, "this server does not have the folder");
   FolderScope& folder = history->folder;
   if (order.writes() && folder.policy.receive_only())
-    return fail(Error::Code::refused, "this node only receives: run the command on another one");
+    return fail(Error::Code::refused, "this server only receives: run the command on another one");
   if (order.writes() && (folder.stopped() || !trusts_clock_))
     return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
   if (order.writes() && writing_ != 0)
-    return fail(Error::Code::busy, "this node is still restoring other files; try again later");
+    return fail(Error::Code::busy, "this server is still restoring other files; try again later");
   if (!order.as.empty() && (order.path.empty() || is_within(order.as, order.path)))
     return fail(Error::Code::invalid, "--as must name a path outside of what is restored");
   // Files of a private directory must not be copied into a public one.
@@ -87,8 +89,8 @@ void Histories::end_writing() {
   const HistoryView& view = runs_.at(std::exchange(writing_, 0)).view();
   env_.save(kRewindKey, "");
   if (view.error) return env_.warn("nothing restored: " + view.error->message);
-  env_.info(fmt::format("from the history: {} files back, {} changed back, {} removed, {} failed",
-                        view.restored, view.reverted, view.removed, view.failed));
+  env_.info(fmt::format("from the history: {} back, {} changed back, {} removed, {} failed",
+                        counted(view.restored, "file"), view.reverted, view.removed, view.failed));
 }
 
 HistoryView* Histories::view(std::uint64_t run) {

@@ -74,7 +74,7 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
   if (entry.live && entry.live->hlc > began_ && live_kind(entry) != Kind::directory)
     return "it has changed again meanwhile";
   if (!version.is_restorable() && folder_.path_with(content.hash).empty())
-    return "no server that answered has its bytes";
+    return "no server that answered has its content";
   if (content.kind != Kind::directory && !(order_.dry_run && order_.remove_new) &&
       live_kind(entry) == Kind::directory && folder_.policy.has_synced_child(path))
     return "a directory with newer files is in its place";

@@ -233,10 +233,11 @@ void Run::restore_choice() {
   // The rule has allowed this loss, and no second try would fix it. So it keeps no alarm open.
   if (order.what == Action::reject && is_lost && existed &&
       version.until_ms < version.from_ms + history_.store.policy.protect_after_seconds * 1000)
-    return spare(version.record, "it was short-lived, and no server has its bytes");
+    return spare(version.record, "it existed only briefly, and no server has kept its content");
   if (version.is_live() && !existed && (order.what == Action::rewind || order.remove_new) &&
       may_have_gap(version.record.path))
-    return restorer_.report_failure(version.record.path, "its past is purged, or out of reach");
+    return restorer_.report_failure(
+        version.record.path, "its history was purged, or is on a server that does not answer");
   if (!version.is_live() || !existed || !order.as.empty()) restorer_.restore(std::move(version));
 }
 

@@ -26,10 +26,10 @@ const MemberIds::Roll& MemberIds::roll() const {
     if (!gone || departure_path(gone->node) != path) continue;
     ids.erase(gone->node);
     if (RULE(departed_member_is_not_counted, gone->node != env_.options.self)) continue;
-    departure =
-        gone->state == MemberState::left
-            ? "this node has left the cluster"
-            : "this node was evicted from the cluster; to come back it joins with a new home";
+    departure = gone->state == MemberState::left
+                    ? "this server has left the cluster"
+                    : "this server was evicted from the cluster; to come back, delete its home "
+                      "directory and join again";
   }
   return cache_.emplace(Roll{{ids.begin(), ids.end()}, std::move(departure)});
 }

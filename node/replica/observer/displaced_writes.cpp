@@ -72,9 +72,9 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWr
   const std::string path = path_of(folder, write);
   if (path.empty()) {
     kept.pin(written.hash);
-    return folder.problems.report(
-        ".syncline/versions/" + to_hex(written.hash),
-        "an application wrote these bytes into a replaced file whose name is not known any more");
+    return folder.problems.report(".syncline/versions/" + to_hex(written.hash),
+                                  "an application wrote this into a file that had been replaced, "
+                                  "and whose name is not known any more");
   }
   const PathEntry entry = folder.get(path);
   const auto& live = entry.live;

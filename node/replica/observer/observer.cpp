@@ -236,8 +236,8 @@ bool Observer::is_no_news(Finding& finding) {
                          known.print.is_exact() && known.print == seen.disk.print;
   if (RULE(rot_is_not_published, untouched && known.content.hash != finding.content().hash)) {
     folder_.problems.report(seen.path,
-                            "its bytes are not what they were, though nobody has written to it: "
-                            "see `syncline verify --repair`");
+                            "the file is damaged: its content changed although nobody wrote to it; "
+                            "run `syncline verify --repair`");
     return true;
   }
   // An equal copy in the path's place is a write: a deletion elsewhere has not seen it.

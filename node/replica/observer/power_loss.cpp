@@ -16,7 +16,7 @@ PowerLoss::PowerLoss(FolderScope& folder, const FirstScan& first_scan)
   survived_ = *survived;
   folder.recovering = true;
   folder.env.warn(
-      "recovering from a power loss: what the scan finds gives way to the other members' versions");
+      "recovering from a power loss: where files differ, the versions of the other servers win");
 }
 
 // File systems store a name before its bytes, so an empty file is the usual torn one.

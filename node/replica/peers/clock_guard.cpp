@@ -21,7 +21,7 @@ std::int64_t ClockGuard::lead_ms(const Peer& peer) const {
 
 std::string_view ClockGuard::problem() const {
   if (!ahead_of_all_) return {};
-  return "this node's clock is more than a minute ahead of every linked member's; set the clocks "
+  return "this server's clock is more than a minute ahead of every linked server's; set the clocks "
          "(chrony or ntpd)";
 }
 
@@ -53,8 +53,8 @@ void ClockGuard::judge_own_clock() {
 
 void ClockGuard::on_refusal(const Peer& peer, const ClockRefusal& refusal) {
   if (refusal.actor != env_.options.actor) return;
-  problems_.report("", fmt::format("this node's clock is {} s ahead of {}'s, which refuses what it "
-                                   "writes; set the clocks (chrony or ntpd)",
+  problems_.report("", fmt::format("this server's clock is {} s ahead of {}'s, so its changes are "
+                                   "refused; set the clocks (chrony or ntpd)",
                                    refusal.ahead_ms / 1000, peer.name));
 }
 
@@ -70,7 +70,7 @@ bool ClockGuard::admit(const Peer& peer, const Entries& entries) {
     const std::uint64_t ahead_ms = time.ms() - env_.now.wall_ms;
     refused_until_ms_[entries.actor] = env_.now.mono_ms + kRefusalMs;
     problems_.report(
-        "", fmt::format("what {} writes is refused: its clock is {} s ahead of this node's",
+        "", fmt::format("changes from {} are refused: its clock is {} s ahead of this server's",
                         peer.name, ahead_ms / 1000));
     env_.send(peer.node, Lane::control, ClockRefusal{entries.actor, ahead_ms});
     return false;

@@ -72,9 +72,9 @@ bool Gossip::on(Peer& peer, Hello& hello) {
   if (valid_node_name(hello.name)) peer.name = hello.name;  // the name goes into log lines
   const auto version = negotiate_version(hello.oldest_version, hello.version);
   if (!version) {
-    const std::string reason =
-        fmt::format("{} speaks protocol version {}, this node {}: update Syncline on the older one",
-                    peer.name, hello.version, kProtocolVersion);
+    const std::string reason = fmt::format(
+        "{} speaks protocol version {}, this server {}: update Syncline on the older one",
+        peer.name, hello.version, kProtocolVersion);
     problems.report("", reason);
     on_refusal(peer.node, reason, true);
     return false;
@@ -115,7 +115,7 @@ std::string Gossip::wear() const {
   const std::size_t used = env_.index.vector().size(), limit = env_.options.gossip.actors;
   if (used < limit / 4 * 3) return {};
   return fmt::format(
-      "{} runs of nodes have written to this cluster, which can hold {}; plan a new cluster", used,
+      "this cluster has counted {} server starts, and its limit is {}; plan a new cluster", used,
       limit);
 }
 

@@ -17,7 +17,7 @@ Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees)
 Status Drain::start(bool for_good) {
   const auto is_self = [&](const NodeId& member) { return member == env_.options.self; };
   if (std::ranges::all_of(ledger_.members.ids(), is_self))
-    return fail(Error::Code::refused, "this node is the only member: nobody else has its files");
+    return fail(Error::Code::refused, "this is the only server: no other one has its files");
   bool& leaving = gossip_.announcer.standing.leaving;
   leaving |= for_good;
   if (!leaving || !env_.options.ephemeral) env_.save(kDrainKey, "1");
@@ -55,7 +55,7 @@ void Drain::on(const Peer& peer, const Settled& answer) {
     asking_ = false;  // more uploads have come: another round
   } else if (RULE(last_answer_ends_drain, phase_ == Phase::leaving)) {
     phase_ = Phase::drained;
-    env_.info(peer.name + " has what was written since, too: out of service");
+    env_.info(peer.name + " also has the latest changes; this server is now out of service");
   }
 }
 

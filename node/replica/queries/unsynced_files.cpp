@@ -22,7 +22,7 @@ void UnsyncedFiles::on_read(const PathKey& key, const DiskState& known,
   const auto live = ledger_.get(key.folder, key.path).live;
   if (live && !ledger_.members.is_own(live->dot) && !std::exchange(it->second.refetched, true))
     return void(tree->repair(key.path, known, found.value_or(Hash128{})));
-  tree->report(key.path, "the disk has failed and lacks some of its bytes: write it once more");
+  tree->report(key.path, "a disk error has lost a part of this file: upload it again");
 }
 
 bool UnsyncedFiles::is_durable(const PathKey& key, Durability::Ticket ticket) {

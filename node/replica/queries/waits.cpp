@@ -15,7 +15,7 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   if (!gossip_.clock.problem().empty()) return std::string(gossip_.clock.problem());
   if (std::string why = gossip_.exclusion(); !why.empty()) return why;
   if (needs_second_copy() && !gossip_.peers.any(stays))
-    return "this server's copy ends with it, and no server that stays is linked";
+    return "this server is ephemeral or leaving, and reaches no server that stays";
   if (folder.policy.ignores(path, Kind::file))
     return path + ": is ignored by " + std::string(kIgnoreFile);
   if (folder.peek(path).held == Held::unpublished)
@@ -28,7 +28,7 @@ Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
   if (std::string why = tree ? find_refusal(tree->folder(), key.path) : ""; !why.empty())
     return fail(Error::Code::refused, std::move(why));
   if (!tree || !shows_version(tree->folder().peek(key.path)))
-    return fail(Error::Code::not_found, key.path + ": this node has no such path");
+    return fail(Error::Code::not_found, key.path + ": this server has no such path");
   if (waits_.size() >= kMaxProbes) return fail(Error::Code::full, "too many waits at once");
   const std::uint64_t id = ++last_id_;
   advance(waits_[id] = {Probe{id, key.folder, key.path, {}, {}, goal.durable, goal.passive}, goal});

@@ -27,7 +27,7 @@ Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Co
   if (!is_canonical_path(target) || target == kRootPath)
     return fail(Error::Code::invalid, "not a path inside the folder: " + target);
   if (tree && tree->folder().policy.receive_only())
-    return fail(Error::Code::refused, "this node only receives: restore it on another one");
+    return fail(Error::Code::refused, "this server only receives: restore it on another one");
   if (tree && tree->folder().policy.ignores(target, loser.content.kind))
     return fail(Error::Code::refused, target + " is ignored by " + std::string(kIgnoreFile));
   if (std::string why = find_obstacle(index, loser, target); !why.empty())

@@ -38,14 +38,14 @@ async function comparison(conflict) {
   const sides = await Promise.all(["winner", "loser"].map((side) => loadSide(conflict, side)));
   if (sides.every((side) => side.text !== undefined)) return textDiff(sides[0].text, sides[1].text);
   return el("div.sides", sides.map(({picture, note}, i) => el("div.preview.quiet",
-    picture ? el("img", {src: picture, alt: i ? "The kept picture" : "The live picture"}) : note)));
+    picture ? el("img", {src: picture, alt: i ? "The kept picture" : "The current picture"}) : note)));
 }
 
 function conflictButtons({id, path, winner, loser}) {
   return el("div.buttons",
     action("button", "Discard kept version", {
       question: `Discard the version of ${path} from ${loser.node}?`,
-      consequence: "The live version stays, and the conflict ends on all servers.",
+      consequence: "The current version stays, and the conflict ends on all servers.",
       act: () => ask("drop", {id}).then(() => `Discarded the kept version of ${path}`),
     }),
     action("button.primary", "Restore kept version", {

@@ -25,7 +25,7 @@ async function rewind(fields) {
 function versionRow(place, version) {
   const restore = () => action("button", "Restore", {
     question: `Restore ${place.path} as of ${moment(version.time)}?`,
-    consequence: "This version becomes the live one on all servers.",
+    consequence: "This version replaces the current one on all servers.",
     act: async () => {
       await rewind({...place, action: "restore", version: version.id});
       await showVersions(place);
@@ -100,7 +100,7 @@ async function showEvents(folders) {
 async function rejectChanges(alarm) {
   const {spared, spared_paths: [first]} = await rewind({...alarm, action: "reject"});
   if (first)
-    throw new Error(`${counted(spared, "file")} spared, the rest is back. ${first.path}: ${first.what}`);
+    throw new Error(`${counted(spared, "file")} skipped, the rest is restored. ${first.path}: ${first.what}`);
   return "The files are back";
 }
 
@@ -111,16 +111,16 @@ function alarmCard(folder, {node: server, since, files, bytes, over_quota, held_
       el("p", `${size(bytes)} since ${moment(since)}. `,
          held_on.length ? `Its changes are held on ${held_on.join(", ")} until you decide. ` : "",
          over_quota ? "The history is over its quota. " : "",
-         "The other servers keep what had been there for long, until its days are over.")),
+         "The other servers still have the previous versions, so you can undo this.")),
     el("div.buttons.private",
       action("button", "Approve the changes", {
-        question: `Were the changes of ${server} in ${folder} meant?`,
-        consequence: "The alarm ends, and the old files may go when the room is needed.",
+        question: `Were the changes of ${server} in ${folder} intended?`,
+        consequence: "The alarm ends, and the previous versions may be deleted when space is needed.",
         act: () => ask("approve", {folder, server}).then(() => "Approved"),
       }),
       action("button.primary", "Bring the files back", {
         question: `Undo the changes of ${server} in ${folder}?`,
-        consequence: "The files come back on all servers. Stop the cause first.",
+        consequence: "The files come back on all servers. First stop the program that made the changes.",
         act: () => rejectChanges({folder, server, to: since}),
       })));
 }

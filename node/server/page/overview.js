@@ -25,11 +25,11 @@ function judge(status, servers) {
   if (status.folders.some((f) => f.alarms.length)) return ["bad", "Many files changed at once"];
   for (const mood of ["bad", "warn", "calm"]) {
     const [first, ...more] = servers.filter((server) => moodOf(server.state) === mood);
-    if (more.length) return [mood, `${more.length + 1} servers need a look`];
+    if (more.length) return [mood, `${more.length + 1} servers need attention`];
     if (first) return [mood, `${first.name} is ${first.state}`];
   }
-  if (servers.some((server) => server.problem_count)) return ["warn", "Something needs a look"];
-  return status.totals.conflicts ? ["warn", "Conflicts wait for you"] : ["good", "All is well"];
+  if (servers.some((server) => server.problem_count)) return ["warn", "Something needs attention"];
+  return status.totals.conflicts ? ["warn", "There are conflicts to resolve"] : ["good", "All is well"];
 }
 
 function showVerdict(mood, headline, detail) {

@@ -24,7 +24,7 @@ async function showDeleted(folders) {
   const note = (text) => el("li.quiet", withCommands(text));
   show("deleted", [
     ...files.slice(0, DELETED_SHOWN).map((file) => deletedRow(file, folders.length > 1)),
-    files.length === 0 && note("None among the latest changes. `syncline deleted` looks further."),
+    files.length === 0 && note("No file was deleted recently. `syncline deleted` looks further."),
     files.length > DELETED_SHOWN && note("There are more: `syncline deleted` lists all."),
   ]);
   deletedAsOf = asOf;
@@ -38,7 +38,7 @@ function rewindPreview(order, reply) {
     el("li.line", el("code.grow", path), pill(mood, what));
   const button = action("button.primary", "Rewind now", {
     question: `Rewind ${what}?`,
-    consequence: "This happens on all servers. Newer files stay. Stop the cause first.",
+    consequence: "This happens on all servers. Newer files stay. First stop the program that made the changes.",
     act: async () => {
       show("preview", [el("p.quiet", `Rewinding ${what}…`)]);
       const done = await rewind(order).finally(() => show("preview", [el("p.quiet", "Ended.")]));
@@ -53,7 +53,7 @@ function rewindPreview(order, reply) {
     }),
     absent.length > 0 && el("p.note.warn", `No answer from ${absent.join(", ")}, which may have more.`),
     ...(reply.room ?? []).filter((room) => room.needed_bytes > room.free_bytes).map((room) =>
-      el("p.note.warn", `${room.server} may lack room: it needs up to ${size(room.needed_bytes)}, ` +
+      el("p.note.warn", `${room.server} may run out of disk space: it needs up to ${size(room.needed_bytes)}, ` +
                         `and has ${size(room.free_bytes)} free.`)),
     changes.length + failures.length > 0 &&
       el("ul.rows.lines", {tabIndex: 0}, failures.map(line("bad")), changes.map(line("info")),

@@ -121,7 +121,7 @@ TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
   refused(o, "--http: ");
   o = options();
   o.name = "web 1";
-  refused(o, "\"web 1\" is not a valid node name");
+  refused(o, "\"web 1\" is not a valid server name");
   fs::create_directory(root_ / "bad\xff");
   refused(options("home", "bad\xff"), "its name cannot be used");
   refused(options("a/b/home", "missing"), "missing");
@@ -135,7 +135,7 @@ TEST_F(HomeTest, a_home_or_a_folder_in_use_is_refused_untouched) {
   ASSERT_TRUE(init_home(options()));
   const std::string identity = get(home("identity"));
   fs::create_directory(root_ / "other");
-  refused(options("home", "other"), "already belongs to a node");
+  refused(options("home", "other"), "is set up already");
   refused(options("home2"), "already belongs to a cluster");
   EXPECT_EQ(get(home("identity")), identity);
   EXPECT_TRUE(load_home(home()));
@@ -220,14 +220,14 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
   broken("config.toml", config + "\n[extra]\n", "unknown key");
   broken("config.toml", "name = \"a\"\n[folders.other]\npath = \"/x\"\n", "\"path\" is missing");
   broken("members", "member 00\n", ":1: malformed member");
-  broken("members", "", "come from different nodes");
+  broken("members", "", "come from different servers");
   broken("members", std::string(limits::members_file_bytes + 1, '#'), "longer than");
 
   ClusterSecrets other = *parse_cluster(cluster, "x");
   other.cluster.bytes[0] ^= 1;
   put(home("cluster"), cluster_text(other));
   EXPECT_THAT(load_home(home()).error().message,
-              HasSubstr("members:3: is a member of another cluster"));
+              HasSubstr("members:3: belongs to another cluster"));
 }
 
 TEST_F(HomeTest, folders_are_kept_and_a_damaged_list_is_named) {

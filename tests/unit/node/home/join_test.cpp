@@ -190,7 +190,7 @@ TEST_F(JoinTest, nobody_answers) {
 TEST_F(JoinTest, a_refusal_is_passed_on) {
   SetupOptions o = options();
   o.name = "web1";
-  refused(join_cluster(token_, o, factory()), "a member named web1 is known already");
+  refused(join_cluster(token_, o, factory()), "a server named web1 is known already");
   EXPECT_EQ(inviter_.members.size(), 1u);
 }
 

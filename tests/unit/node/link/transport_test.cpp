@@ -333,8 +333,8 @@ TEST_F(TransportTest, ARemovedMemberIsCutOff) {
   b_.transport->set_peers({});
   ASSERT_TRUE(until([&] { return !a_.linked[b_.id()] && !b_.linked[a_.id()]; }));
   EXPECT_TRUE(a_.disowned_by.empty()) << "to be on no list proves nothing";
-  ASSERT_TRUE(until([&] { return a_.dial_reason.find("member list") != std::string::npos; }));
-  EXPECT_THAT(b_.refused_reason, HasSubstr("member list"));
+  ASSERT_TRUE(until([&] { return a_.dial_reason.find("list of servers") != std::string::npos; }));
+  EXPECT_THAT(b_.refused_reason, HasSubstr("list of servers"));
   EXPECT_EQ(a_.ups[b_.id()], 1);
 }
 

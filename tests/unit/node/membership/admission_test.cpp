@@ -140,7 +140,7 @@ TEST_F(AdmitTest, a_requester_believes_a_stranger_only_while_the_key_is_open) {
   EXPECT_TRUE(request_join(node, inviter_)) << "it only finds a known member";
   EXPECT_THAT(request_join(node, stranger).error().message, HasSubstr("was revoked"));
   node.members.back().state = MemberState::evicted;
-  EXPECT_THAT(request_join(node, inviter_).error().message, HasSubstr("not a member any more"));
+  EXPECT_THAT(request_join(node, inviter_).error().message, HasSubstr("no longer in the cluster"));
 }
 
 TEST_F(AdmitTest, a_cluster_of_the_greatest_size_still_answers) {

@@ -29,10 +29,10 @@ TEST(ClockTest, AScanOfWhichNothingWasTakenIsNotTheFirst) {
   farm.feed(0, ScanFinished{1});
   farm.feed(0, LinkDown{Farm::node(1)});
   greet(farm, farm.now().wall_ms);
-  EXPECT_EQ(farm.machines[0].replica->readiness().reason, "first scan under way");
+  EXPECT_EQ(farm.machines[0].replica->readiness().reason, "first scan in progress");
   farm.observe(0, "p");
   farm.feed(0, ScanFinished{1});
-  EXPECT_NE(farm.machines[0].replica->readiness().reason, "first scan under way");
+  EXPECT_NE(farm.machines[0].replica->readiness().reason, "first scan in progress");
   EXPECT_TRUE(farm.machines[0].index->get(1, "p"));
 }
 

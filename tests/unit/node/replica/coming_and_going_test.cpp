@@ -62,7 +62,7 @@ class ComingAndGoing : public Ready {
 TEST_F(ComingAndGoing, empty_nodes_are_not_the_truth) {
   link(1, 2);
   pass(20);
-  EXPECT_THAT(of(1).reason, ::testing::HasSubstr("syncline begin"));
+  EXPECT_THAT(of(1).reason, ::testing::HasSubstr("syncline bootstrap"));
   const auto find = replica(1).start_find(1, "a", {farm_.node(2)}, farm_.now());
   pass(1);
   EXPECT_EQ(farm_.state(1, *find), FindView::State::unavailable);

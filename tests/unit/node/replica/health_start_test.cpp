@@ -109,7 +109,7 @@ TEST_F(Newcomer, gets_no_reader_before_all_wait_for_it) {
   farm_.held = is_control_from_newcomer;
   arrives();
   EXPECT_FALSE(gets_ready_within(5'000));
-  EXPECT_THAT(of(2).reason, HasSubstr("telling the other members"));
+  EXPECT_THAT(of(2).reason, HasSubstr("telling the other servers that it is ready"));
   farm_.held = [](const Packet& p) {
     return is_control_from_newcomer(p) || is_small_to_newcomer(p);
   };

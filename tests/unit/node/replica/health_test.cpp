@@ -60,7 +60,7 @@ TEST_F(Ready, the_number_of_missing_files_does_not_count) {
   farm_.link_all();
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
   farm_.advance(11'000);
-  EXPECT_THAT(of(1).reason, HasSubstr("500 files on their way, 11 s behind"));
+  EXPECT_THAT(of(1).reason, HasSubstr("500 files still to be transferred, 11 s behind"));
 }
 
 TEST_F(Ready, records_that_have_not_come_count_too) {
@@ -138,7 +138,7 @@ TEST_F(Ready, one_of_two_goes_on_alone_but_does_not_begin_alone) {
   farm_.feed(1, ScanFinished{1});
   for (int i = 0; i < 10; ++i) farm_.advance(1'000);
   EXPECT_EQ(of(1).state, State::starting);
-  EXPECT_THAT(of(1).reason, HasSubstr("no member is linked"));
+  EXPECT_THAT(of(1).reason, HasSubstr("reaches no other server"));
   start();
   ASSERT_EQ(of(1).state, State::ready) << of(1).reason;
   farm_.restart(1);
@@ -293,7 +293,7 @@ TEST_F(CutOff, one_that_returns_looks_for_all_members_first) {
   farm_.run();
   farm_.advance(1'000);
   EXPECT_EQ(of(0).state, State::catching_up);
-  EXPECT_EQ(of(0).reason, "looking for the other members");
+  EXPECT_EQ(of(0).reason, "looking for the other servers");
   farm_.link(0, 2);
   farm_.run();
   farm_.advance(300);

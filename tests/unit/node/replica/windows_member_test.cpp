@@ -92,7 +92,7 @@ TEST_F(WindowsMemberTest, ALockedFileIsNamedAndReplacedLater) {
   auto lock = disk(1).app_lock("a");
   upload(0, "a", "new");
   pass(10);
-  EXPECT_EQ(status(), "a: what is here cannot be replaced yet: another program has 'a' open\n");
+  EXPECT_EQ(status(), "a: the local file cannot be replaced yet: another program has 'a' open\n");
   EXPECT_EQ(shown(1, "a"), "old");
   lock.reset();
   pass(6);

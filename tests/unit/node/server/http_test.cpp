@@ -101,7 +101,7 @@ TEST_F(HttpServerTest, health_and_readiness) {
   EXPECT_EQ(not_ready->status, 503);
   EXPECT_EQ(not_ready->body,
             "not ready: catching up: catching up with web2\nuploads: 12 changes, 34 s behind\n7 "
-            "changes not heard of yet\n");
+            "changes still to be received\n");
   ready_ = true;
   EXPECT_EQ(client().Get("/readyz")->status, 200);
   EXPECT_THAT(client().Get("/readyz")->body, ::testing::StartsWith("ready\n"));

@@ -37,7 +37,7 @@ TEST(KvLmdb, ALogWithoutItsDatabaseIsInvalid) {
   const auto kv = open_lmdb_kv(options_for(temp / "index"));
   ASSERT_FALSE(kv);
   EXPECT_EQ(kv.error().code, Error::Code::invalid);
-  EXPECT_FALSE(log_files(temp / "index").empty()) << "nothing is deleted";
+  EXPECT_FALSE(log_files(temp / "index").empty()) << "nothing was deleted";
 }
 
 // A database with two thousand values, closed.
