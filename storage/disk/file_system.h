@@ -79,7 +79,7 @@ class File {
 //
 // Paths are relative to the folder's root and separated by '/'; "" is the root. No operation
 // follows a symlink. Usual errors are not_found, exists, busy, full, unsupported and io.
-// Error::refused means that the operation would be unsafe (SECURITY.md).
+// Error::refused means that the operation would be unsafe (THREATS.md).
 //
 // Paths below ".syncline/" name the node's working files, wherever open_store() has put them. Only
 // those that begin with ".syncline/folder" are always in the tree: they belong to the marker.

@@ -11,7 +11,7 @@
 
 namespace syncline {
 
-// Limits what one member can do to the logs of the others. See SECURITY.md, "Members".
+// Limits what one member can do to the logs of the others. See THREATS.md, "Members".
 //
 // - Entries need a LogHead, so only an actor itself can make its log longer.
 // - A record needs the signature of its writer.
