@@ -36,7 +36,7 @@ void add_all_commands(Command program) {
   add_folder_command(program);
   add_drain_command(program);
   add_resume_command(program);
-  add_begin_command(program);
+  add_bootstrap_command(program);
   add_lb_command(program);
   add_import_command(program);
 }
@@ -58,7 +58,7 @@ std::span<const HelpGroup> help_groups() {
 const char* help_footer() {
   return "\n`syncline help COMMAND` shows its options. Most take --json, and all take --home DIR.\n"
          "`man syncline` also has the rare options, and the commands for containers: run, ready,\n"
-         "begin. `syncline version` prints the release.\n";
+         "bootstrap. `syncline version` prints the release.\n";
 }
 
 }  // namespace syncline

@@ -49,7 +49,7 @@ void add_evict_command(Command above);
 void add_key_command(Command above);
 void add_run_command(Command above);
 void add_ready_command(Command above);
-void add_begin_command(Command above);
+void add_bootstrap_command(Command above);
 
 // folders/
 void add_folder_command(Command above);

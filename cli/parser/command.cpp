@@ -6,6 +6,7 @@
 
 #include "cli/parse_time.h"
 #include "cli/parser/parser.h"
+#include "cli/parser/suggest.h"
 
 namespace syncline {
 
@@ -84,6 +85,11 @@ Command Command::with_json() {
 
 Command Command::hidden() {
   app_->group("");
+  return *this;
+}
+
+Command Command::old_name() {
+  app_->group(kOldNames);
   return *this;
 }
 

@@ -25,7 +25,7 @@ void add_ready_command(Command above) {
   command.runs(check_ready);
 }
 
-// `resume` and `begin` have done their work even if the node must still catch up.
+// `resume` and `bootstrap` have done their work even if the node must still catch up.
 void add_resume_command(Command above) {
   Command command =
       above.add("resume", "put this server back into service after drain").with_json();
@@ -33,12 +33,14 @@ void add_resume_command(Command above) {
       [](const Context& context) { return ask_and_tell(context, ResumeRequest{}, render_ready); });
 }
 
-void add_begin_command(Command above) {
-  Command command =
-      above.add("begin", "declare this server fully synced, if it is the first one").with_json();
-  command.runs([](const Context& context) {
+void add_bootstrap_command(Command above) {
+  const auto run = [](const Context& context) {
     return ask_and_tell(context, BootstrapRequest{}, render_ready);
-  });
+  };
+  const char* help =
+      "start the cluster with this server's files, if no other server is fully synced";
+  above.add("bootstrap", help).with_json().runs(run);
+  above.add("begin", help).with_json().old_name().runs(run);
 }
 
 }  // namespace syncline
