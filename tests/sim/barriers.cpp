@@ -71,6 +71,14 @@ bool BarrierChecker::is_promised(const Request& request, const Write& write) con
       writer.has_lost_events() || write.unwatched || write.only_attributes ||
       write.at_us <= link_changed_us_.at(std::minmax(write.node, request.step.node)))
     return false;
+  // A file that is open again cannot be read.
+  const auto opens_it = [&](const Step& step) {
+    return step.verb == Verb::hold && step.node == write.node && step.path == write.path &&
+           step.at_ms * 1000 >= write.at_us && step.at_ms * 1000 <= world_.queue.now_us();
+  };
+  if (write.unfinished || writer.is_being_written(write.path) ||
+      std::ranges::any_of(world_.schedule.steps, opens_it))
+    return false;
   const auto is_large = [this](const std::optional<State>& state) {
     return state && state->type == FileType::file &&
            world_.history.bytes(state->content).size() > limits::inline_content_bytes;
@@ -79,10 +87,7 @@ bool BarrierChecker::is_promised(const Request& request, const Write& write) con
     if (!is_below(other.path, write.path) && !is_below(write.path, other.path)) return false;
     if (other.node != write.node || other.forgiven || other.by_crash) return true;
     if (other.path != write.path) return false;
-    // A file that is open again cannot be read.
-    if (other.id >= write.id &&
-        (other.unfinished || (other.id > write.id && other.id < request.writes)))
-      return true;
+    if (other.id > write.id && other.id < request.writes) return true;
     return request.visit.kind != Visit::Kind::upload &&
            (is_large(other.before) || is_large(other.after));
   });

@@ -7,8 +7,14 @@ constexpr unsigned kMaxLooksAtUnpublished = 4;
 constexpr std::size_t kLookedAtOnce = 8;
 
 OutstandingChanges::OutstandingChanges(FolderScope& folder, const Peers& peers, const Tasks& tasks,
-                                       const Observer& observer, const Retries& retries)
-    : folder_(folder), peers_(peers), tasks_(tasks), observer_(observer), retries_(retries) {
+                                       const Observer& observer, const Retries& retries,
+                                       Renames& renames)
+    : folder_(folder),
+      peers_(peers),
+      tasks_(tasks),
+      observer_(observer),
+      retries_(retries),
+      renames_(renames) {
   // The queue does not have what was pending before this start.
   if (folder_.counts().pending > 0) unapplied_.overflow(ChangeSize::large);
 }
@@ -70,13 +76,14 @@ void OutstandingChanges::on_entry(const std::string& path) {
     add_change(unapplied_, folder_.env, path, entry.live->content.size, Version{version});
 }
 
-// A deleted path that is not on disk may still appear: the task of an older version may be running.
+// A deleted path that is not on disk may still appear: an older version may be on its way there.
 bool OutstandingChanges::lacks_data(const std::string& path) const {
   const PathEntry& entry = folder_.peek(path);
   if (entry.pending())
     return !(entry.live->revision && entry.disk &&
              same_data(entry.disk->state.content, entry.live->content));
   if (!has_tombstone(entry) || entry.held != Held::no) return false;
+  if (renames_.covers(path)) return true;
   const auto creates = [](const Task& task) { return task.target.content.kind != Kind::deleted; };
   const auto task = tasks_.find(path);
   return (task != tasks_.end() && creates(task->second)) || any_task_below(tasks_, path, creates);

@@ -1,6 +1,7 @@
 #pragma once
 #include <vector>
 
+#include "node/replica/applier/renames.h"
 #include "node/replica/applier/retries.h"
 #include "node/replica/base/change_queue.h"
 #include "node/replica/observer/observer.h"
@@ -14,7 +15,7 @@ namespace syncline::core {
 class OutstandingChanges {
  public:
   OutstandingChanges(FolderScope& folder, const Peers& peers, const Tasks& tasks,
-                     const Observer& observer, const Retries& retries);
+                     const Observer& observer, const Retries& retries, Renames& renames);
 
   // Call after the Observer has had the look.
   void on_look(const Observation& seen);
@@ -53,6 +54,7 @@ class OutstandingChanges {
   const Tasks& tasks_;
   const Observer& observer_;
   const Retries& retries_;
+  Renames& renames_;
   ChangeQueue<SeenData> unpublished_;
   ChangeQueue<Version> unapplied_;
 };

@@ -16,7 +16,7 @@ Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, 
                shared.durability, peers),
       scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
                  peers),
-      changes_(folder_, peers, tasks_, observer_, applier_.retries) {
+      changes_(folder_, peers, tasks_, observer_, applier_.retries, applier_.renames) {
   contents_.kept.recheck();
 }
 
