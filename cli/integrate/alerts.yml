@@ -97,4 +97,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "One server has deleted or rewritten much of {{ $labels.folder }}."
-          description: "See `syncline status`, then `syncline approve` or `syncline reject`."
+          description: "See `syncline status`, then `syncline approve` or `syncline rewind`."

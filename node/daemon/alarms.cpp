@@ -27,16 +27,17 @@ void add_history(FolderStatus& status, const HistorySummary& summary, const Memb
     status.alarms.push_back(alarm_status(alarm, members));
 }
 
-std::string alarm_text(const AlarmStatus& alarm) {
+std::string alarm_text(const AlarmStatus& alarm, const std::string& folder) {
   std::string text = fmt::format("{}{}{}{} since {}", kAlarmHead, alarm.node, kAlarmVerb,
                                  counted(alarm.files, "file"), iso8601(alarm.since));
   if (alarm.over_quota) text += "; keeping the old versions has put the history over its quota";
   if (!alarm.held_on.empty())
     text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
+  text += fmt::format("; run `syncline rewind {} --to {}` to undo that", shell_word(folder),
+                      iso8601(alarm.since));
   return text + (alarm.over_quota || !alarm.held_on.empty()
-                     ? "; run `syncline reject` to undo that, or `syncline approve` to accept it"
-                     : "; `syncline reject` undoes that. If it was intended, do nothing: the alarm "
-                       "ends in a day");
+                     ? ", or `syncline approve` to accept it"
+                     : ". If it was intended, do nothing: the alarm ends in a day");
 }
 
 void drop_repeated_alarms(StatusReply& status) {
@@ -64,11 +65,11 @@ void Alarms::poll() {
       open_[key] = std::max(level, told == known.end() ? 0 : told->second);
       if (told != known.end() && told->second >= level) continue;
       const AlarmStatus alarm = alarm_status(change, members_);
-      spdlog::warn("folder {}: {}", folder->home.name, alarm_text(alarm));
+      spdlog::warn("folder {}: {}", folder->home.name, alarm_text(alarm, folder->home.name));
       events_.raise({.type = "mass_change",
                      .folder = folder->home.name,
                      .server = alarm.node,
-                     .text = alarm_text(alarm)});
+                     .text = alarm_text(alarm, folder->home.name)});
     }
   }
 }

@@ -8,7 +8,7 @@ namespace syncline {
 // Fills in a folder's `history` and `alarms`.
 void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members);
 // Returns one line: what has happened, and what to type.
-std::string alarm_text(const AlarmStatus& alarm);
+std::string alarm_text(const AlarmStatus& alarm, const std::string& folder);
 // Every server reports every alarm. Leaves one problem for each in the status.
 void drop_repeated_alarms(StatusReply& status);
 

@@ -60,7 +60,7 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
     if (f.state == FolderState::stopped || f.state == FolderState::paused)
       s.problems.push_back({f.name, "", f.reason, s.now});
     for (const AlarmStatus& alarm : f.alarms)
-      s.problems.push_back({f.name, "", alarm_text(alarm), alarm.since});
+      s.problems.push_back({f.name, "", alarm_text(alarm, f.name), alarm.since});
     if (std::string held = held_text(f); !held.empty())
       s.problems.push_back({f.name, "", std::move(held), s.now});
   }

@@ -15,20 +15,25 @@ bool Census::read_page() {
   return rows.size() == kPageEntries / 2;
 }
 
+void Census::count_damage(const HistoryRow& row, MassChange& alarm) {
+  if (row.until_ms <= alarm.period.first_ms || row.is_overruled) return;
+  const Content& content = row.record.content;
+  const PathEntry& entry = folder_.peek(row.record.path);
+  // The writer may have deleted an upload that is newer than the alarm. No rewind to the alarm's
+  // time undoes that, and the end of the alarm would let the held deletion through.
+  if (entry.held == Held::unapplied) unfinished_.insert(alarm.writer);
+  if (content.kind != Kind::file || row.from_ms > alarm.period.first_ms) return;
+  const bool is_back = entry.live && same_bytes(entry.live->content, content);
+  if (is_back && entry.live->cause != Cause::restore) return;  // after a chmod, for example
+  ++alarm.files;
+  alarm.bytes += content.size;
+  (is_back ? restored_ : unfinished_).insert(alarm.writer);
+}
+
 void Census::count(const HistoryRow& row, const NodeId& writer) {
   constexpr std::uint64_t kFineMs = 3'600'000;  // before that, minutes bound the memory
-  const Content& content = row.record.content;
-  for (MassChange& alarm : alarms_) {
-    const std::uint64_t before_ms = alarm.period.first_ms;
-    if (alarm.writer != writer || content.kind != Kind::file ||
-        !Period{before_ms, before_ms}.overlaps(row) || row.is_overruled)
-      continue;
-    const auto& live = folder_.peek(row.record.path).live;
-    if (!live || !same_bytes(live->content, content)) {
-      ++alarm.files;
-      alarm.bytes += content.size;
-    }
-  }
+  for (MassChange& alarm : alarms_)
+    if (alarm.writer == writer) count_damage(row, alarm);
   const auto explains = [&](const MassChange& alarm) {
     return alarm.over_quota && alarm.writer == writer && row.until_ms > alarm.period.first_ms;
   };

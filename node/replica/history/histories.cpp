@@ -138,7 +138,7 @@ void Histories::tick(bool trusts_clock) {
   resume();
   for (auto& [id, history] : folders_) {
     history.purges.tick(peers_);
-    history.guard.tick();
+    history.guard.tick(peers_);
     if (trusts_clock) history.retention.tick();
   }
   for (auto& [id, run] : runs_) run.tick();

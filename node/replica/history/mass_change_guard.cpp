@@ -4,6 +4,8 @@
 
 namespace syncline::core {
 
+constexpr std::uint64_t kCountSettlesMs = 2'000;  // so that a running change is not reported anew
+
 MassChangeGuard::MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book,
                                  Retention& retention)
     : folder_(folder), store_(store), book_(book), retention_(retention) {
@@ -27,6 +29,8 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   const Content& content = past.record.content;
   const bool is_upload = !needs_bytes(content) && successor.content.kind == Kind::file;
   if (content.kind == Kind::deleted || is_upload) return;
+  if (census_ && past.record.cause == Cause::restore && successor.cause != Cause::restore)
+    census_->on_damage(folder_.ledger.members.node_of(successor.dot.actor));
   const NodeId writer = writer_to_watch(successor, past.until_ms);
   if (writer.is_zero() || same_data(content, successor.content)) return;
   DamageMeter& meter = meters_[writer];
@@ -82,16 +86,45 @@ void MassChangeGuard::begin_census() {
 }
 
 // A large history is counted less often, so that the walk takes a small part of the time.
-void MassChangeGuard::end_census() {
+void MassChangeGuard::end_census(const Peers& peers) {
   census_ms_ = folder_.now_ms() + 500 + store_.table.totals().versions / 20;
-  for (const MassChange& counted : census_->counted())
-    if (counted.files > 0) book_.recount(counted);
+  for (const MassChange& counted : census_->counted()) {
+    // A node that has joined since knows only a part of the change.
+    if (counted.files == 0 || retention_.since_ms().value_or(kNever) > counted.period.first_ms)
+      continue;
+    if (book_.recount(counted)) publish_ms_ = folder_.now_ms() + kCountSettlesMs;
+    end_if_undone(counted, peers);
+  }
   const auto excess = census_->find_excess(store_.policy.max_versions);
   census_.reset();
   if (!excess || !retention_.is_crowded() || retention_.fits()) return;
   MassChange own = book_.own(excess->writer);
   own.merge(*excess);
   report(own);
+}
+
+// This is the verdict of a reject, which releases no version from retention. An alarm about the
+// quota stays until the history fits. The writer's own node holds nothing back, so it cannot tell.
+void MassChangeGuard::end_if_undone(const MassChange& alarm, const Peers& peers) {
+  if (!census_->is_undone(alarm.writer) || alarm.over_quota ||
+      alarm.writer == folder_.env.options.self)
+    return;
+  const auto is_ahead = [&](const auto& link) {
+    return !folder_.index.vector().covers(link.second.vector);
+  };
+  if (std::ranges::any_of(peers, is_ahead)) {
+    counted_state_ = {};  // more damage may be on its way, so count again
+    return;
+  }
+  folder_.env.info("a mass change has been undone, so its alarm ends");
+  book_.decide(alarm.writer, false);
+}
+
+// A report has the count of the moment at which the alarm was raised. A node without the history
+// of that time shows the reports' count, so correct it.
+void MassChangeGuard::publish_counts() {
+  publish_ms_ = kNever;
+  for (const MassChange& alarm : book_.open()) book_.correct_report(alarm);
 }
 
 // Tells the members what this node holds back, and when its history fits again.
@@ -131,13 +164,14 @@ void MassChangeGuard::release_page() {
   release_after_ = page.empty() ? std::nullopt : std::optional(page.back());
 }
 
-void MassChangeGuard::tick() {
+void MassChangeGuard::tick(const Peers& peers) {
   if (book_.is_stale()) load();
   if (!release_after_ && store_.room.take_news_for_held()) release_after_.emplace();
   if (release_after_) return release_page();
   if (!census_) begin_census();
-  if (census_ && !census_->read_page()) end_census();
+  if (census_ && !census_->read_page()) end_census(peers);
   if (!book_.open().empty()) update_reports();
+  if (folder_.now_ms() >= publish_ms_) publish_counts();
 }
 
 }  // namespace syncline::core

@@ -1,12 +1,14 @@
 #pragma once
 #include "node/replica/history/census.h"
 #include "node/replica/history/damage_meter.h"
+#include "node/replica/peers/peers.h"
 
 namespace syncline::core {
 
 // Raises the alarms of one folder: a warning of a mass change, and an alarm when protected versions
 // exceed the quota. Holds back the changes of their writers: at the minimum free space those that
-// need room, and with MassChangeMode::hold all that destroy something.
+// need room, and with MassChangeMode::hold all that destroy something. Ends an alarm
+// when a rewind has undone its change.
 class MassChangeGuard {
  public:
   MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retention& retention);
@@ -18,7 +20,7 @@ class MassChangeGuard {
 
   void load();  // reads the alarms again; call it when the policy has changed
   // Call before Retention::tick(), so that a verdict counts at once.
-  void tick();
+  void tick(const Peers& peers);
   std::uint64_t next_tick_ms() const {
     return book_.is_stale() || release_after_ || census_ ? 0 : kNever;
   }
@@ -30,7 +32,9 @@ class MassChangeGuard {
     load();
   }
   void begin_census();
-  void end_census();
+  void end_census(const Peers& peers);
+  void end_if_undone(const MassChange& alarm, const Peers& peers);
+  void publish_counts();
   void update_reports();
   void release_page();
 
@@ -42,6 +46,7 @@ class MassChangeGuard {
   std::optional<Census> census_;
   std::array<std::uint64_t, 4> counted_state_{};  // at the start of the last census
   std::uint64_t census_ms_ = 0;                   // the earliest start of the next one
+  std::uint64_t publish_ms_ = kNever;             // when the counts will have stood for long enough
   std::optional<std::string> release_after_{""};  // set while held paths are being released
 };
 

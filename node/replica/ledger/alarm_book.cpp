@@ -12,9 +12,10 @@ AlarmBook::AlarmBook(const Env& env, Ledger& ledger, FolderId folder)
     : env_(env), ledger_(ledger), directory_("brake/" + std::to_string(folder)) {}
 
 void AlarmBook::load() {
-  const std::vector<MassChange> before = std::exchange(open_, {});
+  open_.clear();
   verdicts_.clear();
   own_.clear();
+  own_dates_ms_.clear();
   expiry_ms_ = kNever;
   stale_ = false;
   for (const auto& [kind, read] : {std::pair("/verdicts", &AlarmBook::read_verdicts),
@@ -26,7 +27,8 @@ void AlarmBook::load() {
       (this->*read)(in, entry.live->hlc.ms() + limits::clock_ahead_ms);  // none names the future
     }
   }
-  for (const MassChange& counted : before) recount(counted);
+  const auto before = std::exchange(counted_, {});
+  for (const auto& [writer, counted] : before) recount(counted);
 }
 
 void AlarmBook::read_verdicts(Reader& in, std::uint64_t latest_ms) {
@@ -39,9 +41,10 @@ void AlarmBook::read_report(Reader& in, std::uint64_t latest_ms) {
   const NodeId writer = in.id<NodeId>(), reporter = in.id<NodeId>();
   MassChange one{writer, {in.varint(), std::min(in.varint(), latest_ms)}, in.varint(), in.varint()};
   const std::uint64_t flags = in.varint();
+  const std::uint64_t date_ms = in.left() > 0 ? std::min(in.varint(), latest_ms) : latest_ms;
   // Who has left the cluster cannot withdraw a report.
   const bool lasts = flags != kMass && std::ranges::binary_search(ledger_.members.ids(), reporter);
-  const std::uint64_t end_ms = lasts ? kNever : latest_ms + kWarningMs;
+  const std::uint64_t end_ms = lasts ? kNever : date_ms + kWarningMs;
   if (!in.ok() || one.period.last_ms <= last_verdict(writer).period.last_ms ||
       end_ms <= env_.now.wall_ms)
     return;
@@ -49,10 +52,18 @@ void AlarmBook::read_report(Reader& in, std::uint64_t latest_ms) {
   one.is_mass = (flags & kMass) != 0;
   one.over_quota = (flags & kOverQuota) != 0;
   if ((flags & kHolds) != 0) one.held_on = {reporter};
-  if (reporter == env_.options.self) own_[writer] = one;
+  if (reporter == env_.options.self) {
+    own_[writer] = one;
+    own_dates_ms_[writer] = date_ms;
+  }
   const auto known = std::ranges::find(open_, writer, &MassChange::writer);
-  if (known != open_.end()) return known->merge(one);
-  if (open_.size() < limits::members) open_.push_back(one);
+  if (known == open_.end()) {
+    if (open_.size() < limits::members) open_.push_back(one);
+    return;
+  }
+  // A reporter that is down cannot correct its count, and a count only grows.
+  if (one.files > known->files) known->take_counts(one);
+  known->merge(one);
 }
 
 MassChange AlarmBook::own(const NodeId& writer) const {
@@ -64,11 +75,24 @@ AlarmBook::Verdict AlarmBook::last_verdict(const NodeId& writer) const {
   return found == verdicts_.end() || found->second.empty() ? Verdict{{0, 0}} : found->second.back();
 }
 
-void AlarmBook::recount(const MassChange& counted) {
-  for (MassChange& alarm : open_) alarm.take_counts(counted);
+bool AlarmBook::recount(const MassChange& counted) {
+  const auto alarm = std::ranges::find(open_, counted.writer, &MassChange::writer);
+  if (alarm == open_.end() || alarm->period.first_ms != counted.period.first_ms) return false;
+  alarm->take_counts(counted);
+  return std::exchange(counted_[counted.writer], counted).files != counted.files;
 }
 
-void AlarmBook::report(const MassChange& change) {
+void AlarmBook::report(const MassChange& change) { write_report(change, std::nullopt); }
+
+void AlarmBook::correct_report(const MassChange& alarm) {
+  if (!own_.contains(alarm.writer) || own_.at(alarm.writer).files == alarm.files) return;
+  MassChange own = own_.at(alarm.writer);
+  own.period.first_ms = alarm.period.first_ms;
+  own.take_counts(alarm);
+  write_report(own, own_dates_ms_.at(alarm.writer));
+}
+
+void AlarmBook::write_report(const MassChange& change, std::optional<std::uint64_t> date_ms) {
   const unsigned flags = (change.is_mass ? kMass : 0) | (change.over_quota ? kOverQuota : 0) |
                          (change.held_on.empty() ? 0 : kHolds);
   const NodeId &writer = change.writer, &self = env_.options.self;
@@ -76,6 +100,7 @@ void AlarmBook::report(const MassChange& change) {
   out.id(writer), out.id(self), out.varint(change.period.first_ms);
   out.varint(std::max(change.period.last_ms, last_verdict(writer).period.last_ms + 1));
   out.varint(change.files), out.varint(change.bytes), out.varint(flags);
+  if (date_ms) out.varint(*date_ms);
   ledger_.put_value(fmt::format("{}/alarms/{}-{}", directory_, to_hex(writer), to_hex(self)),
                     flags != 0 ? std::optional(out.take()) : std::nullopt);
 }

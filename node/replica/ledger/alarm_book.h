@@ -30,23 +30,28 @@ class AlarmBook {
   MassChange own(const NodeId& writer) const;
   const Verdicts& verdicts() const { return verdicts_; }
   Verdict last_verdict(const NodeId& writer) const;
-  // Corrects `files` and `bytes` of an open alarm, on this node.
-  void recount(const MassChange& counted);
+  // Corrects `files` and `bytes` of an open alarm, on this node. Returns whether that is news.
+  bool recount(const MassChange& counted);
 
   // Replaces this node's report. A report without a reason is withdrawn.
   void report(const MassChange& change);
+  // Puts the alarm's count into this node's report, if it has one. A warning ends no later by that.
+  void correct_report(const MassChange& alarm);
   // Ends the writer's alarm, if it has one.
   void decide(const NodeId& writer, bool approves);
 
  private:
   void read_verdicts(Reader& in, std::uint64_t latest_ms);
   void read_report(Reader& in, std::uint64_t latest_ms);
+  void write_report(const MassChange& change, std::optional<std::uint64_t> date_ms);
 
   const Env& env_;
   Ledger& ledger_;
   const std::string directory_;  // of the values
   Verdicts verdicts_;
   std::map<NodeId, MassChange> own_;
+  std::map<NodeId, std::uint64_t> own_dates_ms_;  // from when the day of each warning counts
+  std::map<NodeId, MassChange> counted_;          // by recount()
   std::vector<MassChange> open_;
   std::uint64_t expiry_ms_ = kNever;  // of the first warning, by the wall clock
   bool stale_ = true;
