@@ -2,7 +2,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -76,8 +75,9 @@ class Command {
   Option option(const char* name, std::string& value, const char* help);
   Option option(const char* name, std::uint16_t& value, const char* help);
   Option option(const char* name, std::uint32_t& value, const char* help);
-  Option option(const char* name, std::optional<std::uint64_t>& value, const char* help);
   Option repeated(const char* name, std::vector<std::string>& values, const char* help);
+  // Takes all remaining words.
+  Option arguments(const char* name, std::vector<std::string>& values, const char* help);
   // These take the forms of parse_time.h. `usual` is the default, such as "5s".
   Option time(const char* name, WallTime& value);
   Option duration(const char* name, std::uint64_t& ms, const char* usual, std::uint64_t most_ms,

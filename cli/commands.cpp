@@ -25,7 +25,6 @@ void add_all_commands(Command program) {
   add_history_command(program);
   add_restore_command(program);
   add_deleted_command(program);
-  add_undelete_command(program);
   add_rewind_command(program);
   add_approve_command(program);
   add_reject_command(program);
@@ -46,10 +45,10 @@ std::span<const HelpGroup> help_groups() {
   static constexpr HelpGroup kGroups[] = {
       {"Set up", "init invite join import lb"},
       {"See how it goes", "status ui explain doctor conflicts"},
-      {"Get files back", "deleted undelete rewind"},
+      {"Get files back", "deleted restore rewind"},
       {"Look after servers", "drain resume restart cluster key"},
       {"Look after folders", "folder config verify"},
-      {"Use the history", "history restore approve reject"},
+      {"Use the history", "history approve"},
       {"Connect other programs", "wait events monitoring"},
   };
   return kGroups;

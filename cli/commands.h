@@ -34,7 +34,6 @@ void add_conflicts_command(Command above);
 
 // recover/
 void add_deleted_command(Command above);
-void add_undelete_command(Command above);
 void add_restore_command(Command above);
 void add_rewind_command(Command above);
 

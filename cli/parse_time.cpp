@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
+#include <cctype>
+#include <chrono>
 #include <ctime>
 
 namespace syncline {
@@ -18,10 +19,14 @@ static std::int64_t as_local_time(std::int64_t ms) {
   return std::int64_t{std::mktime(&fields)} * 1000 + ms % 1000;
 }
 
-static std::string local_date(WallTime now) {
+// A day is not always 24 hours, so this counts by the calendar.
+static std::string local_date(WallTime now, int days_back) {
   const auto seconds = static_cast<std::time_t>(now.ms / 1000);
-  const std::tm today = *std::localtime(&seconds);
-  return fmt::format("{:04}-{:02}-{:02}", today.tm_year + 1900, today.tm_mon + 1, today.tm_mday);
+  std::tm day = *std::localtime(&seconds);
+  day.tm_mday -= days_back;
+  day.tm_hour = 12;
+  std::mktime(&day);
+  return fmt::format("{:04}-{:02}-{:02}", day.tm_year + 1900, day.tm_mon + 1, day.tm_mday);
 }
 
 // Reads "H:MM", "HH:MM:SS" or "HH:MM:SS.FRACTION" on a date, as UTC.
@@ -37,41 +42,51 @@ static std::optional<std::int64_t> utc_ms(std::string_view date, std::string_vie
   return time ? std::optional(static_cast<std::int64_t>(time->ms)) : std::nullopt;
 }
 
-std::optional<std::uint64_t> parse_duration_ms(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || value > 1'000'000'000) return std::nullopt;
-  const std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
-  if (unit == "ms") return value;
-  if (unit.empty() || unit == "s") return value * 1000;
-  if (unit == "m") return value * 60'000;
-  if (unit == "h") return value * 3'600'000;
-  if (unit == "d") return value * 86'400'000;
-  return std::nullopt;
-}
+constexpr std::string_view kEpochDate = "1970-01-01";
 
-std::optional<WallTime> parse_time(std::string_view text, WallTime now) {
-  constexpr std::string_view ago = " ago", epoch = "1970-01-01";
-  if (text.ends_with(ago)) {
-    const auto ms = parse_duration_ms(text.substr(0, text.size() - ago.size()));
-    return ms && *ms < now.ms ? std::optional(WallTime{now.ms - *ms}) : std::nullopt;
-  }
-  std::string date = local_date(now);
-  if (text.find_first_of("Tt ") == epoch.size()) {
-    date = text.substr(0, epoch.size());
-    text.remove_prefix(epoch.size() + 1);
-  }
-  const std::string_view zone = text.substr(std::min(text.find_first_of("Zz+-"), text.size()));
+// Reads a time of day, perhaps with a zone.
+static std::optional<WallTime> time_on(std::string_view date, std::string_view text) {
+  const std::string_view zone = text.substr(std::min(text.find_first_of("z+-"), text.size()));
   auto ms = utc_ms(date, text.substr(0, text.size() - zone.size()));
   if (!ms) return std::nullopt;
   if (zone.empty()) {
     ms = as_local_time(*ms);
-  } else if (zone != "Z" && zone != "z") {
-    const auto offset = utc_ms(epoch, zone.substr(1));
-    if (!offset || (zone[0] != '+' && zone[0] != '-')) return std::nullopt;
+  } else if (zone != "z") {
+    const auto offset = utc_ms(kEpochDate, zone.substr(1));
+    if (!offset || zone[0] == 'z') return std::nullopt;
     *ms += zone[0] == '+' ? -*offset : *offset;
   }
   return *ms > 0 ? std::optional(WallTime{static_cast<std::uint64_t>(*ms)}) : std::nullopt;
+}
+
+// A bare number is refused: "10" could as well be ten o'clock.
+static std::optional<std::uint64_t> age_ms(std::string_view text) {
+  constexpr std::string_view kAgo = " ago";
+  if (text == "now") return 0;
+  if (text == "yesterday") return kMsPerDay;
+  if (text.ends_with(kAgo)) return parse_duration_ms(text.substr(0, text.size() - kAgo.size()));
+  if (text.find_first_not_of("0123456789.") == std::string_view::npos) return std::nullopt;
+  return parse_duration_ms(text);
+}
+
+std::optional<WallTime> parse_time(std::string_view typed, WallTime now) {
+  if (const auto ms = age_ms(typed))
+    return *ms < now.ms ? std::optional(WallTime{now.ms - *ms}) : std::nullopt;
+  std::string text(typed);
+  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  for (const auto& [word, days_back] : {std::pair("today", 0), std::pair("yesterday", 1)})
+    if (typed.starts_with(word))
+      text.replace(0, std::string_view(word).size(), local_date(now, days_back));
+  const std::size_t date_size = kEpochDate.size();
+  if (text.size() == date_size && text[4] == '-') return time_on(text, "00:00");
+  if (text.find_first_of("t ") == date_size)
+    return time_on(text.substr(0, date_size), text.substr(date_size + 1));
+  return time_on(local_date(now, 0), text);
+}
+
+std::optional<WallTime> parse_time(std::string_view text) {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return parse_time(text, {static_cast<std::uint64_t>(now / std::chrono::milliseconds(1))});
 }
 
 }  // namespace syncline

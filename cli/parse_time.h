@@ -1,15 +1,19 @@
 #pragma once
+#include "protocol/control/duration.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
 
-// Parses "500ms", "5s", "10m", "1h" or "7d"; a bare number is seconds. Returns nullopt if the text
-// is malformed or the number is above a billion.
-std::optional<std::uint64_t> parse_duration_ms(std::string_view text);
+inline constexpr const char* kTimeForms =
+    "10:42, yesterday, \"5 minutes ago\", 30d or \"2026-05-04 10:42\"";
 
-// Parses RFC 3339 ("2026-05-04T10:42:00+02:00"), a time of today ("10:42") or "10m ago". Seconds
-// are optional, and a time without a zone is local. Returns nullopt for anything else. Not
-// thread-safe.
+// Parses a moment as people type it. Returns nullopt for anything else. Not thread-safe.
+// - "now", or a duration with a unit, with or without "ago": "30d", "5 minutes ago".
+// - "yesterday" is 24 hours ago, as for date(1) and git.
+// - A day, a time of day, or both: "2026-05-04", "today", "10:42", "yesterday 10:42", RFC 3339. A
+//   day alone means its start. Seconds are optional, and a time without a zone is local.
 std::optional<WallTime> parse_time(std::string_view text, WallTime now);
+// The same, for the system's clock.
+std::optional<WallTime> parse_time(std::string_view text);
 
 }  // namespace syncline

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <charconv>
 #include <chrono>
 #include <cstdio>
 #include <thread>
@@ -8,6 +9,7 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/parse_time.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -17,7 +19,8 @@ constexpr std::uint64_t kFollowTimeoutMs = 10'000;
 constexpr std::chrono::milliseconds kReconnectPause{500};
 
 struct ShowEvents {
-  std::optional<std::uint64_t> since;
+  std::optional<std::uint64_t> since;  // a cursor
+  WallTime not_before;
   bool follow = false;
 };
 
@@ -46,12 +49,28 @@ Status show_events(const std::string& home, const ShowEvents& show, bool json) {
     connected = true;
     warned = false;
     for (const NodeEvent& event : reply->events)
-      std::puts((json ? json_text(event) : event_line(event)).c_str());
+      if (event.time >= show.not_before)
+        std::puts((json ? json_text(event) : event_line(event)).c_str());
     if (std::fflush(stdout) != 0 || std::ferror(stdout))
       return fail(Error::Code::io, "cannot write to standard output");
     if (!show.follow && reply->events.size() < limits::events_listed) return {};
     request = {.since = reply->cursor, .timeout_ms = show.follow ? kFollowTimeoutMs : 0};
   }
+}
+
+int run_events(const Context& context, ShowEvents show, const std::string& since) {
+  if (!since.empty()) {
+    const char* const last = since.data() + since.size();
+    std::uint64_t cursor = 0;
+    const auto [end, error] = std::from_chars(since.data(), last, cursor);
+    const auto time = parse_time(since);
+    if (!time && (error != std::errc{} || end != last))
+      return usage_error(
+          fmt::format("--since: {} is no cursor, and no time like {}", since, kTimeForms));
+    show.since = time ? 0 : cursor;
+    show.not_before = time.value_or(WallTime{});
+  }
+  return exit_status(show_events(context.home, show, context.json));
 }
 
 }  // namespace
@@ -60,12 +79,12 @@ void add_events_command(Command above) {
   Command command = above.add("events", "list arrived files, conflicts and unwell servers");
   auto& show = command.values<ShowEvents>();
   command.flag("--follow", show.follow, "go on with new events, until Ctrl-C");
-  command.option("--since", show.since, "begin after the event with this cursor")
-      .value_name("CURSOR");
+  auto& since = command.values<std::string>();
+  command.option("--since", since, "begin after the event with this cursor, or at this time")
+      .value_name("CURSOR|TIME");
   command.with_json();
-  command.runs([&show](const Context& context) {
-    return exit_status(show_events(context.home, show, context.json));
-  });
+  command.runs(
+      [&show, &since](const Context& context) { return run_events(context, show, since); });
 }
 
 }  // namespace syncline

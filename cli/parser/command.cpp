@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
-
 #include "cli/parse_time.h"
 #include "cli/parser/parser.h"
 #include "cli/parser/suggest.h"
@@ -114,24 +112,22 @@ Option Command::option(const char* name, std::uint32_t& value, const char* help)
   return {*parser_, *app_->add_option(name, value, help)};
 }
 
-Option Command::option(const char* name, std::optional<std::uint64_t>& value, const char* help) {
-  return {*parser_, *app_->add_option(name, value, help)};
-}
-
 Option Command::repeated(const char* name, std::vector<std::string>& values, const char* help) {
   return {*parser_, *app_->add_option(name, values, help)->expected(1)->take_all()};
 }
 
+Option Command::arguments(const char* name, std::vector<std::string>& values, const char* help) {
+  return {*parser_, *app_->add_option(name, values, help)};
+}
+
 Option Command::time(const char* name, WallTime& value) {
-  static constexpr const char* kForms = "10:42, \"10m ago\" or 2026-05-04T10:42:00Z";
   const auto take = [name, &value](const std::string& text) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const auto parsed =
-        parse_time(text, {static_cast<std::uint64_t>(now / std::chrono::milliseconds(1))});
-    if (!parsed) throw CLI::ValidationError(name, text + " is not a time like " + kForms);
+    const auto parsed = parse_time(text);
+    if (!parsed) throw CLI::ValidationError(name, text + " is not a time like " + kTimeForms);
     value = *parsed;
   };
-  return {*parser_, *app_->add_option_function<std::string>(name, take, kForms)->type_name("TIME")};
+  return {*parser_,
+          *app_->add_option_function<std::string>(name, take, kTimeForms)->type_name("TIME")};
 }
 
 Option Command::duration(const char* name, std::uint64_t& ms, const char* usual,
@@ -141,7 +137,7 @@ Option Command::duration(const char* name, std::uint64_t& ms, const char* usual,
   const auto check = [most_ms](const std::string& text) -> std::string {
     const auto given = parse_duration_ms(text);
     if (given && *given > 0 && *given <= most_ms) return "";
-    return fmt::format("{} is too long, or not a duration like 500ms, 5s, 10m or 1h",
+    return fmt::format("{} is too long, or not a duration like 500ms, 5s, 1h30m or \"5 minutes\"",
                        printable(text));
   };
   CLI::Option* option = app_->add_option_function<std::string>(name, take, help);

@@ -21,6 +21,8 @@ void keep_lines(RewindReply& earlier, RewindReply& latest) {
   }
 }
 
+}  // namespace
+
 // The node answers now and then, so that a dead one is noticed.
 Result<RewindReply> follow_rewind(const Context& context, RewindRequest request) {
   for (RewindReply earlier;;) {
@@ -33,13 +35,11 @@ Result<RewindReply> follow_rewind(const Context& context, RewindRequest request)
       return reply;
     }
     request.run = reply->run;
-    if (!context.json && !request.all && writes_to_terminal())
+    if (!context.json && !request.dry_run && writes_to_terminal())
       std::cout << human_count(reply->restored + reply->reverted) << " files so far" << std::endl;
     earlier = *std::move(reply);
   }
 }
-
-}  // namespace
 
 Status run_rewind(const Context& context, const RewindOptions& options) {
   const bool asks = !options.yes && !options.request.dry_run;
@@ -65,10 +65,14 @@ Status run_rewind(const Context& context, const RewindOptions& options) {
       return run_rewind(context, {.request = request, .yes = true});
     });
   }
-  if (reply->failed == 0 || options.request.dry_run) return {};
+  return options.request.dry_run ? Status() : check_all_restored(*reply);
+}
+
+Status check_all_restored(const RewindReply& reply) {
+  if (reply.failed == 0) return {};
   return fail(Error::Code::not_found,
               "not everything was restored; for other versions see: syncline history " +
-                  shell_word(reply->failures.at(0).path));
+                  shell_word(reply.failures.at(0).path));
 }
 
 }  // namespace syncline

@@ -20,4 +20,9 @@ struct RewindOptions {
 // Error::refused if the user does not confirm.
 Status run_rewind(const Context& context, const RewindOptions& options);
 
+// Only carries it out. Blocks until it is done, and shows the progress on a terminal.
+Result<RewindReply> follow_rewind(const Context& context, RewindRequest request);
+// Fails if a path has not come back.
+Status check_all_restored(const RewindReply& reply);
+
 }  // namespace syncline

@@ -67,6 +67,17 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
   order.path = place->path;
   order.at_ms = request.to.ms;
   order.match = request.version;
+  const bool has_wildcards = place->path.find_first_of("*?[") != std::string::npos;
+  if (request.action == RewindRequest::Action::restore && has_wildcards &&
+      !paths_.is_known(*place)) {
+    if (!request.version.empty() || !request.as.empty())
+      return fail(Error::Code::invalid, "--version and --as take a path, not a pattern");
+    return paths_.locate_pattern(request.folder, request.path).map([&](const auto& pattern) {
+      order.path.clear();
+      order.match = pattern.path;
+      return order;
+    });
+  }
   if (request.as.empty()) return order;
   const auto target = paths_.locate(place->folder->home.name, request.as);
   if (!target) return tl::unexpected(target.error());

@@ -14,6 +14,7 @@
 #include "node/home/config_keys.h"
 #include "node/home/old_names.h"
 #include "protocol/address.h"
+#include "protocol/control/duration.h"
 #include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -114,6 +115,18 @@ Problem number(const toml::node& node, std::int64_t least, std::int64_t most, st
   return std::nullopt;
 }
 
+// Takes a number of units, or a text with a unit of its own, such as "30d".
+Problem duration(const toml::node& node, std::uint64_t unit_ms, std::int64_t least,
+                 std::int64_t most, std::uint64_t& into) {
+  const std::string text = node.value_exact<std::string>().value_or("");
+  const bool has_unit = text.find_first_not_of("0123456789.") != std::string::npos;
+  const auto ms = has_unit ? parse_duration_ms(text) : std::nullopt;
+  if (!ms) return number(node, least, most, into);
+  if (*ms % unit_ms != 0)
+    return unit_ms == kMsPerDay ? "must be whole days" : "must be whole seconds";
+  return number(toml::value(static_cast<std::int64_t>(*ms / unit_ms)), least, most, into);
+}
+
 Problem rate(const toml::node& node, std::string& into) {
   const auto text = text_of(node);
   const auto parsed = parse_rate(text.value_or(""));
@@ -168,8 +181,9 @@ Keys hook_keys(HookConfig& hook) {
              hook.user = text_of(n).value_or("");
              return Problem{};
            }},
-          {"timeout_seconds",
-           [&hook](Node n) { return number(n, 1, kMaxSeconds, hook.timeout_seconds); }}};
+          {"timeout_seconds", [&hook](Node n) {
+             return duration(n, kMsPerSecond, 1, kMaxSeconds, hook.timeout_seconds);
+           }}};
 }
 
 class Loader {
@@ -241,7 +255,7 @@ Keys top_keys(Config& c) {
        [&](Node n) { return text_of(n) == "" ? Problem{} : absolute_path(n, c.key_file); }},
       {"ephemeral", [&](Node n) { return flag(n, c.ephemeral); }},
       {"bootstrap", [&](Node n) { return flag(n, c.bootstrap); }},
-      {"grace_s", [&](Node n) { return number(n, 0, kGraceMax, c.grace_s); }},
+      {"grace_s", [&](Node n) { return duration(n, kMsPerSecond, 0, kGraceMax, c.grace_s); }},
       {"log", [&](Node n) { return word(n, kLevels, c.log); }},
       {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
   };
@@ -251,7 +265,8 @@ Keys balancer_keys(BalancerConfig& c) {
   using Node = const toml::node&;
   return {
       {"agent", [&](Node n) { return text_of(n) == "" ? Problem{} : address(n, true, c.agent); }},
-      {"seconds_behind", [&](Node n) { return number(n, 1, kBehindMax, c.seconds_behind); }}};
+      {"seconds_behind",
+       [&](Node n) { return duration(n, kMsPerSecond, 1, kBehindMax, c.seconds_behind); }}};
 }
 
 }  // namespace
@@ -272,11 +287,14 @@ Keys folder_keys(FolderSettings& folder) {
           {"xattrs", [&](Node n) { return flag(n, attributes.xattrs); }},
           {"holes", [&](Node n) { return flag(n, attributes.holes); }},
           {"safe_links", [&](Node n) { return flag(n, attributes.safe_links); }},
-          {"days", within(0, kMaxDays, history.days)},
+          {"days", [&](Node n) { return duration(n, kMsPerDay, 0, kMaxDays, history.days); }},
           {"max_disk_percent", within(0, 100, history.max_disk_percent)},
           {"min_free_percent", within(0, 100, history.min_free_percent)},
           {"max_versions", within(1, kMaxCount, history.max_versions)},
-          {"protect_after_seconds", within(0, kMaxCount, history.protect_after_seconds)},
+          {"protect_after_seconds",
+           [&](Node n) {
+             return duration(n, kMsPerSecond, 0, kMaxCount, history.protect_after_seconds);
+           }},
           {"mass_change", [&](Node n) { return word(n, kMassChangeModes, history.mass_change); }},
           {"mass_change_files", within(1, kMaxCount, history.mass_change_files)},
           {"mass_change_percent", within(0, 100, history.mass_change_percent)},
@@ -285,11 +303,12 @@ Keys folder_keys(FolderSettings& folder) {
 
 Keys limits_keys(Config& c) {
   using Node = const toml::node&;
-  return {{"rescan_seconds",
-           [&](Node n) { return number(n, kRescanMin, kRescanMax, c.rescan_seconds); }},
-          {"mass_delete_percent", [&](Node n) { return number(n, 1, 100, c.mass_delete_percent); }},
-          {"upload", [&](Node n) { return rate(n, c.bandwidth.upload); }},
-          {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
+  return {
+      {"rescan_seconds",
+       [&](Node n) { return duration(n, kMsPerSecond, kRescanMin, kRescanMax, c.rescan_seconds); }},
+      {"mass_delete_percent", [&](Node n) { return number(n, 1, 100, c.mass_delete_percent); }},
+      {"upload", [&](Node n) { return rate(n, c.bandwidth.upload); }},
+      {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
 }
 
 Problem take_text(const Take& take, const std::string& text) {

@@ -47,10 +47,10 @@ class Completion(unittest.TestCase):
             return subprocess.check_output([e2e_case.BINARIES / "syncline", *words, "--help"], text=True)
 
         text = help_of()
-        self.assertEqual("init invite join import lb status ui doctor conflicts deleted undelete rewind".split(),
+        self.assertEqual("init invite join import lb status ui doctor conflicts deleted restore rewind".split(),
                          re.findall(r"(?m)^  (\w+) ", text)[:12])
         named = set(re.findall(r"(?m)(?:^  |[:,]\s)(\w+)", text))
-        self.assertEqual(set(), set(offers("")) - named)
+        self.assertEqual({"reject"}, set(offers("")) - named)
         self.assertNotIn("--durability", help_of("folder", "add"))
         self.assertIn("--mode", help_of("folder", "add"))
 

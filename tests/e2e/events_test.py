@@ -29,6 +29,8 @@ class Events(WatchingTest):
         (first.folder / "a.jpg").unlink()
         self.until_event(second, type="deleted")
         self.assertEqual(["deleted"], [e["type"] for e in events(second, "--since", cursor) if e["path"]])
+        self.assertEqual(events(second)[0], events(second, "--since", "yesterday")[0])
+        self.assertEqual([], events(second, "--since", "2999-01-01"))
         self.assertEqual("lost", events(second, "--since", 1)[0]["type"])
         self.assert_refused(second.cli("events", "--since", 2 * cursor), 1, "cursor")
 

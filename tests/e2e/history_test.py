@@ -2,6 +2,7 @@
 """history, restore, undelete, rewind, purge and the mass-change alarm, on real nodes."""
 import datetime
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -61,7 +62,7 @@ class HistoryTest(e2e_case.ClusterTest):
         three.command("restore", "private/a.txt", "--version", first["id"][:8])
         self.expect({"private/a.txt": "first", "old/a.txt": "first"})
         self.assert_refused(one.cli("restore", "b.jpg", "--version", "zz"), 1, "syncline history")
-        self.assert_refused(one.cli("restore", "b.jpg"), 2, "--at")
+        self.assert_refused(one.cli("restore", "b.jpg", "--as", "c.jpg"), 2, "--at")
         self.assert_refused(one.cli("history"), 2, "PATH")
 
         three.stop()
@@ -195,6 +196,33 @@ class HistoryTest(e2e_case.ClusterTest):
         self.assertIn("did not exist then", missing.stdout)
         self.expect({"private/secret": "s", "public/a": "a", "new": "n"})
 
+    def test_restore_takes_paths_directories_and_patterns(self):
+        one = self.farm.nodes[0]
+        files = {"a.jpg": "a", "d/b.jpg": "b", "d/c.pdf": "c", "e/f.pdf": "f", "g.txt": "g", "h.css": "h"}
+        self.write(one, files)
+        then = mark()
+        for path in ("a.jpg", "e/f.pdf", "g.txt"):
+            (one.folder / path).unlink()
+        shutil.rmtree(one.folder / "d")
+        self.write(one, {"h.css": "changed"})
+        self.assertEqual(6, len(one.json("deleted", "--since", "5 minutes ago")))
+
+        self.say("arguments that overlap")
+        for options in (["--dry-run"], []):
+            self.assertEqual(3, one.json("restore", "d", "*.pdf", "d/b.jpg", *options)["restored"])
+        self.say("one that fails stops no other")
+        self.assert_refused(one.cli("restore", "h.css", "a.jpg"), 1, "h.css", "--at")
+        del files["g.txt"]
+        self.write(one, {"new.css": "new"})
+        self.expect({**files, "h.css": "changed", "new.css": "new"})
+        self.say("a pattern and a time")
+        self.assertEqual(1, one.json("restore", "*.css", "--at", then)["reverted"])
+        self.expect({**files, "new.css": "new"})
+        self.assert_refused(one.cli("restore", "*.png", "--at", then), 1, "*.png")
+        self.assert_refused(one.cli("restore", "new.css", "--at", then), 1, "nothing to bring back")
+        self.assert_refused(one.cli("restore", "*.txt", "--at", then, "--as", "x"), 1, "not a pattern")
+        self.assert_refused(one.cli("restore", "a.jpg", "g.txt", "--version", "abcd"), 2, "one path")
+
     def test_undelete_takes_known_paths_literally(self):
         one = self.farm.nodes[0]
         files = {"v": "1", "x\nv": "2", "d/v": "3"}
@@ -232,6 +260,13 @@ class HistoryTest(e2e_case.ClusterTest):
         self.farm.wait_linked()
         self.assertGreater(len(tree.contents(two.folder)), 40)
         self.assertEqual(60, one.json("reject", "--yes")["restored"])
+        self.expect(files)
+        self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
+
+        self.say("the rewind that the alarm names ends it, too")
+        delete_all()
+        named = re.search(r"`syncline (rewind [^`]*)`", two.command("status"))[1].split()
+        two.command(*named, "--yes")
         self.expect(files)
         self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
 

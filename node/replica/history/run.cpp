@@ -34,6 +34,11 @@ bool leads_burst(const HistoryOrder& order, const FoundVersion& version, bool is
   return version.is_live() || was_unfinished || is_lost;
 }
 
+// A rewind with a `match` is only for the paths that this pattern selects.
+bool has_pattern(const HistoryOrder& order) {
+  return order.what == Action::undelete || (order.what == Action::rewind && !order.match.empty());
+}
+
 HistoryQuery query_of(const HistoryOrder& order) {
   return {.folder = order.folder,
           .path = order.path,
@@ -51,8 +56,7 @@ Run::Run(FolderHistory& history, const Peers& peers, Survey::Ask ask, HistoryOrd
       pacer(history.folder, peers),
       history_(history),
       restorer_(history, order, began, view_, pacer),
-      pattern_(order.what == Action::undelete ? IgnoreRules::parse("- " + order.match)
-                                              : IgnoreRules()),
+      pattern_(has_pattern(order) ? IgnoreRules::parse("- " + order.match) : IgnoreRules()),
       await_until_ms_(history.folder.now_ms() + kRequestTimeoutMs) {
   view_.order = order;
   for (const auto& [node, peer] : peers) awaited_.merge(peer.vector);
@@ -155,6 +159,8 @@ void Run::consider(FoundVersion version) {
 bool Run::prefers(const FoundVersion& version) {
   const Record& record = version.record;
   const FolderScope& folder = history_.folder;
+  if (has_pattern(order) && !pattern_.ignores(record.path, record.content.kind == Kind::directory))
+    return false;
   if (order.what == Action::rewind)
     return !choice_ || choice_->is_live() || newer(record, choice_->record);  // in a tie
   if (order.what == Action::reject && !version.is_live()) return rejects_successor(version);
@@ -167,8 +173,7 @@ bool Run::prefers(const FoundVersion& version) {
       end(Error{Error::Code::invalid, "several versions have such an id; give more digits"});
     return true;
   }
-  return !exists(folder.peek(record.path)) && (!choice_ || !choice_->is_restorable()) &&
-         pattern_.ignores(record.path, record.content.kind == Kind::directory);
+  return !exists(folder.peek(record.path)) && (!choice_ || !choice_->is_restorable());
 }
 
 bool Run::is_writer(const ActorId& actor) const {
@@ -249,6 +254,8 @@ void Run::end_survey() {
   if (found_any_ || order.what == Action::list) return;
   if (order.what == Action::undelete)
     end(Error{Error::Code::not_found, "no deleted path in the history matches " + order.match});
+  else if (has_pattern(order))
+    end(Error{Error::Code::not_found, "no path of that time matches " + order.match});
   else if (!order.path.empty())
     end(Error{Error::Code::not_found,
               "no server has such a version; see: syncline history " + shell_word(order.path)});

@@ -18,9 +18,38 @@ TEST(ParseTime, TakesRfc3339AndDurations) {
   EXPECT_EQ(parsed("10m ago"), "2026-05-04T11:50:00.000Z");
 }
 
+TEST(ParseTime, TakesTheUsualWords) {
+  EXPECT_EQ(parsed("now"), "2026-05-04T12:00:00.000Z");
+  EXPECT_EQ(parsed("yesterday"), "2026-05-03T12:00:00.000Z");
+  EXPECT_EQ(parsed("5 minutes ago"), "2026-05-04T11:55:00.000Z");
+  EXPECT_EQ(parsed("an hour ago"), "2026-05-04T11:00:00.000Z");
+  EXPECT_EQ(parsed("30d"), "2026-04-04T12:00:00.000Z");
+  // These depend on the local zone, in which it may be May 5 already.
+  const int later = parsed("today") == parsed("2026-05-05") ? 1 : 0;
+  EXPECT_EQ(parsed("yesterday 9:05"), parsed(later ? "2026-05-04 09:05" : "2026-05-03 09:05"));
+  EXPECT_EQ(parsed("today"), parsed("00:00"));
+  EXPECT_EQ(parsed("2026-05-01"), parsed("2026-05-01T00:00"));
+  for (const char* text : {"yesterday 9:05", "today", "2026-05-01"})
+    EXPECT_NE(parsed(text), "refused");
+}
+
+TEST(ParseDuration, TakesUnitsWordsFractionsAndSums) {
+  const std::pair<const char*, std::uint64_t> cases[] = {
+      {"500ms", 500},          {"7", 7000},
+      {"0.1s", 100},           {"1 min", 60'000},
+      {"2 mins", 120'000},     {"1.5h", 5'400'000},
+      {"1h30m", 5'400'000},    {"1 hour 30 minutes", 5'400'000},
+      {"2 days", 172'800'000}, {"a week", 604'800'000}};
+  for (const auto& [text, ms] : cases) EXPECT_EQ(parse_duration_ms(text), ms) << text;
+  for (const char* text : {"", " ", "s", "-1s", "1h30", "5.", "1 month", "5M", "5ss", "1e3", "an ",
+                           "99999999999999999999999d"})
+    EXPECT_EQ(parse_duration_ms(text), std::nullopt) << text;
+}
+
 TEST(ParseTime, RefusesEverythingElse) {
-  for (const char* text : {"", "10", "10m", " ago", "25:00", "10:4", "10:42+2", "10:42Z02:00",
-                           "2026-02-30T10:42Z", "2026-05-04", "99999d ago", "10:42:00.000x"})
+  for (const char* text :
+       {"", "10", "todays", "yesterday 25:00", " ago", "25:00", "10:4", "10:42+2", "10:42Z02:00",
+        "2026-02-30T10:42Z", "2026-13-04", "99999d ago", "10:42:00.000x"})
     EXPECT_EQ(parsed(text), "refused") << text;
 }
 

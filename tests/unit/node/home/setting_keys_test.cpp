@@ -21,6 +21,20 @@ TEST(SettingKeys, a_list_is_typed_with_commas_and_replaces_the_old_one) {
   EXPECT_EQ(with_setting(values, key, ""), kDefaults);
 }
 
+TEST(SettingKeys, a_duration_may_have_a_unit) {
+  const auto stored = [](const char* name, const char* text) {
+    const SettingKey key = find_setting_key(name).value();
+    const auto values = with_setting(kDefaults, key, text);
+    return values ? setting_text(*values, key) : values.error().message;
+  };
+  EXPECT_EQ(stored("days", "30"), "30");
+  EXPECT_EQ(stored("days", "2 weeks"), "14");
+  EXPECT_EQ(stored("days", "12h"), "days: must be whole days");
+  EXPECT_EQ(stored("days", "9999d"), "days: must be a number from 0 to 3650");
+  EXPECT_EQ(stored("protect_after_seconds", "5m"), "300");
+  EXPECT_EQ(stored("rescan_seconds", "1 hour"), "3600");
+}
+
 TEST(SettingKeys, what_belongs_to_one_server_is_no_key) {
   for (const char* name :
        {"path", "mode", "durability", "name", "listen", "http", "advertise", "discover", "key_file",
