@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <iostream>
 #include <string>
 
@@ -16,6 +17,7 @@
 #include "node/link/transport.h"
 #include "node/loop/allocator.h"
 #include "node/loop/child_process.h"
+#include "node/loop/log.h"
 #include "node/loop/service_manager.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -95,6 +97,12 @@ int set_up(bool founding, const SetupOptions& options) {
   return report(*made, founding ? "" : made->members.front().name, true);
 }
 
+// exit() flushes the standard streams, and would wait for a blocked reader of the log.
+int end_log(int status) {
+  if (!drain_log()) std::_Exit(status);
+  return status;
+}
+
 int run_home(const char* home) { return run_node({home}); }
 
 int run_command(const CLI::App& app, Arguments& a) {
@@ -124,7 +132,7 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // a client that hangs up must not kill the node
 #endif
   if (sodium_init() < 0) return failed({Error::Code::io, "the system gives no random numbers"});
-  if (const auto status = run_service_command(argc, argv, run_home)) return *status;
+  if (const auto status = run_service_command(argc, argv, run_home)) return end_log(*status);
   CLI::App app("The Syncline node. Administrators use `syncline`, which starts this.", "synclined");
   Arguments a;
   app.require_subcommand(1)->fallthrough();
@@ -144,5 +152,5 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kDone : kUsage;
   }
-  return run_command(app, a);
+  return end_log(run_command(app, a));
 }

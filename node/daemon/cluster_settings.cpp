@@ -8,6 +8,12 @@
 
 namespace syncline {
 
+void set_log_level(LogLevel level) {
+  static constexpr spdlog::level::level_enum kSpdlogLevels[] = {
+      spdlog::level::debug, spdlog::level::info, spdlog::level::warn, spdlog::level::err};
+  spdlog::set_level(kSpdlogLevels[static_cast<int>(level)]);
+}
+
 // kClusterFolder stands for all folders. The path has the old name, which 1.0 nodes look for.
 static std::string setting_path(FolderId folder, const SettingKey& key) {
   return fmt::format("settings/{:08x}/{}", folder, old_name(key.name));
@@ -75,7 +81,8 @@ void ClusterSettings::update() {
     const auto missing_percent = values.history.disposable ? 100 : values.mass_delete_percent;
     folder->runner->set_options(values.attributes, static_cast<std::uint32_t>(missing_percent),
                                 std::chrono::seconds(values.rescan_seconds));
-    links_.set_bandwidth(values.bandwidth);  // the same for every folder
+    links_.set_bandwidth(values.bandwidth);  // these two are the same for every folder
+    set_log_level(values.log);
   }
 }
 

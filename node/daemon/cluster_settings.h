@@ -5,6 +5,8 @@
 
 namespace syncline {
 
+void set_log_level(LogLevel level);  // of the whole process; thread-safe
+
 // Carries out `syncline config`, and puts the farm's settings into force on this node. They are
 // values of the cluster's own folder: see MEMBERSHIP.md, "Settings". A setting for one folder
 // counts before that for all folders, and both count before config.toml. Loop thread.

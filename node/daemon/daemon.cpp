@@ -377,10 +377,7 @@ Result<Daemon::End> run_daemon(const std::string& path) {
   if (!home) return tl::unexpected(home.error());
   const auto lock = HomeLock::take(home->path);
   if (!lock) return tl::unexpected(lock.error());
-  static constexpr spdlog::level::level_enum levels[] = {spdlog::level::debug, spdlog::level::info,
-                                                         spdlog::level::warn, spdlog::level::err};
-  spdlog::set_level(levels[static_cast<int>(home->config.log)]);
-  set_log_format();
+  set_log_level(home->config.log);
   const auto end = Daemon(*home).run();
   if (end != Daemon::End::other_key) return end;
   spdlog::info(
@@ -391,9 +388,11 @@ Result<Daemon::End> run_daemon(const std::string& path) {
 }  // namespace
 
 int run_node(const RunOptions& options) {
+  start_log();
   Result<Daemon::End> end = run_daemon(options.home);
   while (end == Daemon::End::other_key) end = run_daemon(options.home);
   if (!end) notify_failure(end.error().message);
+  drain_log();
   return end ? 0 : 1;
 }
 

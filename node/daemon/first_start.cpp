@@ -3,7 +3,6 @@
 #include <spdlog/spdlog.h>
 
 #include "node/home/home_setup.h"
-#include "node/loop/log.h"
 #include "node/loop/loop.h"
 
 namespace syncline {
@@ -31,7 +30,6 @@ Result<bool> await_home(const std::string& path) {
   if (options.folder.empty())
     return fail(Error::Code::invalid, "SYNCLINE_FOLDER is not set: name the folder to sync");
 
-  set_log_format();
   Loop loop;
   std::string said;
   Loop::Alarm* attempt = &loop.alarm([&] {

@@ -256,7 +256,7 @@ Keys top_keys(Config& c) {
       {"ephemeral", [&](Node n) { return flag(n, c.ephemeral); }},
       {"bootstrap", [&](Node n) { return flag(n, c.bootstrap); }},
       {"grace_s", [&](Node n) { return duration(n, kMsPerSecond, 0, kGraceMax, c.grace_s); }},
-      {"log", [&](Node n) { return word(n, kLevels, c.log); }},
+      {"log", log_key(c)},
       {"ready_without_majority", [&](Node n) { return flag(n, c.ready_without_majority); }},
   };
 }
@@ -309,6 +309,10 @@ Keys limits_keys(Config& c) {
       {"mass_delete_percent", [&](Node n) { return number(n, 1, 100, c.mass_delete_percent); }},
       {"upload", [&](Node n) { return rate(n, c.bandwidth.upload); }},
       {"schedule", [&](Node n) { return schedule(n, c.bandwidth.schedule); }}};
+}
+
+Take log_key(Config& c) {
+  return [&c](const toml::node& n) { return word(n, kLevels, c.log); };
 }
 
 Problem take_text(const Take& take, const std::string& text) {

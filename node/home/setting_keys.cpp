@@ -19,8 +19,16 @@ Config as_config(const SettingValues& values) {
   config.rescan_seconds = values.rescan_seconds;
   config.mass_delete_percent = values.mass_delete_percent;
   config.bandwidth = values.bandwidth;
+  config.log = values.log;
   config.folders[kAnyFolder] = {.attributes = values.attributes, .history = values.history};
   return config;
+}
+
+// Returns the keys that count for all folders.
+Keys server_keys(Config& config) {
+  Keys keys = limits_keys(config);
+  keys["log"] = log_key(config);
+  return keys;
 }
 
 // Returns the file that has these values, and the defaults for all else.
@@ -57,8 +65,8 @@ std::string closest_key(std::string_view word) {
 }  // namespace
 
 SettingValues setting_values(const Config& config, const FolderSettings& folder) {
-  return {folder.history, folder.attributes, config.rescan_seconds, config.mass_delete_percent,
-          config.bandwidth};
+  return {folder.history,   folder.attributes, config.rescan_seconds, config.mass_delete_percent,
+          config.bandwidth, config.log};
 }
 
 const std::vector<SettingKey>& setting_keys() {
@@ -69,7 +77,7 @@ const std::vector<SettingKey>& setting_keys() {
     for (const auto& [name, take] : folder_keys(folder))
       if (name != "path" && name != "mode" && name != "durability")
         all.push_back({std::string(name), true});
-    for (const auto& [name, take] : limits_keys(config)) all.push_back({std::string(name), false});
+    for (const auto& [name, take] : server_keys(config)) all.push_back({std::string(name), false});
     return all;
   }();
   return keys;
@@ -93,7 +101,7 @@ Result<SettingValues> with_setting(const SettingValues& values, const SettingKey
                                    const std::string& text) {
   Config config = as_config(values);
   FolderSettings& folder = config.folders.at(kAnyFolder);
-  const Keys keys = key.is_per_folder ? folder_keys(folder) : limits_keys(config);
+  const Keys keys = key.is_per_folder ? folder_keys(folder) : server_keys(config);
   if (const Problem problem = take_text(keys.at(key.name), text))
     return fail(Error::Code::invalid, fmt::format("{}: {}", key.name, *problem));
   return setting_values(config, folder);
@@ -101,6 +109,7 @@ Result<SettingValues> with_setting(const SettingValues& values, const SettingKey
 
 std::string setting_text(const SettingValues& values, const SettingKey& key) {
   const toml::table file = as_toml(values);
+  if (key.name == "log") return typed_form(*file["log"].node());
   const auto section = key.is_per_folder ? file["folders"][kAnyFolder] : file["limits"];
   return typed_form(*section[key.name].node());
 }

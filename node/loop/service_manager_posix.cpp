@@ -10,6 +10,8 @@
 #include <cstring>
 #include <string_view>
 
+#include "node/loop/log.h"
+
 namespace syncline {
 
 void notify_ready() {
@@ -31,7 +33,7 @@ void notify_ready() {
 }
 
 void notify_failure(const std::string& message) {
-  std::fprintf(stderr, "synclined: %s\n", message.c_str());
+  append_to_log([message] { std::fprintf(stderr, "synclined: %s\n", message.c_str()); });
 }
 
 void on_service_stop(std::function<void()>) {}

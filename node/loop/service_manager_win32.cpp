@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <mutex>
 
-#include "protocol/check.h"
+#include "node/loop/log.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -72,7 +72,6 @@ void WINAPI service_main(DWORD, wchar_t**) {
   // A service has no standard streams, and a hook inherits them.
   for (std::FILE* stream : {stdin, stdout, stderr}) std::freopen("NUL", "r+", stream);
   spdlog::default_logger()->sinks() = {std::make_shared<EventLogSink>()};
-  set_check_log([](std::string_view line) { spdlog::critical("{}", line); });
   report_state(SERVICE_STOPPED, this_service.run_node(this_service.home));
 }
 
@@ -89,7 +88,7 @@ void notify_ready() { report_state(SERVICE_RUNNING); }
 
 void notify_failure(const std::string& message) {
   if (this_service.status) return spdlog::error("{}", message);
-  fmt::print(stderr, "synclined: {}\n", message);
+  append_to_log([message] { std::fprintf(stderr, "synclined: %s\n", message.c_str()); });
 }
 
 void on_service_stop(std::function<void()> stop) {

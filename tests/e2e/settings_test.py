@@ -1,5 +1,7 @@
 """`syncline config` changes all servers without a restart. It reaches nothing that is local."""
+import fcntl
 import os
+import subprocess
 
 import e2e_case
 
@@ -38,7 +40,7 @@ class Settings(e2e_case.ClusterTest):
         self.set("days", "14")
         self.replace_a_file("b")
         self.until(lambda: versions() > 0, "the history is kept again")
-        self.assertIn("web1 has set days to 14", second.log.read_text())
+        self.until(lambda: "web1 has set days to 14" in second.log.read_text(), "the change is logged")
 
         self.say("config.toml does not count for a moment at the start")
         second.stop()
@@ -59,6 +61,29 @@ class Settings(e2e_case.ClusterTest):
         self.assertFalse((first.folder / "out").is_symlink())
         first.command("config", "unset", "safe_links")
         self.until((first.folder / "out").is_symlink, "the link is synced after all")
+
+    def test_the_log_level_changes_and_a_blocked_reader_stops_nothing(self):
+        first, second = self.farm.nodes
+        self.set("log", "error")
+        self.set("days", "8")
+        self.set("log", "info")
+        self.set("days", "9")
+        self.until(lambda: "has set days to 9" in second.log.read_text(), "the level is info again")
+        self.assertNotIn("has set days to 8", second.log.read_text())
+
+        self.say("a full pipe that nobody reads")
+        second.stop()
+        reader, writer = os.pipe()
+        for end in (reader, writer):
+            self.addCleanup(os.close, end)
+        os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+        command = [self.farm.binaries / "syncline", "run", "--home", second.home]
+        second.process = second.host.popen(command, stdout=writer, stderr=writer)
+        self.replace_a_file("a")
+        second.wait_ready(self.deadline(60))
+        refused = subprocess.run(command, stdout=writer, stderr=writer, timeout=self.deadline(30))
+        self.assertEqual(1, refused.returncode, "a second node in the same home")
+        self.assertEqual(0, second.stop())
 
     def test_a_restart_a_new_server_and_a_new_folder_get_the_settings(self):
         first, second = self.farm.nodes
