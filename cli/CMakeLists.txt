@@ -2,13 +2,12 @@
 syncline_sources(sources)
 add_library(syncline_cli STATIC ${sources})
 syncline_unity(syncline_cli)
-set_source_files_properties(options_lb.cpp PROPERTIES UNITY_GROUP parser)  # it includes CLI11
 target_link_libraries(syncline_cli PUBLIC syncline_protocol PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::HTTPLIB)
 target_link_libraries(syncline_cli PRIVATE PkgConfig::UV)
 target_compile_definitions(syncline_cli PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
 
-# Compiles lb/templates/ into the program, as a table of names and texts for lb/template.cpp.
-file(GLOB templates CONFIGURE_DEPENDS lb/templates/*.mustache)
+# Compiles setup/lb/templates/ into the program, as a table of names and texts for template.cpp.
+file(GLOB templates CONFIGURE_DEPENDS setup/lb/templates/*.mustache)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${templates})
 set(table "")
 foreach(template IN LISTS templates)

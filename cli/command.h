@@ -86,8 +86,6 @@ class Command {
   // Of a command and one below it, only the lower one runs.
   void runs(Run run);
 
-  CLI::App& app() const { return *app_; }  // for options_lb.cpp
-
  private:
   void keep(std::shared_ptr<void> values);
 

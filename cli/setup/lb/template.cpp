@@ -1,4 +1,4 @@
-#include "cli/lb/template.h"
+#include "cli/setup/lb/template.h"
 
 #include <kainjow/mustache.hpp>
 #include <nlohmann/json.hpp>

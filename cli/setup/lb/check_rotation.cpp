@@ -4,7 +4,7 @@
 #include <random>
 
 #include "cli/ask.h"
-#include "cli/lb/site.h"
+#include "cli/setup/lb/site.h"
 #include "protocol/control/text.h"
 
 namespace syncline {

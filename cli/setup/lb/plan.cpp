@@ -1,4 +1,4 @@
-#include "cli/lb/plan.h"
+#include "cli/setup/lb/plan.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "cli/lb/lb.h"
+#include "cli/setup/lb/lb.h"
 
 #include <fmt/format.h>
 
@@ -10,8 +10,8 @@
 #include <set>
 #include <sstream>
 
-#include "cli/lb/check.h"
-#include "cli/lb/template.h"
+#include "cli/setup/lb/check.h"
+#include "cli/setup/lb/template.h"
 #include "protocol/address.h"
 #include "protocol/check.h"
 #include "protocol/control/text.h"

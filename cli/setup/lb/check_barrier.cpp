@@ -2,7 +2,7 @@
 
 #include <random>
 
-#include "cli/lb/site.h"
+#include "cli/setup/lb/site.h"
 #include "cli/system.h"
 
 namespace syncline {

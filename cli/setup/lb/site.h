@@ -4,9 +4,9 @@
 #include <chrono>
 #include <functional>
 
-#include "cli/lb/check.h"
+#include "cli/setup/lb/check.h"
 
-// Private to cli/lb/: how `syncline lb check` talks to the balancer and to the app servers.
+// Private to cli/setup/lb/: how `syncline lb check` talks to the balancer and to the app servers.
 namespace syncline {
 
 struct LbSite {

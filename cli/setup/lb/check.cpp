@@ -1,4 +1,4 @@
-#include "cli/lb/check.h"
+#include "cli/setup/lb/check.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

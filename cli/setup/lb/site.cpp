@@ -1,4 +1,4 @@
-#include "cli/lb/site.h"
+#include "cli/setup/lb/site.h"
 
 #include <fmt/format.h>
 

@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/lb/plan.h"
+#include "cli/setup/lb/plan.h"
 
 // `syncline lb PROGRAM`: turns a plan into configuration for the balancer and the app servers.
 // The parts are additions to what is there, unless the options ask for a whole file.

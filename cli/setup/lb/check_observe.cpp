@@ -6,7 +6,7 @@
 #include <random>
 
 #include "cli/ask.h"
-#include "cli/lb/site.h"
+#include "cli/setup/lb/site.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-// The Mustache files of cli/lb/templates/, which the build compiles into the program.
+// The Mustache files of cli/setup/lb/templates/, which the build compiles into the program.
 //
 // A file is named PROGRAM-PART.mustache. Its first line says where the result is installed. Notes
 // for the administrator follow, then a line "---", then the configuration. The part "whole" is a

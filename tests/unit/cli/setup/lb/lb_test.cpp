@@ -1,4 +1,4 @@
-#include "cli/lb/lb.h"
+#include "cli/setup/lb/lb.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,0 +1,189 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/setup/lb/check.h"
+#include "cli/setup/lb/lb.h"
+#include "cli/system.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+struct PrintLb {
+  LbOptions options;
+  bool explain = false;
+  std::string part;                // print only this one; empty: all
+  std::string output_dir;          // write files there; empty: print
+  std::string app_server, checks;  // words for `options`
+};
+struct CheckLb {
+  LbCheckOptions options;
+  std::string folder;  // name; empty: the node's first
+};
+
+int print_lb_parts(const Context& context, const PrintLb& print_lb) {
+  const auto members = ask(context.home, MembersRequest{});
+  if (!members) return failed(members.error());
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return failed(status.error());
+  const auto plan = make_lb_plan(print_lb.options, *members, *status);
+  if (!plan) return failed(plan.error());
+  auto parts = make_lb_parts(*plan, print_lb.explain);
+  if (!print_lb.part.empty()) {
+    const auto part = find_lb_part(parts, print_lb.part);
+    if (!part) return failed(part.error());
+    parts = {*part};
+  }
+  std::string text = render(parts);
+  if (!print_lb.output_dir.empty()) {
+    const auto written = write_lb_parts(parts, print_lb.output_dir);
+    if (!written) return failed(written.error());
+    text = fmt::format("{}\nThe head of each file says how to install it.\n",
+                       fmt::join(*written, "\n"));
+  } else if (parts.size() > 1 && !context.json && writes_to_file()) {
+    fmt::print(stderr,
+               "syncline: this output holds {} parts; for one of them add --part balancer, for all "
+               "--output-dir DIR\n",
+               parts.size());
+  }
+  print(context.json ? lb_json(*plan, parts) + "\n" : text);
+  return kDone;
+}
+
+int check_lb(const Context& context, const CheckLb& check) {
+  LbCheckOptions options = check.options;
+  if (const auto status = ask(context.home, StatusRequest{})) {  // else this is no member
+    const auto folder = check.folder.empty()
+                            ? status->folders.begin()
+                            : std::ranges::find(status->folders, check.folder, &FolderStatus::name);
+    if (folder != status->folders.end()) options.member = LbMember{context.home, *status, *folder};
+  }
+  if (!check.folder.empty() && !options.member)
+    return failed(
+        {Error::Code::not_found,
+         fmt::format("--folder {}: this server does not sync it; see: syncline folder list",
+                     check.folder)});
+  catch_interrupts();
+  const auto seen = observe(options);
+  if (!seen) return failed(seen.error());
+  const auto findings = judge(options, *seen);
+  print(context.json ? lb_check_json(*seen, findings) + "\n" : render(findings));
+  const bool bad = std::ranges::any_of(
+      findings, [](const LbFinding& f) { return f.grade == LbFinding::Grade::bad; });
+  return bad ? kFailed : kDone;
+}
+
+void declare_lb_print(Command command, LbProgram program) {
+  auto& lb = command.values<PrintLb>();
+  LbOptions& o = lb.options;
+  o.balancer = program;
+  constexpr std::uint32_t kLastPort = 65535;
+  command.option("--app-port", o.app_port, "port of the app servers' web server")
+      .between(1, kLastPort)
+      .shows_default();
+  command
+      .option("--http-port", o.http_port,
+              "HTTP port of the nodes (default: as they report, else 7441)")
+      .between(1, kLastPort)
+      .hidden();
+  command
+      .option("--agent-port", o.agent_port,
+              "haproxy: ask the nodes' agent as well (config.toml, [balancer])")
+      .between(1, kLastPort)
+      .hidden();
+  command.option("--listen", o.listen, "print a whole file for a new balancer on this port")
+      .between(1, kLastPort);
+  command.repeated("--uri", o.uris,
+                   "NAME=/prefix/: the URL prefix of a folder (default: guessed from its path); a "
+                   "bare /prefix/ selects the first folder alone");
+  command.repeated("--folder", o.paths,
+                   "[NAME=]PATH of a folder on the app servers (default: as on this node)");
+  command.option("--site", o.site, "host name of the site, if the balancer has several");
+  command.repeated("--server", o.servers,
+                   "NAME=HOST[:PORT]: where the balancer reaches a member's web server");
+  command
+      .option("--app-server", lb.app_server,
+              "web server of the app servers: nginx, apache, caddy, iis")
+      .one_of({"nginx", "apache", "caddy", "iis"});
+  const Option backend =
+      command.option("--app-backend", o.app_backend,
+                     "HOST:PORT of the application: prints a whole site that proxies to it");
+  command
+      .flag("--serve-files", o.serve_files,
+            "that site serves the folders itself, every file to everybody")
+      .needs(backend);
+  command.flag("--no-affinity", o.no_affinity, "do not keep one client's uploads on one server");
+  command.option("--part", lb.part, "print one part only: balancer, route, snippet, ...");
+  command.option("--output-dir", lb.output_dir, "write each file below this directory");
+  command
+      .option("--checks", lb.checks, "app: ask through the app server; node: ask the node's port")
+      .one_of({"app", "node"})
+      .hidden();
+  command.flag("--explain", lb.explain, "say which line replaces which of a pinned set-up")
+      .hidden();
+  command.with_json().runs([&lb](const Context& context) {
+    if (!lb.app_server.empty()) lb.options.app_server = lb_program(lb.app_server);
+    if (lb.checks == "node") lb.options.checks = LbChecks::node;
+    return print_lb_parts(context, lb);
+  });
+}
+
+void declare_lb_check(Command command) {
+  auto& lb = command.values<CheckLb>();
+  LbCheckOptions& o = lb.options;
+  command
+      .option("URL", o.url, "the balancer, with the uploads' prefix: http://HOST[:PORT]/uploads/")
+      .required();
+  command.repeated("--server", o.servers,
+                   "URL of an app server, with the same prefix; once for each");
+  command.repeated("--header", o.headers,
+                   "'NAME: VALUE' to send with every request, such as a Cookie");
+  command.option("--folder", lb.folder, "name of the folder at that URL (default: the first)");
+  const Option method = command.option("--method", o.method, "HTTP method of an upload")
+                            .one_of({"POST", "PUT"})
+                            .shows_default();
+  const Option form = command.option("--form", o.form,
+                                     "POST a form with the file in this field, as a browser does");
+  const Option upload_path =
+      command.option("--upload-path", o.upload_path, "relative to URL, or absolute")
+          .shows_default();
+  command.option("--read-path", o.read_path, "relative to URL, or absolute")
+      .shows_default()
+      .hidden();
+  command
+      .option("--app-path", o.app_path, "a page that the application answers, to test the barrier")
+      .shows_default();
+  command.option("--server-header", o.server_header, "response header that names the server")
+      .shows_default()
+      .hidden();
+  command.option("--ready-path", o.ready_path, "where an app server tells whether it is ready")
+      .shows_default()
+      .hidden();
+  command.option("--probes", o.probes, "number of test files")
+      .between(2, limits::lb_check_probes)
+      .shows_default()
+      .hidden();
+  command.duration("--timeout", o.timeout_ms, "5s", limits::lb_check_timeout_ms,
+                   "how long every server may take to have a probe");
+  command.with_json().runs([&lb, method, form, upload_path](const Context& context) {
+    lb.options.upload_is_described =
+        method.was_given() || form.was_given() || upload_path.was_given();
+    return check_lb(context, lb);
+  });
+}
+
+}  // namespace
+
+void add_lb_command(Command above) {
+  Command lb = above.add_group("lb", "print a balancer configuration, or check a running balancer");
+  for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
+    const std::string name(kLbPrograms[i]);
+    declare_lb_print(lb.add(name, "print a configuration for " + name), static_cast<LbProgram>(i));
+  }
+  declare_lb_check(lb.add("check", "test a balancer; takes this server out for a few seconds"));
+}
+
+}  // namespace syncline
