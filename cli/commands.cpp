@@ -41,7 +41,7 @@ void add_all_commands(Command program) {
 }
 
 std::span<const HelpGroup> help_groups() {
-  // The first three have the twelve commands that a newcomer needs.
+  // The first three have the commands that a newcomer needs.
   static constexpr HelpGroup kGroups[] = {
       {"Set up", "init invite join import lb"},
       {"See how it goes", "status ui explain doctor conflicts"},

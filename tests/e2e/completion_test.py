@@ -47,8 +47,8 @@ class Completion(unittest.TestCase):
             return subprocess.check_output([e2e_case.BINARIES / "syncline", *words, "--help"], text=True)
 
         text = help_of()
-        self.assertEqual("init invite join import lb status ui doctor conflicts deleted restore rewind".split(),
-                         re.findall(r"(?m)^  (\w+) ", text)[:12])
+        first = "init invite join import lb status ui explain doctor conflicts deleted restore rewind".split()
+        self.assertEqual(first, re.findall(r"(?m)^  (\w+) ", text)[:len(first)])
         named = set(re.findall(r"(?m)(?:^  |[:,]\s)(\w+)", text))
         self.assertEqual({"reject"}, set(offers("")) - named)
         self.assertNotIn("--durability", help_of("folder", "add"))
