@@ -34,7 +34,11 @@ enum class PathReason : std::uint8_t {
   directory_not_empty,
   // From a version to the disk.
   not_received,
+  checking,
+  directory,
+  deleted_last,
   queued,
+  transfer_queue,
   rename,
   transfer,
   disk_sync,

@@ -273,43 +273,45 @@ bool Daemon::commit() {
 }
 
 void Daemon::execute(Effect& effect) {
-  const Handlers handlers{[&](Send& e) { links_.send(e); },
-                          [&](StartJob& e) { jobs_.start(std::move(e.job)); },
-                          [&](LookAt& e) {
-                            FolderRunner* runner = folders_.runner(e.folder);
-                            if (runner) {
-                              if (e.asked) {
-                                runner->look_asked(e.path);
-                              } else {
-                                runner->look(e.path, e.subtree);
-                              }
-                            }
-                          },
-                          [&](FlushIndex&) {
-                            Kv& kv = driver_.kv();
-                            kv.flush();
-                            if (kv.durable() >= kv.applied()) driver_.post(Durable{kv.durable()});
-                          },
-                          [&](MembersChanged&) {
-                            members_.mark_dirty();
-                            settings_.mark_dirty();
-                          },
-                          [&](WaitOver& e) {
-                            clients_.end_wait(e.wait);
-                            activity_.end_wait(e.wait);
-                          },
-                          [&](FindOver& e) { clients_.end_find(e.find); },
-                          [&](FlushChanges& e) {
-                            if (FolderRunner* runner = folders_.runner(e.folder)) runner->flush(e);
-                          },
-                          [&](BarrierOver& e) { barriers_.on(e); },
-                          [&](LogLine& e) {
-                            if (e.warning) {
-                              spdlog::warn(e.text);
-                            } else {
-                              spdlog::info(e.text);
-                            }
-                          }};
+  const Handlers handlers{
+      [&](Send& e) { links_.send(e); },
+      [&](StartJob& e) { jobs_.start(std::move(e.job)); },
+      [&](LookAt& e) {
+        FolderRunner* runner = folders_.runner(e.folder);
+        if (runner) {
+          if (e.asked) {
+            runner->look_asked(e.path);
+          } else {
+            runner->look(e.path, e.subtree);
+          }
+        }
+      },
+      [&](FlushIndex&) {
+        Kv& kv = driver_.kv();
+        kv.flush();
+        if (kv.durable() >= kv.applied()) driver_.post(Durable{kv.durable()});
+      },
+      [&](MembersChanged&) {
+        members_.mark_dirty();
+        settings_.mark_dirty();
+      },
+      [&](WaitOver& e) {
+        clients_.end_wait(e.wait);
+        activity_.end_wait(e.wait);
+      },
+      [&](FindOver& e) { clients_.end_find(e.find); },
+      [&](FlushChanges& e) {
+        if (FolderRunner* runner = folders_.runner(e.folder)) runner->flush(e);
+      },
+      [&](PathWaits& e) { spdlog::debug("{}: waits: {}", e.path, text_of(e.reason).name); },
+      [&](BarrierOver& e) { barriers_.on(e); },
+      [&](LogLine& e) {
+        if (e.warning) {
+          spdlog::warn(e.text);
+        } else {
+          spdlog::info(e.text);
+        }
+      }};
   std::visit(handlers, effect);
 }
 

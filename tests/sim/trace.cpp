@@ -273,6 +273,9 @@ std::string to_text(const Effect& effect, const World&) {
       return fmt::format("barrier {} over: outcome {} {}", e.barrier,
                          static_cast<int>(e.result.outcome), e.result.reason);
     }
+    std::string operator()(const PathWaits& e) const {
+      return fmt::format("{} waits: {}", e.path, text_of(e.reason).name);
+    }
     std::string operator()(const FlushIndex&) const { return "flush"; }
     std::string operator()(const MembersChanged&) const { return "members changed"; }
     std::string operator()(const WaitOver& e) const { return fmt::format("wait {} over", e.wait); }

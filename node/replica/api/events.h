@@ -11,6 +11,7 @@
 #include "protocol/ids.h"
 #include "protocol/ignore.h"
 #include "protocol/lane.h"
+#include "protocol/path_reason.h"
 #include "protocol/record.h"
 #include "storage/folder/folder.h"
 
@@ -268,12 +269,17 @@ struct BarrierOver {
   std::uint64_t barrier = 0;
   BarrierResult result;
 };
+// A pending path cannot begin now. Only for the debug log.
+struct PathWaits {
+  std::string path;
+  PathReason reason = PathReason::queued;
+};
 struct LogLine {
   bool warning = false;
   std::string text;
 };
 
 using Effect = std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver,
-                            LogLine, FlushChanges, BarrierOver>;
+                            LogLine, FlushChanges, BarrierOver, PathWaits>;
 
 }  // namespace syncline

@@ -49,28 +49,42 @@ Payload Scheduler::unpark(const std::string& path) {
   return parked ? std::move(parked.mapped().payload) : Payload{};
 }
 
+// True if something other than the backlog brings the path up again.
+static bool has_own_wake_up(PathReason reason) {
+  return reason == PathReason::applying || reason == PathReason::cannot_hold ||
+         reason == PathReason::directory || reason == PathReason::deleted_last ||
+         reason == PathReason::transfer_queue || reason == PathReason::disk_full;
+}
+
 bool Scheduler::begin(const PathEntry& entry, Payload payload) {
+  const PathReason reason = try_to_begin(entry, std::move(payload));
+  if (reason != PathReason::applying) folder_.env.emit(PathWaits{entry.live->path, reason});
+  return has_own_wake_up(reason);
+}
+
+PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
   const Record& live = *entry.live;
   const std::string& path = live.path;
   if (const auto task = tasks_.find(path); task != tasks_.end()) {
-    if (task->second.target.dot == live.dot) return true;
+    if (task->second.target.dot == live.dot) return PathReason::applying;
     park(path, std::move(payload));
     applier_.cancel_fetch(path, live.content);
-    return true;
+    return PathReason::applying;
   }
   if (RULE(apply_waits_for_publishing,
            observer_.is_publishing(path) || folder_.paths.update_hold(path)))
-    return false;
+    return observer_.is_publishing(path) ? PathReason::making_delta
+                                         : folder_.policy.reason_of_hold(folder_.peek(path));
   if (auto why = folder_.policy.traits.refusal(path, live.content);
       !why.empty() && !same_data(disk_state(entry).content, live.content)) {
     folder_.problems.report_unholdable(live, std::move(why));
     applier_.retries.erase(path);
     parked_.erase(path);
-    return true;
+    return PathReason::cannot_hold;
   }
   if (applier_.renames.defers_task(live)) {
     if (RULE(rename_keeps_payloads, payload.has_data())) park(path, std::move(payload));
-    return false;
+    return PathReason::rename;
   }
   if (Payload parked = unpark(path); payload.sender.is_zero()) payload = std::move(parked);
   if (payload.dot != live.dot && payload.dot != author_of(live))
@@ -79,31 +93,32 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
       (is_on_disk(entry) && folder_.problems.is_unreadable(path))) {
     folder_.look_at(path);
     applier_.retries.add(path);
-    return false;
+    return PathReason::checking;
   }
-  if (exists(entry) ? awaits_directory(path) : defers_deletion(entry)) return true;
+  if (exists(entry) && awaits_directory(path)) return PathReason::directory;
+  if (!exists(entry) && defers_deletion(entry)) return PathReason::deleted_last;
   if (yields_to_uploads(entry)) {
     applier_.backlog.request_pass();
-    return false;
+    return PathReason::queued;
   }
   if (!has_capacity(path, payload.size())) {
     applier_.backlog.defer_for_room();
-    return false;
+    return PathReason::queued;
   }
   const auto grant = admit_transfer(entry, payload);
   if (!grant) {
     transfers_.defer();
     applier_.retries.set_queued(path, true);
-    return true;
+    return PathReason::transfer_queue;
   }
   if (!same_bytes(disk_state(entry).content, live.content) &&
       !folder_.problems.is_unholdable(path) && !applier_.space.reserve(path, live.content))
-    return true;
+    return PathReason::disk_full;
   std::uint64_t since_ms = folder_.now_ms();
   if (payload.sender.is_zero())
     since_ms = std::min({since_ms, applier_.backlog.since_ms(), transfers_.since_ms()});
   applier_.begin(live, std::move(payload), *grant, applier_.retries.since_ms(path, since_ms));
-  return true;
+  return PathReason::applying;
 }
 
 // Returns nullopt if the path has to wait for other transfers. A renamed file does not wait: the

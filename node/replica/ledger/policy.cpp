@@ -55,6 +55,16 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   return restores ? Held::no : Held::unapplied;
 }
 
+PathReason Policy::reason_of_hold(const PathEntry& entry) const {
+  if (entry.held == Held::ignored) return PathReason::ignored;
+  if (entry.held == Held::kept) return PathReason::directory_not_empty;
+  if (entry.held == Held::unpublished) return PathReason::receive_only;
+  if (send_only()) return PathReason::send_only;
+  if (may_wait_for_room(entry)) return PathReason::min_free_space;
+  return held_writers.empty() && receive_only() ? PathReason::receive_only
+                                                : PathReason::mass_change;
+}
+
 // New files still arrive, so that uploads to the held node keep working.
 bool Policy::is_by_held_writer(const PathEntry& entry) const {
   return !held_writers.empty() && is_on_disk(entry) && entry.live->cause != Cause::restore &&

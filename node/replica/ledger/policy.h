@@ -3,6 +3,7 @@
 
 #include "node/replica/base/entries.h"
 #include "node/replica/ledger/member_ids.h"
+#include "protocol/path_reason.h"
 
 namespace syncline::core {
 
@@ -30,6 +31,8 @@ class Policy {
 
   // Returns the hold that the entry should have.
   Held hold_for(const std::string& path, const PathEntry& entry) const;
+  // The entry must be held.
+  PathReason reason_of_hold(const PathEntry& entry) const;
   // True if the live version needs room, and is held if the disk has none above its minimum free
   // space.
   bool may_wait_for_room(const PathEntry& entry) const;

@@ -5,17 +5,6 @@
 
 namespace syncline::core {
 
-static PathReason reason_of_hold(const FolderScope& folder, const PathEntry& entry) {
-  if (entry.held == Held::ignored) return PathReason::ignored;
-  if (entry.held == Held::kept) return PathReason::directory_not_empty;
-  if (entry.held == Held::unpublished) return PathReason::receive_only;
-  if (folder.policy.send_only()) return PathReason::send_only;
-  if (folder.policy.may_wait_for_room(entry)) return PathReason::min_free_space;
-  return folder.policy.held_writers.empty() && folder.policy.receive_only()
-             ? PathReason::receive_only
-             : PathReason::mass_change;
-}
-
 static PathReason reason_of_stuck(const Problems& problems, const std::string& path) {
   if (problems.lacks_space(path)) return PathReason::disk_full;
   if (problems.is_unholdable(path)) return PathReason::cannot_hold;
@@ -49,6 +38,8 @@ PathView Tree::explain_pending(const std::string& path) {
     view = {PathReason::rename};
   else if (applier_.retries.is_backing_off(path))
     view = {PathReason::retrying, std::string(problems.text(path))};
+  else if (needs_bytes(folder_.peek(path).live->content) && transfers_.since_ms() != kNever)
+    view = {PathReason::transfer_queue};
   const std::uint64_t since_ms =
       task != tasks_.end() ? task->second.since_ms : applier_.retries.since_ms(path, kNever);
   const Now& now = folder_.env.now;
@@ -61,7 +52,7 @@ PathView Tree::explain(const std::string& path) {
   const PathEntry entry = folder_.get(path);
   if (folder_.paused) return {PathReason::folder_paused};
   if (folder_.stopped()) return {PathReason::folder_stopped, folder_.stop_reason};
-  if (entry.held != Held::no) return {reason_of_hold(folder_, entry)};
+  if (entry.held != Held::no) return {folder_.policy.reason_of_hold(entry)};
   if (folder_.policy.ignores(path, exists(entry) ? live_kind(entry) : Kind::file))
     return {PathReason::ignored};
   if (observer_.is_publishing(path)) return {PathReason::making_delta};
