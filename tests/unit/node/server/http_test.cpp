@@ -137,8 +137,10 @@ TEST_F(HttpServerTest, metrics_are_prometheus_text) {
   std::istringstream lines(metrics->body);
   for (std::string line; std::getline(lines, line);) {  // every sample's family was introduced
     if (line.starts_with('#')) continue;
-    EXPECT_THAT(metrics->body,
-                HasSubstr("# TYPE " + line.substr(0, line.find_first_of("{ ")) + " "));
+    const std::string name = line.substr(0, line.find_first_of("{ "));
+    const std::string histogram = name.substr(0, name.rfind('_'));  // without _bucket, _sum, _count
+    EXPECT_THAT(metrics->body, ::testing::AnyOf(HasSubstr("# TYPE " + name + " "),
+                                                HasSubstr("# TYPE " + histogram + " histogram")));
   }
 }
 
