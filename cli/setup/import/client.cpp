@@ -145,7 +145,7 @@ class ClientReader {
     out_.source = places[0].text;
     out_.destination = places[1].text;
     say("SRC", printable(out_.source), Verdict::differs,
-        "a server; there is no direction any more");
+        "a server of the cluster; there is no direction any more");
     say("DEST", printable(out_.destination), Verdict::differs, "a server, as the source is");
   }
 

@@ -14,10 +14,10 @@ constexpr const char* kOtherOwner =
 constexpr const char* kHistory =
     "old versions are kept for 7 days, outside the folder: syncline history, restore and rewind";
 constexpr const char* kDevices =
-    "refused: the server runs as root, so a device would let the site reach beyond the folder; "
+    "refused: Syncline runs as root, so a device would let the site reach beyond the folder; "
     "syncline status names them";
 constexpr const char* kSymlinks =
-    "refused: the server runs as root, so following a link would let the site reach beyond the "
+    "refused: Syncline runs as root, so following a link would let the site reach beyond the "
     "folder";
 constexpr const char* kOutput =
     "output for people: syncline status and journalctl -u synclined tell what happens";
@@ -27,12 +27,12 @@ constexpr const char* kDelta = "deltas are made where they are worth it; nothing
 constexpr const char* kCompression =
     "small files and deltas are compressed where it pays (zstd); large files travel as they are";
 constexpr const char* kResume =
-    "always: parts wait in the server's store and transfers go on where they were";
+    "always: parts wait in Syncline's store and transfers go on where they were";
 constexpr const char* kCompare =
     "versions are known by their contents' hashes and logical clocks, not by time and size";
 constexpr const char* kLinks = "UDP links of its own: listen and advertise in config.toml";
 constexpr const char* kBatch = "no batch files: a server that was away fetches what it missed";
-constexpr const char* kOnce = "a server runs all the time; there is no single run to shape";
+constexpr const char* kOnce = "Syncline runs all the time; there is no single run to shape";
 constexpr const char* kNames = "names are bytes and travel as they are";
 constexpr const char* kReference =
     "contents that a server has already are never sent, under whatever name";
@@ -114,9 +114,9 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
      "owners travel by name; see: syncline config set owners number"},
     {"copy-as", 0, true, true, kDiffers, kOtherOwner},
     {"fake-super", 0, false, false, kNot,
-     "a server that runs as root sets owners; any other passes them on unchanged"},
+     "as root, Syncline sets owners; otherwise it passes them on unchanged"},
     {"super", 0, false, false, kNot,
-     "a server that runs as root sets owners; any other passes them on unchanged"},
+     "as root, Syncline sets owners; otherwise it passes them on unchanged"},
     {"devices", 0, false, false, kDiffers, kDevices},
     {"specials", 0, false, false, kDiffers,
      "sockets and FIFOs are named in syncline status and left alone"},
@@ -143,7 +143,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"one-file-system", 'x', false, false, kTaken,
      "always: mounts inside the folder are left alone"},
     {"rsh", 'e', true, false, kNot, "encrypted links of its own; no ssh, no keys to hand out"},
-    {"rsync-path", 0, true, false, kNot, "both sides run a server"},
+    {"rsync-path", 0, true, false, kNot, "both sides run Syncline"},
     {"remote-option", 'M', true, false, kNo, "give that option in its plain form, or leave it out"},
     {"blocking-io", 0, false, false, kNot, kLinks},
     {"protocol", 0, true, true, kNot, "the servers agree on a version by themselves"},
@@ -188,7 +188,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"partial-dir", 0, true, true, kNot, kResume},
     {"P", 'P', false, false, kNot, kResume},
     {"temp-dir", 'T', true, true, kNot,
-     "files on their way wait in the server's store, on the same file system"},
+     "files on their way wait in Syncline's store, on the same file system"},
     {"fsync", 0, false, false, kDiffers,
      "files are synced to disk in groups; see durability in config.toml"},
     {"timeout", 0, true, true, kNot,
@@ -227,7 +227,7 @@ constexpr std::array kOptions = std::to_array<RsyncOption>({
     {"daemon", 0, false, false, kNo, "this is the daemon; give its rsyncd.conf as FILE"},
     {"config", 0, true, true, kNot, "give that file to syncline import as well"},
     {"dparam", 0, true, false, kNot, "give the daemon's rsyncd.conf to syncline import"},
-    {"detach", 0, false, false, kNot, "systemd runs the server"},
+    {"detach", 0, false, false, kNot, "systemd runs Syncline"},
     {"version", 'V', false, false, kNot, kOutput},
     {"help", 0, false, false, kNot, kOutput},
 });

@@ -8,10 +8,11 @@ namespace {
 
 constexpr const char* kIgnoreRules =
     "rules of .synclineignore in the folder, which all servers share";
-constexpr const char* kUnit = "the unit synclined.service says what the server may do";
+constexpr const char* kUnit = "the unit synclined.service says what Syncline may do";
 constexpr const char* kJournal = "the log goes to the journal: journalctl -u synclined";
 constexpr const char* kMembers =
-    "only servers get an answer, and a newcomer needs a token (syncline cluster invite)";
+    "only the cluster's servers get an answer, and a newcomer needs a token (syncline cluster "
+    "invite)";
 constexpr const char* kModes = "modes travel as they are: set the umask of the application instead";
 constexpr const char* kScripts =
     "nothing is run before a change; [hook] in config.toml runs a program after it";
@@ -24,10 +25,10 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"path", true, kTaken,
      "the folder: of syncline init or join, [folders.NAME] path in config.toml"},
     {"hosts allow", true, kDiffers,
-     "only servers get an answer; a firewall can narrow UDP port 7440 as well"},
+     "only the cluster's servers get an answer; a firewall can narrow UDP port 7440 as well"},
     {"hosts deny", true, kNot, kMembers},
     {"address", true, kNot,
-     "the server listens on all addresses, unless init or join is given --listen"},
+     "Syncline listens on all addresses, unless init or join is given --listen"},
     {"port", true, kNot, "UDP port 7440 instead; close the old one when the job is gone"},
     {"exclude", true, kTaken, kIgnoreRules},
     {"exclude from", true, kTaken, kIgnoreRules},
@@ -45,9 +46,9 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"secrets file", true, kNot,
      "no passwords: servers prove themselves by keys. The file was not read; remove it with the "
      "old job"},
-    {"strict modes", true, kNot, "the server's home is 0700, always"},
+    {"strict modes", true, kNot, "Syncline's home is 0700, always"},
     {"max connections", true, kNot, "a link to each server and no more"},
-    {"lock file", true, kNot, "nothing to lock: there is one server"},
+    {"lock file", true, kNot, "nothing to lock: Syncline runs once"},
     {"timeout", true, kNot, "links notice by themselves when a peer is gone, and come back"},
     {"use chroot", true, kNot, kUnit},
     {"daemon chroot", true, kNot, kUnit},
@@ -55,7 +56,7 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"gid", true, kDiffers, kOwnersTravel},
     {"daemon uid", true, kNot, kUnit},
     {"daemon gid", true, kNot, kUnit},
-    {"fake super", true, kNot, "the server runs as root, and sets owners itself"},
+    {"fake super", true, kNot, "Syncline runs as root, and sets owners itself"},
     {"numeric ids", true, kDiffers,
      "owners travel by name; see: syncline config set owners number"},
     {"name converter", false, kNot, "names are looked up as the system does"},
@@ -67,9 +68,9 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"ignore errors", true, kNot,
      "an error reading a file never deletes it anywhere; it is a line in syncline status"},
     {"ignore nonreadable", true, kNot,
-     "the server reads everything; what it cannot is a line in syncline status"},
+     "Syncline reads everything; what it cannot is a line in syncline status"},
     {"temp dir", true, kNot,
-     "files on their way wait in the server's store, on the same file system"},
+     "files on their way wait in Syncline's store, on the same file system"},
     {"open noatime", true, kNot, "a file is read once, when it changes"},
     {"dont compress", true, kNot, "small files and deltas are compressed where it pays"},
     {"refuse options", true, kNot, "servers ask for nothing but files of the folder"},

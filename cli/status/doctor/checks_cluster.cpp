@@ -19,20 +19,20 @@ Finding state_finding(const StatusReply& s) {
   const std::string text = s.node + " is " + state_text(state_name(s.state), s.reason);
   switch (s.state) {
     case NodeState::ready:
-      return {ok, "node", text};
+      return {ok, "service", text};
     case NodeState::draining:
     case NodeState::drained:
-      return {note, "node", text, {"when the maintenance is over: syncline resume"}};
+      return {note, "service", text, {"when the maintenance is over: syncline resume"}};
     case NodeState::paused:
-      return {note, "node", text, {"syncline folder list", "syncline folder resume NAME"}};
+      return {note, "service", text, {"syncline folder list", "syncline folder resume NAME"}};
     case NodeState::starting:
     case NodeState::catching_up:
-      return {note, "node", text, {"syncline status --watch"}};
+      return {note, "service", text, {"syncline status --watch"}};
     case NodeState::cut_off:
     case NodeState::stopped:
       break;
   }
-  return {bad, "node", text, {kLookItUp}};
+  return {bad, "service", text, {kLookItUp}};
 }
 
 // Names only our own port: behind NAT the peer's address may have another one than it listens on.

@@ -49,7 +49,7 @@ Result<Findings> examine_directory(const RunDoctor& options) {
 
 // synclined reads the folders from the home, or says on standard error what is wrong with it.
 Findings examine_stopped(const std::string& home, const RunDoctor& options, const Error& why) {
-  Findings found{{Finding::Grade::bad, "node", why.message}};
+  Findings found{{Finding::Grade::bad, "service", why.message}};
   append(found, check_room(home));
   const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
   std::istringstream fields(needs ? needs->output : "");
@@ -74,7 +74,7 @@ bool is_former_member(const std::string& home) {
 Findings examine_running(const std::string& home, const RunDoctor& options, const StatusReply& s) {
   if (is_former_member(home)) {
     return {{Finding::Grade::bad,
-             "node",
+             "service",
              s.reason,
              {"to let it join again, see servers.md in the manual"}}};
   }
