@@ -30,7 +30,8 @@ void undo_forgotten_applies(const Index& index, FolderId id, Folder& folder) {
     return has_file ? entry->disk->state.print.inode : 0;
   });
   if (undone > 0)
-    spdlog::info("{} files are back as they were at the last sync before the power loss", undone);
+    spdlog::info("reset {} to the state at the last sync before the power loss",
+                 counted(undone, "file"));
 }
 
 void clean_store(const FolderContext& context, Folder& folder) {

@@ -105,7 +105,7 @@ TEST_F(Room, a_disk_that_takes_nothing_is_unhealthy) {
   farm_.run();
   wait(6);
   EXPECT_EQ(of(1).state, State::stopped);
-  EXPECT_THAT(of(1).reason, HasSubstr("takes no files"));
+  EXPECT_THAT(of(1).reason, HasSubstr("cannot write to this server's disk"));
   disk().heal();
   wait(6);
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;

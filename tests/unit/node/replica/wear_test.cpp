@@ -100,7 +100,8 @@ TEST_F(OldCluster, WarnsAtThreeQuartersOfItsActors) {
   wear(5);
   EXPECT_TRUE(farm_.machines[0].replica->problems().empty());
   wear(1);
-  EXPECT_TRUE(farm_.machines[0].replica->problems().at(0).text.starts_with("6 server starts"));
+  EXPECT_TRUE(farm_.machines[0].replica->problems().at(0).text.starts_with(
+      "this cluster has counted 6 server starts"));
 }
 
 }  // namespace
