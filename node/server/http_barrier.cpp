@@ -23,13 +23,20 @@ bool is_large_or_unknown(const std::string& length) {
   return error != std::errc{} || end != length.data() + length.size() || bytes >= kUploadBytes;
 }
 
+// The last chunk of an upload can be small, so the length alone does not tell.
+bool is_type_of_file(std::string_view type) {
+  for (const std::string_view family : {"multipart/", "image/", "audio/", "video/"}) {
+    if (type.starts_with(family)) return true;
+  }
+  return type.find("octet-stream") != std::string_view::npos;
+}
+
 Visit::Kind kind_of_visit(const http::Request& request) {
   const std::string method = request.header("syncline-method");
   if (method.empty() || method == "GET" || method == "HEAD" || method == "OPTIONS")
     return Visit::Kind::read;
   const std::string type = http::lower_case(request.header("syncline-type"));
-  if (type.starts_with("multipart/") || type.find("octet-stream") != std::string::npos ||
-      is_large_or_unknown(request.header("syncline-length")))
+  if (is_type_of_file(type) || is_large_or_unknown(request.header("syncline-length")))
     return Visit::Kind::upload;
   return Visit::Kind::write;
 }

@@ -85,6 +85,7 @@ READ, WRITE = Request("/index.php"), Request("/index.php", "POST", 65535 * b"x")
 UPLOADS = [Request("/index.php", "POST", 65536 * b"x"),
            Request("/page", "PUT", [b"of unknown ", b"length"]),
            Request("/index.php", "PATCH", b"x", {"Content-Type": "application/offset+octet-stream"}),
+           Request("/index.php", "PUT", b"the last chunk", {"Content-Type": "video/mp4"}),
            Request("/index.php", "POST", b"--a--\r\n", {"Content-Type": "Multipart/form-data; boundary=a"})]
 TOUR = [READ, WRITE, *UPLOADS, Request("/index.php", "HEAD"), Request("/index.php", "DELETE"),
         *map(Request, ["/index.php/a%2Fb/c%20d%3F?x=%26&y=a+b", "/page/a%2Fb?long=1", "/named/a?b",

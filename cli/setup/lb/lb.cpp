@@ -29,7 +29,7 @@ constexpr const char* kCheckHost = "syncline-check";
 // a length of 65536 or more or "chunked", or the type of a form with files or of raw bytes.
 constexpr const char* kUploadRegex =
     "^[^ ]+ (?:chunked|[0-9]{6}|[7-9][0-9]{4}|6[6-9][0-9]{3}|65[6-9][0-9]{2}|655[4-9][0-9]|"
-    "6553[6-9]|[0-9]* (?:multipart/|.*octet-stream))";
+    "6553[6-9]|[0-9]* (?:(?:multipart|image|audio|video)/|.*octet-stream))";
 
 std::string_view program_name(LbProgram program) {
   return kLbPrograms[static_cast<std::size_t>(program)];

@@ -50,7 +50,8 @@ TEST(HttpVisit, the_method_and_the_body_give_the_kind) {
     EXPECT_EQ(kind("POST", "application/json", length), Visit::Kind::write) << length;
   for (const char* length : {"65536", "chunked", "-1", "1x", "99999999999999999999999"})
     EXPECT_EQ(kind("DELETE", "", length), Visit::Kind::upload) << length;
-  for (const char* type : {"Multipart/Form-Data; boundary=a", "application/offset+octet-stream"})
+  for (const char* type :
+       {"Multipart/Form-Data; boundary=a", "application/offset+octet-stream", "video/mp4"})
     EXPECT_EQ(kind("PATCH", type, "1"), Visit::Kind::upload) << type;
 }
 
