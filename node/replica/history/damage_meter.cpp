@@ -5,8 +5,9 @@
 namespace syncline::core {
 
 constexpr std::uint64_t kSlotMs = 20'000;
-constexpr std::uint64_t kBestOptimiser = 20;   // makes a file so many times smaller
-constexpr std::size_t kMaxUnpaired = 250'000;  // of 64 bytes each
+constexpr std::uint64_t kBestOptimiser = 20;    // makes a file so many times smaller
+constexpr std::size_t kMaxUnpaired = 250'000;   // of 64 bytes each
+constexpr std::size_t kMaxPathsInSlot = 4'096;  // further paths count with every change
 
 DamageMeter::Slot& DamageMeter::slot_at(std::uint64_t ms) {
   slots_.erase(slots_.begin(), slots_.lower_bound(ms - std::min(ms, kWindowMs)));
@@ -29,13 +30,22 @@ bool DamageMeter::has_room() const {
   return unpaired < kMaxUnpaired;
 }
 
+bool DamageMeter::has_counted(std::size_t path_hash) const {
+  return std::ranges::any_of(
+      slots_, [&](const auto& entry) { return entry.second.paths.contains(path_hash); });
+}
+
 // An optimiser makes a file smaller, but leaves more than a stub. Its changes do not count, nor do
 // those of links and empty files. But a mass change reaches back over them, up to a pause.
-void DamageMeter::add(std::uint64_t at_ms, const Content& before, const Content& after,
+void DamageMeter::add(std::uint64_t at_ms, const Record& replaced, const Content& after,
                       std::uint64_t folder_bytes) {
+  const Content& before = replaced.content;
   Slot& slot = slot_at(at_ms);
   const bool is_optimised = after.size < before.size && after.size > before.size / kBestOptimiser;
   if (!needs_bytes(before) || is_optimised) return timeline_.add(at_ms, 0, 0);
+  const std::size_t path_hash = std::hash<std::string>{}(replaced.path);
+  if (has_counted(path_hash)) return timeline_.add(at_ms, 0, 0);
+  if (slot.paths.size() < kMaxPathsInSlot) slot.paths.insert(path_hash);
   timeline_.add(at_ms, 1, before.size);
   ++slot.files;
   slot.folder_bytes = std::max(slot.folder_bytes, folder_bytes);

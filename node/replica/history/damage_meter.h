@@ -19,8 +19,9 @@ class DamageMeter {
  public:
   static constexpr std::uint64_t kWindowMs = 600'000;
 
-  // Counts a deletion or rewrite. `folder_bytes` is the size of the folder before it.
-  void add(std::uint64_t at_ms, const Content& before, const Content& after,
+  // Counts a deletion or rewrite. `folder_bytes` is the size of the folder before it. A path counts
+  // once in a window, so that an upload in chunks is no mass change.
+  void add(std::uint64_t at_ms, const Record& replaced, const Content& after,
            std::uint64_t folder_bytes);
   // Counts a new name for bytes that the folder already has.
   void add_copy(std::uint64_t at_ms, const Content& content);
@@ -31,11 +32,13 @@ class DamageMeter {
   using Files = std::multiset<std::pair<Hash128, std::uint64_t>>;  // hashes and sizes
   struct Slot {
     std::uint64_t files = 0, bytes = 0, folder_bytes = 0;
-    Files losses, copies;  // not paired yet
+    Files losses, copies;         // not paired yet
+    std::set<std::size_t> paths;  // hashes of those that count in `files`
   };
   Slot& slot_at(std::uint64_t ms);
   Slot* take(Files Slot::*files, const Content& content);
   bool has_room() const;
+  bool has_counted(std::size_t path_hash) const;
 
   std::map<std::uint64_t, Slot> slots_;  // by their start
   Timeline timeline_;

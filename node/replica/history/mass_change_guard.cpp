@@ -34,7 +34,7 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   const NodeId writer = writer_to_watch(successor, past.until_ms);
   if (writer.is_zero() || same_data(content, successor.content)) return;
   DamageMeter& meter = meters_[writer];
-  meter.add(past.until_ms, content, successor.content, folder_bytes);
+  meter.add(past.until_ms, past.record, successor.content, folder_bytes);
   const auto change = meter.judge(store_.policy, store_.room.quota());
   if (!change) return;
   MassChange own = book_.own(writer);

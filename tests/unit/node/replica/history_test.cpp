@@ -148,6 +148,15 @@ TEST_F(HistoryTest, CatchingUpOnDaysIsNoMassChange) {
   EXPECT_TRUE(summary().alarms.empty());
 }
 
+TEST_F(HistoryTest, AnUploadInChunksIsNoMassChange) {
+  start({.mass_change_files = 3, .mass_change_percent = 1});
+  for (std::size_t chunks = 1; chunks <= 10; ++chunks) {
+    farm.upload(0, "video", std::string(chunks * 100, 'v'));
+    pass(10);
+  }
+  EXPECT_TRUE(summary().alarms.empty());
+}
+
 TEST_F(HistoryTest, DamagedBytesAreNeverRestored) {
   start();
   write("p", 'a');
