@@ -72,7 +72,8 @@ ExplainReply Explainer::reply_to(const Question& question) const {
   ExplainReply reply{folders_.name_of(question.folder), question.path, {}};
   for (const auto& [server, answer] : question.findings) {
     PathFinding finding = answer.value_or(PathFinding{PathReason::no_answer});
-    if (const Report* report = links_.report_of(server); !answer && report)
+    const Report* report = links_.report_of(server);
+    if (!answer && report && report->version != SYNCLINE_VERSION)
       finding.detail = "it runs Syncline " + report->version;
     if (is_settled(finding.reason) && finding.latest < latest) {
       finding.reason = finding.detail.empty() ? PathReason::not_received : PathReason::wrong_clock;
