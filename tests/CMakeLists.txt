@@ -19,6 +19,7 @@ endforeach()
 target_link_libraries(storage_tests PRIVATE memory_disk)
 target_link_libraries(node_tests PRIVATE memory_disk)
 target_link_libraries(node_tests PRIVATE PkgConfig::HTTPLIB) # as a client
+target_link_libraries(node_tests PRIVATE spdlog::spdlog) # else it has a logger of its own
 target_link_libraries(cli_tests PRIVATE syncline_node) # what import writes must be what the node reads
 
 # Each of these tests must fail while its rule is switched off.

@@ -41,7 +41,7 @@ class Cluster(DoctorTest):
 
     def test_links_and_clocks(self):
         first, second = self.farm.nodes
-        self.until_match(r"(?s)ok +node +web1 is ready\nok +UDP +web2 at \S+ answers.*ok +clock +agrees with web2\n",
+        self.until_match(r"(?s)ok +service +web1 is ready\nok +UDP +web2 at \S+ answers.*ok +clock +agrees with web2\n",
                          lambda: first.cli("doctor").stdout)
         second.stop()
         second.variables = {"LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),

@@ -138,7 +138,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.write(one, bad)
         later = mark()
         self.assert_refused(one.cli("rewind", "uploads", "--to", "1d ago"), 1, "earliest")
-        self.assert_refused(one.cli("rewind", "uploads", "--to", "noon"), 2, "10m ago")
+        self.assert_refused(one.cli("rewind", "uploads", "--to", "noon"), 2, "5 minutes ago")
         unconfirmed = one.cli("rewind", "uploads", "--to", then)
         self.assert_refused(unconfirmed, 1, "--yes")
         self.assertIn("2 files back, 1 changed back, 0 removed", unconfirmed.stdout)

@@ -141,7 +141,7 @@ struct Schedule {
   Conditions conditions;
   std::vector<Step> steps;  // ascending by at_ms
   // Of a saved scenario: the rules that apply in it, and the rules without which it fails.
-  std::vector<std::string> reaches, guards;
+  std::vector<std::string> reaches{}, guards{};
   // Treats the loss of unsynced writes after a power loss as a failure. Not part of the text form.
   bool strict = false;
 };

@@ -66,7 +66,7 @@ TEST(Config, a_bad_variable_is_named) {
   };
   EXPECT_EQ(error("SYNCLINE_BOOTSTRAP", "yes"), "SYNCLINE_BOOTSTRAP: must be true or false");
   EXPECT_EQ(error("SYNCLINE_FOLDER", "uploads"), "SYNCLINE_FOLDER: must be an absolute path");
-  EXPECT_THAT(error("SYNCLINE_GRACE_S", "25s"), StartsWith("SYNCLINE_GRACE_S: must be a number"));
+  EXPECT_THAT(error("SYNCLINE_GRACE_S", "25x"), StartsWith("SYNCLINE_GRACE_S: must be a number"));
   EXPECT_THAT(error("SYNCLINE_DISCOVER", "a:0"), StartsWith("SYNCLINE_DISCOVER: the port"));
   EXPECT_THAT(error("SYNCLINE_HOOK_COMMAND", "/bin/true"), HasSubstr("SYNCLINE_HOOK_USER"));
 }
