@@ -80,7 +80,7 @@ class Install(unittest.TestCase):
         (self.app1.drive_c / FOLDER / "excluded.tmp").write_text("stays here")
         self.follow_import()
         self.assert_syncs("first")
-        self.assertIn("node app1 serves C:/" + FOLDER, self.app1.log.read_text())
+        self.assertIn("server app1 syncs C:/" + FOLDER, self.app1.log.read_text())
 
         self.app2.power_off()
         self.app2.boot()
