@@ -281,6 +281,10 @@ TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }
 
+TEST(ExpectedFailure, ABarrierMissesARemovalIfAnOpenFileTakesTheName) {
+  expect_failure("barrier_open_file_takes_a_name", "barrier");
+}
+
 TEST(ExpectedFailure, ARewindOnAFullDiskMayNeedHelp) {
   expect_failure("hostile_dry_run_promises_room", "the way back is exact");
   expect_failure("hostile_server_holds_a_change", "the way back is exact");
