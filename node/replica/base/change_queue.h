@@ -1,4 +1,5 @@
 #pragma once
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -70,6 +71,8 @@ class ChangeQueue {
         ++at;
         continue;
       }
+      if (size_of(ticket) == ChangeSize::small)
+        latest_small_finished_ = std::max(latest_small_finished_, ticket);
       changes.erase(ticket);
       at = by_path_.erase(at);
     }
@@ -133,26 +136,54 @@ class ChangeQueue {
   Changes& edit(ChangeSize size) { return changes_[static_cast<std::size_t>(size)]; }
   auto first_of(std::string_view path) const { return by_path_.lower_bound(Key{path, 0}); }
 
+  static bool is_overdue(const Change& change, std::uint64_t now_ms) {
+    return now_ms >= change.since_ms + limits::barrier_short_ms;
+  }
+
+  // Returns the oldest change that is not overdue, by bisection of the tickets. There must be one.
+  static auto first_young(const Changes& changes, std::uint64_t now_ms) {
+    ChangeTicket low = changes.begin()->first;
+    ChangeTicket high = changes.rbegin()->first;
+    while (low < high) {
+      const ChangeTicket middle = low + (high - low) / 2;
+      if (is_overdue(changes.lower_bound(middle)->second, now_ms))
+        low = middle + 1;
+      else
+        high = middle;
+    }
+    return changes.lower_bound(low);
+  }
+
+  // Small changes that are long overdue while later ones finish have troubles of their own. They
+  // are no sign that a new change will be slow.
+  bool is_overloaded(ChangeSize size, typename Changes::const_iterator young,
+                     std::uint64_t now_ms) const {
+    auto oldest_of_many = young;
+    for (std::size_t count = 0; count < kOverdueUntilOverloaded; ++count) {
+      if (oldest_of_many == of(size).begin()) return false;
+      --oldest_of_many;
+    }
+    const auto& [ticket, change] = *oldest_of_many;
+    return size == ChangeSize::large || ticket > latest_small_finished_ ||
+           now_ms < change.since_ms + 2 * limits::barrier_short_ms;
+  }
+
   // One change that hangs must not slow every request down. So only young changes are awaited.
   Obstacle obstacle(ChangeSize size, ChangeTicket upto, std::uint64_t now_ms) const {
     if (overflowed_[static_cast<std::size_t>(size)]) return {Obstacle::Kind::overdue};
     const Changes& changes = of(size);
     const auto end = changes.upper_bound(upto);
     if (end == changes.begin()) return {};
-    auto young = changes.begin();
-    std::size_t overdue = 0;
-    while (young != end && overdue < kOverdueUntilOverloaded &&
-           now_ms >= young->second.since_ms + limits::barrier_short_ms) {
-      ++young;
-      ++overdue;
-    }
-    if (young == end || overdue == kOverdueUntilOverloaded)
-      return {Obstacle::Kind::overdue, changes.begin()->second.path};
+    const Obstacle overdue{Obstacle::Kind::overdue, changes.begin()->second.path};
+    if (is_overdue(std::prev(end)->second, now_ms)) return overdue;
+    const auto young = first_young(changes, now_ms);
+    if (is_overloaded(size, young, now_ms)) return overdue;
     return {Obstacle::Kind::awaited, young->second.path};
   }
 
   std::array<Changes, 2> changes_;  // by ChangeSize
   std::array<bool, 2> overflowed_{};
+  ChangeTicket latest_small_finished_ = 0;
   std::set<std::pair<std::string, ChangeTicket>, ByPathAndTicket> by_path_;
 };
 
