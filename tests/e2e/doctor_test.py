@@ -57,7 +57,7 @@ class Cluster(DoctorTest):
         self.until_found(first, "UDP", rf"bad web2 at .*no link.*ufw allow {first.port}/udp.*evict web2")
         self.farm.reunite(second)
         first.command("cluster", "evict", "web2")
-        self.until_match(r"\Abad +node .*evicted.*\n +-> .*join again.*\n\Z", lambda: second.cli("doctor").stdout)
+        self.until_match(r"\Abad +service .*evicted.*\n +-> .*join again.*\n\Z", lambda: second.cli("doctor").stdout)
 
 
 class Machine(DoctorTest):
