@@ -85,7 +85,9 @@ Result<std::unique_ptr<File>> write_marker_file(FileSystem& fs, const std::strin
   (void)fs.remove_file(path);
   auto file = fs.open_new(path, 0600);
   if (!file) return file;
-  const Status written = (*file)->write_at(0, marker_text(identity));
+  // It takes the place of a good marker. An empty one would stop the folder after a power loss.
+  const Status written =
+      (*file)->write_at(0, marker_text(identity)).and_then([&] { return (*file)->sync(); });
   return written ? std::move(file) : tl::unexpected(written.error());
 }
 
@@ -184,8 +186,7 @@ Status create_marker(FileSystem& fs, const Folder::Identity& identity) {
   (void)fs.remove_file(names::kSeal);  // of a marker that was lost
   const std::string unfinished = fmt::format("{}.new", names::kMarker);
   return write_marker_file(fs, unfinished, identity)
-      .and_then(&File::sync)
-      .and_then([&] { return fs.replace(unfinished, names::kMarker); })
+      .and_then([&](const auto&) { return fs.replace(unfinished, names::kMarker); })
       .and_then([&] { return fs.sync_all(); });
 }
 
