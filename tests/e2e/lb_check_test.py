@@ -64,10 +64,10 @@ class LbCheck(e2e_case.ClusterTest):
         for kind in ("nginx", "haproxy"):
             url = self.balancer(kind)
             self.wait_for(url)
-            done = self.check(url)
+            done = self.check(url, "--probes", "48")  # affinity sends each to a random server
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
             self.assertRegex(done.stdout, r"(?m)^ok +no method pinning: POST went to web1 \d+, web2 \d+, web3 \d+$")
-            self.assertRegex(done.stdout, r"(?m)^ok +12 of 12 uploads were there when read back at once")
+            self.assertRegex(done.stdout, r"(?m)^ok +48 of 48 uploads were there when read back at once")
             for where in ("through the balancer", "on web1", "on web2", "on web3"):
                 self.assertRegex(done.stdout, rf"(?m)^ok +barrier: requests {where} ask the node")
             self.assertNotIn("problem", done.stdout)

@@ -29,7 +29,7 @@ class RestoredFolder(e2e_case.ClusterTest):
         (first.folder / "prices").write_text("of yesterday")
         self.wait_equal()
         backup = second.folder.with_name("backup")
-        for tool in (["cp", "-a"], ["rsync", "-a", "--delete"]):
+        for tool in (["cp", "-a"], ["rsync", "-a", "--delete", "--checksum"]):
             subprocess.run([*tool, f"{second.folder}/.", f"{backup}/"], check=True)
             self.work_on(first, 60)
             self.wait_equal()
