@@ -88,9 +88,9 @@ class LbCheck(e2e_case.ClusterTest):
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
         bad = [finding["text"] for finding in json.loads(done.stdout)["findings"] if finding["grade"] == "problem"]
         self.assertTrue(any("method pinning: every POST" in text and "web1 (12 times)" in text for text in bad), bad)
-        put = self.check(url, "--method", "PUT", servers=[])
+        put = self.check(url, "--method", "PUT", "--probes", "48", servers=[])
         self.assertIn("no method pinning: PUT went to web1", put.stdout)
-        self.assertIn("12 probes could not be removed: syncline-check-", put.stdout, "said, not hidden")
+        self.assertIn("48 probes could not be removed: syncline-check-", put.stdout, "said, not hidden")
 
     def test_two_servers_in_turn_are_not_pinned(self):
         port = free_port()

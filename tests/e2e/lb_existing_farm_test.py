@@ -192,7 +192,7 @@ class ExistingFarm(e2e_case.ClusterTest):
             self.wait_for_users(port, set(self.places))
             self.assertEqual((200, "shop"), ask(port, OTHER, "/who"))
         last = self.farm.nodes[-1]
-        done = last.cli(*self.check_of(ports["haproxy"], "--timeout=30s"))
+        done = last.cli(*self.check_of(ports["haproxy"], "--timeout=30s", "--probes=48"))
         self.assertEqual((0, {"ok"}), (done.returncode, {line.split()[0] for line in done.stdout.splitlines()}), done.stdout)
         self.assertIn("web3 got no request while it was drained", done.stdout)
         self.assertRegex(done.stdout, r"POST went to web1 \d+, web2 \d+, web3 \d+")
