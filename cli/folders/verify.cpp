@@ -27,7 +27,15 @@ std::string render_verified(const VerifyReply& v) {
          name_line("not linked", v.absent);
 }
 
-int failed_to_agree(const VerifyReply& reply) {
+int judge_comparison(const VerifyReply& reply) {
+  if (reply.diverged.empty() && reply.absent.empty()) return kDone;
+  if (reply.diverged.empty()) {
+    fmt::print(stderr,
+               "syncline: this server's files are sound, but {} could not be compared; see: "
+               "syncline status\n",
+               printable(reply.absent.front()));
+    return kFailed;
+  }
   fmt::print(stderr,
              "syncline: {} has other files, although no change is on its way; see \"Servers "
              "differ for good\" in the manual's bad-days.md\n",
@@ -44,7 +52,7 @@ int run_verify(const Context& context, VerifyRequest request) {
     if (!reply->done) continue;
     tell(context, *reply, render_verified(*reply));
     const std::uint64_t left = reply->damaged_count + reply->unreadable_count - reply->repaired;
-    if (left == 0) return reply->diverged.empty() ? kDone : failed_to_agree(*reply);
+    if (left == 0) return judge_comparison(*reply);
     fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left,
                left == 1 ? " is" : "s are",
                request.repair ? "; `syncline status` says what keeps them from being repaired"

@@ -7,8 +7,8 @@ namespace syncline {
 static std::string render_approval(const OrderReply& reply) {
   std::string out = order_line(reply);
   for (const std::string& name : reply.archives)
-    out +=
-        printable("the archive " + name) + " still keeps these versions, until you approve there\n";
+    out += printable("the archive " + name) +
+           " still keeps these versions; if it lacks room, it raises an alarm of its own\n";
   return out;
 }
 

@@ -17,6 +17,15 @@ int check_ready(const Context& context) {
   return reply->ready ? kDone : kFailed;
 }
 
+// The command has done its work if the node must only catch up, but not if it needs another one.
+template <class Request>
+int put_into_service(const Context& context) {
+  const auto reply = ask(context.home, Request{});
+  if (!reply) return failed(reply.error());
+  tell(context, *reply, render_ready(*reply));
+  return reply->state == NodeState::stopped || reply->state == NodeState::paused ? kFailed : kDone;
+}
+
 }  // namespace
 
 void add_ready_command(Command above) {
@@ -25,18 +34,14 @@ void add_ready_command(Command above) {
   command.runs(check_ready);
 }
 
-// `resume` and `bootstrap` have done their work even if the node must still catch up.
 void add_resume_command(Command above) {
   Command command =
       above.add("resume", "put this server back into service after drain").with_json();
-  command.runs(
-      [](const Context& context) { return ask_and_tell(context, ResumeRequest{}, render_ready); });
+  command.runs(put_into_service<ResumeRequest>);
 }
 
 void add_bootstrap_command(Command above) {
-  const auto run = [](const Context& context) {
-    return ask_and_tell(context, BootstrapRequest{}, render_ready);
-  };
+  const auto run = put_into_service<BootstrapRequest>;
   const char* help =
       "start the cluster with this server's files, if no other server is fully synced";
   above.add("bootstrap", help).with_json().runs(run);
