@@ -18,7 +18,7 @@ after_installation() {
   [ -d /run/systemd/system ] || return 0
   # Reads all of sysctl.d, so that the administrator's own values win. Containers may refuse.
   /lib/systemd/systemd-sysctl --prefix=/net/core/rmem_max --prefix=/net/core/wmem_max \
-    --prefix=/fs/protected_hardlinks 2>/dev/null || true
+    --prefix=/fs/protected_hardlinks --prefix=/fs/inotify/max_queued_events 2>/dev/null || true
   reload_units
   # A node that an administrator has stopped stays stopped.
   if rm $home/stopped-by-removal 2>/dev/null || systemctl --quiet is-active synclined; then

@@ -48,7 +48,13 @@ int TrackingInotify::add(int directory_fd, bool is_root) {
 int TrackingInotify::read(std::span<char> into) {
   CHECK(into.size() >= limits::watch_read_bytes);
   const std::lock_guard lock(mutex_);
-  if (backlog_.empty()) return read_kernel(into);
+  // A `chown -R` fills the kernel's queue in 50 ms, and a lost event has all those files read.
+  if (backlog_.empty()) {
+    const int got = read_kernel(into);
+    if (got > 0 && static_cast<std::size_t>(got) + kLongestEventBytes > into.size()) catch_up();
+    return got;
+  }
+  catch_up();
   const std::size_t size = backlog_.front().copy(into.data(), into.size());
   backlog_.pop_front();
   eventfd_t count = 0;
