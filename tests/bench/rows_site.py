@@ -3,6 +3,7 @@
 Every clock stops when the last receiver has the last file. The pulls start at the best moment for
 rsync: all at once, as soon as the files are complete on the first server.
 """
+import json
 import os
 import shutil
 import subprocess
@@ -12,6 +13,7 @@ import judge
 from contestant import Failed
 from farm import model_site
 from farm.arrivals import percentile
+from farm.cluster import wait_until
 from farm.model_site import KB, MB
 from inputs import MIB
 from rows import Goal, Row, at_least, at_most, costs, flush, publish, ratio_at_most, remove, warm_memory
@@ -211,6 +213,7 @@ class Chown(SiteRow):
     goals = (Goal("upload p99 <= 200 ms", at_most("p99_ms", 200)),)
     writers = 1
     PHOTO_BYTES = 20 * KB  # the size does not matter, because no photo is read
+    UPLOADS_UNDER_WAY, CALM_S = 10, 0.5
 
     def title(self):
         return f"64 KiB uploads during chown -R of {self.sizes.small_files:,} photos on {self.writers} of 3 servers"
@@ -230,9 +233,23 @@ class Chown(SiteRow):
                     raise Failed("chown has failed; it needs root")
             for folder in contestant.folders:
                 judge.wait_owner([folder / file.path for file in files], "daemon", self.sizes.row_s)
+            self._wait_digested(contestant.cluster.nodes)
         remove(contestant, run, self.sizes.row_s)
         delays = {f"p{share}_ms": percentile(visitors.uploads, share) * 1000 for share in (50, 99)}
         return delays | {"samples": len(visitors.uploads)}
+
+    def _wait_digested(self, nodes):
+        """Where every server runs `chown`, the nodes' work begins when all owners are right."""
+        busy_at = time.monotonic()
+
+        def is_digested():
+            nonlocal busy_at
+            peers = [peer for node in nodes for peer in json.loads(node.http("/v1/status")[1])["peers"]]
+            if any(peer["behind"] + peer["pending"] > self.UPLOADS_UNDER_WAY for peer in peers):
+                busy_at = time.monotonic()
+            return time.monotonic() > busy_at + self.CALM_S
+
+        wait_until(is_digested, "the nodes have exchanged the changes", self.sizes.row_s, 0.1)
 
 
 class Join(SiteRow):
