@@ -270,6 +270,8 @@ void Daemon::process_events() {
 // Commits and carries out the effects. After a failure, datagrams no longer wake the loop.
 bool Daemon::commit() {
   const bool was_stalled = driver_.stalled();
+  for (const auto& folder : folders_.all())
+    if (folder->runner && !was_stalled) folder->runner->before_commit();
   auto effects = driver_.commit();
   if (driver_.stalled() != was_stalled)
     loop_.set_watching(links_.transport().fd(), !driver_.stalled());

@@ -27,6 +27,9 @@ void Folders::poll() {
 }
 
 void Folders::stop() {
+  // A slow backup may have copied the marker long after the files.
+  for (const auto& f : folders_) skip_to_next_second(driver_.index(), f->id());
+  (void)driver_.index().commit();
   for (const auto& f : folders_)
     if (f->runner) f->runner->remember_tree();
   (void)driver_.index().commit();

@@ -50,6 +50,8 @@ class ChangeDetector {
   void remember_tree();
   // To be called when the index records another state of the folder's disk: see DiskChanges.
   void on_disk_change() { marker_.stamper.on_change(); }
+  // To be called before the index commits such a state.
+  void before_commit() { marker_.stamper.before_commit(); }
 
   void carry_out(const LookAt& order);
   // Two kinds of LookAt. look_asked() always leads to an Observed event.

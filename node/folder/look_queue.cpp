@@ -161,14 +161,16 @@ void LookQueue::add_ordered(const std::string& path, bool only_attributes) {
   const auto [waiting, is_new] = ordered_paths_.emplace(path, only_attributes);
   waiting->second &= only_attributes;
   // A session or a directory must not wait behind thousands of photos.
-  if (is_new) (is_large(known_at(path)) ? ordered_large_ : ordered_).push_back(path);
+  const DiskState known = known_at(path);
+  const bool is_bulk = is_large(known) || (only_attributes && known.content.kind == Kind::file);
+  if (is_new) (is_bulk ? ordered_bulk_ : ordered_).push_back(path);
   start_ordered();
 }
 
 void LookQueue::start_ordered() {
   while (!ordered_paths_.empty() && (ordered_looks_running_ < kOrderedLooksRunningMax ||
                                      ordered_paths_.size() > kOrderedLooksWaitingMax)) {
-    std::deque<std::string>& waiting = ordered_.empty() ? ordered_large_ : ordered_;
+    std::deque<std::string>& waiting = ordered_.empty() ? ordered_bulk_ : ordered_;
     Look look;
     look.path = std::move(waiting.front());
     waiting.pop_front();

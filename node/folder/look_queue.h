@@ -116,8 +116,9 @@ class LookQueue {
   std::deque<std::string> just_found_;  // reported as present, and perhaps not in the index yet
   std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
-  // The replica's looks that wait, oldest first, and their paths. Those at large files come last.
-  std::deque<std::string> ordered_, ordered_large_;
+  // The replica's looks that wait, oldest first, and their paths. Those at large files and at the
+  // attributes of files come last.
+  std::deque<std::string> ordered_, ordered_bulk_;
   std::map<std::string, bool> ordered_paths_;  // true: only attributes
   Clock::time_point attributes_due_{};         // when some begin, however far a peer is behind
   std::size_t scan_looks_running_ = 0, slow_looks_running_ = 0, ordered_looks_running_ = 0;

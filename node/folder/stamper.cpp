@@ -6,7 +6,7 @@ namespace syncline {
 
 namespace {
 constexpr std::chrono::milliseconds kStampPause{50};  // a burst shares its stamps
-constexpr std::int64_t kRsyncTimeNs = 1'000'000'000;  // rsync compares whole seconds
+constexpr std::chrono::seconds kQuietBeforeLastStamp{1}, kPromptStampPause{1};
 
 // Fails with Error::exists for a marker that a stamp would turn from a backup's into the folder's.
 Result<Marker> stamp_marker(FileSystem& fs, const Folder::Identity& identity, const Stamps& known) {
@@ -23,10 +23,36 @@ Result<Marker> stamp_marker(FileSystem& fs, const Folder::Identity& identity, co
 Stamper::Stamper(const FolderContext& context, std::function<void()> altered)
     : context_(context),
       altered_(std::move(altered)),
-      timer_(context.scheduler.add_timer([this] { stamp(); })) {}
+      timer_(context.scheduler.add_timer([this] { stamp(); })),
+      quiet_timer_(context.scheduler.add_timer([this] { on_quiet(); })) {}
 
 void Stamper::on_change() {
   is_catching_up_ = false;
+  order_stamp();
+}
+
+void Stamper::before_commit() {
+  if (state_ != State::due || is_catching_up_) return;
+  const Clock::time_point now = context_.scheduler.now();
+  if (!RULE(first_change_is_stamped_at_once, now >= std::max(not_before_, prompt_not_before_)))
+    return;
+  prompt_not_before_ = now + kPromptStampPause;
+  const FolderOptions& options = context_.options;
+  const auto folder = options.slot->get();
+  const auto known = known_stamps(context_.index, options.id);
+  if (!folder || !known) return;
+  // The worker's stamp follows all the same, and deals with a failure.
+  if (const auto marker = stamp_marker(*folder->fs, options.identity, *known))
+    record_stamp(context_.index, options.id, *marker, known->next_ns, folder->fs->now_ns());
+}
+
+// A backup may have been made between two changes of one second.
+void Stamper::on_quiet() {
+  if (state_ != State::idle) return;
+  skip_to_next_second(context_.index, context_.options.id);
+  context_.tell(Tick{});  // commits the index, before the marker can show that stamp
+  not_before_ = context_.scheduler.now() + kStampPause;
+  is_catching_up_ = true;
   order_stamp();
 }
 
@@ -66,6 +92,8 @@ void Stamper::on_stamped(const Stamps& before, const Result<Marker>& marker, std
     altered_();
   }
   if (again) return on_change();
+  if (!is_catching_up_)
+    context_.scheduler.set_timer(quiet_timer_, context_.scheduler.now() + kQuietBeforeLastStamp);
   // A stamp is chosen at the change before it. rsync would not restore the marker of a backup from
   // between the two, if that has the same second.
   const bool lags = marker && before.next_ns / kRsyncTimeNs < now_ns / kRsyncTimeNs;

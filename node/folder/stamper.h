@@ -3,8 +3,8 @@
 
 namespace syncline {
 
-// Stamps the marker of an open folder after each change of the tree (tree_origin.h). A worker does
-// that, so no upload waits for it. Loop thread.
+// Stamps the marker of an open folder after each change of the tree (tree_origin.h). Workers make
+// most stamps, so that a busy disk does not hold the loop. Loop thread.
 class Stamper {
  public:
   // Calls `altered` if the marker is not as the last stamp has left it.
@@ -12,19 +12,23 @@ class Stamper {
 
   // Orders a stamp. Does not call the index.
   void on_change();
+  // Stamps on this thread, at most once a second. So the first change after a snapshot is never
+  // committed without a stamp, however soon the machine dies.
+  void before_commit();
   bool is_idle() const { return state_ == State::idle; }
 
  private:
   enum class State : std::uint8_t { idle, due, running, running_and_due };
   void order_stamp();
+  void on_quiet();
   void stamp();
   void on_stamped(const Stamps& before, const Result<Marker>& marker, std::int64_t now_ns);
 
   const FolderContext& context_;
   const std::function<void()> altered_;
-  const WorkScheduler::Timer timer_;
+  const WorkScheduler::Timer timer_, quiet_timer_;
   State state_ = State::idle;
-  Clock::time_point not_before_{};
+  Clock::time_point not_before_{}, prompt_not_before_{};
   bool is_catching_up_ = false;  // the last stamp was ordered by no change
 };
 

@@ -130,6 +130,13 @@ bool record_stamp(Index& index, FolderId id, const Marker& marker, std::int64_t 
   return !is_cut;
 }
 
+void skip_to_next_second(Index& index, FolderId id) {
+  const auto known = known_stamps(index, id);
+  if (!known || known->last_ns >= kLatestStampNs) return;
+  save_time(index, next_name(id),
+            std::max(known->next_ns, step_after(known->last_ns, kRsyncTimeNs)));
+}
+
 Result<TreeOrigin> tree_origin(const Index& index, FileSystem& fs, const FolderOptions& options) {
   const auto known = known_tree(index, options.id);
   const auto found = read_marker(fs, options.identity);

@@ -10,6 +10,8 @@
 // and only a power loss leaves it with more than the next.
 namespace syncline {
 
+inline constexpr std::int64_t kRsyncTimeNs = 1'000'000'000;  // rsync compares whole seconds
+
 enum class TreeOrigin : std::uint8_t {
   known,     // the index describes this tree, or no tree yet
   ahead,     // it is this tree, but the index has forgotten its latest changes
@@ -46,6 +48,9 @@ std::optional<Stamps> known_stamps(const Index& index, FolderId id);
 // cut that stamp short. The next one is coarser then.
 bool record_stamp(Index& index, FolderId id, const Marker& marker, std::int64_t stamp_ns,
                   std::int64_t now_ns);
+// Moves the next stamp into a later second than the last one. rsync compares whole seconds, and
+// would not restore the marker of a backup that has the same second.
+void skip_to_next_second(Index& index, FolderId id);
 
 // Returns the mtime that makes a new marker stand for a restored backup.
 std::int64_t oldest_marker_ns(const Index& index, FolderId id);

@@ -10,6 +10,8 @@ namespace syncline {
 
 constexpr std::string_view kReserve = ".syncline/history/reserve";
 constexpr std::size_t kReserveBytes = 320 * 4096;  // a block for each directory, and some more
+constexpr std::uint32_t kSealedMode = 0600;
+constexpr std::int64_t kSealAheadNs = 366 * 86'400'000'000'000;
 
 void HistoryFiles::make_reserve() {
   const auto is_there = [this] {
@@ -58,8 +60,11 @@ bool HistoryFiles::forget(const Hash128& hash, const std::string& at) {
 // The mtime lies ahead, so that a job that removes old files finds none here.
 void HistoryFiles::seal(File& file) {
   if (fs_.can_set_owner()) (void)file.set_owner(0, 0);
-  constexpr std::int64_t kYearNs = 366 * 86'400'000'000'000;
-  (void)file.set_attributes(0600, fs_.now_ns() + kYearNs);
+  (void)file.set_attributes(kSealedMode, fs_.now_ns() + kSealAheadNs);
+}
+
+bool HistoryFiles::is_sealed(const FileStat& stat) {
+  return stat.mode == kSealedMode && stat.print.mtime_ns > stat.print.ctime_ns + kSealAheadNs / 2;
 }
 
 Status HistoryFiles::take(const Hash128& hash, const std::string& at, File& file,

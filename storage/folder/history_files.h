@@ -43,6 +43,8 @@ class HistoryFiles {
   void drop(const Hash128& hash);
   // Lists the contents that share the least first byte which is at least `first_byte`.
   std::vector<Hash128> list_from(unsigned first_byte) const;
+  // True for a file that take() has begun to make a past version of.
+  static bool is_sealed(const FileStat& stat);
 
  private:
   void seal(File& file);

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <map>
 
+#include "protocol/rule.h"
+#include "storage/folder/history_files.h"
 #include "storage/folder/impl.h"
 #include "storage/folder/names.h"
 
@@ -72,6 +74,8 @@ bool undo_path(Folder::Impl& folder, const std::string& path, std::uint64_t know
     return file.stat.print.inode == known && (!file.was_never_visible() || file.was_moving());
   });
   if (old == files.end()) return false;
+  // A restored index also forgets synced applies. The seal's owner and mode must not spread.
+  if (RULE(sealed_file_stays_in_the_store, HistoryFiles::is_sealed(old->stat))) return false;
   const std::string at = old->at;  // vacate() adds to the list
   return vacate(folder, path, files) && folder.fs.rename_new(at, path);
 }

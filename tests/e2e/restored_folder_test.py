@@ -71,11 +71,44 @@ class RestoredFolder(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: marker.stat().st_mtime >= uploaded, "the marker has that time",
                             self.deadline(10))
         self.wait_equal()
-        expected = e2e_case.tree.contents(first.folder)
         second.stop()
+        self.restore_by_rsync(backup)
+
+    def restore_by_rsync(self, backup):
+        first, second = self.farm.nodes
+        expected = e2e_case.tree.contents(first.folder)
         subprocess.run(["rsync", "-a", "--delete", f"{backup}/", second.folder], check=True)
         second.start()
         self.assert_as_of_now(expected)
+
+    def back_up_around_an_upload(self, name):
+        """The backup reaches the marker last. It has a marker that is newer than its files."""
+        first, second = self.farm.nodes
+        for i in range(5):
+            (first.folder / f"old{i}").write_text(name)
+        self.wait_equal()
+        backup = second.folder.with_name(name)
+        shutil.copytree(second.folder, backup, ignore=shutil.ignore_patterns(".syncline"))
+        (first.folder / name).write_text("x")
+        self.wait_equal()
+        subprocess.run(["cp", "-a", second.folder / ".syncline", backup], check=True)
+        return backup
+
+    def test_by_rsync_from_a_slow_backup(self):
+        backup = self.back_up_around_an_upload("backup")
+        self.farm.nodes[1].stop()
+        self.restore_by_rsync(backup)
+
+    def test_the_marker_leaves_the_second_of_the_last_change(self):
+        """Or rsync would skip the marker of a backup from earlier in that second, after a kill."""
+        first, second = self.farm.nodes
+        marker = second.folder / ".syncline" / "folder"
+        e2e_case.wait_until(lambda: marker.stat().st_mtime < time.time() and time.time() % 1 < 0.3,
+                            "a second begins", self.deadline(30))
+        uploaded = int(time.time())
+        (first.folder / "new").write_text("x")
+        e2e_case.wait_until(lambda: marker.stat().st_mtime >= uploaded + 1, "the marker moves on",
+                            self.deadline(10))
 
     def test_from_snapshots_after_a_kill(self):
         """The marker keeps its inode, as on a disk that goes back to a snapshot."""

@@ -327,7 +327,7 @@ void check_removed_directories(World& world, const NodeView& node, const Exempti
     const auto is_attribute = [&](const Write& w) { return is_within(w) && w.only_attributes; };
     const auto may_revive = [&](const Write& w) {
       return is_within(w) && w.after && !w.only_attributes &&
-             (w.node != removal.node || w.id > removal.id || w.exposed);
+             (w.node != removal.node || w.id > removal.id || w.exposed || w.lost);
     };
     if (std::ranges::any_of(all, is_attribute) && std::ranges::none_of(all, may_revive))
       world.judge(

@@ -121,6 +121,7 @@ void Node::feed(const Event& event) {
   const bool more = world_.stats.steps % 4 == 0;  // imitates a batch of events
   std::vector<Effect> effects = p.replica->step(event, now(), more);
   if (more) std::ranges::move(p.replica->step(Tick{}, now()), std::back_inserter(effects));
+  if (p.detector) p.detector->before_commit();
   const auto batch = p.index->commit();
   if (!batch) return world_.violation("index", batch.error().message);
   p.replica->committed(*batch);

@@ -307,12 +307,16 @@ TEST(ExpectedFailure, WindowsKeepsATornFileThatASymlinkHasReplaced) {
   expect_failure("windows_torn_file_under_a_symlink", "no torn file wins");
 }
 
-TEST(ExpectedFailure, ARevertedMachineMayLeaveALoserUnlisted) {
-  expect_failure("rollback_rewrites_a_forgotten_file", "no lost write");
+TEST(ExpectedFailure, ARevertedMachineClaimsTooMuchUntilItsForkIsMended) {
+  expect_failure("rollback_claims_an_overwritten_dot", "vector truthfulness");
 }
 
-TEST(ExpectedFailure, ADirectoryMayReturnWhileARestoredNodeCatchesUp) {
-  expect_failure("rollback_revives_a_directory", "an old copy is no news");
+TEST(ExpectedFailure, TheOlderOfTwoUndatedFilesMayWin) {
+  expect_failure("rollback_finds_two_undated_files", "an old copy is no news");
+}
+
+TEST(ExpectedFailure, ARemovalLosesToAVersionThatARestoredIndexHasForgotten) {
+  expect_failure("rollback_removal_of_a_forgotten_version", "no resurrection");
 }
 
 TEST(ExpectedFailure, ATornFileMayWinIfBothWritersLosePower) {

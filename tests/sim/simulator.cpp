@@ -469,6 +469,11 @@ std::vector<NodeView> Simulator::views() {
 
 void Simulator::judge() {
   heal_and_converge();
+  // A vector that was wrong for a moment must not hide what has become of the files.
+  std::vector<Violation> wrong_claims;
+  if (std::ranges::all_of(world_.violations,
+                          [](const Violation& v) { return v.checker == "vector truthfulness"; }))
+    wrong_claims = std::exchange(world_.violations, {});
   VersionVector held;
   for (Node* node : members())
     if (node->linkable()) held.merge(node->index().vector());
@@ -505,6 +510,7 @@ void Simulator::judge() {
   quiescent_ = false;
   if (world_.violations.empty() && world_.conditions.rewinds != 0)
     check_rewind(world_, members(), [this] { return converge(world_.queue.now_us()); });
+  std::ranges::move(wrong_claims, std::back_inserter(world_.violations));
 }
 
 Outcome Simulator::run() {

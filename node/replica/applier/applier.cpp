@@ -1,5 +1,6 @@
 #include "node/replica/applier/applier.h"
 
+#include "node/replica/api/rollback_keys.h"
 #include "node/replica/applier/lost_content.h"
 #include "node/replica/observer/displaced_writes.h"
 #include "protocol/check.h"
@@ -368,22 +369,9 @@ void Applier::finish(Task& task, const ApplyResult& result) {
     case Outcome::vacated:
       record_vacated(folder_, contents_, task, result);
       [[fallthrough]];
-    case Outcome::changed: {
-      const std::string known(folder_.problems.text(path));
-      // The look begins the next attempt. An earlier one would fail again, and spoil that look.
-      if (is_light(task) && retries.failures(path) == 0) {
-        folder_.look_at_attributes(path);
-        retries.add(path, kMaxRetryMs);
-        break;
-      }
-      folder_.look_at(path);
-      on_obstacle(
-          path,
-          known.empty()
-              ? "cannot be written here: something at this path is not synced, or keeps changing"
-              : known);
+    case Outcome::changed:
+      on_changed(task);
       break;
-    }
     case Outcome::busy:
       on_obstacle(path, "the local file cannot be replaced yet: " + result.problem);
       break;
@@ -413,9 +401,33 @@ void Applier::finish(Task& task, const ApplyResult& result) {
         folder_.problems.mark_locked_out(path);
   }
   const bool misfit = result.outcome == Outcome::not_empty || result.outcome == Outcome::blocked;
-  if ((misfit && retries.failures(path) >= kFailuresUntilScan) || !result.made_parents.empty())
+  const bool stays_misfit = misfit && retries.failures(path) >= kFailuresUntilScan &&
+                            !(lacks_logs() && folder_.ledger.awaits_removals_below(task.target));
+  if (stays_misfit || !result.made_parents.empty())
     folder_.ledger.revive_directories(folder_.id, path);
   end(task);
+}
+
+bool Applier::lacks_logs() const {
+  return peers_.is_catching_up() || !folder_.env.load(kForkedActorKey).empty();
+}
+
+// The disk is not as the index remembers it.
+void Applier::on_changed(const Task& task) {
+  const std::string& path = task.target.path;
+  const bool only_attributes = same_data(task.expected.content, task.target.content) &&
+                               task.target.revision && task.target.cause == Cause::edit;
+  const unsigned failures = retries.failures(path);
+  // The look begins the next attempt. An earlier one would fail again, and spoil that look.
+  if (only_attributes ? failures < kFailuresUntilStuck : is_light(task) && failures == 0) {
+    folder_.look_at_attributes(path);
+    return retries.add(path, kMaxRetryMs);
+  }
+  folder_.look_at(path);
+  std::string problem(folder_.problems.text(path));
+  if (problem.empty())
+    problem = "cannot be written here: something at this path is not synced, or keeps changing";
+  on_obstacle(path, std::move(problem));
 }
 
 void Applier::record_parents(const Task& task, const ApplyResult& result) {

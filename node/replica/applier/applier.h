@@ -60,6 +60,8 @@ class Applier {
   void record_parents(const Task& task, const ApplyResult& result);
   void record_success(const Task& task, const ApplyResult& result);
   void on_unsupported(const Record& version, const std::string& why, bool name_taken);
+  bool lacks_logs() const;
+  void on_changed(const Task& task);
   void on_not_empty(const std::string& path);
   void on_obstacle(const std::string& path, std::string what);
   void on_disk_error(const std::string& path, std::string what);

@@ -95,6 +95,11 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     applier_.retries.add(path);
     return PathReason::checking;
   }
+  if (RULE(equal_revision_needs_no_apply,
+           is_revised_to(entry, disk_state(entry).content) && !folder_.problems.is_stuck(path))) {
+    folder_.paths.adopt_live(path, entry.disk->state);
+    return PathReason::applying;
+  }
   if (exists(entry) && awaits_directory(path)) return PathReason::directory;
   if (!exists(entry) && defers_deletion(entry)) return PathReason::deleted_last;
   if (yields_to_uploads(entry)) {

@@ -56,7 +56,8 @@ class Scheduler {
   Payload unpark(const std::string& path);
   void begin_inspected(const std::string& path);
   bool begin(const PathEntry& entry, Payload payload);
-  // Returns PathReason::applying if the path has a task now, or else what it waits for.
+  // Returns PathReason::applying if the path has a task now or needs none, or else what it waits
+  // for.
   PathReason try_to_begin(const PathEntry& entry, Payload payload);
   bool defers_deletion(const PathEntry& entry);
   bool awaits_directory(const std::string& path);

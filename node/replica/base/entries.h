@@ -89,4 +89,11 @@ bool any_below(const Index& index, FolderId folder, std::string_view directory, 
   }
 }
 
+// True if all that is pending is a change of attributes, which leads to `content`. A deployment
+// runs the same `chown -R` on every server, so the disk often gets there by itself.
+inline bool is_revised_to(const PathEntry& e, const Content& content) {
+  return e.pending() && shows_version(e) && e.live->revision && e.live->cause == Cause::edit &&
+         origin_of(*e.live) == origin_of(*e.disk) && e.live->content == content;
+}
+
 }  // namespace syncline::core

@@ -18,6 +18,7 @@ Ledger::Ledger(Env& env, Index& index)
       guard(index, env.options),
       log(env, index, clock, guard),
       conflicts(env, index, log, members),
+      doubted_dots(env),
       gc_watermark(env),
       value_paths(index),
       env_(env),
@@ -158,6 +159,7 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       record.content.kind == Kind::deleted
           ? exists(entry) && !record.context.covers(entry.live->dot)
           : has_tombstone(entry);
+  const bool meets_directory = live_kind(entry) == Kind::directory;
   const bool revises_deleted_path = !entry.live && revises_old_version(record, gc_watermark);
   const auto loser = loser_with_attributes(entry, record);
   const Content replaced =
@@ -169,7 +171,8 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
       entry.held = policy_of(record.folder).hold_for(record.path, entry);
     store(record, entry);
     if (revises_deleted_path) return repeat_deletion(record);
-    if (!undoes_revival) revive_directories(record.folder, record.path);
+    if (!undoes_revival && !(meets_directory && awaits_removals_below(record)))
+      revive_directories(record.folder, record.path);
   }
   if (loser) keep_attributes(*loser);
   if (RULE(returning_node_undoes_loss, wins && record.cause == Cause::loss))
@@ -192,17 +195,21 @@ void Ledger::accept(const Record& record, std::optional<Entries::Attachment> att
 }
 
 // A context may name a dot of a forked log, and mean the other entry that has this dot.
-static bool may_be_unseen(const Env& env, const Record& loser, const Record& winner) {
-  return winner.base != loser.content.hash && !loser.revision &&
-         worth_a_conflict(winner.content, loser.content) &&
-         env.load(kForkedActorKey) == loser.dot.actor.view();
+// If the loser was overwritten knowingly after all, the node that did it resolves the conflict.
+bool Ledger::may_be_unseen(const Record& loser, const Record& winner) const {
+  if (winner.base == loser.content.hash || !worth_a_conflict(winner.content, loser.content))
+    return false;
+  if (!loser.revision && env_.load(kForkedActorKey) == loser.dot.actor.view()) return true;
+  return RULE(doubted_loser_is_listed, doubted_dots.contains(origin_of(loser).dot) &&
+                                           winner.dot.actor != env_.options.actor &&
+                                           !same_data(winner.content, loser.content));
 }
 
 // Returns whether `record` has become the entry's live version.
 bool Ledger::merge_into(PathEntry& entry, const Record& record) {
   Merged merged = entry.live ? merge(*entry.live, record) : Merged{.incoming_wins = true};
   merged.loser_unseen |= RULE(forked_loser_is_listed, entry.live && merged.incoming_wins &&
-                                                          may_be_unseen(env_, *entry.live, record));
+                                                          may_be_unseen(*entry.live, record));
   if (merged.loser_unseen && merged.incoming_wins) conflicts.open(*entry.live, record);
   if (merged.loser_unseen && !merged.incoming_wins) conflicts.open(record, *entry.live);
   conflicts.resolve_overwritten_by(record);

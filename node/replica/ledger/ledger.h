@@ -2,6 +2,7 @@
 #include <map>
 
 #include "node/replica/ledger/conflicts.h"
+#include "node/replica/ledger/doubted_dots.h"
 #include "node/replica/ledger/draft.h"
 #include "node/replica/ledger/gc_watermark.h"
 #include "node/replica/ledger/transitions.h"
@@ -24,6 +25,7 @@ class Ledger {
   LogGuard guard;
   OwnLog log;
   Conflicts conflicts;
+  DoubtedDots doubted_dots;
   GcWatermark gc_watermark;
   ValuePaths value_paths;
 
@@ -56,6 +58,9 @@ class Ledger {
   void advance(const VersionVector& positions) { index_.advance(positions); }
   // Writes directory versions where live paths at or below `path` lack their directory.
   void revive_directories(FolderId folder, const std::string& path);
+  // True for a file or link of this node that a restore has made it forget, while older paths below
+  // it are live. Their removal is probably in a log that has yet to arrive.
+  bool awaits_removals_below(const Record& version) const;
 
   // Erases the path of a live record, if that is a tombstone with nothing left to do here.
   void collect(const Record& live);
@@ -75,6 +80,7 @@ class Ledger {
   Policy policy_of(FolderId folder) const;
   void accept(const Record& record, std::optional<Entries::Attachment> attachment,
               const NodeId& sender);
+  bool may_be_unseen(const Record& loser, const Record& winner) const;
   bool merge_into(PathEntry& entry, const Record& record);
   void store(const Record& record, const PathEntry& entry);
   bool is_old(Hlc time) const;

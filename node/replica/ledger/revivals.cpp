@@ -26,6 +26,14 @@ void Ledger::revive_directories(FolderId folder, const std::string& path) {
   }
 }
 
+// Only a file's writer can undo a needless revival, and this writer lacks the bytes.
+bool Ledger::awaits_removals_below(const Record& version) const {
+  const Kind kind = version.content.kind;
+  return RULE(forgotten_file_awaits_removals,
+              (kind == Kind::file || kind == Kind::symlink) && members.is_own(version.dot) &&
+                  index_.has_live_child(version.folder, version.path));
+}
+
 // The content depends on the replaced record alone, so nodes that revive at the same time agree.
 void Ledger::revive(FolderId folder, std::string_view path) {
   const PathEntry entry = get(folder, path);

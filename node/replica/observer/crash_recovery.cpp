@@ -44,6 +44,9 @@ bool CrashRecovery::explain(Finding& finding) {
                                                {target.content, finding.seen.disk.print}, target);
     return false;
   }
+  // The apply ran in the tree that a restore has replaced. Nobody has written this file over it.
+  if (RULE(restored_file_follows_no_apply, !finding.entry.disk && folder_.was_never_scanned()))
+    return false;
   for (const Record& target : targets)
     finding.interrupted = std::max(finding.interrupted.value_or(Hlc{}), target.hlc);
   return false;

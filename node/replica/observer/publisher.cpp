@@ -55,6 +55,9 @@ static void follow_disk(Draft& draft, const Finding& finding, bool brought_along
 void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
   if (RULE(receiver_holds_change, folder_.policy.receive_only())) return hold_unpublished(finding);
   const PathEntry& entry = finding.entry;
+  if (RULE(equal_change_makes_no_revision,
+           is_revised_to(entry, finding.content()) && changes_only_attributes(finding)))
+    return folder_.paths.adopt_live(finding.path(), finding.seen.disk);
   // A file with the bytes that were synced is not torn.
   const bool may_be_torn = finding.may_be_torn && !changes_only_attributes(finding) &&
                            (entry.disk || !finding.in_old_copy);

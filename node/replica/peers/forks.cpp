@@ -16,6 +16,17 @@ static ActorId load_actor(const Env& env, std::string_view key) {
   return saved.size() == ActorId::size ? ActorId::from(saved) : ActorId{};
 }
 
+// Returns the saved runs and then this one.
+static std::vector<ActorId> load_runs(const Env& env) {
+  const Bytes saved = env.load(kLastActorKey);
+  std::vector<ActorId> runs;
+  for (Reader in(saved); in.left() >= ActorId::size;) runs.push_back(in.id<ActorId>());
+  std::erase(runs, env.options.actor);
+  runs.push_back(env.options.actor);
+  while (runs.size() > kMaxComparedRuns) runs.erase(runs.begin());
+  return runs;
+}
+
 // Compares two entries of one dot.
 static bool is_same_item(const LogItem& a, const LogItem& b) {
   if (a.index() != b.index()) return false;
@@ -23,24 +34,42 @@ static bool is_same_item(const LogItem& a, const LogItem& b) {
   if (conflict && conflict->resolved != std::get<Conflict>(b).resolved) return false;
   const Record& x = conflict ? conflict->loser : std::get<Record>(a);
   const Record& y = conflict ? std::get<Conflict>(b).loser : std::get<Record>(b);
-  return x.folder == y.folder && x.path == y.path && x.hlc == y.hlc && x.content == y.content;
+  return x.dot == y.dot && x.folder == y.folder && x.path == y.path && x.hlc == y.hlc &&
+         x.content == y.content;
 }
 
 Forks::Forks(Env& env, Ledger& ledger, const Peers& peers)
     : env_(env),
       ledger_(ledger),
       peers_(peers),
-      earlier_(load_actor(env, kLastActorKey)),
+      runs_(load_runs(env)),
       forked_(load_actor(env, kForkedActorKey)) {}
 
 void Forks::remember_actor() {
-  if (!std::exchange(is_remembered_, true)) env_.save(kLastActorKey, env_.options.actor.view());
+  if (remembered_ != Remembered::earlier_runs) return;
+  remembered_ = Remembered::all_runs;
+  Bytes saved;
+  for (const ActorId& actor : runs_) {
+    if (actor == env_.options.actor ||
+        RULE(uncompared_run_is_remembered, env_.options.gossip.finds_forks))
+      saved += actor.view();
+  }
+  env_.save(kLastActorKey, saved);
+}
+
+void Forks::forget_compared_runs() {
+  if (remembered_ != Remembered::all_runs || !peers_.all_members_linked()) return;
+  remembered_ = Remembered::this_run;
+  if (runs_.size() > 1) env_.save(kLastActorKey, env_.options.actor.view());
 }
 
 void Forks::on_greeted(const Peer& peer) {
   if (!env_.options.gossip.finds_forks) return;
-  read(peer, env_.options.actor);
-  if (RULE(last_run_is_compared, earlier_ != forked_)) read(peer, earlier_);
+  for (const ActorId& actor : runs_) {
+    ledger_.doubted_dots.on_claimed({actor, peer.vector.get(actor)});
+    if (actor == env_.options.actor || RULE(last_run_is_compared, actor != forked_))
+      read(peer, actor);
+  }
   if (!forked_.is_zero() && !mended_.contains(peer.node)) readings_[{peer.node, forked_}] = {};
 }
 
@@ -63,8 +92,23 @@ void Forks::ask(const Key& key, Reading& reading) {
   env_.send(key.first, Lane::control, Need{{{key.second, reading.after}}});
 }
 
+void Forks::note_acknowledgements() {
+  VersionVector positions;
+  for (const ActorId& actor : runs_) {
+    const std::uint64_t held = env_.index.vector().get(actor);
+    positions.raise(actor, ledger_.doubted_dots.acknowledged().get(actor));
+    for (const auto& [node, peer] : peers_)
+      positions.raise(actor, std::min(held, peer.vector.get(actor)));
+  }
+  ledger_.doubted_dots.set_acknowledged(std::move(positions));
+}
+
 void Forks::tick(bool caught_up) {
-  if (!env_.options.gossip.finds_forks || env_.now.mono_ms < checked_ms_ + kForkCheckMs) return;
+  if (!env_.options.gossip.finds_forks) return;
+  // A doubt ends when the logs are compared, and all that may have replaced those dots is here.
+  if (ledger_.doubted_dots.empty() || (caught_up && idle())) note_acknowledgements();
+  if (caught_up && idle()) forget_compared_runs();
+  if (env_.now.mono_ms < checked_ms_ + kForkCheckMs) return;
   checked_ms_ = env_.now.mono_ms;
   for (auto& [key, reading] : readings_) {
     if (env_.now.mono_ms >= reading.due_ms &&
@@ -119,6 +163,10 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
     // The peer drops a forgotten entry as soon as it gets our next version of that path.
     if (RULE(fork_lists_losers_at_once, true)) list_losers(entries);
     return on_fork(peer, entries.actor);
+  }
+  for (const Entries::Item& item : entries.items) {
+    if (RULE(doubted_entry_is_listed, ledger_.doubted_dots.contains({entries.actor, seq_of(item)})))
+      list_if_loser(item.entry);
   }
   if (reading.suspects.empty()) {
     for (const LogItem& item : differences(entries)) reading.suspects.insert(seq_in_log(item));
@@ -179,6 +227,8 @@ std::vector<LogItem> Forks::only_theirs(const Entries& theirs) const {
     if (!conflict) return is_unknown(std::get<Record>(item));
     const Record& loser = conflict->loser;
     const auto known = env_.index.conflict(loser.folder, loser.path, loser.dot);
+    if (RULE(twin_conflict_is_news, known && !same_data(known->loser.content, loser.content)))
+      return true;
     return known ? conflict->resolved && !known->resolved
                  : !ledger_.gc_watermark.covers(conflict->dot);
   };
@@ -214,17 +264,19 @@ void Forks::write_again(const LogItem& item) {
     ledger_.write_again(*record);
 }
 
-// Our version's context may name the dot of one of these entries, and mean another entry.
+// Our version's context may name the dot of the peer's entry, and mean another entry.
+void Forks::list_if_loser(const LogItem& theirs) {
+  const Record* record = std::get_if<Record>(&theirs);
+  const auto live = record ? ledger_.get(record->folder, record->path).live : std::nullopt;
+  if (live && ledger_.members.is_own(live->dot) && newer(*live, *record) &&
+      live->base != record->content.hash && !record->revision &&
+      !same_data(live->content, record->content) &&
+      worth_a_conflict(live->content, record->content))
+    ledger_.conflicts.open(*record, *live);
+}
+
 void Forks::list_losers(const Entries& theirs) {
-  for (const Entries::Item& item : theirs.items) {
-    const Record* record = std::get_if<Record>(&item.entry);
-    const auto live = record ? ledger_.get(record->folder, record->path).live : std::nullopt;
-    if (live && live->dot.actor == theirs.actor && newer(*live, *record) &&
-        live->base != record->content.hash && !record->revision &&
-        !same_data(live->content, record->content) &&
-        worth_a_conflict(live->content, record->content))
-      ledger_.conflicts.open(*record, *live);
-  }
+  for (const Entries::Item& item : theirs.items) list_if_loser(item.entry);
 }
 
 // Their entries go first: they may have replaced some of ours, which then need no copy.

@@ -6,7 +6,7 @@ namespace syncline::core {
 constexpr std::size_t kMaxFlightBytes = 16 << 20;
 constexpr std::uint64_t kMaxStallMs = 500;  // a slower peer holds nobody up
 constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
-constexpr std::uint64_t kMaxUnconfirmedVersions = 512;  // a peer takes these in about 50 ms
+constexpr std::uint64_t kMaxUnconfirmedVersions = 128;  // a peer applies these in about 20 ms
 constexpr std::uint64_t kDeferNeedMs = 2'000;
 
 // Returns an upper bound of the item's encoded size.

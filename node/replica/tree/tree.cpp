@@ -91,6 +91,7 @@ void Tree::on(const DiskOpened& event) {
   folder_.policy.traits = event.traits;
   observer_.power_loss.on_opened();
   // The store may have gone back with the folder.
+  is_store_restored_ |= RULE(restored_store_is_verified, folder_.index.is_old_copy(folder_.id));
   if (RULE(restored_store_is_checked, folder_.was_never_scanned())) contents_.kept.recheck();
 }
 
@@ -148,7 +149,7 @@ void Tree::set_clock_wrong(bool wrong) {
 void Tree::tick() {
   folder_.problems.tick();
   contents_.fetcher.tick();
-  contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss());
+  contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss() || is_store_restored_);
   if (observer_.holds.tick()) applier_.backlog.request_pass();
   applier_.space.tick();
   scheduler_.tick();

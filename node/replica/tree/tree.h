@@ -100,6 +100,7 @@ class Tree {
   Scheduler scheduler_;
   OutstandingChanges changes_;
   bool clock_wrong_ = false;
+  bool is_store_restored_ = false;  // a snapshot may hold torn files
 };
 
 // The folders that this node has.

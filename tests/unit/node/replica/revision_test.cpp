@@ -57,6 +57,46 @@ TEST_F(RevisionTest, NoNumberOfChmodsBeatsARemovalThatAScanHasFound) {
   expect_after_the_split("(nothing)", 0);
 }
 
+TEST_F(RevisionTest, TheSameChmodOnTwoNodesWaitsForNoDisk) {
+  link_all();
+  upload(0, "a", "first");
+  settle();
+  machines[0].never_syncs = machines[1].never_syncs = true;
+  for (std::size_t n : {0u, 1u}) {
+    disk(n).app_chmod("a", 0600);
+    observe(n, "a");
+  }
+  run();
+  EXPECT_EQ(live(0, "a"), live(1, "a"));
+  for (std::size_t n : {0u, 1u}) EXPECT_EQ(machines[n].index->counts(1).pending, 0u);
+}
+
+TEST_F(RevisionTest, AChmodThatAPeerHasPublishedIsNotPublishedAgain) {
+  link_all();
+  upload(0, "a", "first");
+  settle();
+  disk(1).app_chmod("a", 0600);
+  chmod(0, "a", 0600);
+  const Dot first = live(0, "a").dot;
+  settle();
+  for (std::size_t n = 0; n < 3; ++n) {
+    EXPECT_EQ(live(n, "a").dot, first);
+    EXPECT_EQ(machines[n].index->counts(1).pending, 0u);
+  }
+}
+
+TEST_F(RevisionTest, ChmodsThatSpoilEachOthersAppliesCauseNoRead) {
+  link_all();
+  upload(0, "a", "first");
+  settle();
+  machines[1].blind = true;
+  disk(1).app_chmod("a", 0600);
+  for (const std::uint32_t mode : {0640u, 0660u, 0664u}) chmod(0, "a", mode);
+  run();
+  ASSERT_GT(machines[1].looks.size(), 1u);
+  for (const LookAt& look : machines[1].looks) EXPECT_TRUE(look.only_attributes);
+}
+
 TEST_F(RevisionTest, AChmodOpensNoBytesThatItHasNotSeen) {
   share_and_split();
   upload(0, "a", "second");

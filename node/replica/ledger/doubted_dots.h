@@ -1,0 +1,45 @@
+#pragma once
+#include "node/replica/base/env.h"
+#include "protocol/codec.h"
+
+namespace syncline::core {
+
+// So many of a node's last runs are searched for a fork.
+inline constexpr std::size_t kMaxComparedRuns = 8;
+
+// The dots of this node's last runs that may mean other entries to its peers.
+//
+// A machine that was reverted with its memory uses dots a second time, and may never get a proof of
+// that (see Forks). It only sees that a peer greets with dots that nobody has acknowledged. A lost
+// acknowledgement looks the same, so these dots are merely in doubt.
+class DoubtedDots {
+ public:
+  explicit DoubtedDots(Env& env) : env_(env) {
+    const Bytes saved = env.load(kName);
+    Reader in(saved);
+    acknowledged_ = read_vector(in, kMaxComparedRuns);
+  }
+
+  bool contains(const Dot& dot) const { return claimed_.covers(dot) && !acknowledged_.covers(dot); }
+  bool empty() const { return acknowledged_.covers(claimed_); }
+  const VersionVector& acknowledged() const { return acknowledged_; }
+
+  // Notes how much of a run's log a peer has claimed in its Hello.
+  void on_claimed(const Dot& position) { claimed_.raise(position); }
+  // Replaces acknowledged(), which survives a restart. At most kMaxComparedRuns entries.
+  void set_acknowledged(VersionVector positions) {
+    if (positions == acknowledged_) return;
+    acknowledged_ = std::move(positions);
+    Writer out;
+    write(out, acknowledged_);
+    env_.save(kName, out.data());
+  }
+
+ private:
+  static constexpr std::string_view kName = "acknowledged";
+
+  Env& env_;
+  VersionVector claimed_, acknowledged_;
+};
+
+}  // namespace syncline::core
