@@ -26,6 +26,11 @@ using Relayed = std::optional<http::Response>;
 
 bool has_failed(const Relayed& response) { return !response || response->status >= 503; }
 
+// A node that has just started has no links yet. It then answers 503 or 504, or refuses a wait.
+bool may_lack_links(const http::Request& request, const Relayed& response) {
+  return has_failed(response) || (request.path() == "/v1/wait" && response->status == 403);
+}
+
 // True for a request that may be sent twice, and whose caller waits for many seconds.
 bool may_be_held(const http::Request& request) {
   if (request.path() == HttpBarrier::kPath) return visit_of(request).may_wait_long;
@@ -126,11 +131,10 @@ void Relay::respond(HttpExchange& exchange, const Relayed& response) const {
   exchange.response = *response;
 }
 
-// A node that has just started has no links yet. So its 503 and 504 are not final either.
 void Relay::pass_on(const http::Request& request, Clock::time_point hold_until,
                     const SocketClient::Answer& answer) {
   node_.send(loop_, request, [=, this](Relayed response) {
-    if (has_failed(response) && Clock::now() < hold_until && is_restarting())
+    if (may_lack_links(request, response) && Clock::now() < hold_until && is_restarting())
       return retry([=, this] { pass_on(request, hold_until, answer); });
     answer(std::move(response));
   });
