@@ -40,7 +40,7 @@ SITES_JOBS = (
 )
 # What any job says of a folder in which sessions and cached pages come and go.
 _CHURN = re.compile(r"No such file|changed as we read it|removed before we read it|File shrank|Directory not empty"
-                    r"|Exiting with failure status|^Stack trace|^#\d|^  thrown in|^$")
+                    r"|file has vanished|some files vanished|Exiting with failure status|^Stack trace|^#\d|^  thrown in|^$")
 
 
 @dataclasses.dataclass(frozen=True)
