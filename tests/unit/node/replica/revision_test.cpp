@@ -57,11 +57,11 @@ TEST_F(RevisionTest, NoNumberOfChmodsBeatsARemovalThatAScanHasFound) {
   expect_after_the_split("(nothing)", 0);
 }
 
-TEST_F(RevisionTest, TheSameChmodOnTwoNodesWaitsForNoDisk) {
+TEST_F(RevisionTest, TheSameChmodOnTwoNodesNeedsNoJob) {
   link_all();
   upload(0, "a", "first");
   settle();
-  machines[0].never_syncs = machines[1].never_syncs = true;
+  machines[0].slow = machines[1].slow = true;
   for (std::size_t n : {0u, 1u}) {
     disk(n).app_chmod("a", 0600);
     observe(n, "a");
