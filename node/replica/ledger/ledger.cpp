@@ -257,12 +257,30 @@ void Ledger::keep_attributes(const Record& loser) {
   write(std::move(draft), entry);
 }
 
+// A writer that has lost an overwrite with the power may have forgotten the earlier file too. It
+// then writes a tombstone for the lost bytes. True if this disk still has that earlier file.
+static bool has_better_stand_in(const PathEntry& entry) {
+  const Content& here = entry.disk->state.content;
+  return has_tombstone(entry) && entry.pending() && needs_bytes(here) &&
+         here.hash != entry.live->base && entry.live->context.covers(origin_of(*entry.disk).dot);
+}
+
 // Publishes a file again whose bytes were given up for lost while this node was away. The new
 // version has not seen the stand-in, so the stand-in's bytes are kept as a conflict.
 void Ledger::undo_loss(FolderId folder, const std::string& path) {
   const PathEntry entry = get(folder, path);
   if (!entry.live || entry.live->cause != Cause::loss || !shows_version(entry)) return;
   const DiskState& here = entry.disk->state;
+  if (RULE(earlier_file_stands_in,
+           has_better_stand_in(entry) && !policy_of(folder).receive_only())) {
+    Draft stand_in(folder, path, here.content);
+    stand_in.follow(*entry.live);
+    stand_in.record.base = entry.live->base;
+    stand_in.record.cause = Cause::loss;
+    stand_in.written_ms = Draft::kEarliest;
+    stand_in.on_disk = here;
+    return write(std::move(stand_in), entry);
+  }
   if (RULE(only_lost_bytes_undo_loss, !needs_bytes(here.content) ||
                                           here.content.hash != entry.live->base ||
                                           policy_of(folder).receive_only()))

@@ -58,6 +58,18 @@ class PowerLossTest : public ::testing::Test {
   Farm farm_;
 };
 
+TEST_F(PowerLossTest, ALostOverwriteDoesNotRemoveTheUploadBeforeIt) {
+  upload(1, "a", "confirmed");
+  farm_.held = [](const Farm::Packet& packet) { return packet.is<Want>(); };
+  upload(1, "a", std::string(2 * limits::inline_content_bytes, 'x'));
+  tear("a", "");
+  restart_and_undo();
+  farm_.held = nullptr;
+  scan("a");
+  for (int i = 0; i < 60; ++i) farm_.advance(1000);
+  for (std::size_t n : {0u, 1u}) EXPECT_EQ(farm_.shown(n, "a"), "confirmed") << "node " << n;
+}
+
 TEST_F(PowerLossTest, SmallChangesOfFilesAppearBeforeTheDiskIsSynced) {
   for (const char* path : {"gone", "touched", "from"}) upload(0, path, path);
   farm_.machines[1].never_syncs = true;
