@@ -48,7 +48,7 @@ int TrackingInotify::add(int directory_fd, bool is_root) {
 int TrackingInotify::read(std::span<char> into) {
   CHECK(into.size() >= limits::watch_read_bytes);
   const std::lock_guard lock(mutex_);
-  // A `chown -R` fills the kernel's queue in 50 ms, and a lost event has all those files read.
+  // A `chown -R` soon fills the kernel's queue. After an overflow, its files are read again.
   if (backlog_.empty()) {
     const int got = read_kernel(into);
     if (got > 0 && static_cast<std::size_t>(got) + kLongestEventBytes > into.size()) catch_up();
