@@ -13,6 +13,8 @@ namespace {
 
 // Seeds of one test process: ctest runs the blocks side by side.
 constexpr std::uint64_t kBlock = 500;
+// .ci/run goes on from this seed, so that scripts/test stays under ten minutes.
+constexpr std::uint64_t kFirstSeedOfCi = 1001;
 
 void expect_all_hold(std::uint64_t first, Schedule (*make)(std::uint64_t), const char* option) {
   unsigned failures = 0;
@@ -28,16 +30,16 @@ void expect_all_hold(std::uint64_t first, Schedule (*make)(std::uint64_t), const
 class SeedTest : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(SeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_schedule, ""); }
-INSTANTIATE_TEST_SUITE_P(Sim, SeedTest, testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
+INSTANTIATE_TEST_SUITE_P(Sim, SeedTest, testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
 
-// Five nodes and more. .ci/run goes on to seed 20,000.
+// Five nodes and more.
 class WideSeedTest : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(WideSeedTest, EveryInvariantHolds) {
   expect_all_hold(GetParam(), make_wide_schedule, "--wide ");
 }
 INSTANTIATE_TEST_SUITE_P(Sim, WideSeedTest,
-                         testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
+                         testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
 
 // Requests: wait, fetch on miss and drain.
 class RequestsSeedTest : public testing::TestWithParam<std::uint64_t> {};
@@ -46,7 +48,7 @@ TEST_P(RequestsSeedTest, EveryInvariantHolds) {
   expect_all_hold(GetParam(), make_requests_schedule, "--requests ");
 }
 INSTANTIATE_TEST_SUITE_P(Sim, RequestsSeedTest,
-                         testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
+                         testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
 
 // Paths that are not synced, and nodes that only send or only receive.
 class HeldSeedTest : public testing::TestWithParam<std::uint64_t> {};
@@ -55,7 +57,7 @@ TEST_P(HeldSeedTest, EveryInvariantHolds) {
   expect_all_hold(GetParam(), make_held_schedule, "--held ");
 }
 INSTANTIATE_TEST_SUITE_P(Sim, HeldSeedTest,
-                         testing::Range<std::uint64_t>(1, 1 + 4 * kBlock, kBlock));
+                         testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
 
 TEST(BarrierSeedTest, ARequestSeesWhatWasWrittenBeforeIt) {
   Stats all;
