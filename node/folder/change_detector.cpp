@@ -60,7 +60,11 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
       marker_(context_, condition_, [this] { request_scan(""); }),
       looks_(context_, condition_,
              {.scan_needed = std::bind_front(&ChangeDetector::request_scan, this),
-              .absence_doubted = [this] { on_absence_doubted(); },
+              .absence_doubted =
+                  [this](bool is_news) {
+                    // Only news shows that a job still deletes. The coming scan finds the rest.
+                    if (is_news || !marker_.delays_scans()) on_absence_doubted();
+                  },
               .ignore_file_touched = [this] { ignore_file_.reread(); },
               .progressed = [this] { on_progress(); }}),
       scans_(context_, looks_, exclusions_, std::bind_front(&ChangeDetector::on_slice, this)),

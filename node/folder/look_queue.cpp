@@ -159,11 +159,13 @@ void LookQueue::add_scan_looks(std::vector<Look> looks) {
 
 void LookQueue::add_ordered(const std::string& path, bool only_attributes) {
   const auto [waiting, is_new] = ordered_paths_.emplace(path, only_attributes);
+  const bool was_only_attributes = waiting->second;
   waiting->second &= only_attributes;
   // A session or a directory must not wait behind thousands of photos.
   const DiskState known = known_at(path);
   const bool is_bulk = is_large(known) || (only_attributes && known.content.kind == Kind::file);
-  if (is_new) (is_bulk ? ordered_bulk_ : ordered_).push_back(path);
+  const bool moves_ahead = !is_bulk && was_only_attributes && !only_attributes;
+  if (is_new || moves_ahead) (is_bulk ? ordered_bulk_ : ordered_).push_back(path);
   start_ordered();
 }
 
@@ -174,11 +176,13 @@ void LookQueue::start_ordered() {
     Look look;
     look.path = std::move(waiting.front());
     waiting.pop_front();
-    look.only_attributes = ordered_paths_.extract(look.path).mapped();
+    const auto order = ordered_paths_.extract(look.path);
+    if (!order) continue;
+    look.only_attributes = order.mapped();
     look.force = !look.only_attributes;
     if (awaits_running_look(look)) continue;
     ++ordered_looks_running_;
-    start(std::move(look), Cause::change, [this](bool) { --ordered_looks_running_; });
+    start(std::move(look), Cause::order, [this](bool) { --ordered_looks_running_; });
   }
 }
 
@@ -350,15 +354,22 @@ void LookQueue::finish(const Order& order, Finding finding) {
   if (order.look.only_attributes && dirty_paths_.check(order.look.path))
     finding.seen.state = Observation::State::busy;
   dirty_paths_.on_look(order.number, order.known, finding.seen);
-  if (!finding.marker) {
-    const bool is_deletion = known_at(order.look.path).present();
-    if (is_deletion || !condition_.doubts_absences) listener_.absence_doubted();
-    if (is_deletion || !condition_.stopped.empty()) {
-      if (order.cause == Cause::question) answer_unknown(order.look.path);
-      return;
-    }
-  }
+  if (!finding.marker && holds_back_absence(order, finding.seen)) return;
   report(order.look, order.cause, std::move(finding.seen), order.as_of);
+}
+
+// The path is missing, and so is the marker. Returns false if a report would delete nothing.
+bool LookQueue::holds_back_absence(const Order& order, const Observation& seen) {
+  const bool is_deletion = known_at(seen.path).present();
+  const bool is_news = order.cause == Cause::change || order.cause == Cause::scan;
+  if (is_deletion || !condition_.doubts_absences) listener_.absence_doubted(is_news);
+  if (!is_deletion && condition_.stopped.empty()) return false;
+  if (order.cause == Cause::question) answer_unknown(seen.path);
+  if (order.cause == Cause::order && condition_.stopped.empty()) {
+    context_.tell(Observed{
+        .folder = context_.options.id, .observation = seen, .as_of = order.as_of, .doubted = true});
+  }
+  return true;
 }
 
 void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uint64_t as_of) {

@@ -25,12 +25,14 @@ class LookQueue {
  public:
   struct Listener {
     std::function<void(const std::string& subtree, const std::string& moved_from)> scan_needed;
-    std::function<void()> absence_doubted;  // a path is missing, and so is the marker
+    // A path is missing, and so is the marker. `is_news`: no retry or visitor has found that.
+    std::function<void(bool is_news)> absence_doubted;
     std::function<void()> ignore_file_touched;
     std::function<void()> progressed;  // looks have begun or ended
   };
   enum class Cause : std::uint8_t {
     change,    // the path may have changed
+    order,     // see add_ordered()
     scan,      // made even while the folder is stopped
     question,  // the replica gets an answer in any case
   };
@@ -99,6 +101,7 @@ class LookQueue {
   void look_at_new_files(std::vector<Look> looks);
   void look_at_own_changes(std::vector<Look> looks);
   void finish(const Order& order, Finding finding);
+  bool holds_back_absence(const Order& order, const Observation& seen);
   void report(const Look& look, Cause cause, Observation seen, std::uint64_t as_of);
   void answer_unknown(const std::string& path);
   void do_without_leases();
@@ -117,7 +120,7 @@ class LookQueue {
   std::set<std::string> problem_paths_;
   std::deque<Look> scan_looks_;
   // The replica's looks that wait, oldest first, and their paths. Those at large files and at the
-  // attributes of files come last.
+  // attributes of files come last. A path that has moved ahead leaves a stale entry behind.
   std::deque<std::string> ordered_, ordered_bulk_;
   std::map<std::string, bool> ordered_paths_;  // true: only attributes
   Clock::time_point attributes_due_{};         // when some begin, however far a peer is behind

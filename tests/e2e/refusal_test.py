@@ -1,4 +1,5 @@
 """A missing root or marker stops the folder on that node, and deletes nothing anywhere."""
+import itertools
 import json
 import os
 import re
@@ -158,6 +159,40 @@ class Refusal(e2e_case.ClusterTest):
             os.rename(kept, first.folder)
 
         self.nothing_is_deleted_and_sync_goes_on(put_back)
+
+    def test_directories_that_go_with_the_marker_go_everywhere(self):
+        first, second = self.farm.nodes
+        for page in range(1000):
+            (first.folder / f"cache/{page}").mkdir(parents=True)
+            (first.folder / f"cache/{page}/index.html").symlink_to("page")  # files would be a mass deletion
+        self.wait_equal(30)
+        for name in (tree.OWN_DIRECTORY, *(f"cache/{page}" for page in range(1000))):
+            shutil.rmtree(first.folder / name)
+        self.wait_equal(30)
+        self.assertEqual([], os.listdir(second.folder / "cache"))
+
+    def test_writes_arrive_while_deletions_wait_for_the_marker(self):
+        first, second = self.farm.nodes
+        rounds = itertools.count()
+
+        def read_while_a_job_deletes(name):
+            scrap = first.folder / f"scrap-{next(rounds)}"
+            scrap.write_text("x")
+            first.command("wait", scrap.name, "--nodes", "1")
+            scrap.unlink()
+            return (first.folder / name).exists() and (first.folder / name).read_bytes()
+
+        shutil.rmtree(first.folder / tree.OWN_DIRECTORY)
+        for name in ("picture-0", "picture-1"):
+            (first.folder / name).unlink()
+        (second.folder / "picture-1").chmod(0o600)
+        (second.folder / "picture-0").write_text("new")
+        e2e_case.wait_until(lambda: read_while_a_job_deletes("picture-0") == b"new", "the write arrives", self.deadline(20))
+        self.assertFalse((first.folder / "picture-1").exists(), "a chmod brings no file back")
+        self.wait_equal(20)
+        self.expected["picture-0"] = tree.digest(b"new")
+        del self.expected["picture-1"]
+        self.assertEqual(self.expected, tree.contents(second.folder))
 
 
 if __name__ == "__main__":

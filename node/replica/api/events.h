@@ -176,6 +176,7 @@ struct Observed {
   Observation observation;
   std::uint64_t as_of = UINT64_MAX;  // Replica::looks_as_of() when the look was ordered
   bool asked = false;                // see LookAt::asked
+  bool doubted = false;              // an absence while the marker is gone: it is no deletion yet
 };
 // Must follow every StartJob, with the outcome type of that job.
 struct FileDone {

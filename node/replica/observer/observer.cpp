@@ -28,6 +28,22 @@ void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renami
   power_loss.end_if_scanned();
 }
 
+// A look that is dropped here comes again with the apply's next failure.
+void Observer::observe_doubted(const Observation& seen, std::uint64_t as_of) {
+  const std::string& path = seen.path;
+  const PathEntry entry = folder_.get(path);
+  if (!folder_.scanned || !entry.pending() || !is_on_disk(entry) || crash.has_intent(path)) return;
+  // A change of attributes must not undo a deletion.
+  if (entry.live->revision && same_data(disk_state(entry).content, entry.live->content)) return;
+  if (is_busy(path) || any_task_below(tasks_, path, std::mem_fn(&Task::applying)) ||
+      races.is_stale(seen, as_of))
+    return;
+  folder_.ledger.replace_signature(folder_.id, path, disk_state(entry).content, {}, nullptr);
+  folder_.paths.vacate(path);
+  folder_.problems.clear_stuck(path);
+  folder_.post(path, PathInspected{.changed = true});
+}
+
 // Returns false if the look may have raced with a change of ours. Another look follows then.
 bool Observer::judge(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
   const std::string& path = seen.path;

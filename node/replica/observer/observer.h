@@ -24,6 +24,9 @@ class Observer {
 
   // `renaming_below`: a directory below the path is being renamed by this node.
   void observe(const Observation& seen, std::uint64_t as_of, bool renaming_below);
+  // Takes an absence that may not be published, see Observed::doubted. If another node's write or
+  // deletion waits for the path, lets that be applied. Otherwise leaves the path to the next scan.
+  void observe_doubted(const Observation& seen, std::uint64_t as_of);
   // After observe() of a renamed file: true if its old path may count as absent without a look.
   bool proves_vacated(const Observation& moved, std::uint64_t as_of) const;
 

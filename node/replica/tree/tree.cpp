@@ -74,6 +74,10 @@ void Tree::on(const Observed& event) {
       completed.emplace(event.observation).disk.content = std::move(content);
   }
   const Observation& seen = completed ? *completed : event.observation;
+  if (event.doubted) {
+    if (!applier_.renames.covers(seen.path)) observer_.observe_doubted(seen, event.as_of);
+    return;
+  }
   observe(seen, event.as_of);
   // Both paths of a renamed file go out in one message, so that the peers can move their file.
   if (observer_.proves_vacated(seen, event.as_of))

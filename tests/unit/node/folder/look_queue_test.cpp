@@ -70,9 +70,11 @@ class LookQueueTest : public ::testing::Test {
                          }};
   FolderCondition condition_;
   std::vector<std::string> scans_;  // the subtrees that were asked for
+  std::vector<bool> doubts_;        // whether each was news
   LookQueue looks_{context_,
                    condition_,
-                   {[this](auto& top, auto&) { scans_.push_back(top); }, [] {}, [] {}, [] {}}};
+                   {[this](auto& top, auto&) { scans_.push_back(top); },
+                    [this](bool is_news) { doubts_.push_back(is_news); }, [] {}, [] {}}};
 };
 
 TEST_F(LookQueueTest, AScanReportsANewDirectoryBeforeItsFiles) {
@@ -125,6 +127,31 @@ TEST_F(RereadTest, ASmallFileIsNext) {
   looks_.add_ordered("d/f", false);
   finish("photo-0");
   EXPECT_TRUE(looks_.running().contains("d/f"));
+}
+
+TEST_F(RereadTest, ASessionMovesAheadOnceMoreThanItsAttributesIsWanted) {
+  look("d/f");
+  PathEntry entry;
+  entry.disk.emplace().state = finish("d/f").disk;
+  index_->put(1, "d/f", entry);
+  looks_.add_ordered("d/f", true);
+  finish("photo-0");
+  ASSERT_FALSE(looks_.running().contains("d/f"));
+  looks_.add_ordered("d/f", false);
+  finish("photo-1");
+  EXPECT_TRUE(looks_.running().contains("d/f"));
+}
+
+TEST_F(LookQueueTest, AnAbsenceThatARetryFindsIsNoNews) {
+  PathEntry entry;
+  entry.disk.emplace().state.content.kind = Kind::file;
+  index_->put(1, "gone", entry);
+  condition_.doubts_absences = true;
+  looks_.add_ordered("gone", false);
+  finish("gone");
+  hear(EventKind::vanished, "gone");
+  finish("gone");
+  EXPECT_EQ(doubts_, (std::vector{false, true}));
 }
 
 TEST_F(RereadTest, APhotoThatWasWrittenDoesNotWaitWithTheOthers) {
