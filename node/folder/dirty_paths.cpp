@@ -10,8 +10,19 @@ DirtyPaths::DirtyPaths(const FolderContext& context)
     : context_(context), sweep_timer_(context.scheduler.add_timer([this] { sweep(); })) {}
 
 void DirtyPaths::on_event(const WatchEvent& event, std::uint64_t last_look) {
-  if (event.kind == WatchEvent::Kind::closed_write) mark_dirty(event.path, {last_look});
+  if (event.kind == WatchEvent::Kind::modified) {
+    if (modified_.size() >= limits::intake_paths) modified_.clear();
+    modified_[event.path] = last_look;
+  }
+  if (event.kind == WatchEvent::Kind::closed_write) on_closed(event, last_look);
   if (event.kind == WatchEvent::Kind::moved) follow_rename(event.from, event.path, last_look);
+}
+
+void DirtyPaths::on_closed(const WatchEvent& event, std::uint64_t last_look) {
+  const bool was_modified = modified_.erase(event.path) > 0 || !event.writes_reported;
+  const bool follows_write = check(event.path) && !writes_.at(event.path).may_be_touch;
+  mark_dirty(event.path,
+             {.after_look = last_look, .may_be_touch = !was_modified && !follows_write});
 }
 
 void DirtyPaths::mark_dirty(const std::string& path, Write write) {
@@ -39,12 +50,16 @@ void DirtyPaths::on_look(std::uint64_t look, const DiskState& known, Observation
   using State = Observation::State;
   if (seen.state == State::busy || seen.state == State::failed || seen.state == State::unchanged)
     return;
+  // No close follows a truncate() or a new mtime.
+  if (const auto open = modified_.find(seen.path); open != modified_.end() && look > open->second)
+    modified_.erase(open);
   const Hash128& hash = seen.disk.content.hash;
   if (const auto dirty = writes_.find(seen.path); dirty != writes_.end()) {
     const Write& write = dirty->second;
     if (look <= write.after_look) return;
     // Bytes that have changed again, without a report, may be bit rot.
     seen.written = !write.read || write.read->content.hash == hash;
+    if (write.may_be_touch && known.present() && known.content.hash == hash) seen.written = false;
     writes_.erase(dirty);
   }
   if (seen.state != State::present || seen.disk.content.kind != Kind::file) return;

@@ -11,6 +11,9 @@ namespace syncline {
 // it. A look alone is not enough: the replica may drop the look, or first make a delta. Meanwhile
 // no look may trust the index, because the writer can keep the file's size and put its mtime back.
 //
+// touch(1) opens a file for writing, and closes it. That makes the path dirty, because a write
+// through mmap() looks the same. But it counts as a write only if the bytes have changed.
+//
 // Looks are named by their numbers in RunningLooks. Loop thread; `context` must outlive this.
 class DirtyPaths {
  public:
@@ -28,7 +31,9 @@ class DirtyPaths {
   struct Write {
     std::uint64_t after_look = 0;
     std::optional<DiskState> read{};  // by a later look
+    bool may_be_touch = false;
   };
+  void on_closed(const WatchEvent& event, std::uint64_t last_look);
   void mark_dirty(const std::string& path, Write write);
   void follow_rename(const std::string& from, const std::string& to, std::uint64_t last_look);
   bool is_in_index(const std::string& path, const Write& write) const;
@@ -38,6 +43,8 @@ class DirtyPaths {
   const WorkScheduler::Timer sweep_timer_;
   bool sweep_planned_ = false;
   std::map<std::string, Write> writes_;  // at most limits::intake_paths
+  // Paths that were written to and not closed since, with the last look before. As many at most.
+  std::map<std::string, std::uint64_t> modified_;
 };
 
 }  // namespace syncline

@@ -213,7 +213,7 @@ void Intake::on_entry(const WatchEvent& event, TimePoint now) {
   TimePoint due = now;
   if (event.kind == Kind::created && !event.directory) due += unclosed_delay();
   if (event.kind == Kind::attributes) due += delays_.attributes;
-  bool only_attributes = event.writes_reported;
+  bool only_attributes = event.kind == Kind::attributes && event.writes_reported;
   if (only_attributes && entries_.contains(event.path))
     only_attributes = entries_.at(event.path).look.only_attributes;
   const bool waits = !event.directory && event.kind != Kind::vanished && is_temporary(event.path);

@@ -34,8 +34,9 @@ struct WatchEvent {
   bool directory = false;
   bool subtree = false;  // A directory moved; the paths below it get no events of their own.
   std::string reason;
-  bool file = false;             // Known to be a regular file.
-  bool writes_reported = false;  // of `attributes`: a write would have had an event of its own
+  bool file = false;  // Known to be a regular file.
+  // Of `attributes` and `closed_write`: a write() would have had an event of its own.
+  bool writes_reported = false;
 };
 
 struct WatchHealth {

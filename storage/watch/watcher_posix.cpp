@@ -242,8 +242,11 @@ void InotifyWatcher::handle_name(Id parent, const Raw& raw, const Sink& sink) {
   if (!path.empty()) path += '/';
   path += raw.name;
   const bool directory = raw.mask & IN_ISDIR;
-  if (raw.mask & IN_CLOSE_WRITE)
-    return sink({EventKind::closed_write, std::move(path), {}, false, false, {}});
+  if (raw.mask & IN_CLOSE_WRITE) {
+    WatchEvent closed{EventKind::closed_write, std::move(path), {}, false, false, {}};
+    closed.writes_reported = reports_writes();
+    return sink(std::move(closed));
+  }
   if ((raw.mask & IN_MODIFY) && !directory)
     return sink({EventKind::modified, std::move(path), {}, false, false, {}});
   if (raw.mask & IN_MOVED_TO) return handle_moved_to(parent, raw, std::move(path), sink);

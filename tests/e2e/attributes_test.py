@@ -77,6 +77,20 @@ class Attributes(e2e_case.ClusterTest):
         node.wait_ready(self.deadline(30))
         self.farm.wait_linked(self.deadline(30))
 
+    def test_a_touch_on_a_server_that_is_behind_brings_nothing_back(self):
+        shell("echo old | tee edited removed rewritten", self.a.folder)
+        self.wait_equal(30)
+        self.b.stop()
+        shell("echo new | tee edited rewritten; rm removed", self.a.folder)
+        self.a.command("wait", "rewritten", "--nodes", "1")
+        self.a.stop()
+        self.b.start()
+        self.b.wait_ready(self.deadline(60))
+        shell("touch edited removed; echo old > rewritten", self.b.folder)
+        self.a.start()
+        self.wait_equal(30)
+        self.assertEqual({"edited": tree.digest(b"new\n"), "rewritten": tree.digest(b"old\n")}, tree.contents(self.a.folder))
+
     def test_a_tree_written_by_rsync_is_equal_everywhere(self):
         source = self.farm.directory / "source"
         source.mkdir()

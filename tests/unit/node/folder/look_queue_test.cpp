@@ -300,6 +300,23 @@ TEST_F(DirtyPathTest, ASaveThatRacedWithAnApplyDoesNotTurnALaterTouchIntoAWrite)
   EXPECT_FALSE(finish("d/f").written);
 }
 
+TEST_F(DirtyPathTest, ACloseIsAWriteOnlyAfterAWriteCallOrWithOtherBytes) {
+  const auto is_close_a_write = [this] {
+    looks_.add_event({EventKind::closed_write, "d/f", {}, false, false, {}, false, true});
+    scheduler_.time += std::chrono::seconds(1);
+    looks_.pump();
+    const Observation& seen = finish("d/f");
+    PathEntry entry;
+    entry.disk.emplace().state = seen.disk;
+    index_->put(1, "d/f", entry);
+    return seen.written;
+  };
+  EXPECT_TRUE(is_close_a_write()) << "other bytes, as through mmap()";
+  EXPECT_FALSE(is_close_a_write()) << "a touch";
+  looks_.add_event({EventKind::modified, "d/f", {}, false, false, {}});
+  EXPECT_TRUE(is_close_a_write()) << "the same bytes again";
+}
+
 TEST_F(DirtyPathTest, AWriteThroughAHardLinkIsNoChangeOfAttributes) {
   disk_->app_link("d/f", "link");
   chmod();
