@@ -137,8 +137,10 @@ const llhttp_settings_t& RequestParser::callbacks() {
       RequestParser& self = owner_of(p);
       self.state_ = State::complete;
       // Parsers differ most about chunks and upgrades, and no hook sends either.
-      if (!llhttp_should_keep_alive(p) || p->upgrade || (p->flags & F_TRANSFER_ENCODING) != 0)
-        self.reusable_ = false;
+      // llhttp's own flag misses an empty Transfer-Encoding.
+      const bool has_encoding = (p->flags & F_TRANSFER_ENCODING) != 0 ||
+                                self.request_.headers.contains("transfer-encoding");
+      if (!llhttp_should_keep_alive(p) || p->upgrade || has_encoding) self.reusable_ = false;
       return HPE_PAUSED;
     };
     return s;

@@ -63,6 +63,7 @@ TEST(HttpMessage, only_a_request_with_a_certain_end_keeps_its_connection) {
         "GET / HTTP/1.1\r\nA: b\rXContent-Length: 1\r\n\r\nG",
         "GET / HTTP/1.1\r\nContent-Length : 1\r\n\r\n",
         "GET / HTTP/1.1\r\nConnection: upgrade\r\nUpgrade: h2c\r\n\r\n",
+        "GET / HTTP/1.1\r\nTransfer-Encoding: \r\n\r\n",
         "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
         "POST / HTTP/1.1\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"})
     EXPECT_FALSE(keeps(bad, 1000)) << bad;
