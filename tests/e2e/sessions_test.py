@@ -103,7 +103,9 @@ class Sessions(e2e_case.ClusterTest):
         self.say("PHP collects on one server, and cron on the other, whose node is down")
         self.leave_expired_sessions(first)
         second.stop()
-        self.assertEqual(str(EXPIRED), self.request(first, "echo session_gc();"))
+        # Else one session_start() in 100 collects, and leaves nothing for session_gc() to count.
+        collect = "session_id('visitor'); session_start(['gc_probability' => 0]); echo session_gc();"
+        self.assertEqual(str(EXPIRED), self.php(first, collect))
         subprocess.run(["find", self.sessions(second), "-name", "sess_*", "-mmin", "+24", "-delete"], check=True)
         second.start()
         self.farm.wait_linked(self.deadline(60))
