@@ -43,7 +43,8 @@ class DirtyPaths {
   const WorkScheduler::Timer sweep_timer_;
   bool sweep_planned_ = false;
   std::map<std::string, Write> writes_;  // at most limits::intake_paths
-  // Paths that were written to and not closed since, with the last look before. As many at most.
+  // For each path that was written to and not closed since: the last look that began before.
+  // At most limits::intake_paths.
   std::map<std::string, std::uint64_t> modified_;
 };
 

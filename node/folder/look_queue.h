@@ -25,7 +25,8 @@ class LookQueue {
  public:
   struct Listener {
     std::function<void(const std::string& subtree, const std::string& moved_from)> scan_needed;
-    // A path is missing, and so is the marker. `is_news`: no retry or visitor has found that.
+    // A path is missing, and so is the marker. `is_news`: the watcher or a scan has found that,
+    // and not the retry of an apply or a peer's question.
     std::function<void(bool is_news)> absence_doubted;
     std::function<void()> ignore_file_touched;
     std::function<void()> progressed;  // looks have begun or ended
