@@ -50,6 +50,7 @@ void Replica::Dispatcher::deliver_notes() {
       finds.on_path_changed(key);
     }
   }
+  probes.check_arrivals();
 }
 
 void Replica::Dispatcher::dispatch(const Event& event) {

@@ -43,8 +43,19 @@ void Probes::on_path_changed(const PathKey& key) {
   check_all();
 }
 
+void Probes::check_arrivals() {
+  bool has_news = false;
+  for (auto& [id, open] : open_) {
+    if (open.shown || !open.awaits_dot || !env_.index.vector().covers(open.probe.dot)) continue;
+    inspect(open);
+    has_news = true;
+  }
+  if (has_news) check_all();
+}
+
 void Probes::inspect(Open& open) {
   const Probe& probe = open.probe;
+  open.awaits_dot = RULE(probe_awaits_its_dot, !env_.index.vector().covers(probe.dot));
   const Tree* tree = find_tree(trees_, probe.folder);
   if (!tree) return;
   const FolderScope& folder = tree->folder();

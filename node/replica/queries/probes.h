@@ -17,6 +17,8 @@ class Probes {
 
   void on_probe(const NodeId& peer, Probe probe);
   void on_path_changed(const PathKey& key);
+  // Answers the probes whose version has arrived since. A revision that loses changes no path.
+  void check_arrivals();
   void on_link_down(const NodeId& peer);
   // Answers what has become durable, and what concerns a folder that is gone.
   void check_all();
@@ -27,6 +29,7 @@ class Probes {
     std::uint64_t expires_ms = 0;
     std::optional<Durability::Ticket> shown{};
     bool never = false, unholdable = false;
+    bool awaits_dot = false;  // the version vector lacked the probed dot at the last inspect()
   };
   void inspect(Open& open);
   void set_urgent(const Probe& probe, bool urgent);

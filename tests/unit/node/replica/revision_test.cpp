@@ -71,6 +71,22 @@ TEST_F(RevisionTest, TheSameChmodOnTwoNodesNeedsNoJob) {
   for (std::size_t n : {0u, 1u}) EXPECT_EQ(machines[n].index->counts(1).pending, 0u);
 }
 
+TEST_F(RevisionTest, AProbeThatOvertakesALosingChmodIsAnswered) {
+  link_all();
+  upload(0, "a", "first");
+  settle();
+  held = [](const Packet& packet) { return packet.is<Entries>(); };
+  chmod(0, "a", 0600);
+  chmod(1, "a", 0600);
+  const auto wait = machines[0].replica->start_wait(1, "a", WaitGoal{}, now());
+  ASSERT_TRUE(wait);
+  advance(10);
+  ASSERT_FALSE(machines[0].replica->wait_state(*wait).done);
+  held = nullptr;
+  advance(10);
+  EXPECT_TRUE(machines[0].replica->wait_state(*wait).done);
+}
+
 TEST_F(RevisionTest, AChmodThatAPeerHasPublishedIsNotPublishedAgain) {
   link_all();
   upload(0, "a", "first");
