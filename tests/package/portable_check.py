@@ -26,6 +26,7 @@ PROGRAMS = ("syncline", "synclined")
 # Together they look up users and hosts, throw exceptions, and use most of the node's system calls.
 END_TO_END = ("first_steps", "attributes", "bad_input", "large_file", "kill9")
 PATIENCE = 180  # seconds; the emulator is slow
+LARGE = 24 << 20  # bytes; up to 16 MiB, a new file that does not compress gets no delta signature
 
 
 def run(*command, **options):
@@ -226,13 +227,13 @@ class TwoProcessors(PackageTest):
         """Sends files of every kind. Both processors must compute the same hashes and deltas."""
         top = writer.folder / f"from {writer.name} \u00e4\u4e16"
         top.mkdir()
-        for size in (0, 1, 1023, 1024, 70_000, 8 << 20):
+        for size in (0, 1, 1023, 1024, 70_000, LARGE):
             (top / str(size)).write_bytes(os.urandom(size))
         (top / "text").write_text("compresses well\n" * 100_000)
         (top / "link").symlink_to("text")
         farm.wait_equal(PATIENCE)
         received = reader.wire_bytes()[1]
-        large = top / str(8 << 20)
+        large = top / str(LARGE)
         (writer.home / "edited").write_bytes(b"inserted" + large.read_bytes())
         (writer.home / "edited").rename(large)
         (top / "1023").rename(top / "renamed")
@@ -241,5 +242,5 @@ class TwoProcessors(PackageTest):
         farm.wait_equal(PATIENCE)
         self.assertEqual(b"inserted", (reader.folder / top.name / large.name).read_bytes()[:8])
         received = reader.wire_bytes()[1] - received
-        print(f"an insertion into 8 MiB cost {reader.name} {received} bytes")
+        print(f"an insertion into {LARGE >> 20} MiB cost {reader.name} {received} bytes")
         self.assertLess(received, 1 << 20)
