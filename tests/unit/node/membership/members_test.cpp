@@ -223,9 +223,11 @@ TEST_F(MembersTest, a_deleted_record_removes_no_member_that_is_persistent_or_lin
 }
 
 TEST_F(MembersTest, rivals_stop_only_a_node_that_is_alone) {
-  for (std::size_t n = 0; n < 2; ++n) {
-    const Member rival = stranger(n, false);
-    feed(Introduced{rival});
+  // Both join first: after an eviction's checkpoint, a member without a valid key stays out.
+  const std::vector rivals{stranger(0, false), stranger(1, false)};
+  for (const Member& rival : rivals) feed(Introduced{rival});
+  ASSERT_EQ(members_->peers().size(), 3u);
+  for (const Member& rival : rivals) {
     feed(Evict{rival.node});
     feed(Disowned{rival.node});
   }
