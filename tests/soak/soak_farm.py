@@ -13,6 +13,7 @@ import re
 import shutil
 import signal
 import socket
+import subprocess
 
 from farm.cluster import Cluster, Node, wait_until
 from farm.disk import LoopDisk, run
@@ -226,6 +227,11 @@ class Balancer:
         """Returns whether the server has failed its latest check of readiness."""
         workers = "|".join(_children(self._process.pid))
         return re.findall(rf"\((?:{workers})\) : Server syncline_ready/{server.name} is (\w+)", self._log.read_text())[-1:] == ["DOWN"]
+
+    def pending_connections(self, address):
+        """Returns the local ends of the connections to `address` whose handshake is under way."""
+        listed = subprocess.check_output(["ss", "-Htn", "state", "syn-sent", "dst", address], text=True)
+        return {line.split()[2] for line in listed.splitlines()}
 
     def _load(self, text):
         self._config.write_text(text)

@@ -210,6 +210,13 @@ class Month:
         time.sleep(self.day_s / 4)
         wait_until(lambda: self.farm.balancer.has_given_up(server), f"the balancer misses {server.name}", self.farm.patience)
 
+    def _wait_redispatched(self, address):
+        """A request that the balancer has already assigned keeps sending its SYN to `address`."""
+        balancer = self.farm.balancer
+        earlier = balancer.pending_connections(address)
+        wait_until(lambda: earlier.isdisjoint(balancer.pending_connections(address)),
+                   f"the balancer's connections to {address} time out", self.farm.patience)
+
     def reboot(self, server, new_address=None):
         with self._planned_outage():
             self._reboot(server, new_address)
@@ -222,6 +229,7 @@ class Month:
         server.set_address(new_address or old_address)
         # No real machine boots between two checks. One that did would get visitors while unready.
         self._wait_given_up(server)
+        self._wait_redispatched(old_address)
         server.power_on()
         self.farm.wait_linked(self.farm.patience)
         server.in_service = True
