@@ -2,11 +2,21 @@
 
 #include <fmt/format.h>
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::uint64_t kBarrierCheckMs = 50;  // peers and changes become overdue without an event
+// A hook gives its first question one second, and takes silence for a dead node. An uploader loses
+// nothing by asking again, so it is told early. That leaves the rest of the second to a busy loop.
+constexpr std::uint64_t kAskAgainMs = 250;
 
 using BarrierOutcome = BarrierResult::Outcome;
+
+std::uint64_t Barriers::Barrier::deadline_ms() const {
+  if (role != ClientRole::uploader) return started_ms + limits::barrier_short_ms;
+  return started_ms + (visit.may_wait_long ? limits::barrier_long_ms : kAskAgainMs);
+}
 
 std::optional<NodeId> Barriers::peer_without_barriers() const {
   for (const auto& [node, peer] : gossip_.peers) {
@@ -23,12 +33,9 @@ std::string Barriers::name_of(const NodeId& node) const {
 
 std::uint64_t Barriers::start(const Visit& visit) {
   const std::uint64_t id = ++last_id_;
-  const std::uint64_t now_ms = env_.now.mono_ms;
   const ClientRole role =
       visit.kind == Visit::Kind::upload ? ClientRole::uploader : clients_.role_of(visit.client);
-  const bool is_long = visit.may_wait_long && role == ClientRole::uploader;
-  Barrier barrier{visit, role, now_ms,
-                  now_ms + (is_long ? limits::barrier_long_ms : limits::barrier_short_ms)};
+  Barrier barrier{visit, role, env_.now.mono_ms};
   const auto waiting = waiting_by_client_.find(visit.client);
   if (const auto old = peer_without_barriers()) {
     env_.emit(BarrierOver{id, {BarrierOutcome::off, name_of(*old) + " runs an older release"}});
@@ -56,8 +63,7 @@ void Barriers::ask(std::uint64_t id, Barrier& barrier, const NodeId& peer) {
       gossip_.requests.ask(peer, query, kNever, [this, id, peer](const auto& reply) {
         if (reply) on_reply(id, *gossip_.peers.find(peer), *reply);
       });
-  std::uint64_t& since_ms = states_[peer].owing_since_ms;
-  since_ms = std::min(since_ms, env_.now.mono_ms);
+  states_[peer].owing_since_ms.try_emplace(barrier.role, env_.now.mono_ms);
 }
 
 void Barriers::on_reply(std::uint64_t id, const Peer& peer, const PositionReply& reply) {
@@ -165,6 +171,17 @@ bool Barriers::holds(const Dot& position) const {
   return position.seq == 0 || env_.index.vector().covers(position);
 }
 
+// A healthy peer answers an uploader only when it has read a whole video. Readers must not take
+// that for a hang, and go on without their sessions.
+std::uint64_t Barriers::awaited_since_ms(const Barrier& barrier, const NodeId& peer) const {
+  std::uint64_t since_ms = barrier.started_ms;
+  for (const auto& [role, owing_since_ms] : states_.at(peer).owing_since_ms) {
+    if (!RULE(long_query_is_no_hang, role > barrier.role))
+      since_ms = std::min(since_ms, owing_since_ms);
+  }
+  return since_ms;
+}
+
 // Returns a peer that the barrier still waits for. One that hangs costs the site one pause: after
 // that, only the clients whose uploads it has taken wait for it.
 std::optional<NodeId> Barriers::advance_peers(Barrier& barrier) {
@@ -178,7 +195,7 @@ std::optional<NodeId> Barriers::advance_peers(Barrier& barrier) {
     // The position is of the peer's present run. The chunk may be in the log of the run before.
     const bool lacks_old_logs = took_upload && asked.vouches &&
                                 !gossip_.peers.has_caught_up_with(*gossip_.peers.greeted(node));
-    const std::uint64_t since_ms = std::min(barrier.started_ms, states_[node].owing_since_ms);
+    const std::uint64_t since_ms = awaited_since_ms(barrier, node);
     if (asked.position && holds(*asked.position) && !lacks_old_logs) {
       asked.is_awaited = false;
     } else if (!took_upload && env_.now.mono_ms >= since_ms + patience_ms) {
@@ -221,7 +238,7 @@ std::optional<BarrierResult> Barriers::advance(Barrier& barrier) {
   if (barrier.breach.empty()) barrier.breach = lost_upload(barrier);
   if (!barrier.breach.empty() && barrier.may_be_refused())
     return BarrierResult{BarrierOutcome::refused, barrier.breach};
-  const bool is_late = env_.now.mono_ms >= barrier.deadline_ms;
+  const bool is_late = env_.now.mono_ms >= barrier.deadline_ms();
   if (const auto peer = advance_peers(barrier)) {
     if (!is_late) return std::nullopt;
     return time_out(barrier, describe(*peer, barrier.peers.at(*peer)));
@@ -245,7 +262,7 @@ void Barriers::tick() {
   for (auto& [node, state] : states_) {
     if (!state.owed || !holds(*state.owed)) continue;
     state.owed.reset();
-    state.owing_since_ms = kNever;
+    state.owing_since_ms.clear();
   }
   for (auto at = barriers_.begin(); at != barriers_.end();) {
     auto result = advance(at->second);
@@ -263,7 +280,7 @@ void Barriers::tick() {
 
 std::uint64_t Barriers::next_tick_ms() const {
   std::uint64_t due = barriers_.empty() ? kNever : env_.ticked_ms + kBarrierCheckMs;
-  for (const auto& [id, barrier] : barriers_) due = std::min(due, barrier.deadline_ms);
+  for (const auto& [id, barrier] : barriers_) due = std::min(due, barrier.deadline_ms());
   return due;
 }
 

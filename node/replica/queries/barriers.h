@@ -54,22 +54,23 @@ class Barriers {
     Visit visit;
     ClientRole role = ClientRole::reader;
     std::uint64_t started_ms = 0;
-    std::uint64_t deadline_ms = 0;
     std::map<NodeId, Asked> peers{};
     std::optional<ChangeTicket> upto{};  // set once the logs are here
     std::string doubt{};                 // why the request may miss somebody else's change
     std::string breach{};                // why it may miss its own client's change
 
+    std::uint64_t deadline_ms() const;
     bool may_be_refused() const {
       return role == ClientRole::uploader && visit.kind != Visit::Kind::read;
     }
   };
   // What all barriers together know of a peer.
   struct PeerState {
-    std::uint64_t owing_since_ms = kNever;  // a query is open, or its position has not arrived
-    std::optional<Dot> owed{};              // the first position since then
-    std::uint64_t vouched_ms = 0;           // until then it could publish what was written there
-    std::uint64_t lost_ms = 0;              // `vouched_ms` at the end of its last link
+    // Since when a query of each role is open, or its position has not arrived.
+    std::map<ClientRole, std::uint64_t> owing_since_ms{};
+    std::optional<Dot> owed{};     // the first position since then
+    std::uint64_t vouched_ms = 0;  // until then it could publish what was written there
+    std::uint64_t lost_ms = 0;     // `vouched_ms` at the end of its last link
     bool is_handing_over = false;
     std::deque<Request> late{};  // of barriers that are over: a reply shows that the peer is back
   };
@@ -81,6 +82,7 @@ class Barriers {
   std::string lost_upload(const Barrier& barrier) const;
   std::uint64_t safe_until_ms(const Barrier& barrier, const RecentClients::Upload& upload) const;
   bool holds(const Dot& position) const;
+  std::uint64_t awaited_since_ms(const Barrier& barrier, const NodeId& peer) const;
   std::optional<NodeId> advance_peers(Barrier& barrier);
   std::pair<Obstacle, Tree*> advance_disk(Barrier& barrier);
   std::optional<BarrierResult> advance(Barrier& barrier);

@@ -97,6 +97,28 @@ TEST_F(BarrierTest, AfterItsTimeAnUploadIsRefusedAndAReadGoesOn) {
   EXPECT_THAT(farm_.machines[1].barriers.at(upload).reason, ::testing::HasSubstr("video"));
 }
 
+TEST_F(BarrierTest, AnUploaderIsToldToAskAgainLongBeforeItsHookGivesUp) {
+  start_video(0);
+  const auto upload = enter(1, {kAnn, Kind::upload});
+  const auto read = enter(1, {kAnn, Kind::read});
+  farm_.advance(limits::barrier_short_ms / 2);
+  EXPECT_EQ(outcome(1, upload), Outcome::ask_again);
+  EXPECT_EQ(outcome(1, read), Outcome::ask_again);
+}
+
+TEST_F(BarrierTest, APeerThatIsSlowToAnswerAnUploaderIsStillAwaitedByReaders) {
+  farm_.held = [](const Farm::Packet& p) { return p.from == 0; };
+  enter(1, {kAnn, Kind::upload, true});
+  pass_time(1);
+  farm_.upload(0, "session", "1");
+  const auto reader = enter(1, {kBob, Kind::read});
+  EXPECT_EQ(outcome(1, reader), std::nullopt);
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_EQ(outcome(1, reader), Outcome::current);
+  EXPECT_EQ(farm_.shown(1, "session"), "1");
+}
+
 TEST_F(BarrierTest, NobodyWaitsForAChmod) {
   farm_.upload(0, "photo", "p");
   farm_.run();
