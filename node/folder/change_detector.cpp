@@ -57,7 +57,7 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
       platform_(platform),
       exclusions_(context_),
       ignore_file_(context_, exclusions_, [this] { look("", true); }),
-      marker_(context_, condition_, [this] { request_scan(""); }),
+      marker_(context_, condition_, [this] { queue_scan("", ""); }),
       looks_(context_, condition_,
              {.scan_needed = std::bind_front(&ChangeDetector::request_scan, this),
               .absence_doubted =
@@ -474,6 +474,13 @@ void ChangeDetector::rescan() {
 }
 
 void ChangeDetector::request_scan(const std::string& subtree, const std::string& moved_from) {
+  condition_.doubted.add(subtree);
+  queue_scan(subtree, moved_from);
+}
+
+// Does not doubt the watcher. The scan after a lost marker only judges deletions. It often meets
+// the `chown -R` of the same cron job, and would then read the whole folder again.
+void ChangeDetector::queue_scan(const std::string& subtree, const std::string& moved_from) {
   const auto folder = open();
   if (!folder) return;
   condition_.scanning = true;
@@ -532,6 +539,7 @@ void ChangeDetector::on_progress() {
   if (!scanning() || watcher_starting_ || !scans_.empty() || looks_.scan_backlog() > 0) return;
   if (marker_.delays_scans()) return;
   condition_.scanning = accept_deletions_ = index_is_behind_ = false;
+  condition_.doubted.clear();
   blind_scans_.on_scans_ended();
   if (is_blind()) blind_scans_.plan();
   if (const Status marked = marker_.on_scans_ended(); !marked) return stop(marked.error().message);

@@ -131,6 +131,7 @@ class ChangeDetector {
   bool scan_unwatched();
   void rescan();
   void request_scan(const std::string& subtree, const std::string& moved_from = "");
+  void queue_scan(const std::string& subtree, const std::string& moved_from);
   void on_slice(ScanSlice slice, bool is_full_scan);
   void on_files_missing(const ScanSlice& slice);
   void on_progress();

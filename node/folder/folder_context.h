@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "node/folder/doubted_subtrees.h"
 #include "node/folder/folder_slots.h"
 #include "node/loop/scheduler.h"
 #include "node/replica/api/events.h"
@@ -55,6 +56,7 @@ struct FolderCondition {
   bool doubts_absences = false;
   bool scanning = false;     // a scan is wanted or running, or its looks are
   bool scan_awaited = true;  // the replica waits for a ScanFinished
+  DoubtedSubtrees doubted;   // until the scans have ended
 };
 
 }  // namespace syncline

@@ -263,6 +263,7 @@ bool LookQueue::start_scan_looks() {
     scan_looks_.pop_front();
     // The old name of a renamed file has been reported with the new one.
     if (look.missing && !known_at(look.path).present()) continue;
+    if (SHORTCUT(is_left_to_watcher(look))) continue;
     // A file that overtakes its new directory would be published in one with the default mode.
     leader_running_ = look.leads || (look.directory && !look.missing &&
                                      known_at(look.path).content.kind != Kind::directory);
@@ -270,6 +271,12 @@ bool LookQueue::start_scan_looks() {
           leader_running_ ? [this](bool) { leader_running_ = false; } : Done());
   }
   return true;
+}
+
+// True if the watcher has reported the change that a scan has found. Its look may need no read.
+bool LookQueue::is_left_to_watcher(const Look& look) const {
+  return look.file && intake_.contains(look.path) && !condition_.doubted.covers(look.path) &&
+         known_at(look.path).content.kind == Kind::file;
 }
 
 // On a busy host looks at a large file would queue up, each to read all of it. The intake merges
@@ -301,7 +308,8 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->dirty = dirty_paths_.check(look.path);
   if (order->moved && order->dirty) order->known.print = {};  // equals no file's
   // A scan or an earlier look may be about to find a write that `known` does not show yet.
-  look.only_attributes &= !order->dirty && !condition_.scanning && !running_.may_read(look.path);
+  look.only_attributes &=
+      !order->dirty && !condition_.doubted.covers(look.path) && !running_.may_read(look.path);
   order->number = running_.begin(look.path, look.only_attributes);
   if (order->moved) running_.expect_vacancy(order->number, look.moved_from);
   order->as_of = context_.options.looks_as_of();

@@ -95,6 +95,7 @@ class LookQueue {
   void start_slow();
   void start_ordered();
   bool start_scan_looks();
+  bool is_left_to_watcher(const Look& look) const;
   bool awaits_running_look(const Look& look);
   bool is_new(const Look& look) const;
   bool may_be_own(const Look& look);

@@ -279,6 +279,35 @@ TEST_F(DirtyPathTest, ALookThatWasRunningAtTheReportDoesNotKeepTheOldHash) {
   EXPECT_FALSE(told_.contains("d/f"));
 }
 
+// A scan finds the chmod before the watcher's look is due.
+class ScanAfterChmodTest : public DirtyPathTest {
+ protected:
+  std::uint64_t bytes_read() {
+    condition_.scanning = true;
+    disk_->app_chmod("d/f", 0600);
+    looks_.add_event({EventKind::attributes, "d/f", "", false, false, {}, false, true});
+    Look found;
+    found.path = "d/f";
+    found.file = true;
+    looks_.add_scan_looks({found});
+    looks_.pump();
+    scheduler_.time += std::chrono::seconds(1);
+    looks_.pump();
+    return finish("d/f").read_bytes;
+  }
+};
+
+TEST_F(ScanAfterChmodTest, NothingIsReadUnlessTheWatcherMayHaveMissedAWrite) {
+  condition_.doubted.add("other");
+  EXPECT_EQ(bytes_read(), 0U);
+}
+
+TEST_F(ScanAfterChmodTest, AWriteThatTheWatcherHasMissedIsFound) {
+  condition_.doubted.add("d");
+  EXPECT_GT(bytes_read(), 0U);
+  EXPECT_EQ(told_.at("d/f").disk.content.hash, key_.hash("other"));
+}
+
 TEST_F(DirtyPathTest, TheWriteFollowsARenameOfItsDirectory) {
   looks_.add_event({EventKind::closed_write, "d/f", "", false, false, {}});
   disk_->app_rename("d", "e");
