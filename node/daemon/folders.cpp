@@ -19,7 +19,9 @@ void Folders::load() {
 }
 
 void Folders::poll() {
-  if (std::exchange(throttled_, driver_.replica().is_ahead(current_time())) && !throttled_) {
+  const bool was_throttled = std::exchange(throttled_, driver_.replica().is_ahead(current_time()));
+  const bool was_paced = std::exchange(paced_, driver_.replica().is_window_full());
+  if ((was_throttled && !throttled_) || (was_paced && !paced_)) {
     for (const auto& f : folders_)
       if (f->runner) f->runner->go_on();
   }
@@ -153,6 +155,9 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.is_held_up = [this] { return driver_.stalled(); };
   options.has_lagging_peer = [this] { return driver_.replica().has_lagging_peer(); };
   options.is_ahead = [this] { return driver_.replica().is_ahead(current_time()); };
+  options.is_paced = [this, id = f.id()](const std::string& path) {
+    return driver_.replica().is_paced(id, path);
+  };
   options.is_busy = [this, id = f.id()] { return driver_.replica().is_busy(id); };
   options.forget_disk = [this, id = f.id()](const std::string& after) {
     return driver_.replica().forget_disk(id, after);

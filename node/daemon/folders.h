@@ -79,6 +79,7 @@ class Folders {
   mutable std::mutex names_mutex_;
   std::map<std::string, FolderId> names_;  // "" is the first folder
   bool throttled_ = false;                 // Replica::is_ahead() at the last poll()
+  bool paced_ = false;                     // likewise, Replica::is_window_full()
 };
 
 }  // namespace syncline

@@ -61,7 +61,7 @@ class ChangeDetector {
   void look_now(const std::string& path, LookQueue::Done done);
   // Carries out the replica's FlushChanges effect.
   void flush(const FlushChanges& order);
-  // To be called when Options::is_ahead has become false.
+  // To be called when Options::is_ahead or Options::is_paced has become false.
   void go_on() { looks_.pump(); }
 
   // Bracket an apply. Call applied() after the replica has taken the result.

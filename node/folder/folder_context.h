@@ -31,6 +31,7 @@ struct FolderOptions {
   std::function<std::uint64_t()> looks_as_of;
   std::function<bool()> is_ahead = [] { return false; };
   std::function<bool()> has_lagging_peer = [] { return false; };
+  std::function<bool(const std::string& path)> is_paced = [](const std::string&) { return false; };
   std::function<bool()> is_busy = [] { return false; };
   std::function<std::string(const std::string& after)> forget_disk;
   // Holds the folder while it is open.

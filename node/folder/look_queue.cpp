@@ -210,9 +210,9 @@ void LookQueue::pump() {
     const bool with_attributes = now >= attributes_due_ || !context_.options.has_lagging_peer();
     if (with_attributes) attributes_due_ = now + kAttributesPause;
     start_due(now, with_attributes);
-    start_slow();
+    const auto retry = start_slow() ? now + kBackPressureRetry : WorkScheduler::kNever;
     const auto deadline = intake_.next_deadline(with_attributes ? now : attributes_due_);
-    const auto next = start_scan_looks() ? now : deadline.value_or(WorkScheduler::kNever);
+    const auto next = start_scan_looks() ? now : std::min(deadline.value_or(retry), retry);
     scheduler.set_timer(timer_, running_.size() < kLooksRunningMax ? next : WorkScheduler::kNever);
   });
   listener_.progressed();
@@ -233,6 +233,8 @@ void LookQueue::start_due(Clock::time_point now, bool with_attributes) {
       if (own_changes_.puts_off(look)) continue;
       if (may_be_own(look))
         own.push_back(std::move(look));
+      else if (RULE(burst_is_paced, is_paced(look)))
+        put_behind_burst(look);
       else if ((look.file || look.written) && is_new(look))
         new_files.push_back(std::move(look));
       else if (!look.directory || !is_new(look) || !look_at_new_directory(look))
@@ -244,15 +246,28 @@ void LookQueue::start_due(Clock::time_point now, bool with_attributes) {
   look_at_own_changes(std::move(own));
 }
 
-// Reads the large ones among many new files. In the order of their events, an album of 300 photos
-// kept the next upload waiting for 300 ms.
-void LookQueue::start_slow() {
-  while (slow_looks_running_ < kSlowLooksRunningMax) {
-    auto look = intake_.take_slow();
-    if (!look) return;
+// A known file that was renamed brings no bytes, and the deletion of its old name must not pass it.
+bool LookQueue::is_paced(const Look& look) const {
+  const bool brings_bytes = look.written || look.whole || (look.file && !look.only_attributes);
+  if (!brings_bytes || look.directory || !context_.options.is_paced(look.path)) return false;
+  return look.moved_from.empty() || !known_at(look.moved_from).present();
+}
+
+void LookQueue::put_behind_burst(const Look& look) {
+  intake_.put_back_as_slow(look, context_.scheduler.now());
+  unread_.on_paced(look.path);
+}
+
+// Reads the files of a burst, and the large ones among many new files. In the order of their
+// events, an album of 300 photos kept the next upload waiting for 300 ms. Returns true if the next
+// one waits for a peer.
+bool LookQueue::start_slow() {
+  while (slow_looks_running_ < kSlowLooksRunningMax && intake_.next_slow()) {
+    if (context_.options.is_paced(*intake_.next_slow())) return true;
     ++slow_looks_running_;
-    start(*std::move(look), Cause::change, [this](bool) { --slow_looks_running_; });
+    start(*intake_.take_slow(), Cause::change, [this](bool) { --slow_looks_running_; });
   }
+  return false;
 }
 
 // Returns true if it stopped only to give the loop a turn.

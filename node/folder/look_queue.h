@@ -92,7 +92,9 @@ class LookQueue {
   void recheck(const std::string& path);
   void recheck_below(const std::string& directory);
   void start_due(Clock::time_point now, bool with_attributes);
-  void start_slow();
+  bool is_paced(const Look& look) const;
+  void put_behind_burst(const Look& look);
+  bool start_slow();
   void start_ordered();
   bool start_scan_looks();
   bool is_left_to_watcher(const Look& look) const;

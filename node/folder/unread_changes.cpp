@@ -68,6 +68,11 @@ void UnreadChanges::on_own_change(const std::string& path) {
   if (!flushes_.empty()) context_.scheduler.set_timer(timer_, context_.scheduler.now());
 }
 
+void UnreadChanges::on_paced(const std::string& path) {
+  measure_new_changes();  // no reader waits for a large file, in a burst or not
+  changes_.make_burst(path);
+}
+
 void UnreadChanges::clear() {
   changes_ = {};
   for (const Flush& flush : std::exchange(flushes_, {}))
@@ -132,9 +137,7 @@ void UnreadChanges::expedite(ChangeSize size, ChangeTicket upto) {
 void UnreadChanges::forget_finished() {
   if (condition_.scanning) return;
   changes_.sweep([this](const auto& change) { return !looks_.has_work_at(change.path); });
-  const bool is_empty =
-      changes_.of(ChangeSize::small).empty() && changes_.of(ChangeSize::large).empty();
-  if (!changes_.has_overflowed() || !is_empty || intake_.slow_since()) return;
+  if (!changes_.has_overflowed() || !changes_.empty() || intake_.slow_since()) return;
   if (intake_.next_deadline().value_or(WorkScheduler::kNever) > context_.scheduler.now())
     changes_.end_overflow();
 }

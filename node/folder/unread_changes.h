@@ -30,6 +30,8 @@ class UnreadChanges {
   void on_look(const std::string& path, ChangeTicket upto, bool was_busy);
   // Call when a stat has shown that the path's events came from this node's own apply.
   void on_own_change(const std::string& path);
+  // Call when the path's look has to wait behind a burst.
+  void on_paced(const std::string& path);
   // Forgets all changes, because the folder is not watched any more.
   void clear();
 

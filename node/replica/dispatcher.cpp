@@ -23,6 +23,7 @@ void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
   if (more) return;
   tick();
   gossip.flush();
+  gossip.sender.slide_window();
   positions.tick();
   barriers.tick();
   lookups.flush();
@@ -132,7 +133,10 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       },
       [&](HistoryQuery& m) { histories.on_query(peer.node, m); },
       [&](HistoryOffer& m) { histories.on_offer(peer.node, std::move(m)); },
-      [&](PositionQuery& m) { positions.on_query(peer.node, m); },
+      [&](PositionQuery& m) {
+        peer.uses_barriers = true;
+        positions.on_query(peer.node, m);
+      },
       [&](TreeQuery& m) { env.send(peer.node, Lane::control, comparisons.sum_up(m)); },
       [&](Ping& m) { env.send(peer.node, Lane::control, Pong{m.id}); },
       [&](auto& answer) { gossip.requests.on_answer(peer.node, std::move(answer)); },

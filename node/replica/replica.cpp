@@ -30,10 +30,16 @@ std::uint64_t Replica::next_tick_ms() const { return core_->next_tick_ms(); }
 
 // A file that a reader waits for arrives on the same lane as the others.
 bool Replica::is_full() const {
-  return core_->shared.budget.writing_bytes > core::Budget::kMaxWritingBytes && core_->finds.idle();
+  const std::size_t limit = core_->barriers.are_in_use() ? core::Budget::kMaxPromptWritingBytes
+                                                         : core::Budget::kMaxWritingBytes;
+  return core_->shared.budget.writing_bytes > limit && core_->finds.idle();
 }
 bool Replica::has_lagging_peer() const { return core_->gossip.sender.has_lagging_peer(); }
 bool Replica::is_ahead(Now now) const { return core_->gossip.sender.is_ahead(now.mono_ms); }
+bool Replica::is_paced(FolderId folder, std::string_view path) const {
+  return core_->gossip.sender.window().is_full_for(folder, path);
+}
+bool Replica::is_window_full() const { return core_->gossip.sender.window().is_full(); }
 std::uint64_t Replica::looks_as_of() const { return core_->env.look_stamp; }
 
 void Replica::add_folder(FolderId folder, const FolderSettings& settings, Now now) {

@@ -38,6 +38,10 @@ class Replica {
   bool is_ahead(Now now) const;
   // Back-pressure: true while a peer has yet to confirm many of this node's versions.
   bool has_lagging_peer() const;
+  // Back-pressure: true while files at this path should stay unread, because they are part of a
+  // burst that would delay the barriers of a peer. That needs a full window: see PushWindow.
+  bool is_paced(FolderId folder, std::string_view path) const;
+  bool is_window_full() const;
   // Returns the value of Observed::as_of for a look that is ordered now.
   std::uint64_t looks_as_of() const;
   // True if a look that was ordered at `as_of` may have raced with an apply, and been dropped.

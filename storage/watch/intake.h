@@ -69,6 +69,8 @@ class Intake {
   std::vector<Look> take(TimePoint now, std::size_t max, bool with_attributes = true);
   // Removes and returns the oldest slow look.
   std::optional<Look> take_slow();
+  // Returns the path of that look, valid until the next change; null if none waits.
+  const std::string* next_slow() const { return slow_.empty() ? nullptr : slow_.begin()->path; }
   // Returns when take() has the next look, which may be in the past; nullopt if none waits.
   // Looks at attributes count as not due before `attributes_from`.
   std::optional<TimePoint> next_deadline(TimePoint attributes_from = TimePoint::min()) const;

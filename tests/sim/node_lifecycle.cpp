@@ -70,6 +70,8 @@ void Node::start() {
   if (!given_up_) options.folders[1] = folder_settings();
   if (world_.conditions.one_near != 0) options.gossip = {.all_up_to = 0, .factor = limits::members};
   if (world_.conditions.many_logs != 0) options.gossip.few_logs = 1;
+  if (world_.conditions.window_bytes != 0)
+    options.gossip.push_window_bytes = world_.conditions.window_bytes;
   options.gossip.finds_forks = world_.conditions.rollbacks != 0;
   options.ephemeral = number_ < 64 && (world_.conditions.ephemeral >> number_ & 1) != 0;
   if (world_.conditions.rollbacks != 0) {

@@ -109,6 +109,7 @@ struct Conditions {
                 latency_us_max = 1000;  // one way; drawn for each message, order kept within a lane
   std::uint64_t rate_bytes_ms = 100'000;
   std::uint64_t lane_bytes_max = 4 << 20;  // of the small and bulk lanes
+  std::uint64_t window_bytes = 0;          // of each node's PushWindow; 0: as in the product
   std::uint64_t job_us_max = 1000;         // before, and again after, the call of a job
   std::uint64_t watch_us_max = 2000;       // from a change to its observation
   std::uint64_t skew_ms_max = 0;           // of each wall clock, either way

@@ -49,6 +49,8 @@ Schedule make_barrier_schedule(std::uint64_t seed) {
       add(step, Verb::chunk, random.below(out.nodes),
           random.chance(850) ? random.between(1, 5'000) : random.between(100'000, 300'000));
   }
+  // A few files then make a burst.
+  if (random.chance(300)) out.conditions.window_bytes = random.between(1, 20'000);
   return out;
 }
 

@@ -146,6 +146,7 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "latency_us_max") return &w.latency_us_max;
   if (name == "rate_bytes_ms") return &w.rate_bytes_ms;
   if (name == "lane_bytes_max") return &w.lane_bytes_max;
+  if (name == "window_bytes") return &w.window_bytes;
   if (name == "job_us_max") return &w.job_us_max;
   if (name == "watch_us_max") return &w.watch_us_max;
   if (name == "skew_ms_max") return &w.skew_ms_max;
@@ -241,7 +242,7 @@ std::string to_text(const Schedule& schedule) {
         "no_leases",      "no_exchange",    "late_nodes",    "next_release",     "one_near",
         "faultless",      "owners",         "windows",       "receive_only",     "send_only",
         "modes_end",      "history",        "rewinds",       "hostile",          "disk_bytes",
-        "mass_change",    "many_logs",      "rollbacks",     "ephemeral"}) {
+        "mass_change",    "many_logs",      "rollbacks",     "ephemeral",        "window_bytes"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

@@ -53,7 +53,7 @@ void calm_conditions(Schedule& schedule, const std::string& checker, std::size_t
         &Conditions::skew_ms_max, &Conditions::drift_ppm_max, &Conditions::ambush_per_mille,
         &Conditions::sync_ms, &Conditions::no_leases, &Conditions::no_exchange,
         &Conditions::late_nodes, &Conditions::one_near, &Conditions::owners,
-        &Conditions::next_release}) {
+        &Conditions::next_release, &Conditions::window_bytes}) {
     attempt(field);
   }
   attempt(&Conditions::lane_bytes_max);

@@ -24,6 +24,8 @@ struct GossipLimits {
   // Work on up to this many logs is done at once, and messages list them. See Throttle and Claims.
   std::size_t few_logs = 64;
   std::size_t actors = limits::actors;  // lower only in tests
+  // Of the PushWindow. Twice what a peer takes before it acknowledges; lower only in tests.
+  std::size_t push_window_bytes = 2 << 20;
   bool finds_forks = true;  // see Forks; false only in schedules that were saved without it
 };
 

@@ -17,15 +17,19 @@ namespace syncline {
 // and waits only for the changes up to it. So new changes cannot starve it.
 using ChangeTicket = std::uint64_t;
 
-enum class ChangeSize : std::uint8_t { small, large };
-inline constexpr std::array kChangeSizes{ChangeSize::small, ChangeSize::large};
+enum class ChangeSize : std::uint8_t {
+  small,
+  burst,  // small, but one of so many that the PushWindow holds it back
+  large,
+};
+inline constexpr std::array kChangeSizes{ChangeSize::small, ChangeSize::burst, ChangeSize::large};
 
 // A small file travels with its record, so waiting for it is cheap.
 inline ChangeSize size_of_change(std::uint64_t file_bytes) {
   return file_bytes > limits::inline_content_bytes ? ChangeSize::large : ChangeSize::small;
 }
 inline bool waits_for(ClientRole role, ChangeSize size) {
-  return size == ChangeSize::small || role != ClientRole::reader;
+  return size != ChangeSize::large || role != ClientRole::reader;
 }
 
 // What keeps a barrier from passing a ChangeQueue.
@@ -58,7 +62,7 @@ class ChangeQueue {
   }
   // Makes the queue an obstacle for unknown changes, until end_overflow().
   void overflow(ChangeSize size) { overflowed_[static_cast<std::size_t>(size)] = true; }
-  bool has_overflowed() const { return overflowed_[0] || overflowed_[1]; }
+  bool has_overflowed() const { return std::ranges::count(overflowed_, true) > 0; }
   void end_overflow() { overflowed_ = {}; }
 
   // Removes the path's changes for which `is_finished(ticket, goal)` is true.
@@ -92,7 +96,17 @@ class ChangeQueue {
     for (auto at = first_of(path); at != by_path_.end() && at->first == path; ++at)
       edit(ChangeSize::large).insert(edit(ChangeSize::small).extract(at->second));
   }
+  // Makes the path's small changes part of a burst. A full queue overflows instead.
+  void make_burst(std::string_view path) {
+    for (auto at = first_of(path); at != by_path_.end() && at->first == path; ++at)
+      edit(ChangeSize::burst).insert(edit(ChangeSize::small).extract(at->second));
+    if (of(ChangeSize::burst).size() <= limits::barrier_changes) return;
+    overflow(ChangeSize::burst);
+    finish(path,
+           [this](ChangeTicket ticket, Goal&) { return size_of(ticket) == ChangeSize::burst; });
+  }
 
+  bool empty() const { return by_path_.empty(); }
   const Changes& of(ChangeSize size) const { return changes_[static_cast<std::size_t>(size)]; }
   // Returns the ticket of the path's oldest or latest change; 0 if it has none.
   ChangeTicket first_ticket(std::string_view path) const {
@@ -104,7 +118,8 @@ class ChangeQueue {
     return at != by_path_.begin() && (--at)->first == path ? at->second : 0;
   }
   ChangeSize size_of(ChangeTicket ticket) const {
-    return of(ChangeSize::large).contains(ticket) ? ChangeSize::large : ChangeSize::small;
+    if (of(ChangeSize::large).contains(ticket)) return ChangeSize::large;
+    return of(ChangeSize::burst).contains(ticket) ? ChangeSize::burst : ChangeSize::small;
   }
   // The change must be in the queue.
   Goal& goal(ChangeTicket ticket) { return edit(size_of(ticket)).at(ticket).goal; }
@@ -175,14 +190,17 @@ class ChangeQueue {
     const auto end = changes.upper_bound(upto);
     if (end == changes.begin()) return {};
     const Obstacle overdue{Obstacle::Kind::overdue, changes.begin()->second.path};
+    if (size == ChangeSize::burst &&
+        now_ms >= changes.begin()->second.since_ms + limits::barrier_burst_ms)
+      return overdue;
     if (is_overdue(std::prev(end)->second, now_ms)) return overdue;
     const auto young = first_young(changes, now_ms);
     if (is_overloaded(size, young, now_ms)) return overdue;
     return {Obstacle::Kind::awaited, young->second.path};
   }
 
-  std::array<Changes, 2> changes_;  // by ChangeSize
-  std::array<bool, 2> overflowed_{};
+  std::array<Changes, kChangeSizes.size()> changes_;  // by ChangeSize
+  std::array<bool, kChangeSizes.size()> overflowed_{};
   ChangeTicket latest_small_finished_ = 0;
   std::set<std::pair<std::string, ChangeTicket>, ByPathAndTicket> by_path_;
 };

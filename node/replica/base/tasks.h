@@ -32,6 +32,8 @@ struct Budget {
   static constexpr std::size_t kMaxTasks = 4096;
   static constexpr std::size_t kMaxPayloadBytes = 64 << 20;
   static constexpr std::size_t kMaxWritingBytes = 16 << 20;  // see Replica::is_full()
+  // Takes its place on a server with barriers: a session's apply queues behind these bytes.
+  static constexpr std::size_t kMaxPromptWritingBytes = 1 << 20;
 
   std::size_t tasks = 0;
   std::size_t payload_bytes = 0;  // contents and deltas in memory

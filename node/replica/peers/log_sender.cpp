@@ -8,6 +8,8 @@ constexpr std::uint64_t kMaxStallMs = 500;  // a slower peer holds nobody up
 constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
 constexpr std::uint64_t kMaxUnconfirmedVersions = 128;  // a peer applies these in about 20 ms
 constexpr std::uint64_t kDeferNeedMs = 2'000;
+// Longer than a receiver with a busy disk leaves a message unread.
+constexpr std::uint64_t kMaxWindowStallMs = 2'000;
 
 // Returns an upper bound of the item's encoded size.
 static std::size_t wire_bytes(const Entries::Item& item) {
@@ -41,6 +43,11 @@ void LogSender::broadcast(Entries entries) {
   const auto takes_pushes = [](const Peer& peer) { return peer.greeted && peer.push.on; };
   if (!peers_.any(takes_pushes)) return;
   const std::uint64_t upto = entries.upto;
+  for (const Entries::Item& item : entries.items) {
+    const auto* record = std::get_if<Record>(&item.entry);
+    if (record && item.attachment)
+      window_.add(record->dot.seq, record->folder, record->path, item.attachment->bytes.size());
+  }
   const SharedParts encoded = pack(encode_shared(Message(std::move(entries))));
   for (auto& [node, peer] : peers_) {
     if (!takes_pushes(peer)) continue;
@@ -65,6 +72,17 @@ void LogSender::on_acknowledged(Peer& peer) {
   if (push.on || ledger_.log.last_seq() == 0 || held < ledger_.log.pushed_seq()) return;
   push.on = true;
   push.from_seq = ledger_.log.pushed_seq();
+}
+
+// Only a peer whose visitors wait at barriers gains from a short queue. A distant archive does not.
+void LogSender::slide_window() {
+  std::uint64_t held_by_all = ledger_.log.last_seq();
+  for (const auto& [node, peer] : peers_) {
+    const bool has_stalled = env_.now.mono_ms >= peer.push.progress_ms + kMaxWindowStallMs;
+    if (peer.uses_barriers && peer.push.on && !has_stalled)
+      held_by_all = std::min(held_by_all, peer.vector.get(env_.options.actor));
+  }
+  window_.release(held_by_all);
 }
 
 bool LogSender::has_lagging_peer() const {

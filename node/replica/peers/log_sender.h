@@ -1,6 +1,7 @@
 #pragma once
 #include "node/replica/peers/announcer.h"
 #include "node/replica/peers/clock_guard.h"
+#include "node/replica/peers/push_window.h"
 
 namespace syncline::core {
 
@@ -18,6 +19,9 @@ class LogSender {
   // See the methods of Replica with these names.
   bool has_lagging_peer() const;
   bool is_ahead(std::uint64_t now_ms) const;
+  const PushWindow& window() const { return window_; }
+  // Frees the part of the window that no peer holds up any more. Call at the end of each step.
+  void slide_window();
 
  private:
   void broadcast(Entries entries);
@@ -29,6 +33,7 @@ class LogSender {
   Peers& peers_;
   const ClockGuard& clock_;
   Announcer& announcer_;
+  PushWindow window_{env_.options.gossip.push_window_bytes};
 };
 
 }  // namespace syncline::core

@@ -33,6 +33,8 @@ class Barriers {
 
   std::uint64_t start(const Visit& visit);
   std::optional<NodeId> peer_without_barriers() const;
+  // True if a web server has asked for a barrier since this node's start.
+  bool are_in_use() const { return last_id_ > 0; }
 
   // Call when a draining peer asks whether this node has all of its files.
   void on_handover(const Peer& peer);

@@ -107,6 +107,45 @@ TEST_F(LookQueueTest, ThousandsOfTheReplicasLooksDoNotFillTheWorkersQueue) {
   EXPECT_LE(looks, kFiles + 32) << "orders for a path that waits are merged";
 }
 
+// The peers are behind with the files in "d".
+class PacedLookTest : public LookQueueTest {
+ protected:
+  PacedLookTest() {
+    context_.options.is_paced = [this](const std::string& path) {
+      return is_window_full_ && path.starts_with("d/");
+    };
+  }
+  void hear_of_file(EventKind kind, const std::string& path, const std::string& from = "") {
+    looks_.add_event({kind, path, from, false, false, {}});
+    looks_.pump();
+  }
+  bool is_window_full_ = true;
+};
+
+TEST_F(PacedLookTest, ASessionPassesABurst) {
+  disk_->app_write("session", "1");
+  hear_of_file(EventKind::closed_write, "d/f");
+  hear_of_file(EventKind::closed_write, "session");
+  EXPECT_EQ(finish("session").state, Observation::State::present);
+  EXPECT_FALSE(looks_.running().contains("d/f"));
+  is_window_full_ = false;
+  looks_.pump();
+  EXPECT_TRUE(finish("d/f").written);
+}
+
+TEST_F(PacedLookTest, ARenameWaitsOnlyIfItBringsNewBytes) {
+  look("d/f");
+  PathEntry entry;
+  entry.disk.emplace().state = finish("d/f").disk;
+  index_->put(1, "d/f", entry);
+  disk_->app_rename("d/f", "d/renamed");
+  hear_of_file(EventKind::moved, "d/renamed", "d/f");
+  EXPECT_TRUE(looks_.running().contains("d/renamed"));
+  disk_->app_write("d/copied", "by rsync");
+  hear_of_file(EventKind::moved, "d/copied", "d/.copied.x7Uq2c");
+  EXPECT_FALSE(looks_.running().contains("d/copied"));
+}
+
 // The replica has ordered a look at each of many photos that the index knows.
 class RereadTest : public LookQueueTest {
  protected:

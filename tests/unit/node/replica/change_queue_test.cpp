@@ -46,6 +46,26 @@ TEST_F(ChangeQueueTest, NoReaderWaitsBehindABacklog) {
   EXPECT_EQ(obstacle(10 * kOverdueMs).kind, Kind::overdue);
 }
 
+TEST_F(ChangeQueueTest, AReaderWaitsForAShortBurstOnly) {
+  add("thumbnail", 0);
+  queue_.make_burst("thumbnail");
+  EXPECT_EQ(obstacle(limits::barrier_burst_ms - 1).kind, Kind::awaited);
+  EXPECT_EQ(obstacle(limits::barrier_burst_ms).kind, Kind::overdue);
+  EXPECT_EQ(queue_.obstacle(ClientRole::uploader, ticket_, 10 * kOverdueMs).kind, Kind::awaited);
+}
+
+TEST_F(ChangeQueueTest, ABurstOfAnySizeDoesNotHideANewChange) {
+  for (std::size_t n = 0; n < limits::barrier_changes + 10; ++n) {
+    add(std::to_string(n), 0);
+    queue_.make_burst(std::to_string(n));
+  }
+  EXPECT_EQ(queue_.of(ChangeSize::burst).size(), limits::barrier_changes);
+  EXPECT_EQ(obstacle(0).kind, Kind::overdue) << "some of its changes are unknown";
+  add("session", kOverdueMs);
+  EXPECT_EQ(obstacle(kOverdueMs).kind, Kind::awaited);
+  EXPECT_EQ(obstacle(kOverdueMs).path, "session");
+}
+
 TEST_F(ChangeQueueTest, NoReaderWaitsWhileManyChangesBecomeOverdue) {
   add_backlog(200);
   add_and_finish(kOverdueMs);

@@ -1,0 +1,36 @@
+#include "node/replica/peers/push_window.h"
+
+namespace syncline::core {
+
+constexpr std::size_t kPushOverheadBytes = 4 << 10;  // a tiny file costs its receiver time, too
+
+static PathKey flow_of(FolderId folder, std::string_view path) {
+  const std::size_t slash = path.find('/');
+  return {folder, std::string(slash == std::string_view::npos ? "" : path.substr(0, slash))};
+}
+
+void PushWindow::add(std::uint64_t seq, FolderId folder, std::string_view path,
+                     std::size_t content_bytes) {
+  const std::size_t bytes = content_bytes + kPushOverheadBytes;
+  const auto flow = flows_.try_emplace(flow_of(folder, path)).first;
+  flow->second += bytes;
+  bytes_ += bytes;
+  pushes_.push_back({seq, flow, bytes});
+}
+
+void PushWindow::release(std::uint64_t seq) {
+  for (; !pushes_.empty() && pushes_.front().seq <= seq; pushes_.pop_front()) {
+    const Push& push = pushes_.front();
+    bytes_ -= push.bytes;
+    push.flow->second -= push.bytes;
+    if (push.flow->second == 0) flows_.erase(push.flow);
+  }
+}
+
+bool PushWindow::is_full_for(FolderId folder, std::string_view path) const {
+  if (!is_full()) return false;
+  const auto flow = flows_.find(flow_of(folder, path));
+  return flow != flows_.end() && flow->second >= limit_bytes_ / flows_.size();
+}
+
+}  // namespace syncline::core
