@@ -2,6 +2,7 @@
 syncline_sources(sources)
 add_library(syncline_cli STATIC ${sources})
 syncline_unity(syncline_cli)
+syncline_unoptimised_under_sanitizers(syncline_cli)
 target_link_libraries(syncline_cli PUBLIC syncline_protocol PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::HTTPLIB)
 target_link_libraries(syncline_cli PRIVATE PkgConfig::UV)
 target_compile_definitions(syncline_cli PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")

@@ -16,6 +16,9 @@ foreach(layer protocol storage node cli)
   endif()
 endforeach()
 
+syncline_unoptimised_under_sanitizers(protocol_tests)
+syncline_unoptimised_under_sanitizers(cli_tests)
+
 target_link_libraries(storage_tests PRIVATE memory_disk)
 target_link_libraries(node_tests PRIVATE memory_disk)
 target_link_libraries(node_tests PRIVATE PkgConfig::HTTPLIB) # as a client

@@ -45,6 +45,14 @@ if(NOT WIN32)
   endif()
 endif()
 
+# For a TARGET in which little time is spent. Optimising instrumented code takes two thirds of the
+# compiler's time.
+function(syncline_unoptimised_under_sanitizers TARGET)
+  if(SYNCLINE_SANITIZE)
+    target_compile_options(${TARGET} PRIVATE -O0)
+  endif()
+endfunction()
+
 # Appends to the variable OUT a C++ constant NAME that holds the text of the files named after it.
 function(syncline_embed OUT NAME)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
