@@ -72,13 +72,13 @@ void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
     const auto file = f_.fs.open(at);
     return file && (*file)->open_for_writing() == false;
   };
-  if (r_.keep == Keep::for_conflict && came.links == 1 && !unguarded &&
+  if (r_.keep == Keep::for_conflict && !r_.undoable && came.links == 1 && !unguarded &&
       !current.file->guard_broken() && has_no_writer()) {
     if (move_to_versions(f_.fs, at, hash))
       return retire(version, hash, print_after_move(version, came), false);
     unfiled = true;
   } else if (r_.keep == Keep::for_conflict && !f_.fs.stat(version)) {
-    // An application may still write to this inode, so versions/ gets a copy.
+    // An application may still write to this inode, or an undo may need it. So it is copied.
     if (auto kept = f_.retired.copy_version(at, hash); !kept) {
       out_.problem = kept.error().message;
       unfiled = true;

@@ -147,6 +147,15 @@ void undoable_removal(Machine& m) {
   m.group();
 }
 
+void undoable_beside_a_conflict(Machine& m) {
+  a_conflict(m);
+  m.apply_file("twin", bytes_of('o'));
+  m.group();
+  m.apply_file("twin", bytes_of('t'), {.keep_displaced = true, .undoable = true});
+  m.settle();
+  m.group();
+}
+
 const Scenario kScenarios[] = {
     {"new file",
      [](Machine& m) {
@@ -238,6 +247,7 @@ const Scenario kScenarios[] = {
     {"undoable chain", undoable_chain},
     {"undoable by steps", undoable_by_steps},
     {"undoable removal", undoable_removal},
+    {"undoable beside a conflict", undoable_beside_a_conflict},
 };
 
 struct Count {

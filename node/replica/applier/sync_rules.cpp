@@ -21,7 +21,9 @@ bool Applier::is_undoable(const Task& task, const PathEntry& entry) const {
     return false;
   const Content& old = entry.disk->state.content;
   if (same_bytes(old, target.content)) return same_but_for_mtime(old, target.content);
-  if (folder_.index.conflict_needs(old.hash)) return false;  // the old file leaves staging at once
+  // A loser leaves the tree only after the disk has its conflict.
+  if (folder_.index.conflict_needs(old.hash) && folder_.conflict_with(target.path, old.hash))
+    return false;
   return target.content.kind == Kind::deleted ||
          (target.content.kind == Kind::file && target.content.size <= kMaxUndoableBytes);
 }

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/folder/store_cleanup.h"
+#include "storage/folder/version_files.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::power_loss_cases {
@@ -47,6 +48,14 @@ class PowerLossTest : public ::testing::Test {
     farm_.feed(1, ScanFinished{1});
     farm_.link_all();
     for (int i = 0; i < 10; ++i) farm_.advance(1000);
+  }
+  // Lists a conflict that node 1 loses with `bytes`. Node 1 syncs its disk or not, as it is set to.
+  void lose_conflict(const std::string& path, const std::string& bytes) {
+    farm_.cut(0, 1);
+    upload(1, path, bytes);
+    upload(0, path, "winner");
+    farm_.link_all();
+    for (int i = 0; i < 3; ++i) farm_.advance(1000);
   }
   void expect_everywhere(const std::string& path, const std::string& bytes, std::size_t conflicts) {
     for (std::size_t n : {0u, 1u}) {
@@ -103,6 +112,29 @@ TEST_F(PowerLossTest, WhatCannotBeUndoneWaitsForTheDisk) {
   farm_.run();
   EXPECT_EQ(farm_.shown(1, "old"), large);
   EXPECT_EQ(farm_.shown(1, long_name), "second");
+}
+
+TEST_F(PowerLossTest, TheLoserOfAConflictWaitsForTheDisk) {
+  farm_.machines[1].never_syncs = true;
+  lose_conflict("old", "loser");
+  EXPECT_EQ(farm_.shown(1, "old"), "loser");
+  farm_.machines[1].never_syncs = false;
+  farm_.run();
+  expect_everywhere("old", "winner", 1);
+}
+
+// Sessions often have equal bytes.
+TEST_F(PowerLossTest, AFileWithTheBytesOfAnotherPathsLoserDoesNotWaitForTheDisk) {
+  lose_conflict("other", "synced");
+  expect_everywhere("other", "winner", 1);
+  farm_.machines[1].kv->make_durable();
+  farm_.machines[1].never_syncs = true;
+  upload(0, "old", "second");
+  EXPECT_EQ(farm_.shown(1, "old"), "second");
+  tear("old", "");
+  restart_and_undo();
+  EXPECT_EQ(farm_.shown(1, "old"), "synced");
+  EXPECT_TRUE(farm_.machines[1].folder->versions().has(HashKey(Key32{}).hash("synced"), true));
 }
 
 TEST_F(PowerLossTest, AForgottenOverwriteIsUndoneAndComesAgain) {
