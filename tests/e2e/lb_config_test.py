@@ -240,6 +240,8 @@ class Printed(e2e_case.ClusterTest):
             enough = count + 1 if kind == "apache" else 2
             e2e_case.wait_until(lambda: all(s.checks.count(checks[count - 1]) >= enough for s in servers),
                                 balancer.log, self.deadline(20))
+            # Caddy sends its first checks before it listens.
+            e2e_case.wait_until(balancer.listening(port), balancer.log, self.deadline(15))
             visitor = http.client.HTTPConnection("127.0.0.1", port, 10, ("127.9.9.9", 0))
             visitor.request("GET", "/")
             self.assertEqual("127.9.9.9", visitor.getresponse().getheader("X-Visitor"), (kind, count))
@@ -277,8 +279,9 @@ class Printed(e2e_case.ClusterTest):
                 e2e_case.wait_until(lambda: self.takers(kind, method, 9) == everyone,
                                     lambda: f"{kind} spreads {method}; it went to {self.takers(kind, method, 9)}", self.deadline(15))
             name = f"{kind} read back.txt".replace(" ", "%20")
-            self.assertEqual(201, self.request(kind, "POST", f"/upload/{name}", b"x" * 70000, {"User-Agent": "photographer"})[0])
-            first.command("wait", f"{kind} read back.txt")
+            status, taker, _ = self.request(kind, "POST", f"/upload/{name}", b"x" * 70000, {"User-Agent": "photographer"})
+            self.assertEqual(201, status)
+            next(node for node in self.farm.nodes if node.name == taker).command("wait", f"{kind} read back.txt")
             for _ in range(4):
                 status, _, body = self.request(kind, "GET", f"/upload/{name}")
                 self.assertEqual((200, 70000), (status, len(body)))
