@@ -2,7 +2,6 @@
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -10,7 +9,7 @@ import tempfile
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 
 import e2e_case  # noqa: E402  (the path is set above)
-from farm import cluster  # noqa: E402
+from farm import cluster, ports  # noqa: E402
 from farm.host import LOOPBACK  # noqa: E402
 
 BUILD = pathlib.Path(os.environ.get("SYNCLINE_WINDOWS_BUILD", e2e_case.ROOT / "build/windows"))
@@ -92,17 +91,23 @@ class Node(cluster.Node):
                                               self.home, stdout=log, stderr=log)
 
     def kill9(self):
-        """Wine's server holds the sockets, and closes them a while after the process ends."""
-        super().kill9()
-        wait_until(self._port_is_free, f"Wine has closed port {self.port}")
+        """The node gets new ports for its next start.
 
-    def _port_is_free(self):
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-            try:
-                probe.bind((self.host.address, self.port))
-            except OSError:
-                return False
-        return True
+        Wine 8's server holds the sockets, and never closes one whose process was killed in the
+        middle of a poll. A reboot would close it, but the node would take that for a power loss.
+        """
+        super().kill9()
+        self.port = self.front_port = self._replace_port(self.port)
+        self.http_port = self._replace_port(self.http_port)
+
+    def _replace_port(self, old):
+        """Puts a free port into the node's settings, and returns it."""
+        new = ports.free_port()
+        config = self.home / "config.toml"
+        text = config.read_bytes()
+        assert b':%d"' % old in text, f"{config} does not name the port {old}"
+        config.write_bytes(text.replace(b':%d"' % old, b':%d"' % new))
+        return new
 
 
 class Application:
