@@ -3,7 +3,7 @@
 Run one test: SYNCLINE_BIN=build/dev/bin tests/e2e/wait_test.py [TestCase.test]
 
 SYNCLINE_E2E_KEEP=1     keeps the folders, homes and logs of a failed test
-SYNCLINE_E2E_SLOWER=5   stretches every deadline, for sanitizers
+SYNCLINE_E2E_SLOWER=5   stretches every deadline and paced load, for sanitizers
 SYNCLINE_E2E_SEED=N     repeats the random choices of the run that printed this seed
 SYNCLINE_E2E_DIR=DIR    sets where the folders are created
 """

@@ -45,7 +45,8 @@ class Failover(e2e_case.ClusterTest):
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(400) as pool:
             for number in range(outage.stop + AFTER * RATE):
-                time.sleep(max(0, began + number / RATE - time.monotonic()))  # paces the load
+                due = began + number / RATE * e2e_case.SLOWER
+                time.sleep(max(0, due - time.monotonic()))  # paces the load
                 if number == outage.start:
                     fail()
                 if number == outage.stop:

@@ -11,7 +11,8 @@ import e2e_case
 from farm.cluster import die_with_parent
 
 LOAD = e2e_case.ROOT / "tests" / "load" / "load.py"
-SECONDS, RATE = 12, 20
+SECONDS = 12 * e2e_case.SLOWER
+RATE = 20 / e2e_case.SLOWER  # uploads a second
 
 
 class Load(unittest.TestCase):
