@@ -94,5 +94,38 @@ TEST(KilledTest, AnEditOfUncertainOriginClaimsNoBaseThoughItIsLarge) {
   EXPECT_TRUE(entry->live->base.is_zero());
 }
 
+// Node 1 gets "one", but its acknowledgement is lost. Node 0 overwrites the file and is killed.
+// Returns the conflicts that node 0 lists once they have met again.
+std::vector<Conflict> conflicts_after_overwrites(const std::vector<std::string>& versions) {
+  Farm farm(2);
+  for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
+  farm.link_all();
+  farm.held = [](const Farm::Packet& packet) { return packet.to == 0; };
+  farm.upload(0, "p", "one");
+  farm.run();
+  EXPECT_EQ(farm.shown(1, "p"), "one");
+  farm.cut(0, 1);
+  farm.held = nullptr;
+  for (const std::string& bytes : versions) farm.upload(0, "p", bytes);
+  farm.run();
+  farm.restart(0);
+  farm.feed(0, ScanFinished{1});
+  farm.link_all();
+  for (int i = 0; i < 5; ++i) farm.advance(1000);
+  for (std::size_t n : {0u, 1u}) EXPECT_EQ(farm.shown(n, "p"), versions.back());
+  return farm.machines[0].index->conflicts_of(1, "p");
+}
+
+TEST(KilledTest, OneOverwriteOfAnUnacknowledgedVersionIsNoConflict) {
+  EXPECT_TRUE(conflicts_after_overwrites({"two"}).empty());
+}
+
+// See KNOWN.md, "After kill -9".
+TEST(ExpectedFailure, TwoOverwritesAndAKillListANeedlessConflict) {
+  const auto conflicts = conflicts_after_overwrites({"two", "three"});
+  ASSERT_EQ(conflicts.size(), 1u);
+  EXPECT_FALSE(conflicts[0].resolved);
+}
+
 }  // namespace
 }  // namespace syncline::crash_recovery_cases
