@@ -146,6 +146,10 @@ void Scanner::begin(ScanSlice& slice) {
     return end(slice, ScanSlice::State::refused, marker.error().message);
   }
   if (options_.accept_deletions || !index_has_files()) return;
+  // The folder's first file may have arrived since the listing.
+  if (Status opened = walk_.emplace(fs_, "", options_.ignore.get()).open(); !opened)
+    return end(slice, ScanSlice::State::refused, opened.error().message);
+  if (!walk_->root_is_empty()) return;
   end(slice, ScanSlice::State::emptied,
       "the folder is empty, but it had files at the last scan; nothing was deleted on other "
       "servers");

@@ -86,6 +86,20 @@ TEST(Scanner, AnEmptiedRootIsNotBelieved) {
   EXPECT_EQ(world.scan(options).state, State::refused) << "the marker comes first";
 }
 
+TEST(Scanner, AFirstFileThatArrivesAfterTheListingStopsNothing) {
+  World world;
+  ScanOptions options = world.options();
+  options.check_marker = [&]() -> Status {  // runs between the listing and the look at the index
+    world.write("first");
+    world.learn("first");
+    return {};
+  };
+  const Found found = world.scan(options);
+  ASSERT_TRUE(world.index->get(kFolder, "first"));
+  EXPECT_EQ(found.state, State::done) << found.reason;
+  EXPECT_THAT(found.absent, IsEmpty());
+}
+
 TEST(Scanner, AMassDeleteIsNotBelieved) {
   World world;
   for (int i = 0; i < 250; ++i) world.write("f" + std::to_string(i));
