@@ -175,6 +175,11 @@ bool Conflicts::knows_a_twin_of(const Record& version) const {
   });
 }
 
+bool Conflicts::is_in_history(const Record& version) const {
+  const auto row = HistoryTable(index_, version.folder).get(history_position(version));
+  return row && same_data(row->record.content, version.content);
+}
+
 bool Conflicts::was_overwritten_here(const Record& version) const {
   const std::pair key(origin_of(version).dot, version.content.hash);
   return std::ranges::find(overwritten_, key) != overwritten_.end();

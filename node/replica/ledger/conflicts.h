@@ -40,6 +40,8 @@ class Conflicts {
   void remember_overwritten(const Dot& version, const Hash128& bytes);
   // True if this node has had another version under the dot of `version`, as far as it remembers.
   bool knows_a_twin_of(const Record& version) const;
+  // True if this node's history has `version` itself, and not only a twin.
+  bool is_in_history(const Record& version) const;
 
  private:
   bool overwrites(const Record& version, const Record& loser) const;

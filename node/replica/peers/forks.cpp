@@ -165,8 +165,9 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
     return on_fork(peer, entries.actor);
   }
   for (const Entries::Item& item : entries.items) {
-    if (RULE(doubted_entry_is_listed, ledger_.doubted_dots.contains({entries.actor, seq_of(item)})))
-      list_if_loser(item.entry);
+    const bool is_doubted = ledger_.doubted_dots.contains({entries.actor, seq_of(item)}) &&
+                            !RULE(kept_version_is_not_doubted, is_in_history(item.entry));
+    if (RULE(doubted_entry_is_listed, is_doubted)) list_if_loser(item.entry);
   }
   if (reading.suspects.empty()) {
     for (const LogItem& item : differences(entries)) reading.suspects.insert(seq_in_log(item));
@@ -190,6 +191,12 @@ bool Forks::is_unknown(const Record& record) const {
   if (ledger_.gc_watermark.covers(record.dot)) return false;  // its path may have been collected
   const auto live = ledger_.get(record.folder, record.path).live;
   return !live || newer(record, *live);
+}
+
+// A revert takes the history back too. So a version that it has was replaced, and not forgotten.
+bool Forks::is_in_history(const LogItem& item) const {
+  const Record* record = std::get_if<Record>(&item);
+  return record && ledger_.conflicts.is_in_history(*record);
 }
 
 // Only what is signed counts, so no peer can make this node start again and again.

@@ -49,6 +49,7 @@ class Forks {
   void ask(const Key& key, Reading& reading);
   bool proves_fork(const Entries& entries) const;
   bool is_unknown(const Record& record) const;
+  bool is_in_history(const LogItem& item) const;
   void on_fork(const Peer& peer, const ActorId& actor);
   void on_end_of_log(const Peer& peer, const Entries& entries, bool caught_up);
   std::vector<LogItem> only_theirs(const Entries& theirs) const;

@@ -96,8 +96,11 @@ TEST(KilledTest, AnEditOfUncertainOriginClaimsNoBaseThoughItIsLarge) {
 
 // Node 1 gets "one", but its acknowledgement is lost. Node 0 overwrites the file and is killed.
 // Returns the conflicts that node 0 lists once they have met again.
-std::vector<Conflict> conflicts_after_overwrites(const std::vector<std::string>& versions) {
+std::vector<Conflict> conflicts_after_overwrites(const std::vector<std::string>& versions,
+                                                 const HistoryPolicy& history) {
   Farm farm(2);
+  farm.history = history;
+  farm.restart(0);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
   farm.held = [](const Farm::Packet& packet) { return packet.to == 0; };
@@ -117,12 +120,16 @@ std::vector<Conflict> conflicts_after_overwrites(const std::vector<std::string>&
 }
 
 TEST(KilledTest, OneOverwriteOfAnUnacknowledgedVersionIsNoConflict) {
-  EXPECT_TRUE(conflicts_after_overwrites({"two"}).empty());
+  EXPECT_TRUE(conflicts_after_overwrites({"two"}, kNoHistory).empty());
+}
+
+TEST(KilledTest, TwoOverwritesOfAnUnacknowledgedVersionAreNoConflict) {
+  EXPECT_TRUE(conflicts_after_overwrites({"two", "three"}, HistoryPolicy{}).empty());
 }
 
 // See KNOWN.md, "After kill -9".
-TEST(ExpectedFailure, TwoOverwritesAndAKillListANeedlessConflict) {
-  const auto conflicts = conflicts_after_overwrites({"two", "three"});
+TEST(ExpectedFailure, WithoutHistoryAKillListsANeedlessConflict) {
+  const auto conflicts = conflicts_after_overwrites({"two", "three"}, kNoHistory);
   ASSERT_EQ(conflicts.size(), 1u);
   EXPECT_FALSE(conflicts[0].resolved);
 }
