@@ -33,6 +33,7 @@ void Stamper::on_change() {
 
 void Stamper::before_commit() {
   if (state_ != State::due || is_catching_up_) return;
+  if (next_stamp_awaits_commit(context_.index, context_.options.id)) return;
   const Clock::time_point now = context_.scheduler.now();
   if (!RULE(first_change_is_stamped_at_once, now >= std::max(not_before_, prompt_not_before_)))
     return;
@@ -67,6 +68,8 @@ void Stamper::stamp() {
   const FolderOptions& options = context_.options;
   const auto folder = options.slot->get();
   const auto known = known_stamps(context_.index, options.id);
+  if (folder && known && next_stamp_awaits_commit(context_.index, options.id))
+    return context_.scheduler.set_timer(timer_, context_.scheduler.now() + kStampPause);
   state_ = folder && known ? State::running : State::idle;
   if (state_ == State::idle) return;
   context_.scheduler.run(

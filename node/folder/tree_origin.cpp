@@ -120,6 +120,13 @@ std::optional<Stamps> known_stamps(const Index& index, FolderId id) {
       std::max(load_time(index, next_name(id)), step_after(known->mtime_ns, kStampStepNs))};
 }
 
+// An index that describes no tree accepts any stamp.
+bool next_stamp_awaits_commit(const Index& index, FolderId id) {
+  const bool describes_tree = !index.committed_meta(tree_name(id)).value_or("").empty();
+  return RULE(stamp_awaits_commit,
+              describes_tree && index.committed_meta(next_name(id)) != index.meta(next_name(id)));
+}
+
 bool record_stamp(Index& index, FolderId id, const Marker& marker, std::int64_t stamp_ns,
                   std::int64_t now_ns) {
   const std::int64_t shown_ns = marker.print.mtime_ns;
@@ -171,6 +178,9 @@ Status mark_tree_known(Index& index, FileSystem& fs, const FolderOptions& option
   const FolderId id = options.id;
   const auto known = known_stamps(index, id);
   const auto found = read_marker(fs, options.identity);
+  const bool shows_last_stamp =
+      known && is_marker_intact(index, id, found) && found->print.mtime_ns == known->last_ns;
+  if (shows_last_stamp && next_stamp_awaits_commit(index, id)) return {};
   std::int64_t stamp_ns = known ? known->next_ns
                                 : step_after(std::max({fs.now_ns(), oldest_marker_ns(index, id),
                                                        load_time(index, next_name(id))}),

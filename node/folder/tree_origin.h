@@ -6,8 +6,8 @@
 //
 // The marker's mtime is the folder's *stamp*. It advances after every change of the tree. The index
 // holds the marker's inode, the last stamp and the next one. The marker is stamped first, and a
-// group commit syncs the folder first. So no crash leaves a folder with less than the last stamp,
-// and only a power loss leaves it with more than the next.
+// group commit syncs the folder first. So no crash leaves a folder with less than the last stamp.
+// A stamp is committed as the next one before it is used. So only a power loss leaves more.
 namespace syncline {
 
 inline constexpr std::int64_t kRsyncTimeNs = 1'000'000'000;  // rsync compares whole seconds
@@ -44,6 +44,8 @@ struct Stamps {
 };
 // Returns nullopt while the index describes no tree.
 std::optional<Stamps> known_stamps(const Index& index, FolderId id);
+// True while the next stamp must not be used: after a kill, it would pass for a restored index.
+bool next_stamp_awaits_commit(const Index& index, FolderId id);
 // Records what the marker shows after it was stamped with `stamp_ns`. Returns false if the disk has
 // cut that stamp short. The next one is coarser then.
 bool record_stamp(Index& index, FolderId id, const Marker& marker, std::int64_t stamp_ns,

@@ -457,6 +457,10 @@ std::optional<Bytes> Index::meta(std::string_view name) const {
   return impl_->view().get(name_key(Table::meta, name));
 }
 
+std::optional<Bytes> Index::committed_meta(std::string_view name) const {
+  return impl_->kv.get(name_key(Table::meta, name));
+}
+
 void Index::put_meta(std::string_view name, BytesView value) {
   impl_->set(name_key(Table::meta, name), Bytes(value));
 }

@@ -162,6 +162,7 @@ class Index {
 
   // Small named values; FORMAT.md lists them.
   std::optional<Bytes> meta(std::string_view name) const;
+  std::optional<Bytes> committed_meta(std::string_view name) const;  // as a kill would leave it
   void put_meta(std::string_view name, BytesView value);
   void drop_meta(std::string_view name);
   // Returns the values whose names begin with `prefix`, ascending.
