@@ -45,7 +45,7 @@ void Addresses::check() {
   const auto list = [config = config_, peers = peer_addresses()] {
     return own_addresses(config, peers);
   };
-  scheduler_.run("", WorkScheduler::Queue::normal, list, [this](std::vector<std::string> present) {
+  scheduler_.run("", Priority::ordinary, list, [this](std::vector<std::string> present) {
     scheduler_.set_timer(timer_, scheduler_.now() + kAddressCheck);
     const Member* self = members_.find(home_.identity.node);
     if (!self || members_.is_gone() || self->addresses == present) return;

@@ -30,8 +30,7 @@ DiskRoom DiskGauge::read() {
   std::vector<FolderId> ids;
   for (const auto& folder : folders_.all()) ids.push_back(folder->id());
   scheduler_.run(
-      "", WorkScheduler::Queue::bulk,
-      [slots = folders_.slots(), ids] { return least_room(*slots, ids); },
+      "", Priority::bulk, [slots = folders_.slots(), ids] { return least_room(*slots, ids); },
       [this](DiskRoom room) {
         latest_ = room;
         due_ = Clock::now() + kDiskGaugeInterval;

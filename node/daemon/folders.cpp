@@ -181,7 +181,7 @@ void Folders::prepare_history(FolderId id) {
   const auto open = slots_->get(id);
   LocalFolder* f = find(id);
   if (!open || !f) return;
-  executor_.run("", true, [open] { open->folder->history().make_reserve(); });
+  executor_.run("", Priority::bulk, [open] { open->folder->history().make_reserve(); });
   f->lost_store.on_opened(driver_.index(), id, f->path(), *open);
   driver_.post(Tick{});  // commits
 }

@@ -102,7 +102,7 @@ void PathInspector::inspect(FolderId folder, const std::string& path,
     return compare_with_disk(*open->fs, path, known, is_pending);
   };
   ++running_;
-  scheduler_.run("", WorkScheduler::Queue::first, work,
+  scheduler_.run("", Priority::awaited, work,
                  [this, folder, path, done = std::move(done)](std::optional<DiskNews> news) {
                    --running_;
                    PathFinding finding = ask_replica(folder, path, news ? news->kind : Kind::file);

@@ -21,7 +21,7 @@ PreviewAnswer preview_versions(const Index& index, FolderId folder,
 static void preview_batch(std::shared_ptr<FolderPreview> preview, FolderId folder,
                           const Index& index, WorkScheduler& scheduler, ControlAnswer answer) {
   scheduler.run(
-      "", WorkScheduler::Queue::bulk, [preview] { return preview->next_paths(); },
+      "", Priority::bulk, [preview] { return preview->next_paths(); },
       [=, &index, &scheduler](const Result<std::vector<std::string>>& paths) {
         if (!paths) return answer(tl::unexpected(paths.error()));
         preview->compare(preview_versions(index, folder, *paths));

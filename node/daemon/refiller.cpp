@@ -97,7 +97,7 @@ void Refiller::inspect(const std::string& after) {
       if (entry.disk || entry.held != Held::no) findings.push_back(tree->inspect(path, entry));
     return findings;
   };
-  scheduler_.run("", WorkScheduler::Queue::bulk, read, [this, last](const auto& findings) {
+  scheduler_.run("", Priority::bulk, read, [this, last](const auto& findings) {
     if (!may_clean()) return;
     for (const SuspectTree::Finding& finding : findings) take(finding);
     driver_.post(Tick{});
@@ -127,7 +127,7 @@ void Refiller::sweep() {
   if (driver_.stalled()) return scheduler_.next_turn([this] { sweep(); });  // the disk is slow
   if (run_.tree->is_swept()) return resume();
   const auto move = [tree = run_.tree, &kv = driver_.kv()] { return tree->sweep(IndexReader(kv)); };
-  scheduler_.run("", WorkScheduler::Queue::bulk, move, [this](const auto& moved) {
+  scheduler_.run("", Priority::bulk, move, [this](const auto& moved) {
     if (!moved) return stay_paused(moved.error());
     RefillReply& reply = run_.reply;
     for (const std::string& path : *moved)

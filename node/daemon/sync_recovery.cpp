@@ -26,7 +26,7 @@ void SyncRecovery::reread() {
     ++reading_;
     const DiskState known = entry->disk->state;
     const auto read = [=] { return folder->folder->hash_on_disk(key.path, known); };
-    scheduler_.run(key.path, WorkScheduler::Queue::bulk, read, [=, this](const auto& found) {
+    scheduler_.run(key.path, Priority::bulk, read, [=, this](const auto& found) {
       --reading_;
       driver_.replica().was_read(key.folder, key.path, known, found, current_time());
       driver_.post(Tick{});

@@ -122,7 +122,7 @@ void UnsetOwners::check(FolderId folder, State& state, const DiskTraits& traits)
     take(folder, std::move(outcome));
     schedule();
   };
-  scheduler_.run("", WorkScheduler::Queue::bulk, work, done);
+  scheduler_.run("", Priority::bulk, work, done);
 }
 
 void UnsetOwners::take(FolderId folder, Outcome outcome) {

@@ -52,12 +52,11 @@ void Verifier::begin(Phase phase) {
 template <class Read, class Take>
 void Verifier::on_worker(std::string strand, Read read, Take take) {
   ++run_.reading;
-  scheduler_.run(std::move(strand), WorkScheduler::Queue::bulk, read,
-                 [this, take](const auto& result) {
-                   take(result);
-                   driver_.post(Tick{});
-                   if (--run_.reading == 0) read_more();
-                 });
+  scheduler_.run(std::move(strand), Priority::bulk, read, [this, take](const auto& result) {
+    take(result);
+    driver_.post(Tick{});
+    if (--run_.reading == 0) read_more();
+  });
 }
 
 // Reads a folder's files first, then the losing versions of its conflicts.

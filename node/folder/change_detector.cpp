@@ -204,12 +204,11 @@ void ChangeDetector::probe_disk(std::shared_ptr<FileSystem> disk) {
   const auto write_and_sync = [disk, identity = options().identity] {
     return date_marker(*disk, identity, disk->now_ns()).and_then([&] { return disk->sync_all(); });
   };
-  context_.scheduler.run("", WorkScheduler::Queue::bulk, write_and_sync,
-                         [this](const Status& synced) {
-                           forget_cursor_.reset();
-                           if (!synced) return stop(synced.error().message);
-                           if (!is_paused()) forget_tree("not synced");
-                         });
+  context_.scheduler.run("", Priority::bulk, write_and_sync, [this](const Status& synced) {
+    forget_cursor_.reset();
+    if (!synced) return stop(synced.error().message);
+    if (!is_paused()) forget_tree("not synced");
+  });
 }
 
 // Makes the index forget what was on disk. The tree then counts as a new member's.
@@ -273,7 +272,7 @@ void ChangeDetector::close() {
   if (is_held_by_tasks(folder) || !marker_.stamper.is_idle())
     return set_timer(period_timer_, kCloseRetry);
   context_.scheduler.run(
-      "", WorkScheduler::Queue::bulk, [folder] { return folder->folder->sync(); },
+      "", Priority::bulk, [folder] { return folder->folder->sync(); },
       [this, folder](const Status& synced) {
         if (!is_paused() || options().slot->get() != folder) return;
         if (synced) {
@@ -327,7 +326,7 @@ void ChangeDetector::check_up() {
   set_timer(check_timer_, checks_soon_ ? kCheckSoon : kCheckIdle);
   if (!folder || std::exchange(checking_, true)) return;
   context_.scheduler.run(
-      "", WorkScheduler::Queue::bulk,
+      "", Priority::bulk,
       [folder, identity = options().identity, mounts = exclusions_.mounts()] {
         return check_folder(*folder, identity, mounts);
       },

@@ -42,8 +42,7 @@ void IgnoreFollower::read(bool has_waited) {
   const auto folder = context_.options.slot->get();
   if (!folder) return shortened_.reset();
   context_.scheduler.run(
-      std::string(kIgnoreFile), WorkScheduler::Queue::normal,
-      [folder] { return read_rules(*folder->fs); },
+      std::string(kIgnoreFile), Priority::ordinary, [folder] { return read_rules(*folder->fs); },
       [this, has_waited](Result<IgnoreRules> found) {
         if (!accepts(found, exclusions_.file_rules().text(), has_waited)) return;
         set_rules(*std::move(found));

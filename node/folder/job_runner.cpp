@@ -38,13 +38,6 @@ struct ClosedFolder {
   }
 };
 
-// The bulk applies are those of `chmod -R` and `rm -r`.
-WorkScheduler::Queue queue_of(const FileJob& job) {
-  using Queue = WorkScheduler::Queue;
-  if (!job.bulk) return Queue::normal;
-  return std::holds_alternative<ApplyJob>(job.work) ? Queue::backlog : Queue::bulk;
-}
-
 }  // namespace
 
 JobRunner::JobRunner(WorkScheduler& scheduler, FindFolder find, std::function<void(Event)> tell,
@@ -70,7 +63,7 @@ void JobRunner::start(FileJob job) {
   }
   const auto shared = std::make_shared<const FileJob>(std::move(job));
   scheduler_.run(
-      directory_strand.value_or(shared->strand), queue_of(*shared),
+      directory_strand.value_or(shared->strand), shared->priority,
       [worker = worker_, folder, shared] { return worker->run(*folder->folder, *shared); },
       [this, shared, unordered = directory_strand.has_value()](FileOutcome outcome) {
         if (auto* result = std::get_if<ApplyResult>(&outcome)) result->unordered = unordered;

@@ -63,11 +63,11 @@ struct LookQueue::Order {
 
   // After `chmod -R` thousands of photos are read again, although nobody has written to them. That
   // must leave a worker for uploads. And a peer gives its question only two seconds.
-  WorkScheduler::Queue queue() const {
-    if (cause == Cause::question) return WorkScheduler::Queue::first;
+  Priority priority() const {
+    if (cause == Cause::question) return Priority::awaited;
     const bool rereads = is_large(known) && !look.only_attributes && !look.whole && !dirty;
-    return rereads && known.content.size <= kBacklogReadBytesMax ? WorkScheduler::Queue::backlog
-                                                                 : WorkScheduler::Queue::normal;
+    return rereads && known.content.size <= kBacklogReadBytesMax ? Priority::background
+                                                                 : Priority::ordinary;
   }
 };
 
@@ -330,7 +330,7 @@ void LookQueue::start(Look look, Cause cause, Done done) {
   order->look = std::move(look);
   scan_looks_running_ += cause == Cause::scan;
   context_.scheduler.run(
-      order->look.path, order->queue(), [open, order] { return observe(*open, *order); },
+      order->look.path, order->priority(), [open, order] { return observe(*open, *order); },
       [this, order, done = std::move(done)](Finding finding) {
         const bool is_busy = finding.seen.state == Observation::State::busy;
         const bool conclusive = !is_busy && finding.seen.state != Observation::State::failed;
@@ -514,7 +514,7 @@ void LookQueue::look_at_new_files(std::vector<Look> looks) {
     }
     pump();
   };
-  context_.scheduler.run("", WorkScheduler::Queue::normal, read, take);
+  context_.scheduler.run("", Priority::ordinary, read, take);
 }
 
 void LookQueue::applying(const std::string& path) {
@@ -558,8 +558,7 @@ void LookQueue::look_at_own_changes(std::vector<Look> looks) {
       if (unchanged[i]) unread_.on_own_change(looks[i].path);
   };
   if (few) return follow_up(compare());
-  context_.scheduler.run("", WorkScheduler::Queue::normal, std::move(compare),
-                         std::move(follow_up));
+  context_.scheduler.run("", Priority::ordinary, std::move(compare), std::move(follow_up));
 }
 
 }  // namespace syncline

@@ -89,15 +89,13 @@ void ScanQueue::await_index() {
 
 void ScanQueue::run_slice() {
   current_->scheduled = true;
-  context_.scheduler.run(
-      "", WorkScheduler::Queue::scan,
-      [scan = current_] { return scan->scanner->step(kSliceEntries); },
-      [this, scan = current_](ScanSlice slice) {
-        if (scan != current_) return;
-        scan->scheduled = false;
-        if (slice.state != ScanSlice::State::more) current_.reset();
-        slice_done_(std::move(slice), scan->request.subtree.empty());
-      });
+  context_.scheduler.run_scan([scan = current_] { return scan->scanner->step(kSliceEntries); },
+                              [this, scan = current_](ScanSlice slice) {
+                                if (scan != current_) return;
+                                scan->scheduled = false;
+                                if (slice.state != ScanSlice::State::more) current_.reset();
+                                slice_done_(std::move(slice), scan->request.subtree.empty());
+                              });
 }
 
 }  // namespace syncline

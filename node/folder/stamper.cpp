@@ -62,7 +62,7 @@ void Stamper::stamp() {
   state_ = folder && stamp ? State::running : State::idle;
   if (state_ == State::idle) return;
   context_.scheduler.run(
-      std::string(kOwnDirectory), WorkScheduler::Queue::first,
+      std::string(kOwnDirectory), Priority::awaited,
       [folder, options, stamp] { return stamp_marker(*folder->fs, options, *stamp); },
       [this, folder, stamp](const Result<Marker>& marker) {
         on_stamped(stamp->before(), marker, folder->fs->now_ns());

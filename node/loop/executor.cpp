@@ -28,26 +28,14 @@ void Executor::join() {
   }
 }
 
-void Executor::run(std::string strand, bool bulk, std::function<void()> task) {
-  given_.push_back({std::move(strand), bulk, std::move(task)});
-  if (batches_ == 0) hand_over();
-}
-
-void Executor::run_first(std::string strand, std::function<void()> task) {
-  given_.push_back({std::move(strand), false, std::move(task), true});
-  if (batches_ == 0) hand_over();
-}
-
-void Executor::run_backlog(std::string strand, std::function<void()> task) {
-  given_.push_back({std::move(strand), true, std::move(task), false, true});
+void Executor::run(std::string strand, Priority priority, std::function<void()> task) {
+  given_.push_back({std::move(strand), priority, std::move(task)});
   if (batches_ == 0) hand_over();
 }
 
 void Executor::make_ready(Task task) {
-  if (task.first)
-    ready_.insert(ready_.begin() + first_ready_++, std::move(task));
-  else
-    (task.backlog ? backlog_ready_ : task.bulk ? bulk_ready_ : ready_).push_back(std::move(task));
+  std::deque<Task>& queue = ready_[task.priority];
+  queue.push_back(std::move(task));
 }
 
 void Executor::hand_over() {
@@ -71,30 +59,31 @@ void Executor::hand_over() {
 // Wakes one thread at a time: tasks come in bursts, and most take less time than a wake-up. The
 // caller notifies after unlocking, so that the woken thread does not block on the lock.
 bool Executor::must_wake() {
-  if (waking_ || asleep_ == 0 || (ready_.empty() && !bulk_may())) return false;
+  if (waking_ || asleep_ == 0 || (!prompt_waits() && !bulk_may())) return false;
   return waking_ = true;
 }
 
-bool Executor::next(Task& task) {
-  // Others go first, but a steady stream of them must not stop the large transfers.
-  if (!ready_.empty() && (!bulk_may() || ++overtaken_ <= kOvertakeMost)) {
-    task = std::move(ready_.front());
-    ready_.pop_front();
-    first_ready_ -= task.first;
-    return true;
-  }
-  if (!bulk_may()) return false;
+// Prompt tasks go first, but a steady stream of them must not stop the large transfers.
+Priority Executor::take_turn() {
+  if (prompt_waits() && (!bulk_may() || ++overtaken_ <= kOvertakeMost))
+    return waits(Priority::awaited) ? Priority::awaited : Priority::ordinary;
   overtaken_ = 0;
-  backlog_was_last_ = bulk_ready_.empty() || (!backlog_was_last_ && !backlog_ready_.empty());
-  std::deque<Task>& queue = backlog_was_last_ ? backlog_ready_ : bulk_ready_;
+  background_was_last_ =
+      !waits(Priority::bulk) || (!background_was_last_ && waits(Priority::background));
+  return background_was_last_ ? Priority::background : Priority::bulk;
+}
+
+bool Executor::next(Task& task) {
+  if (!prompt_waits() && !bulk_may()) return false;
+  std::deque<Task>& queue = ready_[take_turn()];
   task = std::move(queue.front());
   queue.pop_front();
-  ++bulk_running_;
+  bulk_running_ += task.priority >= Priority::bulk;
   return true;
 }
 
 void Executor::finish(const Task& task) {
-  bulk_running_ -= task.bulk;
+  bulk_running_ -= task.priority >= Priority::bulk;
   if (stopping_) work_.notify_all();  // it may have been the last
   if (task.strand.empty()) return;
   const auto it = strands_.find(task.strand);
@@ -119,7 +108,7 @@ void Executor::work() {
       task.work = nullptr;
       lock.lock();
       finish(task);
-    } else if (stopping_ && ready_.empty() && !bulk_waits() && strands_.empty()) {
+    } else if (stopping_ && !prompt_waits() && !bulk_waits() && strands_.empty()) {
       return;
     } else {
       ++asleep_;

@@ -10,11 +10,16 @@
 #include <unordered_map>
 #include <vector>
 
+#include "protocol/priority.h"
+
 namespace syncline {
 
 // Worker threads for file IO. Tasks with the same non-empty strand run one at a time, in order.
-// Bulk tasks never take the last free thread, so an upload does not wait for a large file. Only one
-// thread may submit tasks, and it must bound their number.
+// Only one thread may submit tasks, and it must bound their number.
+//
+// An awaited task passes the ordinary tasks of other strands. Bulk and background tasks never take
+// the last free thread, so an upload does not wait for a large file. They take turns, so a transfer
+// does not wait for the thousands of tasks of a `chmod -R`.
 class Executor {
  public:
   explicit Executor(std::size_t threads);  // at least 2
@@ -22,12 +27,7 @@ class Executor {
   void drop();  // cancels the tasks that have not started
   void join();  // waits for all tasks; run() must not be called afterwards
 
-  void run(std::string strand, bool bulk, std::function<void()> task);
-  // Like run(), but the task passes all waiting tasks of other strands.
-  void run_first(std::string strand, std::function<void()> task);
-  // Runs a bulk task of a kind that comes by the thousand. These take turns with the other bulk
-  // tasks, so that a transfer does not wait for all of them.
-  void run_backlog(std::string strand, std::function<void()> task);
+  void run(std::string strand, Priority priority, std::function<void()> task);
 
   // Holds submitted tasks back until the outermost scope ends, so that workers are woken only once.
   class Batch {
@@ -46,17 +46,19 @@ class Executor {
  private:
   struct Task {
     std::string strand;
-    bool bulk = false;
+    Priority priority = Priority::ordinary;
     std::function<void()> work;
-    bool first = false, backlog = false;
   };
   void hand_over();
   void work();
   // With the lock held:
   void make_ready(Task task);
+  Priority take_turn();
   bool next(Task& task);
   void finish(const Task& task);
-  bool bulk_waits() const { return !bulk_ready_.empty() || !backlog_ready_.empty(); }
+  bool waits(Priority priority) const { return !ready_[priority].empty(); }
+  bool prompt_waits() const { return waits(Priority::awaited) || waits(Priority::ordinary); }
+  bool bulk_waits() const { return waits(Priority::bulk) || waits(Priority::background); }
   bool bulk_may() const { return bulk_waits() && bulk_running_ + 1 < threads_.size(); }
   bool must_wake();
 
@@ -67,9 +69,8 @@ class Executor {
   std::condition_variable work_;
   std::size_t asleep_ = 0;
   bool waking_ = false;  // a worker is waking up, and will wake others if needed
-  std::deque<Task> ready_, bulk_ready_, backlog_ready_;
-  bool backlog_was_last_ = false;   // of the bulk tasks that have begun
-  std::ptrdiff_t first_ready_ = 0;  // so many tasks at the front of ready_ are `first`
+  ByPriority<std::deque<Task>> ready_;
+  bool background_was_last_ = false;  // of the two that take turns
   // The waiting tasks of each strand that has a task ready or running.
   std::unordered_map<std::string, std::list<Task>> strands_;
   std::size_t bulk_running_ = 0;

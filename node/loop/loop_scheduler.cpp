@@ -21,19 +21,23 @@ void LoopScheduler::next_turn(std::function<void()> then) {
   });
 }
 
-void LoopScheduler::submit(std::string strand, Queue queue, std::shared_ptr<Task> task) {
-  if (queue == Queue::scan && !scan_executor_) scan_executor_.emplace(2);
-  Executor& executor = queue == Queue::scan ? *scan_executor_ : executor_;
-  // The task is freed on the loop's thread, which allocated it: that saves the allocator a lock.
-  auto work = [&loop = loop_, alive = alive_, task = std::move(task)]() mutable {
+// The task is freed on the loop's thread, which allocated it: that saves the allocator a lock.
+std::function<void()> LoopScheduler::work_of(std::shared_ptr<Task> task) {
+  return [&loop = loop_, alive = alive_, task = std::move(task)]() mutable {
     task->work();
     loop.post([alive = std::move(alive), task = std::move(task)] {
       if (*alive) task->done();
     });
   };
-  if (queue == Queue::first) return executor.run_first(std::move(strand), std::move(work));
-  if (queue == Queue::backlog) return executor.run_backlog(std::move(strand), std::move(work));
-  executor.run(std::move(strand), queue == Queue::bulk, std::move(work));
+}
+
+void LoopScheduler::submit(std::string strand, Priority priority, std::shared_ptr<Task> task) {
+  executor_.run(std::move(strand), priority, work_of(std::move(task)));
+}
+
+void LoopScheduler::submit_scan(std::shared_ptr<Task> task) {
+  if (!scan_executor_) scan_executor_.emplace(2);
+  scan_executor_->run("", Priority::ordinary, work_of(std::move(task)));
 }
 
 void LoopScheduler::batch(const std::function<void()>& submitting) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "node/loop/clock.h"
+#include "protocol/priority.h"
 
 namespace syncline {
 
@@ -18,13 +19,6 @@ class WorkScheduler {
   using Timer = std::size_t;
   static constexpr Clock::time_point kNever = Clock::time_point::max();
 
-  enum class Queue : std::uint8_t {
-    normal,
-    first,    // passes all that waits, except in its own strand: a reader waits for it
-    bulk,     // never takes the last free worker
-    backlog,  // likewise, but comes by the thousand: takes turns with `bulk`
-    scan,     // has its own thread, and never outlives the scheduler
-  };
   struct Task {
     virtual ~Task() = default;
     virtual void work() = 0;  // on a worker; it may outlive whoever ordered it
@@ -40,14 +34,30 @@ class WorkScheduler {
   // Calls `then` after a whole turn of the loop. By then the replica has taken the events that were
   // queued before, unless the index cannot be written.
   virtual void next_turn(std::function<void()> then) = 0;
-  // Tasks of one strand run and end in the order given. An empty strand orders nothing.
-  virtual void submit(std::string strand, Queue queue, std::shared_ptr<Task> task) = 0;
+  // Tasks of one strand run and end in the order given. An empty strand orders nothing. Executor
+  // says what each priority means to a worker.
+  virtual void submit(std::string strand, Priority priority, std::shared_ptr<Task> task) = 0;
+  // Submits a slice of a scan. It takes no worker from other tasks, and never outlives the
+  // scheduler.
+  virtual void submit_scan(std::shared_ptr<Task> task) {
+    submit("", Priority::ordinary, std::move(task));
+  }
   // Calls `submitting` at once, and wakes the workers only once for all of its tasks.
   virtual void batch(const std::function<void()>& submitting) { submitting(); }
 
   // Submits a task that calls `work()` on a worker, and then `done(result)`.
   template <class Work, class Done>
-  void run(std::string strand, Queue queue, Work work, Done done) {
+  void run(std::string strand, Priority priority, Work work, Done done) {
+    submit(std::move(strand), priority, make_task(std::move(work), std::move(done)));
+  }
+  template <class Work, class Done>
+  void run_scan(Work work, Done done) {
+    submit_scan(make_task(std::move(work), std::move(done)));
+  }
+
+ private:
+  template <class Work, class Done>
+  static std::shared_ptr<Task> make_task(Work work, Done done) {
     struct Call final : Task {
       Call(Work&& w, Done&& d) : first(std::move(w)), then(std::move(d)) {}
       void work() override { result.emplace(first()); }
@@ -56,7 +66,7 @@ class WorkScheduler {
       Done then;
       std::optional<std::invoke_result_t<Work&>> result;
     };
-    submit(std::move(strand), queue, std::make_shared<Call>(std::move(work), std::move(done)));
+    return std::make_shared<Call>(std::move(work), std::move(done));
   }
 };
 

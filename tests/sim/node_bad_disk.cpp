@@ -87,7 +87,7 @@ void Node::verify() {
   world_.trace(name_ + " verifies its folder");
   // `work` returns what to do with its result.
   const auto on_strand = [this](const std::string& strand, auto work) {
-    process_->scheduler->run(strand, WorkScheduler::Queue::normal, work, [](auto then) { then(); });
+    process_->scheduler->run(strand, Priority::ordinary, work, [](auto then) { then(); });
   };
   for (const auto& [path, entry] : process_->index->below(1, "", "", SIZE_MAX)) {
     if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;

@@ -37,12 +37,12 @@ void SimScheduler::next_turn(std::function<void()> then) {
   at(world_.queue.now_us(), [this, id = last_id_] { turns_.extract(id).mapped()(); });
 }
 
-void SimScheduler::submit(std::string strand, Queue queue, std::shared_ptr<Task> task) {
+void SimScheduler::submit(std::string strand, Priority priority, std::shared_ptr<Task> task) {
   const auto draw = [this](std::uint64_t times) {
     return random_.below(times * world_.conditions.job_us_max + 1);
   };
   // The detector's periodic check-up goes on for ever, so an idle node has it too.
-  const bool is_bulk = queue == Queue::bulk || queue == Queue::backlog;
+  const bool is_bulk = priority >= Priority::bulk;
   const bool counts = !is_bulk || !strand.empty();
   Strand unordered;
   Strand& order = strand.empty() ? unordered : strands_[strand];

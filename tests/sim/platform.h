@@ -21,7 +21,7 @@ class SimScheduler final : public WorkScheduler {
   Timer add_timer(std::function<void()> expired) override;
   void set_timer(Timer timer, Clock::time_point when) override;
   void next_turn(std::function<void()> then) override;
-  void submit(std::string strand, Queue queue, std::shared_ptr<Task> task) override;
+  void submit(std::string strand, Priority priority, std::shared_ptr<Task> task) override;
 
   // Returns the number of looks, scans and jobs that have not ended.
   std::size_t running() const { return running_; }

@@ -130,7 +130,7 @@ struct FileJob {
   // Jobs of one strand run in order, others in parallel. The exception: an apply below a directory
   // that is being created takes the directory's strand, and may cross a look at its own path.
   std::string strand;
-  bool bulk = false;  // may have to wait for jobs that are not bulk
+  Priority priority = Priority::ordinary;
   std::variant<ApplyJob, CheckNameJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob,
                StageCopyJob, StageDeltaJob, StageBytesJob, StageDropJob, SpaceProbeJob,
                HasVersionJob, DropVersionJob, MakeDeltaJob, TrimHistoryJob, FindKeptJob,

@@ -15,7 +15,7 @@ constexpr unsigned kFailuresUntilScan = 3, kFailuresUntilStuck = 7;
 // After a rename that changes only the case, the old name is in the way for a moment.
 constexpr unsigned kFailuresUntilUnholdable = 4;
 constexpr unsigned kFailuresUntilCopy = 2;
-// So many removals and changes of attributes run like uploads. Further ones are bulk jobs.
+// So many removals and changes of attributes run like uploads. Further ones are background jobs.
 constexpr std::size_t kMaxPromptLightJobs = 16;
 
 using Outcome = ApplyResult::Outcome;
@@ -61,7 +61,7 @@ void Applier::check_name(Task& task) {
     }
     end(task);
   };
-  folder_.jobs.start<Result<Staged>>(path, false, CheckNameJob{path}, done);
+  folder_.jobs.start<Result<Staged>>(path, Priority::ordinary, CheckNameJob{path}, done);
 }
 
 // Tries the next source, the cheapest first: the message, a file on this disk, a delta, a peer.
@@ -97,7 +97,7 @@ void Applier::find_content(Task& task) {
 // A task never ends while its job runs, so handlers may hold a reference to it.
 void Applier::stage(Task& task, Jobs::Work job) {
   folder_.jobs.start<Result<Staged>>(
-      content_strand(task.target.content.hash), task.bulk, std::move(job),
+      content_strand(task.target.content.hash), task.staging_priority, std::move(job),
       [this, &task](const auto& result) { on_staged(task, result); });
 }
 
@@ -111,10 +111,11 @@ void Applier::take_kept(Task& task) {
     return stage(task, StageCopyJob{content.hash, content.size, ""});
   task.payload_bytes.set(task.payload.size() + content.size);
   const ReadJob job{.version = content.hash, .size = static_cast<std::uint32_t>(content.size)};
-  folder_.jobs.start<Result<SharedBytes>>("", false, job, [this, &task](const auto& bytes) {
-    if (bytes) task.payload.bytes = *bytes;
-    find_content(task);
-  });
+  folder_.jobs.start<Result<SharedBytes>>("", Priority::ordinary, job,
+                                          [this, &task](const auto& bytes) {
+                                            if (bytes) task.payload.bytes = *bytes;
+                                            find_content(task);
+                                          });
 }
 
 void Applier::on_staged(Task& task, const Result<Staged>& result) {
@@ -134,7 +135,7 @@ void Applier::fetch(Task& task, bool has_base) {
   FetchRequest request{.path = target.path,
                        .hash = target.content.hash,
                        .size = target.content.size,
-                       .fresh = task.fresh};
+                       .priority = task.transfer_priority};
   // After a failure any peer may be asked: the copy of the likeliest one may be the damaged one.
   if (!retries.contains(target.path)) request.version = author_of(target);
   if (RULE(delta_is_asked_for, !std::exchange(task.tried_delta, true) && has_base &&
@@ -248,7 +249,8 @@ void Applier::stage_payload(Task& task) {
     on_disk_error(task.target.path, result.error().message);
     end(task);
   };
-  folder_.jobs.start<Result<Staged>>(content_strand(content.hash), false, std::move(job), done);
+  folder_.jobs.start<Result<Staged>>(content_strand(content.hash), Priority::ordinary,
+                                     std::move(job), done);
 }
 
 void Applier::on_durable() {
@@ -308,8 +310,10 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
   }
   task.applying = true;
   if (is_light(task)) ++light_jobs_;
-  const bool bulk = is_light(task) && light_jobs_ > kMaxPromptLightJobs;
-  folder_.jobs.start<ApplyResult>(target.path, bulk, ApplyJob{std::move(request)},
+  const Priority priority = is_light(task) && light_jobs_ > kMaxPromptLightJobs
+                                ? Priority::background
+                                : Priority::ordinary;
+  folder_.jobs.start<ApplyResult>(target.path, priority, ApplyJob{std::move(request)},
                                   [this, &task](const auto& result) { on_job_done(task, result); });
 }
 

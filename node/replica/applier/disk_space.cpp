@@ -78,7 +78,7 @@ void DiskSpace::tick() {
   const std::uint64_t wanted = shortage_->smallest_waiting.value_or(0);
   const SpaceProbeJob probe{wanted == 0 || wanted > limits::range_bytes ? 1 : wanted};
   shortage_->probe_ms = kNever;
-  folder_.jobs.start<Result<std::uint64_t>>(content_strand({}), false, probe,
+  folder_.jobs.start<Result<std::uint64_t>>(content_strand({}), Priority::ordinary, probe,
                                             [this](const auto& free) { on_probed(free); });
 }
 

@@ -147,7 +147,7 @@ bool Renames::start_job(Rename& rename) {
                 .expect = {},
                 .source = MovedDirectory{{rename.from, source.disk->state}, rename.inside}}};
   folder_.jobs.start<ApplyResult>(
-      rename.to, false, std::move(job),
+      rename.to, Priority::ordinary, std::move(job),
       [this, &rename](const auto& result) { on_moved(rename, result); });
   return true;
 }

@@ -17,9 +17,9 @@ std::optional<TransferGrant> TransferQueue::admit(const Record& version, const N
   const auto bytes =
       static_cast<std::size_t>(std::clamp(version.content.size, kMinChargeBytes, kMaxChargeBytes));
   if (RULE(urgent_file_passes_backlog, folder_.urgent.contains(version.path)))
-    return TransferGrant{.fresh = true};
+    return TransferGrant{.priority = Priority::ordinary};
   if (!sender.is_zero() && fresh_bytes_[sender] < kFreshBytesPerPeer)
-    return TransferGrant{&fresh_bytes_[sender], bytes, true};
+    return TransferGrant{&fresh_bytes_[sender], bytes, Priority::ordinary};
   if (backlog_bytes_ < kBacklogBytes) return TransferGrant{&backlog_bytes_, bytes};
   return std::nullopt;
 }

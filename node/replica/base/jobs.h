@@ -15,10 +15,10 @@ class Jobs {
   Jobs(Env& env, FolderId folder) : env_(env), folder_(folder) {}
 
   // Starts a job, and calls `done(const Outcome&)` in the step that reports its end. See FileJob
-  // for `strand` and `bulk`.
+  // for `strand`.
   template <class Outcome, class Handler>
-  JobId start(std::string strand, bool bulk, Work work, Handler done) {
-    const JobId id = start_detached(std::move(strand), bulk, std::move(work));
+  JobId start(std::string strand, Priority priority, Work work, Handler done) {
+    const JobId id = start_detached(std::move(strand), priority, std::move(work));
     handlers_.emplace(id, [done = std::move(done)](const FileOutcome& outcome) {
       if constexpr (std::is_same_v<Outcome, FileOutcome>)
         done(outcome);
@@ -28,9 +28,9 @@ class Jobs {
     return id;
   }
   // Starts a job whose outcome does not matter.
-  JobId start_detached(std::string strand, bool bulk, Work work) {
+  JobId start_detached(std::string strand, Priority priority, Work work) {
     const JobId id = env_.new_job_id();
-    env_.emit(StartJob{{id, folder_, std::move(strand), bulk, std::move(work)}});
+    env_.emit(StartJob{{id, folder_, std::move(strand), priority, std::move(work)}});
     return id;
   }
 

@@ -16,4 +16,9 @@ inline Priority priority_of(const Record& version, std::uint64_t now_ms) {
   return written_ms + limits::clock_ahead_ms >= now_ms ? Priority::awaited : Priority::bulk;
 }
 
+// Classifies a job that reads or writes so many bytes of a content.
+inline Priority priority_of_size(std::uint64_t bytes) {
+  return bytes > limits::range_bytes ? Priority::bulk : Priority::ordinary;
+}
+
 }  // namespace syncline::core

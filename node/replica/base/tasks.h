@@ -6,6 +6,7 @@
 
 #include "node/replica/base/entries.h"
 #include "node/replica/base/notes.h"
+#include "node/replica/base/priority_of.h"
 
 namespace syncline::core {
 
@@ -49,7 +50,7 @@ struct Budget {
 struct TransferGrant {
   std::size_t* account = nullptr;  // null: the task needs no transfer
   std::size_t bytes = 0;
-  bool fresh = false;  // passes the backlog
+  Priority priority = Priority::bulk;
 };
 
 // Brings one path to one version.
@@ -58,8 +59,8 @@ struct Task {
        std::uint64_t pending_since_ms)
       : target(std::move(version)),
         payload(std::move(data)),
-        bulk(target.content.size > limits::range_bytes && !payload.has_data()),
-        fresh(grant.fresh),
+        staging_priority(priority_of_size(payload.has_data() ? 0 : target.content.size)),
+        transfer_priority(grant.priority),
         since_ms(pending_since_ms),
         slot(budget.tasks, 1),
         payload_bytes(budget.payload_bytes, payload.size()),
@@ -69,8 +70,7 @@ struct Task {
 
   const Record target;
   Payload payload;
-  const bool bulk;  // the content is too large for one message
-  const bool fresh;
+  const Priority staging_priority, transfer_priority;
   const std::uint64_t since_ms;
   Charge slot, payload_bytes, writing_bytes;
   std::optional<Charge> transfer_bytes;

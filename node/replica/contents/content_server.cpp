@@ -1,5 +1,7 @@
 #include "node/replica/contents/content_server.h"
 
+#include "node/replica/base/priority_of.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxReadsPerPeer = 8192;
@@ -45,7 +47,7 @@ void ContentServer::start_read(const NodeId& peer, const Want::Item& want, ReadJ
   source.size = want.length;
   const std::uint64_t number = ++last_read_;
   const JobId job = folder_.jobs.start<Result<SharedBytes>>(
-      "", !want.urgent && want.size > limits::range_bytes, source,
+      "", want.urgent ? Priority::ordinary : priority_of_size(want.size), source,
       [this, number](const auto& bytes) { on_read(number, bytes); });
   reads_[number] = {peer, std::move(source), {want}, job};
   ++reading_[peer];

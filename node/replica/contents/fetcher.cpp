@@ -12,16 +12,21 @@ constexpr std::size_t kMaxAheadBytes = 32 << 20;      // asked for behind a piec
 constexpr std::uint64_t kMaxInOneGoBytes = 16 << 20;
 constexpr std::uint64_t kStarvationMs = 60'000, kTimeoutCheckMs = 500;
 
+static Priority priority_of_fetch(const FetchRequest& request, bool reader_waits) {
+  if (request.size > kMaxInOneGoBytes) return reader_waits ? Priority::ordinary : Priority::bulk;
+  return reader_waits ? Priority::awaited : request.priority;
+}
+
 template <class Outcome>
-void Fetcher::start_job(const Fetch& fetch, bool bulk, Jobs::Work work,
+void Fetcher::start_job(const Fetch& fetch, Priority priority, Jobs::Work work,
                         void (Fetcher::*done)(Fetch&, const Outcome&)) {
   const Hash128 hash = fetch.request.hash;
   const auto handler = [this, done, hash, serial = fetch.serial](const Outcome& outcome) {
     const auto it = fetches_.find(hash);
     if (it != fetches_.end() && it->second.serial == serial) (this->*done)(it->second, outcome);
   };
-  folder_.jobs.start<Outcome>(content_strand(hash), bulk && fetch.priority != Priority::reader,
-                              std::move(work), handler);
+  if (fetch.priority == Priority::awaited) priority = Priority::ordinary;
+  folder_.jobs.start<Outcome>(content_strand(hash), priority, std::move(work), handler);
 }
 
 bool Fetcher::start(FetchRequest request) {
@@ -30,22 +35,17 @@ bool Fetcher::start(FetchRequest request) {
   Fetch& fetch = it->second = {
       .request = std::move(request), .serial = ++last_serial_, .progress_ms = folder_.now_ms()};
   fetch.total = fetch.is_delta() ? limits::range_bytes : fetch.request.size;
-  fetch.priority = priority_of(fetch.request, folder_.urgent.contains(fetch.request.path));
+  fetch.priority = priority_of_fetch(fetch.request, folder_.urgent.contains(fetch.request.path));
   choose_peer(fetch);
   resume(fetch);
   return true;
-}
-
-Fetcher::Priority Fetcher::priority_of(const FetchRequest& request, bool urgent) const {
-  if (request.size > kMaxInOneGoBytes) return urgent ? Priority::fresh : Priority::backlog;
-  return urgent ? Priority::reader : request.fresh ? Priority::fresh : Priority::backlog;
 }
 
 void Fetcher::expedite(const Hash128& hash) {
   const auto found = fetches_.find(hash);
   if (found == fetches_.end()) return;
   Fetch& fetch = found->second;
-  const Priority priority = priority_of(fetch.request, true);
+  const Priority priority = priority_of_fetch(fetch.request, true);
   if (std::exchange(fetch.priority, priority) == priority || !fetch.place) return;
   dequeue(fetch);
   enqueue(fetch);
@@ -85,7 +85,7 @@ void Fetcher::choose_peer(Fetch& fetch) {
 void Fetcher::resume(Fetch& fetch) {
   if (!fetch.is_bulk()) return enqueue(fetch);
   fetch.phase = Fetch::Phase::resuming;
-  start_job(fetch, false, StageProgressJob{fetch.request.hash}, &Fetcher::on_resumed);
+  start_job(fetch, Priority::ordinary, StageProgressJob{fetch.request.hash}, &Fetcher::on_resumed);
 }
 
 // Queues the fetch if it may ask for more. Without a peer, tick() ends the fetch.
@@ -106,7 +106,7 @@ void Fetcher::ask() {
   for (auto& [node, queue] : queues_) {
     const Peer* peer = peers_.greeted(node);
     // Readers have their own credit: where it is used up, the others may still have some.
-    for (const Priority first : {Priority::reader, Priority::fresh}) {
+    for (const Priority first : {Priority::awaited, Priority::ordinary}) {
       auto next = queue.lower_bound({first, 0});
       while (peer && next != queue.end() && take_turn(fetches_.at(next->second), *peer))
         next = queue.lower_bound({first, 0});
@@ -118,7 +118,7 @@ void Fetcher::ask() {
 // Asks for the next kAskBytes of a queued fetch. Returns false if there is no credit for them.
 bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
   const FetchRequest& request = fetch.request;
-  const bool urgent = fetch.priority == Priority::reader;
+  const bool urgent = fetch.priority == Priority::awaited;
   const std::uint64_t end = std::min(fetch.total, fetch.asked + kAskBytes);
   if (RULE(fetch_needs_credit, !wants_.has_credit(peer, end - fetch.asked, urgent) ||
                                    (!urgent && unwritten_ >= kMaxUnwrittenBytes)))
@@ -185,7 +185,7 @@ void Fetcher::write_arrived(Fetch& fetch) {
     fetch.writing.push_back(piece.key());
     job.pieces.emplace_back(piece.key(), std::move(piece.mapped()));
   }
-  start_job(fetch, true, std::move(job), &Fetcher::on_written);
+  start_job(fetch, Priority::bulk, std::move(job), &Fetcher::on_written);
 }
 
 void Fetcher::on_resumed(Fetch& fetch, const StageProgress& progress) {
@@ -224,7 +224,7 @@ void Fetcher::proceed(Fetch& fetch) {
   dequeue(fetch);
   fetch.phase = Fetch::Phase::verifying;
   start_job(
-      fetch, true,
+      fetch, Priority::bulk,
       StageFinishJob{fetch.request.hash, fetch.total, fetch.request.purpose != FetchPurpose::apply},
       &Fetcher::on_verified);
 }
@@ -299,7 +299,7 @@ void Fetcher::cancel_all() {
 void Fetcher::drop_staged(const Hash128& hash) {
   if (hash.is_zero() || locks_.is_locked(hash) || find(hash) || folder_.index.conflict_needs(hash))
     return;
-  folder_.jobs.start_detached(content_strand(hash), true, StageDropJob{hash});
+  folder_.jobs.start_detached(content_strand(hash), Priority::bulk, StageDropJob{hash});
 }
 
 void Fetcher::on_link_up() {

@@ -30,7 +30,7 @@ struct FetchRequest {
   std::uint64_t size = 0;
   Hash128 delta_base{};  // not zero: try a delta first
   Dot version{};         // peers that have this version's bytes are asked first; zero: any
-  bool fresh = false;    // passes the backlog
+  Priority priority = Priority::bulk;  // unless a reader waits
   FetchPurpose purpose = FetchPurpose::apply;
   NodeId first_source{};  // not zero: this peer has said that it has the content
   std::function<void(const FetchResult&)> done{};  // called in a later step, unless cancelled
@@ -75,7 +75,6 @@ class Fetcher {
   void append_to(std::vector<TransferView>& views) const;
 
  private:
-  enum class Priority : std::uint8_t { reader, fresh, backlog };
   using Place = std::pair<Priority, std::uint64_t>;  // the number ascends with time
   using Queue = std::map<Place, Hash128>;
 
@@ -85,7 +84,7 @@ class Fetcher {
     FetchRequest request;
     std::uint64_t serial = 0;  // tells this fetch's jobs from those of an earlier one
     Phase phase = Phase::receiving;
-    Priority priority = Priority::backlog;
+    Priority priority = Priority::bulk;
     NodeId peer{};                 // being asked
     std::optional<Place> place{};  // in the queue for `peer`
     std::set<NodeId> tried{}, denied{};
@@ -106,11 +105,10 @@ class Fetcher {
   };
 
   template <class Outcome>
-  void start_job(const Fetch& fetch, bool bulk, Jobs::Work work,
+  void start_job(const Fetch& fetch, Priority priority, Jobs::Work work,
                  void (Fetcher::*done)(Fetch&, const Outcome&));
   template <class Predicate>
   void fail_over_where(Predicate holds);
-  Priority priority_of(const FetchRequest& request, bool urgent) const;
   void choose_peer(Fetch& fetch);
   void resume(Fetch& fetch);
   void enqueue(Fetch& fetch);

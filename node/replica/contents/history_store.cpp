@@ -85,11 +85,14 @@ void HistoryStore::drop_if_unclaimed(const Hash128& content) {
 void HistoryStore::sweep() {
   if (!sweep_from_) return;
   const ListHistoryJob job{*std::exchange(sweep_from_, std::nullopt)};
-  folder_.jobs.start<std::vector<Hash128>>("", true, job, [this, job](const auto& contents) {
-    if (folder_.stopped()) sweep_from_ = job.first_byte;
-    for (const Hash128& content : contents) drop_if_unclaimed(content);
-    if (!contents.empty()) sweep_from_ = contents.front().bytes[0] + 1U;
-  });
+  folder_.jobs.start<std::vector<Hash128>>("", Priority::bulk, job,
+                                           [this, job](const auto& contents) {
+                                             if (folder_.stopped()) sweep_from_ = job.first_byte;
+                                             for (const Hash128& content : contents)
+                                               drop_if_unclaimed(content);
+                                             if (!contents.empty())
+                                               sweep_from_ = contents.front().bytes[0] + 1U;
+                                           });
 }
 
 Footprint HistoryStore::unwritten() const {
@@ -119,7 +122,7 @@ void HistoryStore::flush(std::function<void(bool)> done) {
     done(usage.has_value());
   };
   folder_.jobs.start<Result<DiskUsage>>(
-      "", false, TrimHistoryJob{{dropping_.begin(), dropping_.end()}, syncs}, finish);
+      "", Priority::ordinary, TrimHistoryJob{{dropping_.begin(), dropping_.end()}, syncs}, finish);
 }
 
 }  // namespace syncline::core

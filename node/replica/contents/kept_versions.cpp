@@ -1,5 +1,7 @@
 #include "node/replica/contents/kept_versions.h"
 
+#include "node/replica/base/priority_of.h"
+
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -13,7 +15,7 @@ constexpr const char* kOverBudget =
 
 // Calls `done` only if the conflict is still open.
 template <class Outcome>
-void KeptVersions::start_job(const Record& loser, bool bulk, Jobs::Work work,
+void KeptVersions::start_job(const Record& loser, Priority priority, Jobs::Work work,
                              void (KeptVersions::*done)(const Record&, const Outcome&)) {
   ++running_;
   const auto handler = [this, loser, done](const Outcome& outcome) {
@@ -23,7 +25,8 @@ void KeptVersions::start_job(const Record& loser, bool bulk, Jobs::Work work,
     clear_problem(loser.path);
     recheck(loser.content.hash);  // other conflicts may have relied on this job
   };
-  folder_.jobs.start<Outcome>(content_strand(loser.content.hash), bulk, std::move(work), handler);
+  folder_.jobs.start<Outcome>(content_strand(loser.content.hash), priority, std::move(work),
+                              handler);
 }
 
 void KeptVersions::on(const ConflictChanged& note) {
@@ -36,7 +39,7 @@ void KeptVersions::on(const ConflictChanged& note) {
 
 void KeptVersions::on(const LoserArrived& note) {
   const Content& content = note.content;
-  folder_.jobs.start_detached(content_strand(content.hash), false,
+  folder_.jobs.start_detached(content_strand(content.hash), Priority::ordinary,
                               StageBytesJob{content.hash, content.size, note.bytes, true});
 }
 
@@ -59,7 +62,7 @@ void KeptVersions::tick(bool verify) {
   for (; !queue_.empty() && running_ < kMaxKeepJobs; queue_.pop_front()) {
     const Record& loser = queue_.front();
     const Hash128& hash = loser.content.hash;
-    start_job(loser, false, HasVersionJob{hash, verify, history_.table.keeps(hash)},
+    start_job(loser, Priority::ordinary, HasVersionJob{hash, verify, history_.table.keeps(hash)},
               &KeptVersions::on_checked);
   }
   drop_due();
@@ -70,7 +73,7 @@ void KeptVersions::on_checked(const Record& loser, const bool& found) {
   const Content& content = loser.content;
   const std::string source = folder_.path_with(content.hash);
   if (source.empty()) return fetch(loser);
-  start_job(loser, content.size > limits::range_bytes,
+  start_job(loser, priority_of_size(content.size),
             StageCopyJob{content.hash, content.size, source, true}, &KeptVersions::on_copied);
 }
 
@@ -108,7 +111,7 @@ void KeptVersions::on_fetched(const Record& loser, const FetchResult& result) {
   const auto conflict = folder_.conflict_with(loser.path, hash);
   if (!conflict) return;
   if (result.ok)
-    return start_job(conflict->loser, false,
+    return start_job(conflict->loser, Priority::ordinary,
                      StageBytesJob{hash, loser.content.size, *result.bytes, true},
                      &KeptVersions::on_stored);
   if (result.denied_by_all && folder_.ledger.members.has_absent_writer(conflict->loser)) {
@@ -175,10 +178,11 @@ void KeptVersions::drop_due() {
     drop.second = in_use ? folder_.now_ms() + kMaxRetryMs : kNever;
     if (in_use) continue;
     const DropVersionJob job{hash, history_.table.keeps(hash)};
-    folder_.jobs.start<FileOutcome>(content_strand(hash), false, job, [this, job](const auto&) {
-      drop_at_ms_.erase(job.hash);
-      if (job.to_history) history_.drop_if_unclaimed(job.hash);
-    });
+    folder_.jobs.start<FileOutcome>(content_strand(hash), Priority::ordinary, job,
+                                    [this, job](const auto&) {
+                                      drop_at_ms_.erase(job.hash);
+                                      if (job.to_history) history_.drop_if_unclaimed(job.hash);
+                                    });
   }
 }
 

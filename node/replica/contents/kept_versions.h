@@ -50,7 +50,7 @@ class KeptVersions {
 
  private:
   template <class Outcome>
-  void start_job(const Record& loser, bool bulk, Jobs::Work work,
+  void start_job(const Record& loser, Priority priority, Jobs::Work work,
                  void (KeptVersions::*done)(const Record&, const Outcome&));
   void on_checked(const Record& loser, const bool& found);
   void on_copied(const Record& loser, const Result<Staged>& result);

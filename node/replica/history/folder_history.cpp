@@ -168,7 +168,7 @@ void FolderHistory::answer(const HistoryQuery& query, std::function<void(History
       version.has_bytes |= std::ranges::binary_search(found, version.record.content.hash);
     done(std::move(checked));
   };
-  folder.jobs.start<std::vector<Hash128>>("", false, std::move(job), finish);
+  folder.jobs.start<std::vector<Hash128>>("", Priority::ordinary, std::move(job), finish);
 }
 
 HistorySummary FolderHistory::summary() const {

@@ -41,7 +41,7 @@ void OfferReceiver::check_files(const NodeId& peer, Open& open) {
     same->second.is_checking = false;
     for (const Hash128& content : found) same->second.missing.erase(content);
   };
-  folder_.jobs.start<std::vector<Hash128>>("", true, std::move(job), done);
+  folder_.jobs.start<std::vector<Hash128>>("", Priority::bulk, std::move(job), done);
 }
 
 void OfferReceiver::on_link_down(const NodeId& peer) {

@@ -39,7 +39,7 @@ void VersionFetcher::on_fetched(const Content& content, const FetchResult& resul
     if (staged) return on_verified(hash);
     end(hash, staged.error().code == Error::Code::invalid ? Outcome::damaged : Outcome::failed);
   };
-  folder_.jobs.start<Result<Staged>>(content_strand(hash), true,
+  folder_.jobs.start<Result<Staged>>(content_strand(hash), Priority::bulk,
                                      StageBytesJob{hash, content.size, *result.bytes, true}, done);
 }
 
@@ -61,8 +61,8 @@ void VersionFetcher::on_verified(const Hash128& content) {
     contents_.history.drop_if_unclaimed(content);
     end(content, moved ? Outcome::stored : Outcome::failed);
   };
-  folder_.jobs.start<Result<Staged>>(content_strand(content), true, DropVersionJob{content, true},
-                                     done);
+  folder_.jobs.start<Result<Staged>>(content_strand(content), Priority::bulk,
+                                     DropVersionJob{content, true}, done);
 }
 
 void VersionFetcher::end(const Hash128& content, Outcome outcome) {

@@ -300,7 +300,7 @@ bool Observer::start_delta(const Finding& finding) {
   const auto done = [this, seen, offline = finding.offline, base](const auto& delta) {
     on_delta(seen, offline, base, delta);
   };
-  folder_.jobs.start<Result<SharedBytes>>(seen.path, true, std::move(job), done);
+  folder_.jobs.start<Result<SharedBytes>>(seen.path, Priority::bulk, std::move(job), done);
   return true;
 }
 

@@ -70,9 +70,9 @@ class FolderRunnerTest : public ::testing::Test {
 
 TEST_F(FolderRunnerTest, a_look_may_outlive_it) {
   std::promise<void> go, done;
-  executor_.run("a", false, [&] { go.get_future().wait(); });
+  executor_.run("a", Priority::ordinary, [&] { go.get_future().wait(); });
   runner_->look("a", false);
-  executor_.run("a", false, [&] { done.set_value(); });
+  executor_.run("a", Priority::ordinary, [&] { done.set_value(); });
   destroy();
   go.set_value();
   done.get_future().wait();
@@ -365,7 +365,7 @@ TEST_F(FolderRunnerTest, a_scan_waits_for_earlier_looks_in_its_subtree) {
   Loop::Alarm& release = loop_.alarm([&] { go.set_value(); });
   told_ = [&](Event e) {
     if (std::get_if<ScanFinished>(&e)) {
-      executor_.run("old/file", false, [&] { go.get_future().wait(); });
+      executor_.run("old/file", Priority::ordinary, [&] { go.get_future().wait(); });
       runner_->look("old/file", false);
       runner_->look("old", true);
       release.set(Clock::now() + std::chrono::milliseconds(100));

@@ -20,14 +20,14 @@ struct ManualScheduler final : WorkScheduler {
   Timer add_timer(std::function<void()>) override { return 0; }
   void set_timer(Timer, Clock::time_point) override {}
   void next_turn(std::function<void()>) override { ADD_FAILURE(); }
-  void submit(std::string strand, Queue queue, std::shared_ptr<Task> task) override {
+  void submit(std::string strand, Priority priority, std::shared_ptr<Task> task) override {
     task->work();
-    queues[strand] = queue;
+    priorities[strand] = priority;
     tasks[strand].push_back(std::move(task));
   }
   Clock::time_point time;
   std::map<std::string, std::vector<std::shared_ptr<Task>>> tasks;
-  std::map<std::string, Queue> queues;  // of the last task in each strand
+  std::map<std::string, Priority> priorities;  // of the last task in each strand
 };
 
 class LookQueueTest : public ::testing::Test {
@@ -194,11 +194,11 @@ TEST_F(LookQueueTest, AnAbsenceThatARetryFindsIsNoNews) {
 }
 
 TEST_F(RereadTest, APhotoThatWasWrittenDoesNotWaitWithTheOthers) {
-  EXPECT_EQ(scheduler_.queues.at("photo-0"), WorkScheduler::Queue::backlog);
+  EXPECT_EQ(scheduler_.priorities.at("photo-0"), Priority::background);
   finish("photo-0");
   looks_.add_event({EventKind::closed_write, "photo-0", {}, false, false, {}});
   looks_.pump();
-  EXPECT_EQ(scheduler_.queues.at("photo-0"), WorkScheduler::Queue::normal);
+  EXPECT_EQ(scheduler_.priorities.at("photo-0"), Priority::ordinary);
 }
 
 TEST_F(LookQueueTest, ARenamedFileIsReportedWithItsOldPath) {

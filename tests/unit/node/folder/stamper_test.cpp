@@ -20,7 +20,7 @@ class SteppedScheduler final : public WorkScheduler {
   }
   void set_timer(Timer timer, Clock::time_point when) override { timers_[timer].due = when; }
   void next_turn(std::function<void()>) override { ADD_FAILURE(); }
-  void submit(std::string, Queue, std::shared_ptr<Task> task) override {
+  void submit(std::string, Priority, std::shared_ptr<Task> task) override {
     tasks_.push_back(std::move(task));
   }
 

@@ -12,14 +12,15 @@ TEST(Executor, WhatHasNotBegunCanBeDropped) {
   Executor executor(2);
   std::promise<void> begun, go_on;
   std::atomic<int> ended = 0;
-  executor.run("a", true, [&] {
+  executor.run("a", Priority::bulk, [&] {
     begun.set_value();
     go_on.get_future().wait();
     ++ended;
   });
   begun.get_future().wait();
   for (const char* strand : {"a", "a", "b", ""})
-    executor.run(strand, true, [&] { ended += 100; });  // no bulk task takes the last thread
+    executor.run(strand, Priority::bulk,
+                 [&] { ended += 100; });  // no bulk task takes the last thread
   executor.drop();
   go_on.set_value();
   executor.join();
@@ -30,21 +31,21 @@ TEST(Executor, AFirstTaskPassesOtherStrandsButNotItsOwn) {
   Executor executor(2);
   std::promise<void> begun, go_on;
   std::string order;  // one thread is left for these tasks
-  executor.run("", true, [&] {
+  executor.run("", Priority::bulk, [&] {
     begun.set_value();
     go_on.get_future().wait();
   });
   begun.get_future().wait();
   {
     const Executor::Batch batch(executor);
-    executor.run("a", false, [&] { order += 'a'; });
-    executor.run("b", false, [&] {
+    executor.run("a", Priority::ordinary, [&] { order += 'a'; });
+    executor.run("b", Priority::ordinary, [&] {
       order += 'b';
       go_on.set_value();
     });
-    executor.run_first("a", [&] { order += 'A'; });
-    executor.run_first("c", [&] { order += 'C'; });
-    executor.run_first("d", [&] { order += 'D'; });
+    executor.run("a", Priority::awaited, [&] { order += 'A'; });
+    executor.run("c", Priority::awaited, [&] { order += 'C'; });
+    executor.run("d", Priority::awaited, [&] { order += 'D'; });
   }
   executor.join();
   EXPECT_EQ(order, "CDaAb");
@@ -56,8 +57,9 @@ TEST(Executor, ABacklogAndOtherBulkTasksTakeTurns) {
   {
     const Executor::Batch batch(executor);
     for (const char name : std::string("1234"))
-      executor.run_backlog("", [&, name] { order += name; });
-    for (const char name : std::string("ab")) executor.run("", true, [&, name] { order += name; });
+      executor.run("", Priority::background, [&, name] { order += name; });
+    for (const char name : std::string("ab"))
+      executor.run("", Priority::bulk, [&, name] { order += name; });
   }
   executor.join();
   EXPECT_EQ(order, "1a2b34");
