@@ -55,7 +55,7 @@ struct BarrierResult {
   };
   Outcome outcome = Outcome::current;
   std::string reason{};  // one line; empty for `current`
-  std::string delay{};   // what it waited for after limits::barrier_slow_ms; else empty
+  std::string delay{};   // what it waited for after limits::barrier_slow; else empty
 };
 
 }  // namespace syncline

@@ -2,6 +2,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "protocol/time_units.h"
+
 // The bounds of queues, and of all lengths that come from outside. A name ends with its unit.
 namespace syncline::limits {
 
@@ -93,11 +95,17 @@ inline constexpr std::uint64_t lookup_timeout_ms = 2'000;
 inline constexpr std::uint64_t find_timeout_ms = 8'000;
 inline constexpr std::uint64_t find_patience_ms = find_timeout_ms + 1'000;
 
-// Barriers. A hook gives its first question one second, and the second one 35 s.
-inline constexpr std::uint64_t barrier_short_ms = 850;
-inline constexpr std::uint64_t barrier_long_ms = 30'000;
-inline constexpr std::uint64_t barrier_slow_ms = 50;     // `status` names the cause of longer waits
-inline constexpr std::uint64_t barrier_burst_ms = 250;   // only uploaders wait for an older burst
+// Barriers. A web server's hook gives up on its first question and on its second one after these
+// times. HTTP answers before the hook gives up, and the core before HTTP does.
+inline constexpr std::chrono::milliseconds hook_short{1'000}, hook_long{35'000};
+inline constexpr auto http_barrier_short = hook_short - std::chrono::milliseconds(50);
+inline constexpr auto http_barrier_long = hook_long - std::chrono::seconds(4);
+inline constexpr auto barrier_short = http_barrier_short - std::chrono::milliseconds(100);
+inline constexpr auto barrier_long = http_barrier_long - std::chrono::seconds(1);
+// `status` names the cause of a longer wait.
+inline constexpr std::chrono::milliseconds barrier_slow{50};
+// Only uploaders wait for an older burst.
+inline constexpr std::chrono::milliseconds barrier_burst{250};
 inline constexpr std::size_t barriers = 8192;            // waiting at once
 inline constexpr std::size_t barriers_per_client = 256;  // a browser has about 100 requests open
 inline constexpr std::size_t barrier_clients = 65'536;   // whose requests are remembered

@@ -148,7 +148,7 @@ std::string barrier_lines(const BarrierStatus& b) {
   if (!b.last_failure.empty()) out += "  last failure: " + printable(b.last_failure) + "\n";
   if (b.slow > 0)
     out += fmt::format("  {} waited over {} ms; last cause: {}\n", human_count(b.slow),
-                       limits::barrier_slow_ms, printable(b.last_delay));
+                       to_ms(limits::barrier_slow), printable(b.last_delay));
   return out;
 }
 

@@ -86,7 +86,7 @@ void Stamper::on_stamped(const Stamps& before, const Result<Marker>& marker, std
     context_.scheduler.set_timer(quiet_timer_, context_.scheduler.now() + kQuietBeforeLastStamp);
   // A stamp is chosen at the change before it. rsync would not restore the marker of a backup from
   // between the two, if that has the same second.
-  const bool lags = marker && before.next_ns / kRsyncTimeNs < now_ns / kRsyncTimeNs;
+  const bool lags = marker && before.next_ns / to_ns(kRsyncTime) < now_ns / to_ns(kRsyncTime);
   if (lags && !std::exchange(is_catching_up_, true)) order_stamp();
 }
 

@@ -8,8 +8,8 @@ namespace syncline {
 namespace {
 
 // Some file systems and archives store times in steps of one or two seconds.
-constexpr std::int64_t kCoarsestTimeNs = 2'000'000'000;
-constexpr std::int64_t kStampStepNs = 1'000'000;
+constexpr std::chrono::seconds kCoarsestTime{2};
+constexpr std::chrono::milliseconds kStampStep{1};
 constexpr std::int64_t kLatestStampNs = INT64_MAX / 2;
 
 std::int64_t step_after(std::int64_t ns, std::int64_t step_ns) {
@@ -60,7 +60,8 @@ std::int64_t date_for_marker(const Index& index, FolderId id, const Result<Marke
   const std::int64_t shown_ns = found && has_stamp(*found) ? found->print.mtime_ns : 0;
   const auto known = known_stamps(index, id);
   if (!known)
-    return std::max(shown_ns, step_after(std::max(now_ns, load_next(index, id)), kStampStepNs));
+    return std::max(shown_ns,
+                    step_after(std::max(now_ns, load_next(index, id)), to_ns(kStampStep)));
   const auto stamp = CommittedStamp::take(index, id);
   return std::max(stamp ? stamp->ns() : known->last_ns, index.is_recovering(id) ? shown_ns : 0);
 }
@@ -85,11 +86,11 @@ std::optional<Stamps> known_stamps(const Index& index, FolderId id) {
   if (tree_mark(index, id) != TreeMark::stamped) return std::nullopt;
   const KnownTree known = known_tree(index, id).value();
   return Stamps{known.inode, known.mtime_ns,
-                std::max(load_next(index, id), step_after(known.mtime_ns, kStampStepNs))};
+                std::max(load_next(index, id), step_after(known.mtime_ns, to_ns(kStampStep)))};
 }
 
 bool has_stamp(const Marker& marker) {
-  return marker.print.mtime_ns % kStampStepNs == 0 && marker.print.mtime_ns < kLatestStampNs;
+  return marker.print.mtime_ns % to_ns(kStampStep) == 0 && marker.print.mtime_ns < kLatestStampNs;
 }
 
 // An index that describes no tree accepts any stamp.
@@ -122,10 +123,10 @@ Result<Marker> stamp_marker(FileSystem& fs, const FolderOptions& options,
 bool record_stamp(Index& index, FolderId id, const Marker& marker, std::int64_t stamp_ns,
                   std::int64_t now_ns) {
   const std::int64_t shown_ns = marker.print.mtime_ns;
-  const bool is_cut = shown_ns < stamp_ns && stamp_ns % kCoarsestTimeNs != 0;
+  const bool is_cut = shown_ns < stamp_ns && stamp_ns % to_ns(kCoarsestTime) != 0;
   put_tree(index, id, {marker.print.inode, std::min(shown_ns, stamp_ns)});
   const std::int64_t next_ns =
-      step_after(std::max(now_ns, stamp_ns), is_cut ? kCoarsestTimeNs : kStampStepNs);
+      step_after(std::max(now_ns, stamp_ns), is_cut ? to_ns(kCoarsestTime) : to_ns(kStampStep));
   CHECK(next_ns > stamp_ns);
   save_next(index, id, next_ns);
   return !is_cut;
@@ -134,7 +135,7 @@ bool record_stamp(Index& index, FolderId id, const Marker& marker, std::int64_t 
 // A whole second also survives a copy by tar, which drops fractions.
 void skip_to_next_second(Index& index, FolderId id) {
   if (const auto known = known_stamps(index, id))
-    save_next(index, id, step_after(known->next_ns - 1, kRsyncTimeNs));
+    save_next(index, id, step_after(known->next_ns - 1, to_ns(kRsyncTime)));
 }
 
 bool is_marker_intact(const Index& index, FolderId id, const Result<Marker>& found) {

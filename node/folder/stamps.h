@@ -10,7 +10,7 @@
 // Times are nanoseconds since 1970. Loop thread, except stamp_marker(); the caller commits.
 namespace syncline {
 
-inline constexpr std::int64_t kRsyncTimeNs = 1'000'000'000;  // rsync compares whole seconds
+inline constexpr std::chrono::seconds kRsyncTime{1};  // rsync compares whole seconds
 
 // What the index says of a folder's tree.
 enum class TreeMark : std::uint8_t {

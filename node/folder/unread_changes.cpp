@@ -84,7 +84,7 @@ void UnreadChanges::clear() {
 
 void UnreadChanges::flush(const FlushChanges& order) {
   const bool is_long = order.role == ClientRole::uploader;
-  const std::uint64_t patience_ms = is_long ? limits::barrier_long_ms : limits::barrier_short_ms;
+  const std::uint64_t patience_ms = to_ms(is_long ? limits::barrier_long : limits::barrier_short);
   flushes_.push_back({order, order.everything ? UINT64_MAX : now_ms() + patience_ms});
 }
 

@@ -23,7 +23,7 @@ constexpr std::array<std::size_t, kLanes> kUndelivered{limits::link_undelivered_
                                                        limits::link_undelivered_fast_bytes,
                                                        limits::link_undelivered_bulk_bytes};
 
-std::uint64_t to_ms(Clock::time_point t) {
+std::uint64_t epoch_ms(Clock::time_point t) {
   return static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(t.time_since_epoch()).count());
 }
@@ -78,7 +78,7 @@ LinkConnection::LinkConnection(const Identity& identity, const HandshakeDone& do
              LaneSender(chunk_bytes(datagram_bytes))},
       mtu_(datagram_bytes, identity.remote),
       probes_(tuning.probes && identity.role == Role::member) {
-  channel_.install(done.secrets, identity.initiator, to_ms(now));
+  channel_.install(done.secrets, identity.initiator, epoch_ms(now));
 }
 
 void LinkConnection::end(LinkEnd code, const std::string& reason, Clock::time_point now) {
@@ -89,7 +89,7 @@ void LinkConnection::end(LinkEnd code, const std::string& reason, Clock::time_po
 }
 
 void LinkConnection::renew(const HandshakeDone& done, bool initiator, Clock::time_point now) {
-  channel_.install(done.secrets, initiator, to_ms(now));
+  channel_.install(done.secrets, initiator, epoch_ms(now));
   if (initiator) keep_alive();
 }
 
@@ -123,7 +123,7 @@ void LinkConnection::enet_send(std::span<const BytesView> pieces) {
 
 std::size_t LinkConnection::enet_receive(std::span<std::uint8_t> out) {
   while (const DatagramSocket::Received* datagram = owner_.next_for(*this)) {
-    const auto opened = channel_.open(datagram->bytes, out, to_ms(now_));
+    const auto opened = channel_.open(datagram->bytes, out, epoch_ms(now_));
     if (opened) heard(datagram->from, datagram->bytes.size(), *opened);
     owner_.socket().pop();
     if (!opened || opened->size == 0) continue;
@@ -157,9 +157,9 @@ void LinkConnection::service(Clock::time_point now) {
       .chunk = [this](std::size_t lane, BytesView chunk) { take_chunk(lane, chunk); },
   };
   enet_->service(now, events);
-  if (!over() && channel_.expired(to_ms(now)))
+  if (!over() && channel_.expired(epoch_ms(now)))
     end(LinkEnd::none, "the keys could not be renewed", now);
-  channel_.tick(to_ms(now));
+  channel_.tick(epoch_ms(now));
   if (probes_ && up_ && !over()) {
     watch_lanes();
     probe_path();

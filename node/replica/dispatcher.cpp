@@ -4,8 +4,6 @@ namespace syncline {
 
 using core::Peer;
 
-constexpr std::uint64_t kIdleTickMs = 1000;
-
 Replica::Dispatcher::Dispatcher(Index& index, ReplicaOptions options)
     : env(index, std::move(options)), ledger(env, index) {
   std::vector<FolderId> ids;
@@ -229,7 +227,7 @@ void Replica::Dispatcher::tick() {
 }
 
 std::uint64_t Replica::Dispatcher::next_tick_ms() const {
-  std::uint64_t due = env.ticked_ms + kIdleTickMs;
+  std::uint64_t due = env.ticked_ms + to_ms(core::kIdleTick);
   due = std::min({due, gossip.next_tick_ms(), health.next_tick_ms(), waits.next_tick_ms(),
                   finds.next_tick_ms(), drain.next_tick_ms(), histories.next_tick_ms(),
                   positions.next_tick_ms(), barriers.next_tick_ms(), gossip.requests.next_tick_ms(),

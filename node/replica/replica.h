@@ -165,7 +165,7 @@ class Replica {
   void end_find(std::uint64_t find);
 
   // Waits until this disk shows what the visit's request must see: see "Barriers" in PROTOCOL.md.
-  // Returns an id. BarrierOver follows within limits::barrier_short_ms, or barrier_long_ms if the
+  // Returns an id. BarrierOver follows within limits::barrier_short, or barrier_long if the
   // visit may wait long. Keeps nothing after that.
   std::uint64_t start_barrier(const Visit& visit, Now now);
   // Returns true if the visit needs no barrier, because its client has used no other server. Only

@@ -9,9 +9,6 @@
 namespace syncline {
 namespace {
 
-// The core answers within 0.9 s and 30 s. The hooks give up after 1 s and 35 s.
-constexpr std::chrono::milliseconds kBarrierPatience{950};
-constexpr std::chrono::milliseconds kLongBarrierPatience{31'000};
 // A barrier without a place has the time that the core needs for a visitor who has not moved.
 constexpr std::chrono::milliseconds kCrowdedPatience{250};
 constexpr std::size_t kAddressesToFill = 8;
@@ -95,7 +92,7 @@ void HttpBarrier::answer(HttpExchange& exchange) {
   }
   Visit visit = visit_of(exchange.request);
   const bool is_last_question = visit.may_wait_long;
-  auto patience = visit.may_wait_long ? kLongBarrierPatience : kBarrierPatience;
+  auto patience = visit.may_wait_long ? limits::http_barrier_long : limits::http_barrier_short;
   const char* reason = "Syncline does not answer";
   if (!exchange.hold(waiting_, sender_of(exchange.request).source)) {
     visit.may_wait_long = false;

@@ -159,7 +159,7 @@ struct BarrierStatus {
   std::uint64_t off = 0;        // went on at once, because a server runs an older release
   std::uint64_t waited_ms = 0;  // all together
   std::string last_failure{};   // the reason of the latest stale or refused one
-  std::uint64_t slow = 0;       // waited longer than limits::barrier_slow_ms, whatever the outcome
+  std::uint64_t slow = 0;       // waited longer than limits::barrier_slow, whatever the outcome
   std::string last_delay{};     // what the latest slow one waited for
   LatencyHistogram waits{};     // only for /metrics: not part of the JSON
   std::uint64_t total() const { return current + stale + refused + off; }

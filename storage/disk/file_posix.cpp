@@ -77,7 +77,7 @@ constexpr std::int64_t kLatestNs = std::numeric_limits<std::int64_t>::max(),
                        kEarliestNs = std::numeric_limits<std::int64_t>::min();
 
 // Clamps times before 1677 or after 2262.
-std::int64_t to_ns(const timespec& time) {
+std::int64_t epoch_ns(const timespec& time) {
   if (time.tv_sec >= kLatestNs / kSecondNs) return kLatestNs;
   if (time.tv_sec <= kEarliestNs / kSecondNs) return kEarliestNs;
   return time.tv_sec * kSecondNs + time.tv_nsec;
@@ -92,8 +92,8 @@ FileStat to_file_stat(const struct stat& raw) {
   if (S_ISLNK(raw.st_mode)) out.type = FileType::symlink;
   out.print.inode = raw.st_ino;
   out.print.size = static_cast<std::uint64_t>(raw.st_size);
-  out.print.mtime_ns = to_ns(raw.st_mtim);
-  out.print.ctime_ns = to_ns(raw.st_ctim);
+  out.print.mtime_ns = epoch_ns(raw.st_mtim);
+  out.print.ctime_ns = epoch_ns(raw.st_ctim);
   out.print.trust = Fingerprint::Trust::exact;
   out.mode = raw.st_mode & 07777;
   out.uid = raw.st_uid;

@@ -99,7 +99,7 @@ void BarrierChecker::on(std::size_t number, const BarrierOver& over) {
   const Request request = std::move(requests_.extract({number, over.barrier}).mapped());
   const Result result = over.result.outcome;
   const std::uint64_t patience_ms =
-      request.visit.may_wait_long ? limits::barrier_long_ms : limits::barrier_short_ms;
+      request.visit.may_wait_long ? to_ms(limits::barrier_long) : to_ms(limits::barrier_short);
   if (world_.queue.now_us() > request.started_us + (patience_ms + 5) * 1000)
     world_.violation("barrier", fmt::format("n{} has answered too late", number));
   if (result == Result::refused && request.visit.kind == Visit::Kind::read)

@@ -166,7 +166,7 @@ class ChangeQueue {
   auto first_of(std::string_view path) const { return by_path_.lower_bound(Key{path, 0}); }
 
   static bool is_overdue(const Change& change, std::uint64_t now_ms) {
-    return now_ms >= change.since_ms + limits::barrier_short_ms;
+    return now_ms >= change.since_ms + to_ms(limits::barrier_short);
   }
 
   // Returns the oldest change that is not overdue, by bisection of the tickets. There must be one.
@@ -194,7 +194,7 @@ class ChangeQueue {
     }
     const auto& [ticket, change] = *oldest_of_many;
     return size == ChangeSize::large || ticket > latest_small_finished_ ||
-           now_ms < change.since_ms + 2 * limits::barrier_short_ms;
+           now_ms < change.since_ms + 2 * to_ms(limits::barrier_short);
   }
 
   // One change that hangs must not slow every request down. So only young changes are awaited.
@@ -205,7 +205,7 @@ class ChangeQueue {
     if (end == changes.begin()) return {};
     const Obstacle overdue{Obstacle::Kind::overdue, changes.begin()->second.path};
     if (size == ChangeSize::burst &&
-        now_ms >= changes.begin()->second.since_ms + limits::barrier_burst_ms)
+        now_ms >= changes.begin()->second.since_ms + to_ms(limits::barrier_burst))
       return overdue;
     if (is_overdue(std::prev(end)->second, now_ms)) return overdue;
     const auto young = first_young(changes, now_ms);

@@ -16,6 +16,7 @@
 namespace syncline::core {
 
 inline constexpr std::uint64_t kNever = UINT64_MAX;  // as a due time
+inline constexpr std::chrono::seconds kIdleTick{1};  // the longest time without a tick
 // The shortest and the longest pause before another attempt.
 inline constexpr std::uint64_t kMinRetryMs = 50, kMaxRetryMs = 5'000;
 

@@ -4,9 +4,9 @@
 
 namespace syncline::core {
 
-constexpr std::uint64_t kOnItsWayMs = 1'000;
-constexpr std::uint64_t kShortestFreezeMs = 3 * kOnItsWayMs;  // an idle node ticks once a second
-constexpr std::uint64_t kSaveTouchMs = 60'000;
+constexpr std::chrono::seconds kOnItsWay{1};
+constexpr auto kShortestFreeze = 3 * kIdleTick;
+constexpr std::chrono::minutes kSaveTouch{1};
 constexpr std::size_t kMaxAbsences = 64;
 
 ArchiveClock::ArchiveClock(FolderScope& folder, const Peers& peers)
@@ -37,16 +37,17 @@ void ArchiveClock::tick() {
   const Period since_last{in_touch_ms_, folder_.env.now.wall_ms};
   in_touch_ms_ = since_last.last_ms;
   const bool was_away = std::exchange(is_away_, false) ||
-                        since_last.last_ms > since_last.first_ms + kShortestFreezeMs;
+                        since_last.last_ms > since_last.first_ms + to_ms(kShortestFreeze);
   if (was_away) absences_.push_back(since_last);
   if (absences_.size() > kMaxAbsences) absences_.pop_front();
-  if (was_away || in_touch_ms_ >= saved_ms_ + kSaveTouchMs) save();
+  if (was_away || in_touch_ms_ >= saved_ms_ + to_ms(kSaveTouch)) save();
 }
 
 std::uint64_t ArchiveClock::date_of(const Record& change) const {
   const std::uint64_t now_ms = std::min(folder_.env.now.wall_ms, Hlc::kMaxMs);
   const std::uint64_t claimed_ms = arrival_ms(change, now_ms);
-  const bool is_backdated = folder_.env.options.archive && claimed_ms + kOnItsWayMs < in_touch_ms_;
+  const bool is_backdated =
+      folder_.env.options.archive && claimed_ms + to_ms(kOnItsWay) < in_touch_ms_;
   return is_backdated ? std::max(claimed_ms, now_ms) : claimed_ms;
 }
 

@@ -5,13 +5,14 @@
 
 namespace syncline::core {
 
-constexpr std::uint64_t kDisposeAfterMs = 3'600'000, kDisposeEveryMs = kDisposeAfterMs / 6;
-constexpr std::uint64_t kDisposePauseMs = 50;
+constexpr std::chrono::minutes kDisposeAfter{60};
+constexpr auto kDisposeEvery = kDisposeAfter / 6;
+constexpr std::chrono::milliseconds kDisposePause{50};
 
 void Disposer::tick(bool is_fully_synced) {
   if (env_.disposable.empty() || !is_fully_synced) return unswept_.clear();
   if (env_.now.mono_ms < due_ms_) return;
-  due_ms_ = env_.now.mono_ms + kDisposePauseMs;
+  due_ms_ = env_.now.mono_ms + to_ms(kDisposePause);
   if (unswept_.empty()) begin_round_if_due();
   if (!unswept_.empty()) sweep_page();
 }
@@ -19,10 +20,10 @@ void Disposer::tick(bool is_fully_synced) {
 // A node that has just started may have stopped in the midst of catching up.
 void Disposer::begin_round_if_due() {
   const Now& now = env_.now;
-  if (now.mono_ms < round_.mono_ms + kDisposeEveryMs &&
-      now.wall_ms < round_.wall_ms + kDisposeEveryMs)
+  if (now.mono_ms < round_.mono_ms + to_ms(kDisposeEvery) &&
+      now.wall_ms < round_.wall_ms + to_ms(kDisposeEvery))
     return;
-  if (!peers_.any_member_linked() && now.mono_ms < env_.started_ms + kDisposeEveryMs) return;
+  if (!peers_.any_member_linked() && now.mono_ms < env_.started_ms + to_ms(kDisposeEvery)) return;
   if (peers_.is_catching_up() || !peers_.lacks_nothing()) return;
   round_ = now;
   ledger_.gc_watermark.raise_disposed();
@@ -41,7 +42,7 @@ void Disposer::sweep_page() {
     const auto lacks_it = [&](const Peer& peer) {
       return peer.greeted && !peer.vector.covers(tombstone.dot);
     };
-    if (arrival_ms(tombstone, env_.now.wall_ms) + kDisposeAfterMs <= env_.now.wall_ms &&
+    if (arrival_ms(tombstone, env_.now.wall_ms) + to_ms(kDisposeAfter) <= env_.now.wall_ms &&
         ledger_.gc_watermark.disposed().covers(tombstone.dot) && !peers_.any(lacks_it))
       ledger_.dispose(entry);
   }

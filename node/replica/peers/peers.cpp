@@ -58,7 +58,7 @@ void Peers::remove(const NodeId& node) {
 void Peers::mark_greeted(Peer& peer) { peer.greeted = true; }
 
 void Peers::set_ready(Peer& peer, bool ready) {
-  if (peer.ready && !ready) readers_until_ms_[peer.node] = env_.now.mono_ms + kBalancerDelayMs;
+  if (peer.ready && !ready) readers_until_ms_[peer.node] = env_.now.mono_ms + to_ms(kBalancerDelay);
   peer.ready = ready;
 }
 

@@ -14,7 +14,7 @@ namespace syncline::core {
 // How long balancers may take to notice that a node is not ready. The checks that `syncline lb`
 // prints run every second, the web server caches an answer for one more, and a node that is cut off
 // notices it up to half a second after the others.
-inline constexpr std::uint64_t kBalancerDelayMs = 3'500;
+inline constexpr std::chrono::milliseconds kBalancerDelay{3'500};
 // After this long without an answer a request goes to another peer.
 inline constexpr std::uint64_t kRequestTimeoutMs = 10'000;
 // The size that a message with many items aims at.

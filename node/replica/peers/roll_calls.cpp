@@ -4,7 +4,7 @@
 
 namespace syncline::core {
 
-constexpr std::uint64_t kRollRetryMs = 200;
+constexpr std::chrono::milliseconds kRollRetry{200};
 
 void RollCalls::start(const Peer& peer) {
   if (env_.disposable.empty() || peer.protocol_version < kRollCallProtocolVersion) return;
@@ -55,7 +55,7 @@ void RollCalls::ask_page(const NodeId& peer, Call& call) {
   }
   const auto take = [this, &call, question, upto](const Result<RollAnswer>& answer) {
     if (!answer || answer->unsure) {
-      call.due_ms = env_.now.mono_ms + kRollRetryMs;
+      call.due_ms = env_.now.mono_ms + to_ms(kRollRetry);
       return;
     }
     delete_forgotten(question, *answer, call);
@@ -91,7 +91,7 @@ void RollCalls::tick() {
 }
 
 std::uint64_t RollCalls::next_tick_ms() const {
-  return calls_.empty() ? kNever : env_.ticked_ms + kRollRetryMs;
+  return calls_.empty() ? kNever : env_.ticked_ms + to_ms(kRollRetry);
 }
 
 }  // namespace syncline::core

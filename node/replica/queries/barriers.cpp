@@ -10,7 +10,7 @@ namespace syncline::core {
 constexpr std::uint64_t kBarrierCheckMs = 50;  // peers and changes become overdue without an event
 // A hook gives its first question one second, and takes silence for a dead node. An uploader loses
 // nothing by asking again, so it is told early. That leaves the rest of the second to a busy loop.
-constexpr std::uint64_t kAskAgainMs = 250;
+constexpr std::chrono::milliseconds kAskAgain{250};
 
 using BarrierOutcome = BarrierResult::Outcome;
 
@@ -20,8 +20,8 @@ void Barriers::Barrier::raise_role(ClientRole other) {
 }
 
 std::uint64_t Barriers::Barrier::deadline_ms() const {
-  if (!is_uploader) return started_ms() + limits::barrier_short_ms;
-  return started_ms() + (visit.may_wait_long ? limits::barrier_long_ms : kAskAgainMs);
+  if (!is_uploader) return started_ms() + to_ms(limits::barrier_short);
+  return started_ms() + to_ms(visit.may_wait_long ? limits::barrier_long : kAskAgain);
 }
 
 std::optional<NodeId> Barriers::peer_without_barriers() const {
@@ -171,7 +171,7 @@ void Barriers::on_reply(std::uint64_t id, const Peer& peer, const PositionReply&
 
 // Hearsay about a server without a link is not kept: that server may be handing over right now.
 void Barriers::on_upload_heard(std::uint64_t id, Barrier& barrier, const Upload& upload) {
-  if (upload.age_ms >= kVisitMs || !others_.matters(upload)) return;
+  if (upload.age_ms >= to_ms(kVisitLifetime) || !others_.matters(upload)) return;
   if (const Peer* peer = gossip_.peers.greeted(upload.server)) {
     clients_.note(barrier.visit.client, Visit::Kind::upload, upload.server, upload.age_ms);
     barrier.raise_role(ClientRole::uploader);
@@ -246,7 +246,7 @@ std::uint64_t Barriers::awaited_until_ms(const Barrier& barrier, const NodeId& p
   const Debt& debt = debts_.at(peer);
   if (barrier.is_uploader)
     return std::min(barrier.started_ms(), debt.to_uploaders_since_ms) + kRequestTimeoutMs;
-  return std::min(barrier.started_ms(), debt.since_ms) + limits::barrier_short_ms;
+  return std::min(barrier.started_ms(), debt.since_ms) + to_ms(limits::barrier_short);
 }
 
 // Returns a peer that the barrier still waits for. One that hangs costs the site one pause: after
@@ -287,7 +287,7 @@ std::pair<Obstacle, Tree*> Barriers::advance_disk(Barrier& barrier) {
 std::optional<BarrierResult> Barriers::wait(Barrier& barrier,
                                             const std::function<std::string()>& cause) const {
   const std::uint64_t now_ms = env_.now.mono_ms;
-  if (barrier.delay.empty() && now_ms >= barrier.started_ms() + limits::barrier_slow_ms)
+  if (barrier.delay.empty() && now_ms >= barrier.started_ms() + to_ms(limits::barrier_slow))
     barrier.delay = cause();
   if (now_ms < barrier.deadline_ms()) return std::nullopt;
   if (barrier.is_uploader && !barrier.visit.may_wait_long)

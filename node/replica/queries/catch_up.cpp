@@ -2,7 +2,8 @@
 
 namespace syncline::core {
 
-constexpr std::uint64_t kAskAfterPartialMs = 100;  // an overloaded peer says "partial" at once
+// An overloaded peer says "partial" at once.
+constexpr std::chrono::milliseconds kAskAfterPartial{100};
 
 CatchUp::CatchUp(Env& env, Gossip& gossip, Trees& trees, PathKey scope)
     : env_(env), gossip_(gossip), trees_(trees), scope_(std::move(scope)) {}
@@ -14,7 +15,7 @@ CatchUp::~CatchUp() {
 
 void CatchUp::ask(const NodeId& node, Asked& asked) {
   const auto on_reply = [this, &asked](const Result<PositionReply>& reply) {
-    asked.again_ms = env_.now.mono_ms + kAskAfterPartialMs;
+    asked.again_ms = env_.now.mono_ms + to_ms(kAskAfterPartial);
     if (!reply || reply->coverage == Coverage::partial) return;
     const bool is_refused = gossip_.clock.refuses(reply->position.actor);
     asked.position = is_refused ? Dot{} : reply->position;

@@ -134,8 +134,9 @@ static bool is_unscanned(const Tree& tree) {
 }
 
 void Drain::begin_round_if_due() {
-  const bool due = phase_ == Phase::leaving ? env_.now.mono_ms >= unready_ms_ + kBalancerDelayMs
-                                            : phase_ == Phase::spreading || wants_copies_;
+  const bool due = phase_ == Phase::leaving
+                       ? env_.now.mono_ms >= unready_ms_ + to_ms(kBalancerDelay)
+                       : phase_ == Phase::spreading || wants_copies_;
   if (!due || round_ != Round::none || flush_.is_open() || any_tree(trees_, is_unscanned)) return;
   round_ = Round::flushing;
   flush_ =
@@ -158,7 +159,7 @@ void Drain::on_flushed(Coverage coverage) {
 }
 
 std::uint64_t Drain::next_tick_ms() const {
-  const std::uint64_t ask_ms = unready_ms_ + kBalancerDelayMs;
+  const std::uint64_t ask_ms = unready_ms_ + to_ms(kBalancerDelay);
   return std::min(requests_.empty() ? kNever : check_requests_ms_,
                   phase_ == Phase::leaving && ask_ms > env_.ticked_ms ? ask_ms : kNever);
 }

@@ -132,7 +132,7 @@ void Finds::on_answer(Find& find, const NodeId& node, const Result<LookupAnswer>
   const bool may_be_open =
       result && answer.what == LookupAnswer::What::unsure && peer && !peer->standing.halted;
   if (RULE(find_awaits_close, may_be_open))
-    find.awaits_close_until_ms = env_.now.mono_ms + kOpenFileMs;
+    find.awaits_close_until_ms = env_.now.mono_ms + to_ms(kOpenFileWait);
   if (answer.what == LookupAnswer::What::unsure || (peer_has_it && gossip_.clock.refuses(writer))) {
     find.silent.insert(node);
   } else if (peer_has_it) {

@@ -13,7 +13,7 @@ inline constexpr std::size_t kMaxFinds = kMaxUrgentPaths;
 inline constexpr unsigned kMissesUntilCached = 8;
 inline constexpr std::uint64_t kMissWindowMs = 1000;
 // How long a find waits for the close of a file that its writer still has open.
-inline constexpr std::uint64_t kOpenFileMs = 2'000;
+inline constexpr std::chrono::seconds kOpenFileWait{2};
 
 // The asking side of fetch on miss. See Replica::start_find().
 //

@@ -27,11 +27,11 @@ bool OtherVisitors::is_handed_over(const Upload& upload) const {
 // somebody to ask.
 bool OtherVisitors::matters(const Upload& upload) const {
   if (!is_handed_over(upload)) return true;
-  return upload.age_ms < kUploadInDoubtMs && gossip_.peers.greeted(upload.server);
+  return upload.age_ms < to_ms(kUploadInDoubt) && gossip_.peers.greeted(upload.server);
 }
 
 bool OtherVisitors::is_too_late(const Upload& upload, std::uint64_t vouched_ms) const {
-  return vouched_ms == 0 || vouched_ms + upload.age_ms < env_.now.mono_ms + kUploadInDoubtMs;
+  return vouched_ms == 0 || vouched_ms + upload.age_ms < env_.now.mono_ms + to_ms(kUploadInDoubt);
 }
 
 bool OtherVisitors::is_in_doubt(const Upload& upload) const {
@@ -83,7 +83,8 @@ void OtherVisitors::on_link_down(const NodeId& node) {
   const std::uint64_t now_ms = env_.now.mono_ms;
   withdrawals_.erase(node);
   std::erase_if(servers_, [&](const auto& each) {
-    return each.second.vouched_ms + kVisitMs < now_ms && !gossip_.peers.greeted(each.first) &&
+    return each.second.vouched_ms + to_ms(kVisitLifetime) < now_ms &&
+           !gossip_.peers.greeted(each.first) &&
            !std::ranges::binary_search(members_.ids(), each.first);
   });
   Server& server = servers_.at(node);
@@ -93,7 +94,7 @@ void OtherVisitors::on_link_down(const NodeId& node) {
     if (tree.changes().has_unapplied_from(node, ChangeSize::large, env_.last_change))
       server.vouched_ms = 0;
   }
-  if (server.has_drained) server.vouched_ms = now_ms + kUploadInDoubtMs;
+  if (server.has_drained) server.vouched_ms = now_ms + to_ms(kUploadInDoubt);
   server.lost_ms = server.vouched_ms;
 }
 

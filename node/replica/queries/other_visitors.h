@@ -10,7 +10,7 @@ namespace syncline::core {
 
 // An upload is taken to be written and published this long after its barrier. If its server is lost
 // sooner, the chunk may be lost with it.
-inline constexpr std::uint64_t kUploadInDoubtMs = 30'000;
+inline constexpr std::chrono::seconds kUploadInDoubt{30};
 
 // Knows which other servers take visitors, and what became of the uploads on those that went.
 // Answers their Withdrawals; OwnVisitors is the other side.
@@ -74,7 +74,8 @@ class OtherVisitors {
   const MemberIds& members_;
   const Gossip& gossip_;
   Trees& trees_;
-  std::map<NodeId, Server> servers_;  // members that have greeted, and former ones for kVisitMs
+  std::map<NodeId, Server>
+      servers_;  // members that have greeted, and former ones for kVisitLifetime
   std::map<NodeId, OpenWithdrawal> withdrawals_;
   std::uint64_t last_link_ = 0;
 };

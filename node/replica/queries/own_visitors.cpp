@@ -4,13 +4,13 @@ namespace syncline::core {
 
 constexpr std::string_view kTakesVisitorsKey = "takes visitors";
 // A node cannot see when a request ends, so it gives the last one this long.
-constexpr std::uint64_t kLastRequestMs = 2'000;
+constexpr std::chrono::seconds kLastRequest{2};
 // The barrier comes before the body, which a phone sends slowly. So a node that has handed over
-// stays for the last upload, and hands over again. With kLastVisitorMs, this fits the default
+// stays for the last upload, and hands over again. With kLastVisitor, this fits the default
 // grace.
-constexpr std::uint64_t kLastUploadMs = 15'000;
+constexpr std::chrono::seconds kLastUpload{15};
 // A stop does not wait longer for a balancer that goes on sending visitors.
-constexpr std::uint64_t kLastVisitorMs = kBalancerDelayMs + kLastRequestMs;
+constexpr auto kLastVisitor = kBalancerDelay + kLastRequest;
 
 OwnVisitors::OwnVisitors(Env& env, Gossip& gossip, RecentClients& clients, OtherVisitors& others,
                          Positions& positions)
@@ -34,7 +34,7 @@ void OwnVisitors::announce(bool takes_visitors) {
 void OwnVisitors::on_visit(Visit::Kind kind) {
   if (stopping_since_ms_ && phase_ != Phase::open) return;
   visited_ms_ = env_.now.mono_ms;
-  if (kind == Visit::Kind::upload) uploads_end_ms_ = visited_ms_ + kLastUploadMs;
+  if (kind == Visit::Kind::upload) uploads_end_ms_ = visited_ms_ + to_ms(kLastUpload);
   phase_ = Phase::open;
   flush_ = {};
   withdrawals_.clear();
@@ -97,8 +97,9 @@ std::uint64_t OwnVisitors::next_tick_ms() const {
   if (!gossip_.announcer.standing.takes_visitors)
     return stopping_since_ms_ ? uploads_end_ms_ : kNever;
   const std::uint64_t quiet_ms =
-      std::max(*unready_since_ms_ + kBalancerDelayMs, visited_ms_ + kLastRequestMs);
-  return stopping_since_ms_ ? std::min(quiet_ms, *stopping_since_ms_ + kLastVisitorMs) : quiet_ms;
+      std::max(*unready_since_ms_ + to_ms(kBalancerDelay), visited_ms_ + to_ms(kLastRequest));
+  return stopping_since_ms_ ? std::min(quiet_ms, *stopping_since_ms_ + to_ms(kLastVisitor))
+                            : quiet_ms;
 }
 
 }  // namespace syncline::core

@@ -4,7 +4,7 @@
 
 namespace syncline::core {
 
-constexpr std::uint64_t kUploadNoticePauseMs = 1'000;  // an upload is in doubt for much longer
+constexpr std::chrono::seconds kUploadNoticePause{1};  // an upload is in doubt for much longer
 
 const RecentClients::Client& RecentClients::find(std::uint64_t client) const {
   static const Client unknown;
@@ -23,8 +23,9 @@ const RecentClients::Roles* RecentClients::find(std::uint64_t client, const Node
 RecentClients::Client& RecentClients::edit(std::uint64_t client) {
   const std::uint64_t now_ms = env_.now.mono_ms;
   auto known = newer_.contains(client) ? newer_.extract(client) : older_.extract(client);
-  if (newer_.size() >= limits::barrier_clients / 2 || now_ms >= newer_since_ms_ + kVisitMs) {
-    if (!older_.empty()) lacks_visits_until_ms_ = newer_since_ms_ + kVisitMs;
+  if (newer_.size() >= limits::barrier_clients / 2 ||
+      now_ms >= newer_since_ms_ + to_ms(kVisitLifetime)) {
+    if (!older_.empty()) lacks_visits_until_ms_ = newer_since_ms_ + to_ms(kVisitLifetime);
     older_ = std::exchange(newer_, {});
     newer_since_ms_ = now_ms;
   }
@@ -35,14 +36,14 @@ RecentClients::Client& RecentClients::edit(std::uint64_t client) {
 void RecentClients::note(std::uint64_t client, Visit::Kind kind, const NodeId& server,
                          std::uint64_t age_ms) {
   const NodeId& self = env_.options.self;
-  if (age_ms >= kVisitMs) return;
+  if (age_ms >= to_ms(kVisitLifetime)) return;
   if (server != self && kind != Visit::Kind::upload && !find(client, self)) return;
   const std::uint64_t now_ms = env_.now.mono_ms;
   std::vector<Roles>& servers = edit(client).servers;
   std::erase_if(servers, [&](const Roles& each) { return each.reader_until_ms <= now_ms; });
   auto roles = std::ranges::find(servers, server, &Roles::server);
   if (roles == servers.end()) roles = servers.insert(servers.end(), {server});
-  const std::uint64_t until_ms = now_ms + kVisitMs - age_ms;
+  const std::uint64_t until_ms = now_ms + to_ms(kVisitLifetime) - age_ms;
   roles->reader_until_ms = std::max(roles->reader_until_ms, until_ms);
   if (kind == Visit::Kind::write) roles->writer_until_ms = now_ms + kWriterMs;
   if (kind == Visit::Kind::upload)
@@ -61,12 +62,13 @@ void RecentClients::track(std::uint64_t client, Tracking tracking) {
 
 const RecentClients::Tracking* RecentClients::tracking(std::uint64_t client) const {
   const std::optional<Tracking>& tracking = find(client).tracking;
-  return tracking && env_.now.mono_ms < tracking->since_ms + kTrackedMs ? &*tracking : nullptr;
+  return tracking && env_.now.mono_ms < tracking->since_ms + to_ms(kTrackingLifetime) ? &*tracking
+                                                                                      : nullptr;
 }
 
 bool RecentClients::take_upload_notice(std::uint64_t client) {
   if (env_.now.mono_ms < find(client).next_notice_ms) return false;
-  edit(client).next_notice_ms = env_.now.mono_ms + kUploadNoticePauseMs;
+  edit(client).next_notice_ms = env_.now.mono_ms + to_ms(kUploadNoticePause);
   return true;
 }
 
@@ -84,7 +86,8 @@ std::vector<RecentClients::Upload> RecentClients::uploads_of(std::uint64_t clien
   std::vector<Upload> uploads;
   for (const Roles& roles : find(client).servers) {
     if (role(roles) == ClientRole::uploader)
-      uploads.push_back({roles.server, env_.now.mono_ms + kVisitMs - roles.uploader_until_ms});
+      uploads.push_back(
+          {roles.server, env_.now.mono_ms + to_ms(kVisitLifetime) - roles.uploader_until_ms});
   }
   return uploads;
 }
@@ -92,9 +95,11 @@ std::vector<RecentClients::Upload> RecentClients::uploads_of(std::uint64_t clien
 Sighting RecentClients::sighting(std::uint64_t client) const {
   const std::uint64_t now_ms = env_.now.mono_ms;
   if (const Roles* roles = find(client, env_.options.self))
-    return {Sighting::Kind::seen, role(*roles), now_ms + kVisitMs - roles->reader_until_ms};
-  const bool may_have_forgotten = now_ms < lacks_visits_until_ms_ ||
-                                  (lacks_earlier_run_ && now_ms < env_.started_ms + kVisitMs);
+    return {Sighting::Kind::seen, role(*roles),
+            now_ms + to_ms(kVisitLifetime) - roles->reader_until_ms};
+  const bool may_have_forgotten =
+      now_ms < lacks_visits_until_ms_ ||
+      (lacks_earlier_run_ && now_ms < env_.started_ms + to_ms(kVisitLifetime));
   return {may_have_forgotten ? Sighting::Kind::unknown : Sighting::Kind::not_seen};
 }
 

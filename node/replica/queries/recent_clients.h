@@ -9,14 +9,14 @@
 namespace syncline::core {
 
 // How long a request is remembered. It is taken to have written its files by then.
-inline constexpr std::uint64_t kVisitMs = 300'000;
+inline constexpr std::chrono::minutes kVisitLifetime{5};
 // How long a small POST makes its client a writer.
 inline constexpr std::uint64_t kWriterMs = 60'000;
 // After a pause this long, a client is new again.
 //
-// Example: a client uses A, and then stays on B. B asks A until the visit to A is kVisitMs old, and
-// that is all that A hears. So A must stop trusting its table before B falls silent.
-inline constexpr std::uint64_t kTrackedMs = kVisitMs - 60'000;
+// Example: a client uses A, and then stays on B. B asks A until the visit to A is kVisitLifetime
+// old, and that is all that A hears. So A must stop trusting its table before B falls silent.
+inline constexpr auto kTrackingLifetime = kVisitLifetime - std::chrono::minutes(1);
 
 // Remembers which servers each client has used lately. Nodes learn that from the barriers' queries
 // and replies, so clients need no cookie.
@@ -48,7 +48,7 @@ class RecentClients {
 
   // Returns nullopt unless the client is known to have used that server.
   std::optional<ClientRole> role_on(std::uint64_t client, const NodeId& server) const;
-  // Returns the client's latest upload on each server, within kVisitMs.
+  // Returns the client's latest upload on each server, within kVisitLifetime.
   std::vector<Upload> uploads_of(std::uint64_t client) const;
   // Returns what this server knows of the client's requests to it.
   Sighting sighting(std::uint64_t client) const;

@@ -3,8 +3,8 @@
 namespace syncline::core {
 
 // A peer that the goal can do without gets this long to show that it is alive.
-constexpr std::uint64_t kSparePeerMs = 250;
-constexpr std::uint64_t kCatchUpCheckMs = 50;
+constexpr std::chrono::milliseconds kSparePeerDelay{250};
+constexpr std::chrono::milliseconds kCatchUpCheck{50};
 
 static bool stays(const Peer& peer) { return peer.greeted && !peer.standing.leaving; }
 
@@ -148,7 +148,7 @@ void Waits::count(Wait& wait) {
   const auto may_keep_it = [&](const Peer& p) { return stays(p) && !wait.never.contains(p.node); };
   const bool is_reached = are_enough(has_it) && (!needs_second_copy() || peers.any(keeps_it));
   if (is_reached && wait.catch_up) {
-    if (env_.now.mono_ms >= wait.started_ms + kSparePeerMs)
+    if (env_.now.mono_ms >= wait.started_ms + to_ms(kSparePeerDelay))
       wait.catch_up->skip_silent_peers(wait.have);
     return;
   }
@@ -204,7 +204,7 @@ std::uint64_t Waits::next_tick_ms() const {
   const bool catches_up = std::ranges::any_of(
       waits_, [](const auto& each) { return each.second.catch_up && !each.second.over; });
   return std::min(gossip_.peers.next_readers_change_ms(),
-                  catches_up ? env_.ticked_ms + kCatchUpCheckMs : kNever);
+                  catches_up ? env_.ticked_ms + to_ms(kCatchUpCheck) : kNever);
 }
 
 WaitView Waits::view(std::uint64_t id) const {

@@ -105,7 +105,7 @@ TEST_F(StamperTest, APeriodicScanAddsNoSecondStamp) {
 
 TEST_F(StamperTest, ARedatedOrLostMarkerGetsNoUncommittedStamp) {
   const std::int64_t last_ns = stamp_ns();
-  ASSERT_TRUE(date_marker(*disk_, {}, last_ns + 3600 * kRsyncTimeNs));
+  ASSERT_TRUE(date_marker(*disk_, {}, last_ns + 3600 * to_ns(kRsyncTime)));
   ASSERT_TRUE(mark_tree_known(*index_, *disk_, context_.options));
   EXPECT_EQ(stamp_ns(), last_ns);
   ASSERT_TRUE(disk_->remove_file(".syncline/folder"));
@@ -127,7 +127,7 @@ TEST_F(StamperTest, ALateWorkerDatesNoMarkerBack) {
 
 TEST_F(StamperTest, NoJobEndsTheDoubtAboutAnOlderMarker) {
   const auto origin = [&] { return tree_origin(*index_, *disk_, context_.options).value(); };
-  ASSERT_TRUE(date_marker(*disk_, {}, stamp_ns() - kRsyncTimeNs));
+  ASSERT_TRUE(date_marker(*disk_, {}, stamp_ns() - to_ns(kRsyncTime)));
   EXPECT_EQ(origin(), TreeOrigin::in_doubt);
   ASSERT_TRUE(disk_->remove_file(".syncline/folder"));
   EXPECT_EQ(origin(), TreeOrigin::in_doubt);

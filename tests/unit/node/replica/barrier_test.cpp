@@ -54,7 +54,7 @@ TEST_F(BarrierTest, AfterItsTimeAnUploadIsRefusedAndAReadGoesOn) {
   pass_time(1);
   EXPECT_EQ(outcome(1, first), Outcome::ask_again);
   EXPECT_EQ(outcome(1, upload), std::nullopt);
-  farm_.advance(limits::barrier_long_ms);
+  farm_.advance(to_ms(limits::barrier_long));
   EXPECT_EQ(outcome(1, upload), Outcome::refused);
   EXPECT_EQ(outcome(1, read), Outcome::stale);
   EXPECT_THAT(farm_.machines[1].barriers.at(upload).reason, ::testing::HasSubstr("video from n0"));
@@ -65,7 +65,7 @@ TEST_F(BarrierTest, AnUploaderIsToldToAskAgainLongBeforeItsHookGivesUp) {
   start_video(0);
   const auto upload = enter(1, {kAnn, Kind::upload});
   const auto read = enter(1, {kAnn, Kind::read});
-  farm_.advance(limits::barrier_short_ms / 2);
+  farm_.advance(to_ms(limits::barrier_short) / 2);
   EXPECT_EQ(outcome(1, upload), Outcome::ask_again);
   EXPECT_EQ(outcome(1, read), Outcome::ask_again);
 }
@@ -117,7 +117,7 @@ TEST_F(BarrierTest, APeerThatHangsCostsReadersOnePause) {
   freeze(2);
   const auto first = enter(0, {kAnn, Kind::read});
   EXPECT_EQ(outcome(0, first), std::nullopt);
-  farm_.advance(limits::barrier_short_ms);
+  farm_.advance(to_ms(limits::barrier_short));
   EXPECT_EQ(outcome(0, first), Outcome::stale);
   EXPECT_EQ(ask(0, {kBob, Kind::read}), Outcome::stale);
   farm_.held = nullptr;

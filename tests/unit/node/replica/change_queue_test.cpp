@@ -8,7 +8,7 @@ namespace {
 
 using Kind = Obstacle::Kind;
 
-constexpr std::uint64_t kOverdueMs = limits::barrier_short_ms;
+constexpr std::uint64_t kOverdueMs = to_ms(limits::barrier_short);
 
 class ChangeQueueTest : public ::testing::Test {
  protected:
@@ -49,8 +49,8 @@ TEST_F(ChangeQueueTest, NoReaderWaitsBehindABacklog) {
 TEST_F(ChangeQueueTest, AReaderWaitsForAShortBurstOnly) {
   add("thumbnail", 0);
   queue_.make_burst("thumbnail");
-  EXPECT_EQ(obstacle(limits::barrier_burst_ms - 1).kind, Kind::awaited);
-  EXPECT_EQ(obstacle(limits::barrier_burst_ms).kind, Kind::overdue);
+  EXPECT_EQ(obstacle(to_ms(limits::barrier_burst) - 1).kind, Kind::awaited);
+  EXPECT_EQ(obstacle(to_ms(limits::barrier_burst)).kind, Kind::overdue);
   EXPECT_EQ(queue_.obstacle(ClientRole::uploader, ticket_, 10 * kOverdueMs).kind, Kind::awaited);
 }
 

@@ -250,7 +250,7 @@ TEST_F(FindTest, a_file_that_is_being_written_is_neither_here_nor_nowhere) {
   const auto writer = farm_.machines[0].disk->app_open("p");
   const auto find = farm_.find(1, "p");
   farm_.run();
-  farm_.advance(core::kOpenFileMs);
+  farm_.advance(to_ms(core::kOpenFileWait));
   EXPECT_EQ(farm_.state(1, find), State::unavailable);
   EXPECT_THAT(farm_.view(1, find).silent, ElementsAre(Farm::node(0)));
 }
@@ -263,7 +263,7 @@ TEST_F(FindTest, a_reader_waits_a_moment_for_the_close) {
     const auto writer = farm_.machines[0].disk->app_open("p");
     find = farm_.find(1, "p");
     farm_.run();
-    farm_.advance(core::kOpenFileMs / 2);
+    farm_.advance(to_ms(core::kOpenFileWait) / 2);
   }
   farm_.observe(0, "p");
   farm_.run();
