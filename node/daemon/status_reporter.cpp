@@ -61,7 +61,7 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
     if (f.state == FolderState::stopped)
       s.problems.push_back({f.name, "", f.reason, s.now, ProblemKind::folder_stopped});
     if (f.state == FolderState::paused)
-      s.problems.push_back({f.name, "", f.reason, s.now, ProblemKind::folder_paused});
+      s.problems.push_back({f.name, "", "paused: " + f.reason, s.now, ProblemKind::folder_paused});
     for (const AlarmStatus& alarm : f.alarms)
       s.problems.push_back(
           {f.name, "", alarm_text(alarm, f.name), alarm.since, ProblemKind::mass_change});
