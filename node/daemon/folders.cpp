@@ -155,7 +155,7 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
   options.looks_as_of = [this] { return driver_.replica().looks_as_of(); };
   options.is_held_up = [this] { return driver_.stalled(); };
-  options.has_lagging_peer = [this] { return driver_.replica().has_lagging_peer(); };
+  options.unconfirmed_versions = [this] { return driver_.replica().unconfirmed_versions(); };
   options.is_ahead = [this] { return driver_.replica().is_ahead(current_time()); };
   options.is_paced = [this, id = f.id()](const std::string& path) {
     return driver_.replica().is_paced(id, path);

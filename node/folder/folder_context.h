@@ -31,7 +31,7 @@ struct FolderOptions {
   // The Replica's methods of these names.
   std::function<std::uint64_t()> looks_as_of;
   std::function<bool()> is_ahead = [] { return false; };
-  std::function<bool()> has_lagging_peer = [] { return false; };
+  std::function<std::uint64_t()> unconfirmed_versions = [] { return 0U; };
   std::function<bool(const std::string& path)> is_paced = [](const std::string&) { return false; };
   std::function<std::string(const std::string& path)> shown = std::identity{};
   std::function<bool()> is_busy = [] { return false; };

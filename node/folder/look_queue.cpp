@@ -25,8 +25,11 @@ constexpr std::size_t kRecheckedPathsMax = 512;          // a scan takes care of
 constexpr std::size_t kJustFoundMax = 1024;              // more than one turn of the loop reports
 constexpr std::size_t kProblemPathsMax = 1000;           // as many as the replica keeps
 constexpr std::chrono::milliseconds kBackPressureRetry{100};
-// While a peer lags, one round of looks at attributes begins so often. So it cannot stop them.
-constexpr std::chrono::milliseconds kAttributesPause{25};
+// An upload's record queues behind all that a peer has yet to take. So background looks wait while
+// more versions than these are unconfirmed. A scan gets more room: it may find what visitors need.
+constexpr std::uint64_t kLagForAttributesMax = 128, kLagForScansMax = 1024;
+// One round of background looks begins so often in any case, so that no peer can stop them.
+constexpr std::chrono::milliseconds kBackgroundPause{25};
 constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
 // Two longer reads would keep the workers for bulk tasks, and so all transfers, for too long.
 constexpr std::uint64_t kBacklogReadBytesMax = 64 << 20;
@@ -202,13 +205,17 @@ void LookQueue::pump() {
     const auto now = scheduler.now();
     if (context_.options.is_held_up() || (!condition_.scan_awaited && context_.options.is_ahead()))
       return scheduler.set_timer(timer_, now + kBackPressureRetry);
-    // An upload's record queues behind all that a peer has yet to take.
-    const bool with_attributes = now >= attributes_due_ || !context_.options.has_lagging_peer();
-    if (with_attributes) attributes_due_ = now + kAttributesPause;
+    const std::uint64_t lag = now < background_due_ ? context_.options.unconfirmed_versions() : 0;
+    const bool with_attributes = lag <= kLagForAttributesMax;
+    if (with_attributes) background_due_ = now + kBackgroundPause;
     start_due(now, with_attributes);
     const auto retry = start_slow() ? now + kBackPressureRetry : WorkScheduler::kNever;
-    const auto deadline = intake_.next_deadline(with_attributes ? now : attributes_due_);
-    const auto next = start_scan_looks() ? now : std::min(deadline.value_or(retry), retry);
+    const auto deadline = intake_.next_deadline(with_attributes ? now : background_due_);
+    auto next = std::min(deadline.value_or(retry), retry);
+    if (lag > kLagForScansMax && !condition_.scan_awaited)
+      next = std::min(next, background_due_);
+    else if (start_scan_looks())
+      next = now;
     scheduler.set_timer(timer_, running_.size() < kLooksRunningMax ? next : WorkScheduler::kNever);
   });
   listener_.progressed();

@@ -131,7 +131,7 @@ class LookQueue {
   // scans. A path that has moved ahead leaves a stale look behind.
   ByPriority<std::deque<Look>> due_;
   std::map<std::string, bool> ordered_paths_;  // true: only attributes
-  Clock::time_point attributes_due_{};         // when some begin, however far a peer is behind
+  Clock::time_point background_due_{};         // when some begin, however far a peer is behind
   std::size_t scan_looks_running_ = 0, slow_looks_running_ = 0, ordered_looks_running_ = 0;
   std::size_t comparisons_running_ = 0;  // see look_at_own_changes()
   bool leader_running_ = false;  // a new or renamed directory is reported before its entries

@@ -34,7 +34,9 @@ bool Replica::is_full() const {
                                                       : core::Budget::kMaxWritingBytes;
   return core_->shared.budget.writing_bytes > limit && core_->finds.idle();
 }
-bool Replica::has_lagging_peer() const { return core_->gossip.sender.has_lagging_peer(); }
+std::uint64_t Replica::unconfirmed_versions() const {
+  return core_->gossip.sender.unconfirmed_versions();
+}
 bool Replica::is_ahead(Now now) const { return core_->gossip.sender.is_ahead(now.mono_ms); }
 bool Replica::is_paced(FolderId folder, std::string_view path) const {
   return core_->gossip.sender.window().is_full_for(folder, path);

@@ -40,8 +40,8 @@ class Replica {
   bool is_full() const;
   // Back-pressure: true while no more files should be read, because no peer keeps up.
   bool is_ahead(Now now) const;
-  // Back-pressure: true while a peer has yet to confirm many of this node's versions.
-  bool has_lagging_peer() const;
+  // Back-pressure: how many of this node's versions the slowest peer has yet to confirm.
+  std::uint64_t unconfirmed_versions() const;
   // Back-pressure: true while files at this path should stay unread, because they are part of a
   // burst that would delay the barriers of a peer. That needs a full window: see PushWindow.
   bool is_paced(FolderId folder, std::string_view path) const;

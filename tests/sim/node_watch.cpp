@@ -14,7 +14,7 @@ void Node::open_folder() {
   if (world_.conditions.windows != 0) options.attributes.owners = Owners::number;
   options.looks_as_of = [&p] { return p.replica->looks_as_of(); };
   options.is_ahead = [this, &p] { return p.replica->is_ahead(now()); };
-  options.has_lagging_peer = [&p] { return p.replica->has_lagging_peer(); };
+  options.unconfirmed_versions = [&p] { return p.replica->unconfirmed_versions(); };
   options.is_paced = [&p](const std::string& path) { return p.replica->is_paced(1, path); };
   options.is_busy = [&p] { return p.replica->is_busy(1); };
   options.forget_disk = [&p](const std::string& after) { return p.replica->forget_disk(1, after); };

@@ -2,7 +2,8 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kBacklogSlice = 256, kSlicesPerTick = 8;
+// An upload waits for a few ticks, and for the outcomes of the tasks that they have begun.
+constexpr std::size_t kBacklogSlice = 256, kSlicesPerTick = 1;
 constexpr std::uint64_t kBusyPauseMs = 10, kIdlePauseMs = 200;  // before paths are tried again
 
 Backlog::Backlog(FolderScope& folder, const Budget& budget)

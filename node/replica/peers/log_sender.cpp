@@ -8,7 +8,6 @@ namespace syncline::core {
 constexpr std::size_t kMaxFlightBytes = 16 << 20;
 constexpr std::uint64_t kMaxStallMs = 500;  // a slower peer holds nobody up
 constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
-constexpr std::uint64_t kMaxUnconfirmedVersions = 128;  // a peer applies these in about 20 ms
 constexpr std::uint64_t kDeferNeedMs = 2'000;
 // Longer than a receiver with a busy disk leaves a message unread.
 constexpr std::uint64_t kMaxWindowStallMs = 2'000;
@@ -117,11 +116,13 @@ void LogSender::slide_window() {
   window_.release(held_by_all);
 }
 
-bool LogSender::has_lagging_peer() const {
-  return peers_.any([&](const Peer& peer) {
-    const std::uint64_t held = peer.vector.get(env_.options.actor);
-    return peer.greeted && peer.push.on && ledger_.log.last_seq() > held + kMaxUnconfirmedVersions;
-  });
+std::uint64_t LogSender::unconfirmed_versions() const {
+  std::uint64_t held_by_all = ledger_.log.last_seq();
+  for (const auto& [node, peer] : peers_) {
+    if (peer.greeted && peer.push.on)
+      held_by_all = std::min(held_by_all, peer.vector.get(env_.options.actor));
+  }
+  return ledger_.log.last_seq() - held_by_all;
 }
 
 bool LogSender::is_ahead(std::uint64_t now_ms) const {

@@ -17,7 +17,7 @@ class LogSender {
   // Call when the peer's vector has risen.
   void on_acknowledged(Peer& peer);
   // See the methods of Replica with these names.
-  bool has_lagging_peer() const;
+  std::uint64_t unconfirmed_versions() const;
   bool is_ahead(std::uint64_t now_ms) const;
   const PushWindow& window() const { return window_; }
   // Frees the part of the window that no peer holds up any more. Call at the end of each step.

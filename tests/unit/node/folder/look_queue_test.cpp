@@ -181,6 +181,23 @@ TEST_F(RereadTest, ASessionMovesAheadOnceMoreThanItsAttributesIsWanted) {
   EXPECT_TRUE(looks_.running().contains("d/f"));
 }
 
+TEST_F(LookQueueTest, ALaggingPeerSlowsAScanButNeitherStopsItNorDelaysAnUpload) {
+  condition_.scan_awaited = false;
+  context_.options.unconfirmed_versions = [] { return 100'000U; };
+  looks_.pump();
+  std::vector<Look> found(1);
+  found[0].path = "d/f";
+  looks_.add_scan_looks(found);
+  disk_->app_write("upload", "bytes");
+  looks_.add_event({EventKind::closed_write, "upload", {}, false, false, {}});
+  looks_.pump();
+  EXPECT_TRUE(looks_.running().contains("upload"));
+  EXPECT_FALSE(looks_.running().contains("d/f"));
+  scheduler_.time += std::chrono::seconds(1);
+  looks_.pump();
+  EXPECT_TRUE(looks_.running().contains("d/f"));
+}
+
 TEST_F(LookQueueTest, AnAbsenceThatARetryFindsIsNoNews) {
   PathEntry entry;
   entry.disk.emplace().state.content.kind = Kind::file;
