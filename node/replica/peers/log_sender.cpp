@@ -8,6 +8,7 @@ namespace syncline::core {
 constexpr std::size_t kMaxFlightBytes = 16 << 20;
 constexpr std::uint64_t kMaxStallMs = 500;  // a slower peer holds nobody up
 constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
+constexpr std::size_t kLatestEntries = 64;
 constexpr std::uint64_t kDeferNeedMs = 2'000;
 // Longer than a receiver with a busy disk leaves a message unread.
 constexpr std::uint64_t kMaxWindowStallMs = 2'000;
@@ -64,6 +65,14 @@ void LogSender::send_ahead(Peer& peer, const Entries::Item& item) {
       send({*directory, std::nullopt});
   }
   if (!push.on) send(item);
+}
+
+// Covers the uploads that came while the peer was starting.
+void LogSender::send_latest_ahead(Peer& peer) {
+  const std::uint64_t last = ledger_.log.pushed_seq();
+  const std::uint64_t after = last - std::min<std::uint64_t>(last, kLatestEntries);
+  for (LogEntry& entry : env_.index.log(env_.options.actor, after, kLatestEntries, kBatchBytes))
+    send_ahead(peer, {std::move(entry.item), std::nullopt});
 }
 
 void LogSender::broadcast(Entries entries) {
@@ -176,12 +185,14 @@ void LogSender::answer(Peer& peer, const Need::Item& need) {
   }
   if (reply.items.size() < reply.upto - reply.after && peer.vector.get(need.actor) < reply.upto)
     add_needs(peer, reply);
+  const bool took_pushes = peer.push.on;
   // The lane keeps the order, so pushes may follow the last reply. Earlier they would meet a gap.
   if (need.actor == env_.options.actor) {
     peer.push.on = reply.upto == held;
     peer.push.from_seq = need.after;
   }
   env_.send(peer.node, Lane::small, reply);
+  if (took_pushes && !peer.push.on && !peer.standing.fully_synced) send_latest_ahead(peer);
 }
 
 }  // namespace syncline::core

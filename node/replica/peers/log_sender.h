@@ -26,6 +26,7 @@ class LogSender {
  private:
   void broadcast(Entries entries);
   void send_ahead(Peer& peer, const Entries::Item& item);
+  void send_latest_ahead(Peer& peer);
   bool is_being_pushed(Peer& peer, const Need::Item& need);
   void add_needs(Peer& peer, Entries& reply);
 
