@@ -278,7 +278,7 @@ static DiskState state_to_expect(const PathEntry& entry, const Content& target) 
 static bool is_light(const Task& task) {
   if (!task.moved_from.empty()) return true;
   const Content &old = task.expected.content, &content = task.target.content;
-  return old.kind == Kind::file && (content.kind == Kind::deleted || same_bytes(old, content));
+  return content.kind == Kind::deleted || (old.kind == Kind::file && same_bytes(old, content));
 }
 
 void Applier::start_job(Task& task, const PathEntry& entry) {
@@ -422,8 +422,9 @@ void Applier::on_changed(const Task& task) {
   const bool only_attributes = same_data(task.expected.content, task.target.content) &&
                                task.target.revision && task.target.cause == Cause::edit;
   const unsigned failures = retries.failures(path);
+  const bool needs_no_read = is_light(task) && task.expected.content.kind == Kind::file;
   // The look begins the next attempt. An earlier one would fail again, and spoil that look.
-  if (only_attributes ? failures < kFailuresUntilStuck : is_light(task) && failures == 0) {
+  if (only_attributes ? failures < kFailuresUntilStuck : needs_no_read && failures == 0) {
     folder_.look_at_attributes(path);
     return retries.add(path, kMaxRetryMs);
   }
