@@ -99,16 +99,19 @@ class Sidecar(SiteTest):
 class DaemonSet(SiteTest):
     chart, site = "syncline", "site"
     # /cgi-bin/site?read=PATH fetches on a miss, and answers with the digest. ?write=PATH waits at
-    # the barrier. After ?last=N, the pod's last act is to write N MB.
+    # the barrier. After ?last=N, the pod's last act is to write N MB. Like every hook, it goes on
+    # after a fetch's 504, which says that a minority was silent.
     APPLICATION = r"""
         mkdir -p /www/cgi-bin
         cat > /www/cgi-bin/site <<'END'
 #!/bin/sh
-ask() { wget -q -O /dev/null "$@" || { printf 'Status: 503\r\n\r\n'; exit; }; }
+refuse() { printf 'Status: 503\r\n\r\n'; exit; }
+ask() { wget -q -O /dev/null "$@" || refuse; }
+fetch() { said=$(wget -q -O /dev/null $1 2>&1) || echo "$said" | grep -q ' 504' || refuse; }
 path=${QUERY_STRING#*=} node=http://127.0.0.1:7441/v1
 case $QUERY_STRING in
   read=*)
-    [ -e /$path ] || ask $node/fetch/$path
+    [ -e /$path ] || fetch $node/fetch/$path
     [ -e /$path ] || { printf 'Status: 404\r\n\r\n'; exit; }
     answer=$(md5sum < /$path) ;;
   write=*)

@@ -27,29 +27,36 @@ def ask(port, method, path, body=None, source="127.0.0.1", **headers):
         connection.close()
 
 
+def socket_of(machine):
+    return machine.folder.parent / "run/http.sock"
+
+
 class Relay(e2e_case.ClusterTest):
     nodes = 0
 
     def until(self, condition, what):
         e2e_case.wait_until(condition, what, self.deadline(60))
 
-    def start_nodes(self):
+    def start_nodes(self, machines=1, **archive_variables):
         key = self.farm.directory / "key"
         key.touch(0o600)
         key.write_text(self.farm.syncline("key", "new").stdout)
-        self.archive, self.machine = self.farm.new_node(), self.farm.new_node()
-        self.socket = self.machine.folder.parent / "run/http.sock"
+        self.archive, *self.machines = (self.farm.new_node() for _ in range(1 + machines))
+        self.machine = self.machines[0]
+        self.socket = socket_of(self.machine)
         self.archive.variables["SYNCLINE_EPHEMERAL"] = "false"
-        self.machine.variables["SYNCLINE_HTTP_SOCKET"] = str(self.socket)
+        self.archive.variables |= archive_variables
+        for machine in self.machines:
+            machine.variables["SYNCLINE_HTTP_SOCKET"] = str(socket_of(machine))
         for node in self.farm.nodes:
             node.use_key(key, [f"127.0.0.1:{each.port}" for each in self.farm.nodes])
             node.variables["SYNCLINE_MORE_FOLDERS"] = str(node.folder.parent / "media")
             node.start()
 
-    def start_relay(self, *options):
-        port = free_port()
+    def start_relay(self, *options, machine=None):
+        port, socket = free_port(), socket_of(machine or self.machine)
         relay = subprocess.Popen(
-            [e2e_case.BINARIES / "synclined", "relay", self.socket, f"--port={port}", *options],
+            [e2e_case.BINARIES / "synclined", "relay", socket, f"--port={port}", *options],
             stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
             preexec_fn=die_with_parent)
         self.addCleanup(relay.communicate)
@@ -149,6 +156,48 @@ class Relay(e2e_case.ClusterTest):
         self.assertEqual(503, ask(port, "GET", "/v1/fetch/uploads/none")[0])
         upload = {"Syncline-Method": "PUT", "Syncline-Type": "image/png"}
         self.assertEqual(503, ask(port, "GET", "/v1/barrier", **upload)[0])
+
+    def upload_and_read_elsewhere(self, ports, writer, reader, name):
+        def expect(wanted, machine, *request, **headers):
+            status, said = ask(ports[machine.name], *request, **headers)
+            self.assertEqual(wanted, status, (machine.name, request, said))
+
+        expect(204, writer, "GET", "/v1/barrier?long=1",
+               **{"Syncline-Method": "PUT", "Syncline-Type": "image/png"})
+        (writer.folder / name).write_text(name)
+        expect(200, writer, "POST", "/v1/wait", json.dumps({"path": name, "timeout_ms": 50_000}))
+        if not (reader.folder / name).exists():
+            expect(204, reader, "GET", f"/v1/fetch/uploads/{name}")
+        self.assertEqual(name, (reader.folder / name).read_text())
+        # 504: the other machine went before it answered. A hook then lets the site say 404.
+        self.assertIn(ask(ports[reader.name], "GET", f"/v1/fetch/uploads/no-{name}")[0], (204, 504))
+
+    def test_a_rolling_update_of_the_machines_fails_no_request(self):
+        self.start_nodes(machines=2, SYNCLINE_ARCHIVE="true")
+        self.until(lambda: self.archive.cli("bootstrap").returncode == 0, "the bootstrap")
+        ports, ended = {}, threading.Event()
+        for machine in self.machines:
+            machine.wait_ready(self.deadline(60))
+            ports[machine.name] = self.start_relay(machine=machine)[1]
+        self.farm.wait_linked()
+        for machine in self.machines:  # a relay hides the failures of a node that has just started
+            os.utime(socket_of(machine).parent, (0, 0))
+
+        def repeat(writer, reader):
+            while not ended.wait(0.01):
+                self.upload_and_read_elsewhere(ports, writer, reader, os.urandom(8).hex())
+
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            try:
+                running = [pool.submit(repeat, *self.machines[::step]) for step in (1, -1)]
+                for machine in self.machines:
+                    self.assertEqual(0, machine.stop(self.deadline(60)))
+                    machine.start()
+                    machine.wait_ready(self.deadline(60))
+            finally:
+                ended.set()
+            for visitor in running:
+                visitor.result()
 
 
 if __name__ == "__main__":
