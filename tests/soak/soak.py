@@ -13,7 +13,8 @@ Each disk is 60 % full at the start. The folder is so small a part of that, that
 replaces fits the history's default quota. With a larger --folder-percent, expect an alarm.
 
 With --upgrade-from, the month has other events: the servers begin with an older release, and are
-upgraded one at a time. No request may get 503 then, and the older release's history must be kept.
+upgraded one at a time. No request may get 503 then, except an upload to a server whose node of 1.1
+is just restarting. The older release's history must be kept.
 """
 import argparse
 import json

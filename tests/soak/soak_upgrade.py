@@ -1,4 +1,5 @@
 """Upgrades the model site's servers under load, as cli/manual/upgrade.md says."""
+import contextlib
 import pathlib
 import time
 
@@ -13,7 +14,8 @@ DELETED_FILES = 5
 class Upgrade(Month):
     """The farm begins with the programs of an older release, and ends with those in `binaries`.
 
-    No event counts as an outage, so the visitors excuse no refusal.
+    No event counts as an outage. One failure is expected: 1.1 stops without a word to the balancer,
+    so its web server refuses the uploads that arrive until the new node answers.
     """
 
     def __init__(self, farm, site, day_s, binaries):
@@ -53,7 +55,8 @@ class Upgrade(Month):
         for _, command, _ in manual.steps("cli/manual/upgrade.md", "On each server"):
             program, *arguments = command.split()
             if command.startswith("apt install"):
-                self._install(server)
+                with self._known_refusals(server):
+                    self._install(server)
             else:
                 assert program == "syncline", f"this check cannot type `{command}`"
                 server.command(*arguments, timeout=self.farm.patience)
@@ -63,6 +66,11 @@ class Upgrade(Month):
                    lambda: f"all are ready; {server.name} says: {server.cli('status').stdout}",
                    self.farm.patience)
         self._wait_for_visitors(server)
+
+    def _known_refusals(self, server):
+        if server.status()["version"].startswith("1.1."):
+            return self.visitors.restarts_of_1_1[server.name].during()
+        return contextlib.nullcontext()
 
     def _install(self, server):
         """Does what the package does: `systemctl restart` returns when the node answers."""

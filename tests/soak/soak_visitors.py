@@ -81,6 +81,7 @@ class Visitors:
         self.no_sessions = threading.Lock()
         self.outage = Period()  # a server is down or cut off
         self.accidents = collections.defaultdict(Period)  # kills and cuts, by the server's name
+        self.restarts_of_1_1 = collections.defaultdict(Period)  # likewise; see tests/sim/KNOWN.md
         self.rely_on_barriers = threading.Event()  # until it is set, no request needs the last one
         self.has_affinity = has_affinity
         self.appended = []  # the files whose every chunk was taken
@@ -114,7 +115,13 @@ class Visitors:
 
     def has_met_accident(self, visitor, moment):
         """Returns whether a server of this visitor was killed or cut off after that moment."""
-        return any(self.accidents[name].since(moment) for name in list(self._servers[visitor["User-Agent"]]))
+        return self._has_met(self.accidents, visitor, moment)
+
+    def _has_met(self, periods, visitor, moment):
+        return any(periods[name].since(moment) for name in list(self._servers[visitor["User-Agent"]]))
+
+    def _may_refuse_upload(self, visitor, moment):
+        return self.has_met_accident(visitor, moment) or self._has_met(self.restarts_of_1_1, visitor, moment)
 
     def judge(self, kind, is_excused, text):
         if is_excused:
@@ -209,7 +216,7 @@ class Visitors:
         with self.no_uploads:
             began = time.perf_counter()
             answer = self.request("upload", f"/?upload={files[0].path}", lambda status, _: status == 201, body, headers | visitor,
-                                  may_refuse=lambda: self.has_met_accident(visitor, began))
+                                  may_refuse=lambda: self._may_refuse_upload(visitor, began))
             if not answer or answer.status != 201:
                 return
             if self.accidents[answer.server].since(began):
