@@ -27,20 +27,12 @@ after_installation() {
   fi
 }
 
-# `synclined confine` writes these files at each start. An older release would leave them stale.
-forget_narrowed_sandbox() {
-  runtime=/run/systemd/system/synclined.service.d
-  rm -f $runtime/00-confine.conf $runtime/needs $runtime/added
-  rmdir $runtime 2>/dev/null || true
-}
-
 before_removal() {
   [ -d /run/systemd/system ] || return 0
   if systemctl --quiet is-active synclined; then
     touch $home/stopped-by-removal || true
   fi
   "$1" stop synclined.service || true
-  forget_narrowed_sandbox
 }
 
 home_is_in_use() {

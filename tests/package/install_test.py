@@ -30,6 +30,7 @@ until [ -e stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep
 echo $i > count"""
 SITE = "server {\n    root /srv;\n    include snippets/syncline.conf;\n}\n"
 RPM = "rpm --nodeps"  # Debian's glibc is not in rpm's database
+NARROWED_SANDBOX = "/run/systemd/system/synclined.service.d"
 
 
 @functools.cache
@@ -109,7 +110,9 @@ class Install(containers.ServerTest):
 
     def test_remove_keeps_the_node_and_purge_keeps_the_folders(self):
         web1, web2 = self.pair()
+        web2.run(f"test -s {NARROWED_SANDBOX}/00-confine.conf")
         web2.run("apt remove syncline; ! systemctl is-active synclined")
+        web2.run(f"test ! -e {NARROWED_SANDBOX}")
         web2.install()
         self.assert_syncs(web1, web2)
         web2.run("cp -r /etc/apt /var/lib/syncline/odd; syncline folder add /var/lib/syncline/odd; "
@@ -254,7 +257,9 @@ class Install(containers.ServerTest):
         self.assertNotIn("stays", upgrade)
         self.assertNotEqual(before, web2.run(NODE_PID))
         self.assert_syncs(web2, web1)
+        web2.run(f"test -s {NARROWED_SANDBOX}/00-confine.conf")
         web2.run(f"{RPM} -e syncline; ! systemctl is-active synclined")
+        web2.run(f"test ! -e {NARROWED_SANDBOX}")
         web2.run(f"{RPM} -i syncline-*.rpm; {RPM} --verify syncline")
         self.assert_syncs(web2, web1)
         self.remove_what_stays(web2, web2.run(f"{RPM} -e syncline"))

@@ -4,6 +4,7 @@
 %global _build_id_links none
 %global _binary_payload w6.gzdio
 %global _buildhost localhost
+%global runtime /run/systemd/system/synclined.service.d
 
 Name: syncline
 Version: @VERSION@
@@ -28,6 +29,11 @@ cd %{buildroot}
 find usr \( -name syncline -o ! -type d \) -prune -printf '/%%p\n' >%{_builddir}/files
 
 %files -f %{_builddir}/files
+# `synclined confine` writes these files at each start. An older release would leave them stale.
+%ghost %missingok %verify(not mode) %attr(0755,root,root) %dir %{runtime}
+%ghost %missingok %verify(not mode) %attr(0644,root,root) %{runtime}/00-confine.conf
+%ghost %missingok %verify(not mode) %attr(0644,root,root) %{runtime}/needs
+%ghost %missingok %verify(not mode) %attr(0644,root,root) %{runtime}/added
 
 %post
 @FUNCTIONS@
