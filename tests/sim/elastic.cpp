@@ -61,7 +61,9 @@ class Scaler {
   void upload() {
     ElasticFarm::Servers ready = farm_.running();
     std::erase_if(ready, [](const ElasticServer* s) { return !s->ready_for_us(); });
-    if (!ready.empty()) farm_.upload(*random_.pick(ready), random_.chance(150) ? kLargeBytes : 100);
+    if (ready.empty()) return;
+    const std::size_t bytes = random_.chance(150) ? kLargeBytes : 100;
+    farm_.upload(*random_.pick(ready), bytes);
   }
 
   bool add(std::size_t count) {

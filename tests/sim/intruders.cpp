@@ -75,7 +75,8 @@ class Intrusion {
     const IntruderFarm::Servers all = farm_.running(Side::honest);
     if (all.empty() || random_.chance(600))
       return farm_.split(random_.between(1, (1 << IntruderFarm::kSlots) - 2));
-    farm_.restart(*random_.pick(all), random_.between(kSecondUs, 8 * kSecondUs));
+    const std::uint64_t down_us = random_.between(kSecondUs, 8 * kSecondUs);
+    farm_.restart(*random_.pick(all), down_us);
   }
 
   bool has_heard(const ElasticServer& server) const {

@@ -53,9 +53,10 @@ Schedule make_barrier_schedule(std::uint64_t seed) {
     if (step.verb < Verb::ambush && random.chance(300))
       out.steps.push_back({step.at_ms, node, Verb::job, random.chance(500) ? step.path : ".", ""});
     if (random.chance(15)) add(step, Verb::drain, node, 0);
-    if (random.chance(500))
-      add(step, Verb::chunk, random.below(out.nodes),
-          random.chance(850) ? random.between(1, 5'000) : random.between(100'000, 300'000));
+    if (!random.chance(500)) continue;
+    const std::uint64_t bytes =
+        random.chance(850) ? random.between(1, 5'000) : random.between(100'000, 300'000);
+    add(step, Verb::chunk, random.below(out.nodes), bytes);
   }
   // A few files then make a burst.
   if (random.chance(300)) out.conditions.window_bytes = random.between(1, 20'000);

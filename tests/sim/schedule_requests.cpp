@@ -19,7 +19,8 @@ Step ask(Random& random, std::size_t nodes) {
     s.verb = Verb::find;
   } else if (k < 75) {
     s.verb = Verb::wait;
-    s.number = static_cast<std::int64_t>(random.below(4)) - 1 + (random.chance(400) ? 10 : 0);
+    s.number = static_cast<std::int64_t>(random.below(4)) - 1;
+    if (random.chance(400)) s.number += 10;
   } else if (k < 82) {
     s.verb = Verb::drain;
   } else if (k < 89) {
