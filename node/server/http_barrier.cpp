@@ -94,14 +94,24 @@ void HttpBarrier::answer(HttpExchange& exchange) {
   const bool is_last_question = visit.may_wait_long;
   auto patience = visit.may_wait_long ? limits::http_barrier_long : limits::http_barrier_short;
   const char* reason = "Syncline does not answer";
-  if (!exchange.hold(waiting_, sender_of(exchange.request).source)) {
+  const bool has_place = exchange.hold(waiting_, sender_of(exchange.request).source);
+  if (!has_place) {
     visit.may_wait_long = false;
     patience = kCrowdedPatience;
     reason = "too many barriers wait at once";
   }
+  // A busy loop may end a full wait late. That is no hang, and no reason to refuse a form.
+  const bool may_repeat = has_place && !is_last_question && needs_the_node(exchange.request);
+  const auto is_taken = std::make_shared<std::atomic<bool>>(false);
   exchange.ask<BarrierResult>(
-      [this, visit](BarrierAnswer answer) { source_.enter(visit, std::move(answer)); }, patience,
-      [this, is_last_question, reason, &exchange](const std::optional<BarrierResult>& result) {
+      [this, visit, is_taken](BarrierAnswer answer) {
+        *is_taken = true;
+        source_.enter(visit, std::move(answer));
+      },
+      patience,
+      [=, this, &exchange](const std::optional<BarrierResult>& result) {
+        if (!result && may_repeat && *is_taken)
+          return write_barrier(exchange, {BarrierResult::Outcome::ask_again, reason});
         if (!result || (is_last_question && result->outcome == BarrierResult::Outcome::ask_again))
           return write_barrier(exchange, give_up(exchange.request, reason));
         write_barrier(exchange, *result);

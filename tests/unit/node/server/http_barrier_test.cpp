@@ -86,7 +86,7 @@ class FakeBarriers : public BarrierSource {
  public:
   void enter(const Visit& visit, BarrierAnswer answer) override {
     ++entered;
-    if (!visit.may_wait_long) return answer({outcome, "web2 is behind"});
+    if (!visit.may_wait_long && !is_late) return answer({outcome, "web2 is behind"});
     kept.push_back(std::move(answer));
     ++waiting;
     waiting.notify_all();
@@ -96,6 +96,7 @@ class FakeBarriers : public BarrierSource {
   }
 
   std::atomic<Outcome> outcome{Outcome::current};
+  std::atomic<bool> is_late{false};  // keeps the short ones, too
   std::atomic<std::size_t> entered{0};
   std::atomic<std::size_t> waiting{0};
   std::vector<BarrierAnswer> kept;
@@ -190,6 +191,19 @@ TEST_F(HttpBarrierTest, a_stalled_node_refuses_only_uploads) {
   EXPECT_EQ(barriers_.entered, 0u);  // or the core would count them again
   EXPECT_EQ(server_->unanswered_barriers().stale, 1u);
   EXPECT_EQ(server_->unanswered_barriers().refused, 1u);
+}
+
+TEST_F(HttpBarrierTest, a_busy_node_that_answers_late_refuses_no_form) {
+  start();
+  barriers_.is_late = true;
+  const std::string form =
+      "Syncline-Method: POST\r\nSyncline-Type: multipart/form-data\r\nSyncline-Length: 200\r\n";
+  RawClient reader(at_);
+  reader.say(kBarrier);
+  EXPECT_THAT(RawClient(at_).get("/v1/barrier", form), has_status(202));
+  EXPECT_THAT(reader.hear(), AllOf(has_status(204), has_header("Syncline-Barrier: stale")));
+  EXPECT_EQ(server_->unanswered_barriers().refused, 0u);
+  release_barriers();
 }
 
 TEST_F(HttpBarrierTest, thousands_wait_without_threads) {
