@@ -302,6 +302,10 @@ TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }
 
+TEST(ExpectedFailure, AnUploadThatCrossesASplitOfTwoComesOutShort) {
+  expect_failure("barrier_upload_crosses_a_split", "no short file");
+}
+
 TEST(ExpectedFailure, ABarrierMissesARemovalIfAnOpenFileTakesTheName) {
   expect_failure("barrier_open_file_takes_a_name", "barrier");
 }
