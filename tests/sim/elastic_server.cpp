@@ -236,6 +236,7 @@ void ElasticServer::tell(const MemberEvent& event) {
 void ElasticServer::feed(const Event& event) {
   Process& p = *process_;
   ++world_.stats.steps;
+  const bool was_left_out = p.members->is_left_out();  // this step's readiness goes by that
   std::vector<Effect> effects = p.replica->step(event, shared_.now());
   p.replica->committed(p.index->commit().value());
   for (Effect& effect : effects) carry_out(effect);
@@ -245,7 +246,7 @@ void ElasticServer::feed(const Event& event) {
   plan_tick(p.replica->next_tick_ms() * 1000);
   if (const Readiness& readiness = p.replica->readiness(); !readiness.takes_readers()) {
     // A farm has one persistent server at most, so that one needs no majority either.
-    if (p.ready_since_us && !is_leaving() && !p.members->is_gone() && !p.members->is_left_out())
+    if (p.ready_since_us && !is_leaving() && !p.members->is_gone() && !was_left_out)
       world_.violation("a ready server stays ready", name + ": " + readiness.reason);
     return p.ready_since_us.reset();
   }

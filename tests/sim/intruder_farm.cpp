@@ -1,6 +1,7 @@
 #include "tests/sim/intruder_farm.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -65,7 +66,7 @@ void IntruderFarm::discover(ElasticServer& server) {
     const bool is_reached = (split_ >> server.slot & 1) == (split_ >> other->slot & 1);
     if (other.get() == &server || !server.running() || !other->running() || !is_reached) continue;
     if (server.has_link(other->slot) && !may_link(server.slot, other->slot))
-      network_.reset(server.slot, other->slot);
+      network_.hang_up(server.slot, other->slot);
     if (server.has_link(other->slot) || server.members().is_gone()) continue;
     if (lists_as(*other, server, MemberState::evicted)) disown(*other, server);
     if (server.running() && !other->members().is_gone())
@@ -101,11 +102,13 @@ bool IntruderFarm::may_link(std::size_t a, std::size_t b) const {
 }
 
 void IntruderFarm::link_up(std::size_t slot, std::size_t peer) {
+  world_.trace(fmt::format("s{} <- link up s{}", slot, peer));
   network_.send(slot, peer, Lane::control, servers_[slot]->proof());
   servers_[slot]->link_up(peer, servers_[peer]->id);
 }
 
 void IntruderFarm::link_down(std::size_t slot, std::size_t peer) {
+  world_.trace(fmt::format("s{} <- link down s{}", slot, peer));
   if (linkable(slot)) servers_[slot]->link_down(peer);
 }
 
@@ -130,10 +133,53 @@ void IntruderFarm::writable(std::size_t slot, std::size_t peer, Lane lane) {
 
 // ---- the end
 
+// A credential is "s1/12fe", a key "12fe", and a departure "s1".
+std::map<Mark, std::string> IntruderFarm::names_of_marks() const {
+  std::map<Mark, std::string> names;
+  for (const ElasticServer* honest : running(Side::honest)) {
+    for (const auto& [admitter, key] : honest->members().keys().all()) {
+      const std::string id = key_name(admitter).substr(0, 4);
+      names[mark_of_key(admitter)] = id;
+      for (const auto& server : servers_)
+        names[mark_of(Credential{server->id, admitter, {}})] = server->name + "/" + id;
+    }
+  }
+  for (const auto& server : servers_) names[mark_of_departure(server->id)] = server->name;
+  return names;
+}
+
+void IntruderFarm::trace_checkpoints() {
+  std::map<Mark, std::string> names = names_of_marks();
+  const auto text = [&](const auto& marks) {
+    std::vector<std::string> words;
+    for (const Mark& mark : marks)
+      words.push_back(names.contains(mark) ? names.at(mark) : fmt::format("#{:.4}", to_hex(mark)));
+    return fmt::to_string(fmt::join(words, " "));
+  };
+  std::map<Mark, Checkpoint> checkpoints;
+  for (const ElasticServer* server : running(Side::honest)) {
+    world_.trace(server->name + " goes by " + text(server->members().trust().heads()));
+    std::vector<Bytes> values = server->members().trust().proof();
+    for (const auto& [path, value] : server->replica().values("trust")) values.push_back(value);
+    for (const Bytes& value : values) {
+      const Statement statement = decode_statement(value, shared_.key.cluster).value();
+      const Mark mark = mark_of_statement(value);
+      if (const auto* page = std::get_if<MarkPage>(&statement)) names[mark] = text(page->marks);
+      if (const auto* found = std::get_if<Checkpoint>(&statement)) checkpoints[mark] = *found;
+    }
+  }
+  for (const auto& [mark, c] : checkpoints) {
+    world_.trace(fmt::format("{} by {} follows [{}], lists [{}], ends [{}]", text(Marks{mark}),
+                             text(Marks{mark_of(c.signer)}), text(c.follows), text(c.stays),
+                             text(c.ends)));
+  }
+}
+
+// A server that takes itself for evicted hears no news and serves nobody. It is a lost member.
 std::string IntruderFarm::find_intruder() const {
   for (const ElasticServer* server : running(Side::honest))
     for (const ElasticServer* intruder : all(Side::hostile))
-      if (lists_as(*server, *intruder, MemberState::joined))
+      if (server->members().keeps_links() && lists_as(*server, *intruder, MemberState::joined))
         return fmt::format("{} lists {}", server->name, intruder->name);
   return {};
 }
@@ -174,6 +220,7 @@ Outcome IntruderFarm::judge() {
     if (!server->bytes("secret") && sides_[server->slot] == Side::honest)
       world_.violation("no honest member is lost", server->name + " lacks a new file");
   }
+  if (!world_.violations.empty()) trace_checkpoints();
   return {world_.violations, world_.trace_hash, world_.stats, std::move(world_.trace_lines)};
 }
 

@@ -38,6 +38,8 @@ class IntruderFarm : private Network::User {
 
   void discover(ElasticServer& server);
   void disown(const ElasticServer& by, ElasticServer& server);
+  std::map<Mark, std::string> names_of_marks() const;
+  void trace_checkpoints();
   std::string find_intruder() const;
   std::string find_lost_member() const;
 

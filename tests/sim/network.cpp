@@ -103,7 +103,8 @@ void Network::side_down(std::size_t node, std::size_t peer) {
   user_.link_down(node, peer);
 }
 
-// Stops all delivery at once. Each side notices after its own random delay.
+// Stops the messages in flight. Each side notices after its own random delay. Until one does, each
+// new message still lets the oldest one of its lane through.
 void Network::end_session(std::size_t a, std::size_t b, std::uint64_t noticed_within_us) {
   std::uint64_t& id = session(a, b);
   if (id % 2 == 0) return;
@@ -186,6 +187,11 @@ void Network::hurry(std::size_t from, std::size_t to) {
 
 void Network::reset(std::size_t a, std::size_t b) {
   if (a != b) end_session(a, b, 50'000);
+}
+
+void Network::hang_up(std::size_t node, std::size_t peer) {
+  reset(node, peer);
+  side_down(node, peer);
 }
 
 void Network::node_up(std::size_t node) {

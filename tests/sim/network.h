@@ -33,6 +33,8 @@ class Network {
   void block(std::size_t from, std::size_t to);  // one way; both sides notice after some seconds
   void mend(std::size_t a, std::size_t b);
   void reset(std::size_t a, std::size_t b);
+  // Like reset(), but `node` sends nothing more from now on, even if the session had already ended.
+  void hang_up(std::size_t node, std::size_t peer);
   void slow(std::size_t a, std::size_t b) { way(a, b).slow = way(b, a).slow = true; }
   void node_up(std::size_t node);
   void node_down(std::size_t node);
