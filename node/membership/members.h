@@ -160,6 +160,7 @@ class Members {
   void on(const HoldKey& event, Now now);
   void on(const Heard& event, Now now);
   Trust::Standpoint standpoint() const;
+  void publish(const Bytes& statement, Now now);
   Mark state(const Statement& statement, Now now);
   std::vector<Mark> state_pages(const Marks& marks, Now now);
   void judge_statements(Now now);

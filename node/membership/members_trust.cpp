@@ -49,9 +49,18 @@ void Members::on(const Heard& event, Now) {
   if (heard_statements_ > before) effects_.emplace_back(MembersChanged{});
 }
 
+// Trust may know a statement only from a Proof, and then no member that is already linked gets it
+// from us. That goes for our own pages, too: they are unsigned, so anybody can send them first.
+void Members::publish(const Bytes& statement, Now now) {
+  const std::string path = statement_path(statement);
+  const PathEntry* entry = index_->peek(kClusterFolder, path);
+  if (!entry || !entry->live) put(path, statement, now);
+}
+
 Mark Members::state(const Statement& statement, Now now) {
   const Bytes value = encode_statement(statement, options_.cluster, options_.key);
-  if (trust_.add(value)) put(statement_path(value), value, now);
+  trust_.add(value);
+  publish(value, now);
   return mark_of_statement(value);
 }
 
@@ -73,7 +82,9 @@ void Members::judge_statements(Now now) {
 
 bool Members::is_left_out() const {
   const Credential self = credential_of(self_);
-  return !trust_.accepts(self) && trust_.ruling().has_ended(Holder(self).key);
+  if (trust_.accepts(self)) return false;
+  const Mark key = Holder(self).key;
+  return trust_.ruling().has_ended(key) || trust_.ruling().has_closure(key);
 }
 
 NodeId Members::writer_at(const std::string& path) const {
@@ -176,6 +187,7 @@ void Members::write_checkpoint(const NodeId& subject, Marks ends, Now now) {
     list.insert(mark_of_key(admitter));
   }
   std::erase_if(ends, [this](const Mark& mark) { return trust_.ruling().has_ended(mark); });
+  for (const Bytes& earlier : trust_.proof()) publish(earlier, now);
   std::vector<Mark> follows(trust_.heads().begin(), trust_.heads().end());
   state(Checkpoint{credential_of(self_), follows, state_pages(stays, now), state_pages(ends, now)},
         now);

@@ -12,7 +12,9 @@ Holder::Holder(const Credential& of)
       departure(mark_of_departure(of.node)) {}
 
 bool Branch::accepts(const Holder& holder) const {
-  if (ended.contains(holder.departure)) return false;
+  if (ended.contains(holder.departure) || closures.contains(holder.departure)) return false;
+  const auto closure = closures.find(holder.key);
+  if (closure != closures.end() && !closure->second.contains(holder.credential)) return false;
   return standing.contains(holder.credential) ||
          (standing.contains(holder.key) && !ended.contains(holder.key));
 }
@@ -43,6 +45,10 @@ bool Ruling::accepts(const Holder& holder) const {
 }
 
 bool Ruling::stands(const Mark& subject) const { return !has_ended(subject) && !lacks(subject); }
+
+bool Ruling::has_closure(const Mark& subject) const {
+  return !branches_.empty() && branches_.front().closures.contains(subject);
+}
 
 bool Ruling::lacks(const Mark& subject) const {
   return std::ranges::any_of(branches_, [&](const Branch& branch) {

@@ -1,5 +1,6 @@
 #pragma once
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
 #include <vector>
@@ -37,11 +38,16 @@ struct Backing {
   Mark subject;
 };
 
+// Keys and departures that only void checkpoints have ended, each with the credentials that all of
+// those list. See trust_misled.cpp.
+using Closures = std::map<Mark, Marks>;
+
 // What one checkpoint says, together with the checkpoints that it follows.
 struct Branch {
   Marks past;      // those checkpoints and itself
   Marks ended;     // by any of them
   Marks standing;  // what it lists, and what has been endorsed from there
+  Closures closures;
 
   bool accepts(const Holder& holder) const;
   bool accepts(const Backing& backing) const;
@@ -60,6 +66,8 @@ class Ruling {
   bool stands(const Mark& subject) const;
   // True if a checkpoint has closed the key, or has taken the departure in.
   bool has_ended(const Mark& subject) const { return ended_.contains(subject); }
+  // True if only a void checkpoint has ended the subject, and that holds.
+  bool has_closure(const Mark& subject) const;
   // True if a branch neither lists the subject, nor has ended it, nor has an endorsement for it.
   bool lacks(const Mark& subject) const;
   const std::vector<Branch>& branches() const { return branches_; }

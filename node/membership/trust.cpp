@@ -34,19 +34,16 @@ bool Trust::judge(const Standpoint& standpoint) {
   standpoint_ = standpoint;
   effort_ = Effort(kStepsToJudge);
   find_founded();
-  Marks in_force = founded_;
-  Marks heads;
-  for (std::size_t before = SIZE_MAX; before != in_force.size() && !is_flooded();) {
-    before = in_force.size();
-    heads = heads_among(in_force);
-    for (const Mark& overruled : overruled_among(heads)) in_force.erase(overruled);
-  }
+  Marks heads = heads_in_force(founded_);
   Ruling ruling = ruling_of(heads);
+  Marks decisive = uphold_misled(heads, ruling);
+  decisive.insert(heads.begin(), heads.end());
+  decisive = past_of(decisive);
   if (is_flooded()) return false;
   CHECK(std::ranges::includes(founded_, heads));
   CHECK(heads.size() <= kMarksPerList);  // so the next checkpoint can follow them all
   ruling_ = std::move(ruling);
-  collect_proof();
+  collect_proof(decisive);
   return std::exchange(heads_, heads) != heads;
 }
 
@@ -90,13 +87,17 @@ bool Trust::is_founded(const Checkpoint& checkpoint) const {
       !std::ranges::all_of(checkpoint.stays, is_known) ||
       !std::ranges::all_of(checkpoint.ends, is_known))
     return false;
-  const Holder signer(checkpoint.signer);
   // The usual case, and the only one that does not walk through the whole past.
-  const auto lists_signer = [&](const Mark& earlier) {
-    return lists(checkpoints_.at(earlier), signer.credential);
-  };
-  return std::ranges::all_of(checkpoint.follows, lists_signer) ||
-         ruling_of({checkpoint.follows.begin(), checkpoint.follows.end()}).accepts(signer);
+  if (is_signer_listed(checkpoint)) return true;
+  return ruling_of({checkpoint.follows.begin(), checkpoint.follows.end()})
+      .accepts(Holder(checkpoint.signer));
+}
+
+bool Trust::is_signer_listed(const Checkpoint& checkpoint) const {
+  const Mark signer = mark_of(checkpoint.signer);
+  return std::ranges::all_of(checkpoint.follows, [&](const Mark& earlier) {
+    return lists(checkpoints_.at(earlier), signer);
+  });
 }
 
 bool Trust::lists(const Checkpoint& checkpoint, const Mark& mark) const {
@@ -105,27 +106,50 @@ bool Trust::lists(const Checkpoint& checkpoint, const Mark& mark) const {
   });
 }
 
-Ruling Trust::ruling_of(const Marks& heads) const {
-  const auto insert = [this](const std::vector<Mark>& pages, Marks& into) {
-    for (const Mark& page : pages) {
-      const std::vector<Mark>& marks = pages_.at(page).marks;
-      if (effort_.spend(1 + marks.size())) into.insert(marks.begin(), marks.end());
-    }
-  };
+Marks Trust::marks_on(const std::vector<Mark>& pages) const {
+  Marks all;
+  for (const Mark& page : pages) {
+    const std::vector<Mark>& marks = pages_.at(page).marks;
+    if (effort_.spend(1 + marks.size())) all.insert(marks.begin(), marks.end());
+  }
+  return all;
+}
+
+Marks Trust::past_of(const Marks& checkpoints) const {
+  Marks past;
+  std::vector<Mark> next(checkpoints.begin(), checkpoints.end());
+  while (!next.empty() && effort_.spend(1)) {
+    const Mark mark = next.back();
+    next.pop_back();
+    if (!past.insert(mark).second) continue;
+    const std::vector<Mark>& follows = checkpoints_.at(mark).follows;
+    next.insert(next.end(), follows.begin(), follows.end());
+  }
+  return past;
+}
+
+Ruling Trust::ruling_of(const Marks& heads, const Closures& closures) const {
   std::vector<Branch> branches;
   for (const Mark& head : heads) {
     Branch& branch = branches.emplace_back();
-    insert(checkpoints_.at(head).stays, branch.standing);
-    for (std::vector<Mark> next{head}; !next.empty() && effort_.spend(1);) {
-      const Mark mark = next.back();
-      next.pop_back();
-      if (!branch.past.insert(mark).second) continue;
-      const Checkpoint& checkpoint = checkpoints_.at(mark);
-      insert(checkpoint.ends, branch.ended);
-      next.insert(next.end(), checkpoint.follows.begin(), checkpoint.follows.end());
+    branch.standing = marks_on(checkpoints_.at(head).stays);
+    branch.past = past_of({head});
+    for (const Mark& mark : branch.past) branch.ended.merge(marks_on(checkpoints_.at(mark).ends));
+    for (const auto& closure : closures) {
+      if (effort_.spend(1 + closure.second.size())) branch.closures.insert(closure);
     }
   }
   return {std::move(branches), backings_, effort_};
+}
+
+Marks Trust::heads_in_force(Marks candidates) const {
+  Marks heads;
+  for (std::size_t before = SIZE_MAX; before != candidates.size() && !is_flooded();) {
+    before = candidates.size();
+    heads = heads_among(candidates);
+    for (const Mark& overruled : overruled_among(heads)) candidates.erase(overruled);
+  }
+  return heads;
 }
 
 Marks Trust::heads_among(const Marks& checkpoints) const {
@@ -182,15 +206,12 @@ int Trust::closeness(const Ruling& ruling, const Ruling& rival) const {
 }
 
 // Endorsements that nothing accepts come last, so that a flood of them displaces nothing.
-void Trust::collect_proof() {
-  Marks vital;
-  for (const Branch& branch : ruling_.branches()) {
-    for (const Mark& mark : branch.past) {
-      const Checkpoint& checkpoint = checkpoints_.at(mark);
-      vital.insert(mark);
-      vital.insert(checkpoint.stays.begin(), checkpoint.stays.end());
-      vital.insert(checkpoint.ends.begin(), checkpoint.ends.end());
-    }
+void Trust::collect_proof(const Marks& checkpoints) {
+  Marks vital = checkpoints;
+  for (const Mark& mark : checkpoints) {
+    const Checkpoint& checkpoint = checkpoints_.at(mark);
+    vital.insert(checkpoint.stays.begin(), checkpoint.stays.end());
+    vital.insert(checkpoint.ends.begin(), checkpoint.ends.end());
   }
   Marks rest;
   for (std::size_t i = 0; i < backings_.size(); ++i) {

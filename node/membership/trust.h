@@ -42,12 +42,22 @@ class Trust {
   void find_founded();
   bool is_founded(const Checkpoint& checkpoint) const;
   bool lists(const Checkpoint& checkpoint, const Mark& mark) const;
-  Ruling ruling_of(const Marks& heads) const;
+  bool is_signer_listed(const Checkpoint& checkpoint) const;  // by all that it follows
+  Marks marks_on(const std::vector<Mark>& pages) const;
+  Marks past_of(const Marks& checkpoints) const;  // they, and all that they follow
+  Ruling ruling_of(const Marks& heads, const Closures& closures = {}) const;
+  Marks heads_in_force(Marks candidates) const;
   Marks heads_among(const Marks& checkpoints) const;
   Marks overruled_among(const Marks& heads) const;
   bool excludes(const Ruling& judging, const Ruling& judged) const;
   int closeness(const Ruling& ruling, const Ruling& rival) const;
-  void collect_proof();
+  void collect_proof(const Marks& checkpoints);
+  // In trust_misled.cpp.
+  Marks misled_under(const Ruling& ruling) const;
+  Closures closures_of(const Marks& misled, const Ruling& ruling) const;
+  Marks signed_too_late(const Mark& misled, const Marks& in_force) const;
+  Marks founded_without(Marks dropped) const;
+  Marks uphold_misled(Marks& heads, Ruling& ruling) const;
 
   static constexpr std::size_t kStepsToJudge = 2'000'000;  // see YearsOfEvictionsAreNoFlood
 

@@ -134,13 +134,27 @@ TEST(Intruders, EvictNobodyThroughAMemberWhoseLinkHadJustDied) {
   expect_no_violation(simulate_intruders(make_elastic_schedule(69)));
 }
 
+TEST(Intruders, StayOutIfTheRevocationWasTypedOnAMisledServer) {
+  expect_no_violation(simulate_intruders(make_elastic_schedule(6067)));
+  const RuleWatch watch("misled_checkpoint_still_ends");
+  const Outcome without = simulate_intruders(make_elastic_schedule(6067));
+  EXPECT_EQ(std::ranges::count(without.violations, "no intruder is a member", &Violation::checker),
+            1);
+}
+
 // See KNOWN.md, "With evictions".
-TEST(ExpectedFailure, RivalCheckpointsCostAMember) {
-  const Outcome outcome = simulate_intruders(make_elastic_schedule(4120));
+void expect_a_lost_member(std::uint64_t seed) {
+  const Outcome outcome = simulate_intruders(make_elastic_schedule(seed));
   EXPECT_FALSE(outcome.violations.empty());
   for (const Violation& violation : outcome.violations)
     EXPECT_EQ(violation.checker, "no honest member is lost");
 }
+
+TEST(ExpectedFailure, RivalCheckpointsCostAMember) { expect_a_lost_member(4120); }
+
+TEST(ExpectedFailure, AnUnawareServerMakesAnIntrudersEvictionFinal) { expect_a_lost_member(16530); }
+
+TEST(ExpectedFailure, AnUnawareServerBelievesThatItIsEvicted) { expect_a_lost_member(20882); }
 
 TEST(Intruders, StayWithoutTheRule) {
   const RuleWatch watch("checkpoint_names_who_stays");

@@ -158,6 +158,25 @@ TEST_F(MembersTest, after_a_checkpoint_a_stranger_evicts_nobody) {
   EXPECT_NE(replica_->readiness().state, Readiness::State::stopped);
 }
 
+TEST_F(MembersTest, an_eviction_is_complete_in_the_records_whatever_a_proof_has_brought) {
+  const Credential self = credential_of(home_.front());
+  const Credential peer = credential_of(home_.back());
+  const auto by_peer = [&](const Statement& s) { return encode_statement(s, {}, peer_.signing); };
+  const Bytes both = by_peer(MarkPage{{mark_of(self), mark_of(peer)}});
+  const std::vector<Bytes> unrecorded{both,
+                                      by_peer(Checkpoint{peer, {}, {mark_of_statement(both)}, {}}),
+                                      by_peer(MarkPage{{mark_of_departure(peer_.node)}})};
+  feed(Heard{encode_proof(unrecorded)});
+  ASSERT_TRUE(members_->trust().has_signed_a_head(peer_.node));
+  feed(Evict{peer_.node});
+
+  Trust elsewhere({});
+  for (const auto& [path, value] : replica_->values("trust")) elsewhere.add(value);
+  elsewhere.judge({self});
+  EXPECT_EQ(elsewhere.heads(), members_->trust().heads());
+  EXPECT_FALSE(elsewhere.accepts(peer));
+}
+
 TEST_F(MembersTest, the_last_use_closes_an_invitation_for_good) {
   const Token token{{}, {}, {}, WallTime{1000}};
   ClusterKey key = key_of(token);

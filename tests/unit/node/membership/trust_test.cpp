@@ -86,6 +86,8 @@ TEST_F(TrustTest, AFloodOfCheckpointsLeavesTheLastRuling) {
 
 TEST_F(TrustTest, YearsOfEvictionsAreNoFlood) {
   Mark last = revoke_old();
+  const Mark forged = checkpoint(intruder_, {admin_.mark, web_.mark}, {old_.mark});
+  checkpoint(web_, {admin_.mark, web_.mark}, {new_.mark}, {forged});  // stays misled for ever
   for (int n = 0; n < 3000; ++n)
     last = checkpoint(admin_, {admin_.mark, web_.mark}, {mark_of_statement(std::to_string(n))},
                       {last});
@@ -129,6 +131,45 @@ TEST_F(TrustTest, AnIntrudersCheckpointIsVoidAndSoIsWhatBuildsOnIt) {
   checkpoint(web_, {web_.mark, intruder_.mark}, {admin_.departure}, {first});
   checkpoint(intruder_, {intruder_.mark}, {web_.departure}, {honest});
   EXPECT_EQ(accepted({admin_.credential}, {admin_, web_, intruder_}), "110");
+}
+
+TEST_F(TrustTest, ARevocationOnAMisledServerHolds) {
+  const Server thief(new_);
+  revoke_old();
+  issue(admin_, new_);
+  const Mark forged = checkpoint(intruder_, {admin_.mark, web_.mark, intruder_.mark}, {old_.mark});
+  checkpoint(web_, {admin_.mark, web_.mark, intruder_.mark, pod_.mark}, {new_.mark}, {forged});
+  issue(thief, theirs_);
+  EXPECT_EQ(accepted(at_web_, {admin_, web_, pod_, intruder_, thief, accomplice_}), "111000");
+}
+
+// The misled checkpoint leaves `admin_` out, so that node would prefer the thief's.
+TEST_F(TrustTest, AThiefCannotListItselfAfterARevocationOnAMisledServer) {
+  const Server thief(new_);
+  const Mark honest = revoke_old();
+  issue(admin_, new_);
+  const Mark forged = checkpoint(intruder_, {web_.mark, intruder_.mark}, {old_.mark});
+  checkpoint(web_, {web_.mark, intruder_.mark, pod_.mark}, {new_.mark}, {forged});
+  issue(thief, theirs_);
+  const std::vector<Server> all{admin_, web_, pod_, intruder_, thief, accomplice_};
+  const std::vector<Mark> wanted{admin_.mark, web_.mark, thief.mark, accomplice_.mark};
+  checkpoint(thief, wanted, {pod_.departure}, {checkpoint(thief, wanted, {new_.mark}, {honest})});
+  EXPECT_EQ(accepted({admin_.credential}, all), "111000");
+  checkpoint(accomplice_, wanted, {new_.mark}, {honest});
+  EXPECT_EQ(accepted({admin_.credential}, all), "111000");
+  EXPECT_EQ(accepted(at_web_, {intruder_, thief, accomplice_}), "000");
+}
+
+TEST_F(TrustTest, AnEvictionOnAMisledServerHoldsUnlessItIsTheIntruders) {
+  const Server taken(old_);
+  const std::vector<Mark> members{admin_.mark, web_.mark, taken.mark, pod_.mark};
+  checkpoint(admin_, members, {old_.mark});
+  const Mark forged = checkpoint(intruder_, members, {old_.mark});
+  state(Endorsement{web_.credential, intruder_.credential, pod_.departure}, web_);
+  state(Endorsement{web_.credential, web_.credential, taken.departure}, web_);
+  checkpoint(web_, {admin_.mark, web_.mark}, {taken.departure, pod_.departure}, {forged});
+  issue(taken, theirs_);
+  EXPECT_EQ(accepted(at_web_, {admin_, web_, pod_, taken, accomplice_}), "11100");
 }
 
 TEST_F(TrustTest, OfTwoThatExcludeEachOtherTheKeyFileChoosesOrBothAreOut) {
