@@ -65,7 +65,12 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
                     if (is_news || !marker_.delays_scans()) on_absence_doubted();
                   },
               .ignore_file_touched = [this] { ignore_file_.reread(); },
-              .progressed = [this] { on_progress(); }}),
+              .progressed = [this] { on_progress(); },
+              .drain_events =
+                  [this] {
+                    if (drains_planned_ == 0) drain_watcher();
+                    return drains_planned_ == 0 || !watcher_ || watcher_->is_only_listing();
+                  }}),
       scans_(context_, looks_, exclusions_, std::bind_front(&ChangeDetector::on_slice, this)),
       blind_scans_(context_.scheduler, [this] { return scan_unwatched(); }),
       period_timer_(context_.scheduler.add_timer([this] { on_period(); })),

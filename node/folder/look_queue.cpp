@@ -372,6 +372,13 @@ LookQueue::Finding LookQueue::observe(const OpenFolder& open, const Order& order
 }
 
 void LookQueue::finish(const Order& order, Finding finding) {
+  // The new ctime may be that of a write whose event is still waiting. With the old hash beside it
+  // in the index, an apply would take the file for unchanged, and drop the write.
+  const bool trusts_events = order.look.only_attributes && finding.seen.read_bytes == 0 &&
+                             finding.seen.state == Observation::State::present &&
+                             finding.seen.disk.content.kind == Kind::file;
+  if (RULE(unread_file_awaits_events, trusts_events) && !listener_.drain_events())
+    finding.seen.state = Observation::State::busy;
   running_.end(order.number);
   // The replica takes a file's old path for deleted. A directory's old path is only a hint.
   if (!running_.take_vacancy(order.number) && finding.seen.disk.content.kind == Kind::file)

@@ -35,6 +35,8 @@ class LookQueue {
     std::function<void(bool is_news)> absence_doubted;
     std::function<void()> ignore_file_touched;
     std::function<void()> progressed;  // looks have begun or ended
+    // Passes the watcher's waiting events to add_event(). Returns false if more are left.
+    std::function<bool()> drain_events;
   };
   enum class Cause : std::uint8_t {
     change,    // the path may have changed

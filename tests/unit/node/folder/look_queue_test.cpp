@@ -71,10 +71,12 @@ class LookQueueTest : public ::testing::Test {
   FolderCondition condition_;
   std::vector<std::string> scans_;  // the subtrees that were asked for
   std::vector<bool> doubts_;        // whether each was news
+  bool are_events_waiting_ = false;
   LookQueue looks_{context_,
                    condition_,
                    {[this](auto& top, auto&) { scans_.push_back(top); },
-                    [this](bool is_news) { doubts_.push_back(is_news); }, [] {}, [] {}}};
+                    [this](bool is_news) { doubts_.push_back(is_news); }, [] {}, [] {},
+                    [this] { return !are_events_waiting_; }}};
 };
 
 TEST_F(LookQueueTest, AScanReportsANewDirectoryBeforeItsFiles) {
@@ -331,6 +333,14 @@ TEST_F(DirtyPathTest, ALookThatWasRunningAtTheReportDoesNotKeepTheOldHash) {
   told_.clear();
   chmod();
   hear_of_file(EventKind::closed_write, "d/f");
+  scheduler_.tasks["d/f"].front()->done();
+  EXPECT_FALSE(told_.contains("d/f"));
+}
+
+TEST_F(DirtyPathTest, NoLookKeepsTheOldHashWhileEventsAreWaiting) {
+  told_.clear();
+  chmod();
+  are_events_waiting_ = true;
   scheduler_.tasks["d/f"].front()->done();
   EXPECT_FALSE(told_.contains("d/f"));
 }
