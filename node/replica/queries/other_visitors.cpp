@@ -1,5 +1,7 @@
 #include "node/replica/queries/other_visitors.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 bool OtherVisitors::may_have_visitors(const Peer& peer) const {
@@ -59,18 +61,22 @@ void OtherVisitors::on_greeted(const Peer& peer) {
   Server& server = servers_[peer.node];
   server.link = ++last_link_;
   server.has_visitors = peer.standing.takes_visitors;
-  server.has_drained = false;
+  server.drained_at.reset();
   server.withdrawn_ms = env_.now.mono_ms;
 }
 
 void OtherVisitors::on_announce(const Peer& peer, const Standing& before) {
   Server& server = servers_.at(peer.node);
-  if (peer.ready) server.has_drained = false;
+  if (peer.ready) server.drained_at.reset();
   if (!before.halted) server.vouched_ms = env_.now.mono_ms;
   if (before.takes_visitors) server.withdrawn_ms = env_.now.mono_ms;
   if (!peer.standing.takes_visitors) return;
   server.has_visitors = true;
   withdrawals_.erase(peer.node);
+}
+
+void OtherVisitors::on_settle(const Peer& peer) {
+  servers_.at(peer.node).drained_at = peer.ready ? std::nullopt : std::optional(peer.vector);
 }
 
 void OtherVisitors::on(const Peer& peer, const Withdrawal& withdrawal) {
@@ -94,7 +100,9 @@ void OtherVisitors::on_link_down(const NodeId& node) {
     if (tree.changes().has_unapplied_from(node, ChangeSize::large, env_.last_change))
       server.vouched_ms = 0;
   }
-  if (server.has_drained) server.vouched_ms = now_ms + to_ms(kUploadInDoubt);
+  if (server.drained_at &&
+      !RULE(unheard_drain_leaves_doubt, !env_.index.vector().covers(*server.drained_at)))
+    server.vouched_ms = now_ms + to_ms(kUploadInDoubt);
   server.lost_ms = server.vouched_ms;
 }
 

@@ -44,7 +44,7 @@ class OtherVisitors {
   void on_announce(const Peer& peer, const Standing& before);
   void on_reply(const Peer& peer) { servers_.at(peer.node).knows_of_our_visitors = true; }
   // Call when the peer asks whether this node has all of its files.
-  void on_settle(const Peer& peer) { servers_.at(peer.node).has_drained = !peer.ready; }
+  void on_settle(const Peer& peer);
   void on(const Peer& peer, const Withdrawal& withdrawal);
   // Call before the peer is removed.
   void on_link_down(const NodeId& node);
@@ -55,7 +55,7 @@ class OtherVisitors {
     std::uint64_t link = 0;
     bool has_visitors = false;  // it has said so, and its Withdrawal is not answered yet
     bool knows_of_our_visitors = true;
-    bool has_drained = false;
+    std::optional<VersionVector> drained_at{};  // its vector when it last asked, being unready
     std::uint64_t vouched_ms = 0;      // until then it could publish what was written there
     std::uint64_t lost_ms = 0;         // `vouched_ms` at the end of its last link
     std::uint64_t withdrawn_ms = 0;    // when it last said that it takes no visitors
