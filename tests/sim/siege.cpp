@@ -1,5 +1,6 @@
 #include "tests/sim/siege.h"
 
+#include "storage/folder/retired_files.h"
 #include "storage/folder/version_files.h"
 
 #include <fmt/format.h>
@@ -43,14 +44,17 @@ void Siege::check_rule() {
     if (shown.state.type == FileType::file)
       old.insert(world_.hash_key.hash(world_.history.bytes(shown.state.content)));
   }
-  for (const ReplacedFile& file : world_.replaced) {
+  const std::uint64_t filed_by_us = world_.queue.now_us() + RetiredFiles::kSyncAwaitedNs / 1000;
+  for (const ReplacedFile& file : std::vector(world_.replaced)) {
     const bool has_aged = file.shown_us > (kProtectAfterSeconds + 1) * kSecondUs;
     const bool was_attacked = is_hostile(file.node) && !file.path.starts_with("h/");
     if ((!old.contains(file.content.hash) && !has_aged) || was_attacked || file.is_overruled)
       continue;
     ++world_.stats.kept_versions;
     Node& node = *nodes_[file.node];
-    if (!node.has_content(file.content.hash, file.content.size))
+    const auto is_kept = [&] { return node.has_content(file.content.hash, file.content.size); };
+    while (!is_kept() && world_.queue.now_us() < filed_by_us) run_for(kSecondUs);
+    if (!is_kept())
       world_.violation(kRule, fmt::format("{} has dropped {:.8} of {}", node.name(),
                                           to_hex(file.content.hash), file.path));
   }
