@@ -306,6 +306,18 @@ TEST(ExpectedFailure, AnUploadThatCrossesASplitOfTwoComesOutShort) {
   expect_failure("barrier_upload_crosses_a_split", "no short file");
 }
 
+TEST(ExpectedFailure, ANewVisitorWaitsAgainIfOneOfTwoAnswersIsLost) {
+  expect_failure("barrier_second_request_finds_a_dead_link", "staying visitor");
+}
+
+TEST(ExpectedFailure, AJobMissesAFileThatARelayedLogLeavesOut) {
+  expect_failure("job_reads_a_relayed_log_with_a_gap", "job");
+}
+
+TEST(ExpectedFailure, AnEmptyFileOfAFirstScanLosesWithoutAConflict) {
+  expect_failure("first_scan_finds_an_empty_rival", "no lost write");
+}
+
 TEST(ExpectedFailure, ABarrierMissesARemovalIfAnOpenFileTakesTheName) {
   expect_failure("barrier_open_file_takes_a_name", "barrier");
 }
