@@ -57,12 +57,13 @@ Result<TreeOrigin> origin_by_files(const Index& index, FileSystem& fs, FolderId 
 TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId id,
                                   const Marker& marker, const Stamps& known) {
   if (marker.is_strangers) return TreeOrigin::in_doubt;
-  const bool is_later = marker.print.mtime_ns > known.next_ns;
-  if (is_later && !index.is_recovering(id)) return TreeOrigin::in_doubt;
+  // A refill writes a new marker, too, and a power loss can make the index forget that refill.
+  if (marker.print.mtime_ns > known.next_ns) {
+    if (!index.is_recovering(id)) return TreeOrigin::in_doubt;
+    return RULE(forgotten_refill_goes_on, true) ? TreeOrigin::old_copy : TreeOrigin::ahead;
+  }
   const FileCounts files = compare_files(index, fs, id);
-  if (2 * files.untouched < files.known)
-    return is_later ? TreeOrigin::old_copy : TreeOrigin::copied;
-  return is_later ? TreeOrigin::ahead : TreeOrigin::known;
+  return 2 * files.untouched < files.known ? TreeOrigin::copied : TreeOrigin::known;
 }
 
 Result<TreeOrigin> origin_of_stamped(const Index& index, FileSystem& fs, FolderId id,
