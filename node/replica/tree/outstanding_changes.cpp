@@ -1,10 +1,15 @@
 #include "node/replica/tree/outstanding_changes.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // After this many further looks, the Observer has its reasons not to publish what is there.
 constexpr unsigned kMaxLooksAtUnpublished = 4;
 constexpr std::size_t kLookedAtOnce = 8;
+constexpr std::size_t kMaxAwaitedWriters = 32;
+constexpr std::size_t kMaxGivenUpOfAWriter = 1024;
+constexpr unsigned kAttemptsAfterReturn = 2;  // the first may have begun before the link
 
 OutstandingChanges::OutstandingChanges(FolderScope& folder, const Peers& peers, const Tasks& tasks,
                                        const Observer& observer, const Retries& retries,
@@ -90,13 +95,43 @@ bool OutstandingChanges::lacks_data(const std::string& path) const {
 }
 
 // Nobody waits for a path that `status` lists as stuck, or for bytes that left with their writer.
-bool OutstandingChanges::is_hopeless(const std::string& path, const Origin& version) const {
-  if (folder_.problems.is_stuck(path)) return true;
-  return retries_.failures(path) > 0 &&
-         !peers_.greeted(folder_.ledger.members.node_of(version.dot.actor));
+bool OutstandingChanges::is_hopeless(const std::string& path, const Version& version) const {
+  const unsigned failures = retries_.failures(path);
+  const auto has_writer = [&] {
+    return peers_.greeted(folder_.ledger.members.node_of(version.origin.dot.actor)) != nullptr;
+  };
+  if (!folder_.problems.is_stuck(path)) return failures > 0 && !has_writer();
+  return failures >= version.hope_below || !folder_.problems.is_sourceless(path) || !has_writer();
+}
+
+void OutstandingChanges::give_up(const std::string& path, const Version& version) {
+  const NodeId writer = folder_.ledger.members.node_of(version.origin.dot.actor);
+  if (peers_.greeted(writer)) return;
+  if (given_up_.size() >= kMaxAwaitedWriters && !given_up_.contains(writer))
+    given_up_.erase(given_up_.begin());
+  std::set<std::string>& paths = given_up_[writer];
+  if (paths.size() < kMaxGivenUpOfAWriter) paths.insert(path);
+}
+
+// A writer that is back vouches for its uploads again, and their next chunks need these files.
+void OutstandingChanges::await_returned_writers() {
+  std::erase_if(given_up_, [this](const auto& entry) {
+    const auto& [writer, paths] = entry;
+    if (!RULE(returned_writer_is_awaited, peers_.greeted(writer) != nullptr)) return false;
+    if (paths.size() == kMaxGivenUpOfAWriter) unapplied_.overflow(ChangeSize::large);
+    for (const std::string& path : paths) {
+      if (!lacks_data(path)) continue;
+      const Record live = *folder_.peek(path).live;
+      add_change(unapplied_, folder_.env, path, live.content.size,
+                 Version{.origin = origin_of(live),
+                         .hope_below = retries_.failures(path) + kAttemptsAfterReturn});
+    }
+    return true;
+  });
 }
 
 void OutstandingChanges::tick() {
+  await_returned_writers();
   unpublished_.sweep([this](const auto& change) {
     return folder_.stopped() || is_in_index(change.path, change.goal.content);
   });
@@ -104,7 +139,10 @@ void OutstandingChanges::tick() {
       !observer_.is_publishing())
     unpublished_.end_overflow();
   unapplied_.sweep([this](const auto& change) {
-    return !lacks_data(change.path) || is_hopeless(change.path, change.goal.origin);
+    if (!lacks_data(change.path)) return true;
+    if (!is_hopeless(change.path, change.goal)) return false;
+    give_up(change.path, change.goal);
+    return true;
   });
   if (unapplied_.has_overflowed() && folder_.counts().pending <= folder_.problems.stuck_count())
     unapplied_.end_overflow();

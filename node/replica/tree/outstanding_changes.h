@@ -48,12 +48,15 @@ class OutstandingChanges {
   };
   struct Version {
     Origin origin;
-    unsigned failures = 0;  // of the path, at the last take_failed_paths()
+    unsigned failures = 0;    // of the path, at the last take_failed_paths()
+    unsigned hope_below = 0;  // its writer is back: it is awaited while it has fewer failures
   };
 
   bool is_in_index(const std::string& path, const Content& content) const;
   bool lacks_data(const std::string& path) const;
-  bool is_hopeless(const std::string& path, const Origin& version) const;
+  bool is_hopeless(const std::string& path, const Version& version) const;
+  void give_up(const std::string& path, const Version& version);
+  void await_returned_writers();
 
   FolderScope& folder_;
   const Peers& peers_;
@@ -63,6 +66,7 @@ class OutstandingChanges {
   Renames& renames_;
   ChangeQueue<SeenData> unpublished_;
   ChangeQueue<Version> unapplied_;
+  std::map<NodeId, std::set<std::string>> given_up_;  // by writers without a link; bounded
 };
 
 }  // namespace syncline::core
