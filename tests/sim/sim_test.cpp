@@ -318,6 +318,18 @@ TEST(ExpectedFailure, AnEmptyFileOfAFirstScanLosesWithoutAConflict) {
   expect_failure("first_scan_finds_an_empty_rival", "no lost write");
 }
 
+TEST(ExpectedFailure, ASymlinkThatIsMadeAgainAfterARestoreIsNoChange) {
+  expect_failure("rollback_symlink_is_made_again", "no lost write");
+}
+
+TEST(ExpectedFailure, ARestoredHomeHidesAPowerLoss) {
+  expect_failure("rollback_of_the_home_hides_a_power_loss", "no torn file wins");
+}
+
+TEST(ExpectedFailure, ADiskErrorLeavesADirectorySearchableForItsOwner) {
+  expect_failure("disk_error_leaves_a_directory_searchable", "a chmod closes");
+}
+
 TEST(ExpectedFailure, ABarrierMissesARemovalIfAnOpenFileTakesTheName) {
   expect_failure("barrier_open_file_takes_a_name", "barrier");
 }
