@@ -111,7 +111,7 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
         const Standing before = peer.standing;
         gossip.on(peer, m);
         other_visitors.on_announce(peer, before);
-        if (!before.is_source() && peer.standing.is_source()) health.on_source(peer);
+        if (!before.is_source() && peer.standing.is_source()) on_source(peer);
       },
       [&](VectorPage& m) { gossip.on(peer, m); },
       [&](Digest& m) { gossip.on(peer, m); },
@@ -148,7 +148,7 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
 
 void Replica::Dispatcher::on_greeted(Peer& peer) {
   spread_clock_state();
-  for (auto& [id, each] : trees) each.on_link_up();
+  for (auto& [id, each] : trees) each.on_new_source();
   waits.ask_again(peer.node);
   finds.on_link_up(peer.node);
   histories.on_link_up(peer.node);
@@ -156,6 +156,11 @@ void Replica::Dispatcher::on_greeted(Peer& peer) {
   health.on_link_up(peer);
   other_visitors.on_greeted(peer);
   own_visitors.on_greeted(peer);
+}
+
+void Replica::Dispatcher::on_source(Peer& peer) {
+  for (auto& [id, each] : trees) each.on_new_source();
+  health.on_source(peer);
 }
 
 void Replica::Dispatcher::on_link_down(const LinkDown& event) {

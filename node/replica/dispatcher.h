@@ -53,6 +53,7 @@ class Replica::Dispatcher {
   void dispatch(const Event& event);
   void dispatch(core::Peer& peer, Message& message);
   void on_greeted(core::Peer& peer);
+  void on_source(core::Peer& peer);
   void on_link_down(const LinkDown& event);
   void on_want(const NodeId& peer, const Want::Item& want);
   void on_content(const NodeId& peer, std::uint64_t id, const Piece* piece);

@@ -47,7 +47,6 @@ void Health::bootstrap_if_first() {
 void Health::on_source(Peer& peer) {
   if (gossip_.announcer.standing.fully_synced) return;
   peer.catch_up_goal = peer.vector;
-  for (auto& [id, tree] : trees_) tree.search_again();
   lag_.measure_soon();
 }
 

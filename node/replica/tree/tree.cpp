@@ -129,7 +129,7 @@ void Tree::on(const KeptFound& event) {
   for (const Hash128& content : event.contents) contents_.kept.pin(content);
 }
 
-void Tree::on_link_up() {
+void Tree::on_new_source() {
   contents_.fetcher.on_link_up();
   contents_.kept.search_again();
   folder_.problems.doubt_denials();

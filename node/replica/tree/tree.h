@@ -42,7 +42,9 @@ class Tree {
   // Returns false for another tree's job.
   bool on(const FileDone& event) { return folder_.jobs.complete(event); }
   void on_durable() { applier_.on_durable(); }
-  void on_link_up();
+  // Call when a peer has linked, or has become a source: it may have bytes that were missing. The
+  // attempts so far say nothing about that peer, so they no longer count towards a stuck path.
+  void on_new_source();
   void on_link_down(const NodeId& peer);
   // While the node's clock is wrong, looks are dropped. A scan makes up for them.
   void set_clock_wrong(bool wrong);

@@ -402,6 +402,47 @@ TEST_F(PowerLossTest, ADirectoryThatWasMadeForARemovedFileGoes) {
   for (std::size_t n : {0u, 1u}) EXPECT_FALSE(disk(n).app_stat("a")) << "node " << n;
 }
 
+// Both nodes have lost power. Node 0 has only the record of "new", and node 1 an emptied file. Node
+// 0 is still scanning, so it cannot say yet that it lacks the bytes.
+class LostUploadTest : public PowerLossTest {
+ protected:
+  static constexpr std::uint64_t kStepMs = 10;
+
+  LostUploadTest() {
+    farm_.held = [](const Farm::Packet& packet) { return packet.is<Piece>(); };
+    upload(1, "new", std::string(1 << 20, 'x'));
+    farm_.machines[0].kv->make_durable();
+    tear("new", "");
+    for (std::size_t n : {0u, 1u}) farm_.restart_after_power_loss(n);
+    farm_.held = nullptr;
+    farm_.observe(1, "new");
+    farm_.feed(1, ScanFinished{1});
+    farm_.link_all();
+  }
+  void pass(std::uint64_t ms) {
+    for (std::uint64_t passed = 0; passed < ms; passed += kStepMs) farm_.advance(kStepMs);
+  }
+  bool is_writer_ready() const { return farm_.machines[1].replica->readiness().takes_readers(); }
+  void await_ready_writer() {
+    for (int i = 0; i < 6000 && !is_writer_ready(); ++i) farm_.advance(kStepMs);
+    ASSERT_TRUE(is_writer_ready());
+  }
+};
+
+TEST_F(LostUploadTest, TheEmptiedFileGoesBeforeReadersComeIfAPeerScansASecondLonger) {
+  pass(1000);
+  farm_.feed(0, ScanFinished{1});
+  await_ready_writer();
+  EXPECT_FALSE(disk(1).app_stat("new"));
+}
+
+TEST_F(LostUploadTest, TheEmptiedFileGoesSoonAfterALongScan) {
+  pass(30'000);
+  farm_.feed(0, ScanFinished{1});
+  pass(2000);
+  EXPECT_FALSE(disk(1).app_stat("new"));
+}
+
 class ReceiverPowerLossTest : public PowerLossTest {
  protected:
   ReceiverPowerLossTest() : PowerLossTest(FolderMode::receive_only) {}
