@@ -402,6 +402,22 @@ TEST_F(PowerLossTest, ADirectoryThatWasMadeForARemovedFileGoes) {
   for (std::size_t n : {0u, 1u}) EXPECT_FALSE(disk(n).app_stat("a")) << "node " << n;
 }
 
+// See KNOWN.md, "After a power loss". Only the scan of node 0 can find the whole file.
+TEST_F(PowerLossTest, ExpectedFailureReadersSeeATornCopyUntilAPeerFindsTheWholeFile) {
+  for (std::size_t n : {0u, 1u}) farm_.restart_after_power_loss(n);
+  disk(0).app_write("new", "whole");
+  disk(1).app_write("new", "");
+  farm_.machines[0].blind = true;
+  scan("new");
+  EXPECT_TRUE(farm_.machines[1].replica->readiness().takes_readers());
+  EXPECT_EQ(farm_.shown(1, "new"), "");
+  farm_.machines[0].blind = false;
+  farm_.observe(0, "new");
+  farm_.feed(0, ScanFinished{1});
+  farm_.advance(1000);
+  for (std::size_t n : {0u, 1u}) EXPECT_EQ(farm_.shown(n, "new"), "whole") << "node " << n;
+}
+
 // Both nodes have lost power. Node 0 has only the record of "new", and node 1 an emptied file. Node
 // 0 is still scanning, so it cannot say yet that it lacks the bytes.
 class LostUploadTest : public PowerLossTest {
@@ -441,6 +457,12 @@ TEST_F(LostUploadTest, TheEmptiedFileGoesSoonAfterALongScan) {
   farm_.feed(0, ScanFinished{1});
   pass(2000);
   EXPECT_FALSE(disk(1).app_stat("new"));
+}
+
+// See KNOWN.md, "After a power loss".
+TEST_F(LostUploadTest, ExpectedFailureReadersSeeTheEmptiedFileDuringALongScan) {
+  await_ready_writer();
+  EXPECT_EQ(farm_.shown(1, "new"), "");
 }
 
 class ReceiverPowerLossTest : public PowerLossTest {
