@@ -18,6 +18,8 @@ constexpr seconds kUnconfirmed{2};  // from our response to the peer's first dat
 constexpr seconds kConnecting{5};   // from the handshake to a link that is up
 constexpr std::chrono::minutes kJoinFor{2};
 constexpr milliseconds kReconnect{50};
+// A node may not believe that it was evicted. Its next link would end in the same way.
+constexpr milliseconds kReconnectIfDisowned{5000};
 
 }  // namespace
 
@@ -187,7 +189,7 @@ void LinkTransport::report_end(LinkConnection& link) {
     peer.past.received_bytes += link.received_bytes();
     std::erase(peer.unconfirmed, who.id);
     if (peer.link == who.id) peer.link = 0;
-    if (was_up) peer.dialer.restart(now_, kReconnect);
+    if (was_up) peer.dialer.restart(now_, link.disowned() ? kReconnectIfDisowned : kReconnect);
   }
   if (link.disowned()) handler_.disowned(who.node);
   if (was_up) handler_.link_down(who.node, link.reason());

@@ -374,6 +374,21 @@ TEST_F(TransportTest, OneThatIsGoneAndSilentIsToldWhenItIsDialed) {
   EXPECT_EQ(b_.ups[a_.id()], 0);
 }
 
+TEST_F(TransportTest, OneThatDoesNotBelieveThatItIsGoneCallsRarely) {
+  start({&a_, &b_});
+  LinkPeer gone = a_.as_peer({});
+  gone.gone = true;
+  b_.transport->set_peers({gone});
+  a_.transport->set_peers({b_.as_peer({b_.address()})});
+  const auto began = now();
+  ASSERT_TRUE(until([&] { return a_.disowned_by[b_.id()] > 0; }));
+  skip(seconds(12));
+  EXPECT_LE(a_.disowned_by[b_.id()], 1 + (now() - began) / seconds(5));
+
+  b_.transport->set_peers({a_.as_peer({})});
+  EXPECT_TRUE(until([&] { return b_.linked[a_.id()]; })) << "the eviction may become void";
+}
+
 TEST_F(TransportTest, OneThatGoesWhileLinkedIsToldToo) {
   link(a_, b_);
   LinkPeer gone = a_.as_peer({a_.address()});
