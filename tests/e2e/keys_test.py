@@ -147,6 +147,47 @@ class OneKey(KeyTest):
             self.assertNotIn(intruder.name, node.command("members"))
         self.assertFalse((intruder.folder / "secret").exists())
 
+    def test_a_server_that_an_intruder_keeps_from_hearing_is_named_and_can_be_reset(self):
+        first, second, away = self.farm.form(3)
+        old = first.json("key", "issue")
+        self.until(lambda: old["id"] in away.command("key", "list"), "it knows the key")
+        away.stop()
+        first.command("key", "revoke", old["id"])
+        self.until(lambda: "revoked" in second.command("key", "list"), "it has heard")
+        first.stop()
+        second.stop()
+        away.start()
+        intruder = self.farm.new_node()
+        self.start(intruder, self.key_file("leaked", old["key"]), [away])
+        self.wait_together(away, intruder)
+        for node in (first, second):
+            self.until(lambda: intruder.cli("cluster", "evict", node.name).returncode == 0, "it evicts")
+        self.until(lambda: away.command("members").count("evicted") == 2, "it believes that")
+        away.stop()  # in a real split, the other two keep their link
+        first.start()
+        second.start()
+        self.wait_together(first, second)
+        away.start()
+        refusal = "does not count this server as part of the cluster"
+        self.until(lambda: refusal in first.cli("status").stdout, lambda: first.cli("status").stdout)
+        self.assertIn(intruder.name, away.command("members"))  # the limit in SECURITY.md
+        self.until(lambda: refusal in first.cli("doctor").stdout, "doctor says so, too")
+        (away.folder / "upload").write_text("x")
+
+        self.say("the way back")
+        away.stop()
+        first.command("cluster", "evict", away.name)
+        shutil.rmtree(away.home)
+        shutil.rmtree(away.folder / ".syncline")
+        away.join(first.invite())
+        away.start()
+        self.wait_together(first, second, away)
+        self.wait_files(first, "upload")
+        (first.folder / "secret").write_text("x")
+        self.wait_files(away, "secret")
+        self.assertNotIn(intruder.name, away.command("members"))
+        self.assertFalse((intruder.folder / "secret").exists())
+
     def test_servers_whose_key_is_revoked_form_no_cluster_of_their_own(self):
         (founder,) = self.farm.form(1)
         old = founder.json("key", "issue")
