@@ -310,13 +310,22 @@ TEST(PosixFileSystem, ATimeBeyondWhatItCanTellStaysAsItIs) {
   std::filesystem::remove_all(root);
 }
 
-// In a process with mounts of its own; its exit status says how many expectations failed.
-int count_wrong_where_something_is_mounted(const std::string& root, const std::string& outside) {
+// Gives the calling thread mounts of its own. Prefers root's right to a user namespace, which a
+// process with several threads cannot enter. ThreadSanitizer starts a thread in every child.
+bool enter_mount_namespace() {
+  if (::unshare(CLONE_NEWNS) == 0)
+    return ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
   const std::string user = std::to_string(::geteuid()), group = std::to_string(::getegid());
-  if (::unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0) return -1;
+  if (::unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0) return false;
   std::ofstream("/proc/self/setgroups") << "deny";
   std::ofstream("/proc/self/uid_map") << "0 " + user + " 1";
   std::ofstream("/proc/self/gid_map") << "0 " + group + " 1";
+  return true;
+}
+
+// In a process with mounts of its own; its exit status says how many expectations failed.
+int count_wrong_where_something_is_mounted(const std::string& root, const std::string& outside) {
+  if (!enter_mount_namespace()) return -1;
   if (::mount("tmpfs", (root + "/disk").c_str(), "tmpfs", 0, nullptr) != 0) return -1;
   if (::mount(outside.c_str(), (root + "/bound").c_str(), nullptr, MS_BIND, nullptr) != 0)
     return -1;
@@ -362,7 +371,7 @@ TEST(PosixFileSystem, WhatIsMountedInTheFolderIsNeitherHereNorAbsent) {
   ::waitpid(child, &status, 0);
   std::filesystem::remove_all(root);
   ASSERT_TRUE(WIFEXITED(status));
-  SKIP_UNLESS(WEXITSTATUS(status) != 255, "user namespaces");
+  SKIP_UNLESS(WEXITSTATUS(status) != 255, "a mount namespace");
   EXPECT_EQ(WEXITSTATUS(status), 0);
 }
 
