@@ -46,7 +46,7 @@ Findings check_room(const std::string& directory) {
   }
   for (Finding& finding : found) {
     if (finding.grade == ok) continue;
-    finding.cures = {"enlarge the disk, or remove files from it",
+    finding.cures = {"enlarge the disk, or free space outside the synced folders",
                      "to see what the history takes: syncline status"};
   }
   return found;

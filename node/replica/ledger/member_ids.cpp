@@ -36,7 +36,7 @@ const MemberIds::Roll& MemberIds::roll() const {
     departure = gone->state == MemberState::left
                     ? "this server has left the cluster"
                     : "this server was evicted from the cluster; to come back, delete its home "
-                      "directory and join again";
+                      "directory and the folder's .syncline/, and join again";
     if (env_.options.archive)
       departure = "this archive is out of the cluster, and keeps its history; see archive.md";
   }
