@@ -13,6 +13,8 @@ constexpr ProblemTraits kProblemKinds[] = {
      "A server was taken over: see SECURITY.md."},
     {ProblemKind::folder_stopped, "folder_stopped", Severity::bad, true,
      "Fix the cause, then run: syncline folder resume"},
+    {ProblemKind::disk_full, "disk_full", Severity::bad, false,
+     "Enlarge the disk, or free space outside the folder."},
     {ProblemKind::watch_limit, "watch_limit", Severity::bad, false,
      "Raise the sysctl fs.inotify.max_user_watches."},
     {ProblemKind::mass_change, "mass_change", Severity::warning, false,

@@ -12,6 +12,7 @@ enum class ProblemKind : std::uint8_t {
   readable_key,
   flooded_trust,
   folder_stopped,
+  disk_full,
   watch_limit,
   mass_change,
   wrong_clock,

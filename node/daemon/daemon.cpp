@@ -333,6 +333,7 @@ void Daemon::execute(Effect& effect) {
 
 StatusReply Daemon::status(bool thorough) {
   const std::vector<NodeProblem> problems{
+      {ProblemKind::disk_full, disks_.problem()},
       {ProblemKind::disk_error, recovery_.problem()},
       {ProblemKind::hook, hook_.problem()},
       {ProblemKind::hook, alarm_hook_.problem()},

@@ -13,11 +13,19 @@ class DiskGauge {
   // Returns the latest figures of the disk with the least free space. Orders new ones if they are
   // old.
   DiskRoom read();
+  // Names the folders whose disks were out of bytes or inodes at the latest reading, or returns "".
+  std::string problem() const;
 
  private:
+  struct Reading {
+    DiskRoom least;
+    std::vector<FolderId> full;
+  };
+  static Reading measure(const FolderSlots& slots, const std::vector<FolderId>& folders);
+
   WorkScheduler& scheduler_;
   const Folders& folders_;
-  DiskRoom latest_;
+  Reading latest_;
   Clock::time_point due_{};  // never, while a worker measures
 };
 

@@ -1,5 +1,6 @@
 """Readiness, lag and health as balancers see them; `syncline drain` and `syncline resume`."""
 import contextlib
+import errno
 import json
 import os
 import pathlib
@@ -179,7 +180,7 @@ class Health(e2e_case.ClusterTest):
         os.rename(node.folder, before)
         node.folder.mkdir()
         node.start()
-        self.run_in_namespace(node, f"mount -t tmpfs -o size=1m tmpfs {node.folder} && cp -a {before}/. {node.folder}")
+        self.run_in_namespace(node, f"mount -t tmpfs -o size=1m,nr_inodes=500 tmpfs {node.folder} && cp -a {before}/. {node.folder}")
         node.wait_ready(self.deadline(30))
 
     @e2e_case.own_folders
@@ -211,6 +212,32 @@ class Health(e2e_case.ClusterTest):
         self.assertEqual(200, first.http("/healthz")[0])
         os.remove(first.folder / "does not")
         e2e_case.wait_until(lambda: second.http("/healthz")[0] == 200 and second.ready(), "it fits again", self.deadline(30))
+
+    def wait_for_problems(self, node, observer, kinds):
+        """Waits until the node lists exactly these kinds, and its only peer has heard of them."""
+        def listed():
+            reports = (node.status(), *observer.status()["peers"])
+            return [[problem["kind"] for problem in report["problems"]] for report in reports]
+        e2e_case.wait_until(lambda: listed() == [kinds, kinds], lambda: f"{kinds}, not {listed()}", self.deadline(30))
+
+    @e2e_case.own_folders
+    def test_a_disk_that_others_have_filled_is_a_problem_before_a_file_arrives(self):
+        first, second = self.farm.nodes
+        self.give_a_small_disk(second)
+        disk = f"/proc/{second.process.pid}/root{second.folder}"
+        for what, data in (("bytes", bytes(100_000)), ("inodes", b"")):
+            self.say(f"files without a name take all {what}")
+            with contextlib.ExitStack() as files:
+                with self.assertRaises(OSError) as refusal:
+                    for _ in range(500):
+                        file = os.open(disk, os.O_TMPFILE | os.O_WRONLY)
+                        files.callback(os.close, file)
+                        os.write(file, data)
+                self.assertEqual(errno.ENOSPC, refusal.exception.errno)
+                self.wait_for_problems(second, first, ["disk_full"])
+                self.assertIn("the disk is full", first.command("status"))
+                self.assertTrue(second.ready(), "readers need no space")
+            self.wait_for_problems(second, first, [])
 
     @e2e_case.own_folders
     def test_a_flood_leaves_room_for_the_index(self):
