@@ -226,13 +226,17 @@ class Disks(BadDay):
                                            stderr=log)
         self.farm.wait_linked(self.deadline(30))
         disk = pathlib.Path(f"/proc/{web2.process.pid}/root{web2.folder}")
+        (web1.folder / ".synclineignore").write_text("ballast\n")
+        e2e_case.wait_until((disk / ".synclineignore").exists, "web2 has the rule", self.deadline(30))
         copies = [f"copy{number}" for number in range(200)]
         for name in copies:
             (web1.folder / name).write_bytes(b"x" * 4096)
         e2e_case.wait_until(lambda: all((disk / name).exists() for name in copies),
                             "web2 has the copies", self.deadline(60))
-        (web1.folder / ".synclineignore").write_text("ballast\n")
-        e2e_case.wait_until((disk / ".synclineignore").exists, "web2 has the rule", self.deadline(30))
+        # A new rule starts a scan, and a scan that misses most files stops the folder (KNOWN.md).
+        e2e_case.wait_until(lambda: all(folder["rules"] == 1 and folder["state"] == "ok"
+                                        for node in (web1, web2) for folder in node.status()["folders"]),
+                            "the scans for the rule have ended", self.deadline(30))
         with open(disk / "ballast", "wb", buffering=0) as ballast:
             with self.assertRaises(OSError):
                 while True:
