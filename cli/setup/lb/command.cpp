@@ -116,7 +116,12 @@ void declare_lb_print(Command command, LbProgram program) {
       .flag("--serve-files", o.serve_files,
             "that site serves the folders itself, every file to everybody")
       .needs(backend);
-  command.flag("--no-affinity", o.no_affinity, "do not keep a visitor on one server");
+  command.flag("--barrier", o.barrier,
+               "add the web servers' hook for appended chunks and file sessions");
+  command.flag("--fetch-on-miss", o.fetch_on_miss,
+               "let web servers fetch a missing upload, for a balancer that cannot retry");
+  command.flag("--no-affinity", o.no_affinity,
+               "do not keep a client on one server; implies --barrier");
   command.option("--part", lb.part, "print one part only: balancer, route, snippet, ...");
   command.option("--output-dir", lb.output_dir, "write each file below this directory");
   command

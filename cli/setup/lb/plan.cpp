@@ -265,6 +265,7 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
                             const StatusReply& status) {
   LbPlan plan{options, {}};
   LbOptions& o = plan.options;
+  if (o.no_affinity) o.barrier = true;
   const bool serves_files = o.balancer != LbProgram::haproxy && o.balancer != LbProgram::traefik;
   if (!o.app_server) o.app_server = serves_files ? o.balancer : LbProgram::nginx;
   if (*o.app_server == LbProgram::haproxy || *o.app_server == LbProgram::traefik)

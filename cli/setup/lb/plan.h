@@ -39,6 +39,8 @@ struct LbOptions {
   std::uint16_t http_port = 0;   // the nodes' HTTP port; 0: as each node reports, else 7441
   std::uint16_t agent_port = 0;  // the nodes' port for HAProxy's agent-check; 0: not used
   bool no_affinity = false;      // a client's requests go to the servers in turn
+  bool barrier = false;          // web servers get the barrier's hook; no_affinity implies it
+  bool fetch_on_miss = false;    // web servers have a missing upload fetched
   // URL prefixes and paths of folders, each "NAME=VALUE". A bare VALUE is for the first folder, and
   // leaves out every folder that is not named.
   std::vector<std::string> uris, paths;
