@@ -2,6 +2,7 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "node/server/http_forwarded.h"
@@ -14,6 +15,8 @@ constexpr std::chrono::milliseconds kCrowdedPatience{250};
 constexpr std::size_t kAddressesToFill = 8;
 constexpr std::uint64_t kUploadBytes = 64 * 1024;
 constexpr std::string_view kRefusedAgent = "syncline-lb-check/refuse";
+constexpr std::size_t kAgentBytes = 200;  // the hooks for PHP and Apache send as many
+// The named locations in the nginx configuration that release 1.2 has generated.
 constexpr const char* kNginxCurrent = "@syncline_current";
 constexpr const char* kNginxLong = "@syncline_long";
 
@@ -32,32 +35,84 @@ bool is_type_of_file(std::string_view type) {
   return type.find("octet-stream") != std::string_view::npos;
 }
 
-Visit::Kind kind_of_visit(const http::Request& request) {
-  const std::string method = request.header("syncline-method");
-  if (method.empty() || method == "GET" || method == "HEAD" || method == "OPTIONS")
-    return Visit::Kind::read;
-  if (is_large_or_unknown(request.header("syncline-length"))) return Visit::Kind::upload;
-  return Visit::Kind::write;
+// What a hook says about the client's request.
+struct Described {
+  std::string method, length, type, agent;
+  http::Forwarded sender;
+};
+
+// nginx's auth_request and Caddy's forward_auth describe the request in one header, which keeps
+// their configuration short. The lines for Caddy of release 1.2 let a client add that header.
+bool is_from_auth_hook(const http::Request& request) {
+  return request.headers.contains("syncline-request") &&
+         !request.headers.contains("syncline-client");
 }
 
-http::Forwarded sender_of(const http::Request& request) {
-  return http::parse_forwarded(request.header("syncline-client"));
+// Reads METHOD|LENGTH|TYPE|SYNCLINE-FORWARDED-FOR|CHAIN|AGENT.
+Described describe_in_one_header(std::string_view rest) {
+  const auto next_field = [&rest] {
+    const std::string_view field = rest.substr(0, rest.find('|'));
+    rest.remove_prefix(std::min(field.size() + 1, rest.size()));
+    return std::string(field);
+  };
+  Described told;
+  told.method = next_field();
+  told.length = next_field();
+  told.type = next_field();
+  const std::string at_balancer = next_field();
+  told.sender = http::parse_forwarded(next_field(), at_balancer);
+  // Neither web server can tell us whether a request without a length has a body.
+  const bool has_body = told.method == "POST" || told.method == "PUT" || told.method == "PATCH";
+  if (has_body && told.length.empty()) told.length = "chunked";
+  if (rest.find('|') != std::string_view::npos) {
+    // The client may have shifted the fields. The uncut rest then holds its true address, so that
+    // it cannot pose as another client. All such clients share one quota.
+    told.agent = rest;
+    told.sender.source = "unknown";
+    return told;
+  }
+  rest = rest.substr(0, kAgentBytes);
+  told.agent.assign(rest.begin(), std::ranges::find_if(rest, [](unsigned char byte) {
+                      return byte < ' ' || byte > '~';
+                    }));
+  return told;
+}
+
+Described describe(const http::Request& request) {
+  if (is_from_auth_hook(request)) return describe_in_one_header(request.header("syncline-request"));
+  return {.method = request.header("syncline-method"),
+          .length = request.header("syncline-length"),
+          .type = request.header("syncline-type"),
+          .agent = request.header("syncline-agent"),
+          .sender = http::parse_forwarded(request.header("syncline-client"),
+                                          request.header("syncline-forwarded-for"))};
+}
+
+Visit::Kind kind_of_visit(const Described& told) {
+  const std::string& method = told.method;
+  if (method.empty() || method == "GET" || method == "HEAD" || method == "OPTIONS")
+    return Visit::Kind::read;
+  return is_large_or_unknown(told.length) ? Visit::Kind::upload : Visit::Kind::write;
 }
 
 }  // namespace
 
-// nginx copies Content-Type and Cache-Control across X-Accel-Redirect into the site's answer. So
-// the answers that let the request go on have neither.
+// With the lines of release 1.2, nginx copies Content-Type and Cache-Control into the site's
+// answer. So the answers that let the request go on have neither.
 void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
   using Outcome = BarrierResult::Outcome;
   http::Response& response = exchange.response;
   if (result.outcome == Outcome::refused) {
     response.status = 503;
     response.headers["Retry-After"] = "1";
+    // Caddy would show the reason to the client, and it may name a file.
+    if (is_from_auth_hook(exchange.request)) return;
     return response.set_content(result.reason + "\n", "text/plain; charset=utf-8");
   }
   const bool again = result.outcome == Outcome::ask_again;
-  response.status = again ? 202 : 204;
+  // An auth hook takes every 2xx for "go on".
+  const int ask_again = is_from_auth_hook(exchange.request) ? 425 : 202;
+  response.status = again ? ask_again : 204;
   if (exchange.request.header("syncline-resume") == kNginxCurrent)
     response.headers["X-Accel-Redirect"] = again ? kNginxLong : kNginxCurrent;
   if (again) return;
@@ -67,17 +122,20 @@ void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
 }
 
 Visit visit_of(const http::Request& request) {
-  const std::string client = sender_of(request).visitor + "\n" + request.header("syncline-agent");
+  const Described told = describe(request);
+  const std::string client = told.sender.visitor + "\n" + told.agent;
+  // nginx sends the status of its first question here, and nothing if this is the first.
+  const std::string long_wait = request.parameter("long").value_or("");
   return {.client = XXH3_64bits(client.data(), client.size()),
-          .kind = kind_of_visit(request),
-          .may_wait_long = request.parameter("long") == "1"};
+          .kind = kind_of_visit(told),
+          .may_wait_long = !long_wait.empty() && long_wait != "0"};
 }
 
 bool needs_the_node(const http::Request& request) {
   const Visit visit = visit_of(request);
   if (visit.kind == Visit::Kind::read) return false;
   return visit.kind == Visit::Kind::upload || visit.may_wait_long ||
-         is_type_of_file(http::lower_case(request.header("syncline-type")));
+         is_type_of_file(http::lower_case(describe(request).type));
 }
 
 HttpBarrier::HttpBarrier(BarrierSource& source, std::size_t max_waiting)
@@ -85,16 +143,18 @@ HttpBarrier::HttpBarrier(BarrierSource& source, std::size_t max_waiting)
       waiting_(max_waiting, (max_waiting + kAddressesToFill - 1) / kAddressesToFill) {}
 
 void HttpBarrier::answer(HttpExchange& exchange) {
+  const Described told = describe(exchange.request);
   // Anybody can send this agent, so the status must be none that a balancer holds against a server.
-  if (exchange.request.header("syncline-agent").starts_with(kRefusedAgent)) {
-    exchange.response.status = 409;
+  // auth_request would turn 409 into 500.
+  if (told.agent.starts_with(kRefusedAgent)) {
+    exchange.response.status = is_from_auth_hook(exchange.request) ? 403 : 409;
     return;
   }
   Visit visit = visit_of(exchange.request);
   const bool is_last_question = visit.may_wait_long;
   auto patience = visit.may_wait_long ? limits::http_barrier_long : limits::http_barrier_short;
   const char* reason = "Syncline does not answer";
-  const bool has_place = exchange.hold(waiting_, sender_of(exchange.request).source);
+  const bool has_place = exchange.hold(waiting_, told.sender.source);
   if (!has_place) {
     visit.may_wait_long = false;
     patience = kCrowdedPatience;

@@ -26,6 +26,7 @@ class HttpBarrier {
   HttpBarrier(BarrierSource& source, std::size_t max_waiting);
 
   // 204: call the application; 202: ask again with ?long=1; 409 or 503: give the visitor that.
+  // A hook that sends the header Syncline-Request gets 425 instead of 202, and 403 instead of 409.
   void answer(HttpExchange& exchange);
 
   UnansweredBarriers unanswered() const { return {stale_, refused_}; }

@@ -18,16 +18,26 @@ static std::string bare_address(std::string_view hop) {
   return with_port ? with_port->host : std::string(hop);
 }
 
-Forwarded parse_forwarded(std::string_view chain) {
-  std::vector<std::string_view> hops;
-  while (!chain.empty()) {
-    const std::string_view hop = chain.substr(0, chain.find_first_of(", \t"));
-    if (!hop.empty()) hops.push_back(hop);
-    chain.remove_prefix(std::min(hop.size() + 1, chain.size()));
+static std::vector<std::string> addresses_in(std::string_view list) {
+  std::vector<std::string> addresses;
+  while (!list.empty()) {
+    const std::string_view hop = list.substr(0, list.find_first_of(", \t"));
+    if (!hop.empty()) addresses.push_back(bare_address(hop));
+    list.remove_prefix(std::min(hop.size() + 1, list.size()));
   }
+  return addresses;
+}
+
+Forwarded parse_forwarded(std::string_view chain, std::string_view at_balancer) {
+  std::vector<std::string> hops = addresses_in(chain);
   if (hops.empty()) return {};
+  // Caddy as a web server leaves only the balancer's address in X-Forwarded-For.
+  const bool names_only_the_balancer = hops.size() == 2 && hops.front() == hops.back();
   if (hops.size() > 1) hops.pop_back();  // the balancer
-  Forwarded forwarded{bare_address(hops.front()), network_of(bare_address(hops.back()))};
+  std::vector<std::string> whole = addresses_in(at_balancer);
+  if (hops.size() == 1 && !whole.empty() && (names_only_the_balancer || whole.back() == hops[0]))
+    hops = std::move(whole);
+  Forwarded forwarded{hops.front(), network_of(hops.back())};
   if (hops.size() > 1) forwarded.visitor += "," + std::to_string(hops.size());
   return forwarded;
 }

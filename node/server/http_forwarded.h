@@ -15,7 +15,12 @@ struct Forwarded {
 };
 
 // Reads a comma-separated list of addresses, and ignores their ports. An empty list gives "" twice.
-Forwarded parse_forwarded(std::string_view chain);
+//
+// `at_balancer` is the header Syncline-Forwarded-For, in which our balancers repeat the whole list.
+// It counts only if the chain has been cut to one address on its way: Caddy replaces
+// X-Forwarded-For, and nginx 1.22 gives PHP only the last of several lines. Another balancer lets
+// a client forge that header, so its last address must agree with the chain.
+Forwarded parse_forwarded(std::string_view chain, std::string_view at_balancer = {});
 
 // Returns the /64 of an IPv6 address, because one machine can use all of it. Else returns
 // `address`.

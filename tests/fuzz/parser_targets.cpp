@@ -102,8 +102,8 @@ bool run_http(BytesView input) {
        {http::percent_decode(request.path()).value_or(""), request.parameter("path").value_or("")})
     require(text.find('\0') == Bytes::npos, "a path holds no NUL");
   const Visit visit = visit_of(request);
-  require(visit.kind == Visit::Kind::read || !request.header("syncline-method").empty(),
-          "only a method makes a visit a write");
+  const std::string told = request.header("syncline-method") + request.header("syncline-request");
+  require(visit.kind == Visit::Kind::read || !told.empty(), "only a method makes a visit a write");
   if (!parser.may_keep_alive()) return true;
   require(!request.headers.contains("transfer-encoding"), "a chunked request is the last one");
   http::RequestParser again(kBodyBytes);

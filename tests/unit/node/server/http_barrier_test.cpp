@@ -73,6 +73,49 @@ TEST(HttpVisit, a_forged_address_is_another_client_but_another_edge_is_not) {
   EXPECT_NE(client("192.0.2.7, 203.0.113.1"), client("192.0.2.7, 198.51.100.9, 203.0.113.1"));
 }
 
+TEST(HttpVisit, the_balancers_header_restores_a_chain_that_was_cut) {
+  const auto client = [](const char* chain, const char* at_balancer) {
+    return visit_with({{"syncline-client", chain}, {"syncline-forwarded-for", at_balancer}}).client;
+  };
+  const auto behind_cdn = client("192.0.2.7, 203.0.113.1, 10.0.0.1", "");
+  EXPECT_EQ(behind_cdn, client("203.0.113.2, 10.0.0.1", "192.0.2.7:80, 203.0.113.2"));
+  EXPECT_EQ(behind_cdn, client("10.0.0.1, 10.0.0.1", "192.0.2.7, 203.0.113.3")) << "Caddy and PHP";
+  EXPECT_EQ(client("192.0.2.7, 10.0.0.1", ""), client("10.0.0.1, 10.0.0.1", ",192.0.2.7"));
+  // A cloud's balancer passes on what the client has written.
+  for (const char* chain : {"198.51.100.9, 10.0.0.1", "198.51.100.9, 203.0.113.1, 10.0.0.1"})
+    for (const char* forged : {"192.0.2.7", "192.0.2.7, 203.0.113.1"})
+      EXPECT_EQ(client(chain, ""), client(chain, forged)) << chain << " with " << forged;
+}
+
+TEST(HttpVisit, one_header_says_the_same_as_several) {
+  for (const std::string& agent :
+       {std::string("a|b"), std::string(300, 'a'), std::string("a\xe4")}) {
+    const Visit one =
+        visit_with({{"syncline-request", "POST|65536|a/b|192.0.2.7, ::2|::2,10.0.0.1|" + agent}});
+    const Visit several =
+        visit_with({{"syncline-client", "192.0.2.7, ::3, 10.0.0.1"},
+                    {"syncline-agent", agent.substr(0, agent.find('\xe4')).substr(0, 200)}});
+    EXPECT_EQ(one.client, several.client) << agent;
+    EXPECT_EQ(one.kind, Visit::Kind::upload);
+  }
+  const auto kind = [](const char* told) { return visit_with({{"syncline-request", told}}).kind; };
+  EXPECT_EQ(kind("PUT||||::1|"), Visit::Kind::upload) << "it may be chunked";
+  EXPECT_EQ(kind("PUT|0|||::1|"), Visit::Kind::write);
+  EXPECT_EQ(kind("DELETE||||::1|"), Visit::Kind::write);
+  EXPECT_EQ(kind(""), Visit::Kind::read);
+  // The lines for Caddy of release 1.2 pass on this header if a client sends it.
+  EXPECT_EQ(visit_with({{"syncline-request", "PUT||||::1|"}, {"syncline-client", "::2"}}).client,
+            visit_with({{"syncline-client", "::2"}}).client);
+}
+
+TEST(HttpVisit, a_client_that_shifts_the_fields_poses_as_nobody) {
+  const std::string agent(200, 'a');
+  const std::string victim = "|192.0.2.7, 10.0.0.1|" + agent;
+  const std::string own = "|198.51.100.9, 10.0.0.1|curl";
+  EXPECT_NE(visit_with({{"syncline-request", "GET|||" + victim}}).client,
+            visit_with({{"syncline-request", "GET|||" + victim + "|" + own}}).client);
+}
+
 TEST(HttpVisit, without_a_node_the_type_counts_too) {
   http::Request request;
   request.headers = {{"syncline-method", "POST"}, {"syncline-length", "1"}};
@@ -160,6 +203,22 @@ TEST_F(HttpBarrierTest, one_connection_gets_every_outcome) {
   EXPECT_THAT(client.get("/v1/barrier", kNginx),
               AllOf(has_status(503), has_header("Retry-After: 1"), EndsWith("web2 is behind\n"),
                     Not(HasSubstr("X-Accel"))));
+}
+
+TEST_F(HttpBarrierTest, an_auth_hook_gets_a_2xx_only_if_the_request_may_go_on) {
+  start();
+  RawClient client(at_);
+  const std::string told = "Syncline-Request: PUT||||192.0.2.7|";
+  EXPECT_THAT(client.get("/v1/barrier?long=", told + "\r\n"), has_status(204));
+  EXPECT_THAT(client.get("/v1/barrier", told + "syncline-lb-check/refuse\r\n"), has_status(403));
+  barriers_.outcome = Outcome::ask_again;
+  EXPECT_THAT(client.get("/v1/barrier?long=", told + "\r\n"), has_status(425));
+  barriers_.outcome = Outcome::refused;
+  EXPECT_THAT(client.get("/v1/barrier", told + "\r\n"),
+              AllOf(has_status(503), Not(HasSubstr("web2"))));
+  http::Request second;
+  second.target = "/v1/barrier?long=425";
+  EXPECT_TRUE(visit_of(second).may_wait_long);
 }
 
 TEST_F(HttpBarrierTest, lb_check_is_refused_and_not_counted) {
