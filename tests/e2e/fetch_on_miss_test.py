@@ -1,4 +1,5 @@
 """GET /v1/fetch: an upload that any member has taken is there for a reader of any other, at once."""
+import contextlib
 import hashlib
 import http.client
 import os
@@ -132,11 +133,34 @@ class FetchOnMiss(e2e_case.ClusterTest):
         self.farm.wait_linked(self.deadline(30))
         self.assertIsNone(self.get(first, "nothing"))
 
+    def test_the_requests_of_the_lines_that_release_1_2_has_generated(self):
+        writer, reader, _ = self.farm.nodes
+        upload = {"Syncline-Client": "192.0.2.7, 10.0.0.1", "Syncline-Agent": "Firefox", "Syncline-Method": "POST",
+                  "Syncline-Type": "multipart/form-data", "Syncline-Length": "chunked"}
+
+        def answer(node, target, resume):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.http_port, 60)) as connection:
+                connection.request("GET", target, headers={**upload, **({"Syncline-Resume": resume} if resume else {})})
+                got = connection.getresponse()
+                # nginx would copy these two into the site's answer.
+                self.assertEqual((None, None), (got.getheader("Content-Type"), got.getheader("Cache-Control")))
+                return got.status, got.getheader("X-Accel-Redirect")
+
+        for name, target, resume in (("nginx-barrier", "/v1/barrier?long=1", "@syncline_current"),
+                                     ("caddy-barrier", "/v1/barrier?id=0a-1b&long=1", None),
+                                     ("nginx-fetch", "/v1/fetch/uploads/nginx-fetch", "@syncline_resume"),
+                                     ("caddy-fetch", "/v1/fetch/?path=uploads%2Fcaddy-fetch", None)):
+            self.assertEqual(204, answer(writer, "/v1/barrier?long=1", None)[0])
+            self.upload(writer, name, os.urandom(4 * MIB), in_place=True)
+            self.assertEqual((204, resume), answer(reader, target, resume), name)
+            self.assertEqual(4 * MIB, (reader.folder / name).stat().st_size, name)
+
     def test_nginx_in_front_of_a_folder(self):
         first, second, _ = self.farm.nodes
         sites = {node.name: ports.free_port() for node in self.farm.nodes}
         port = sites[second.name]
-        printed = second.json("lb", "nginx", "--serve-files", "--app-backend", f"127.0.0.1:{ports.free_port()}",
+        printed = second.json("lb", "nginx", "--fetch-on-miss", "--serve-files",
+                              "--app-backend", f"127.0.0.1:{ports.free_port()}",
                               *(f"--server={name}=127.0.0.1:{each}" for name, each in sites.items()))
         front = WebServer("nginx", self.farm.directory / "nginx", parts_of(printed, second.name))
         front.start()

@@ -9,6 +9,7 @@ import e2e_case
 from farm.cluster import die_with_parent
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of, program
+from lb_farm import site_part
 
 APPLICATION = """<?php
 header('Cache-Control: max-age=3600');
@@ -17,17 +18,17 @@ if (str_ends_with($_SERVER['REQUEST_URI'], '.pdf')) http_response_code(404);
 else header('Location: ' . $_SERVER['REQUEST_URI'] . '/', true, 301);
 """
 SITES = {
-    "nginx": ("site.conf", r"""server {
+    "nginx": r"""server {
         listen PORT; root ROOT;
         add_header X-Frame-Options DENY;
         location / { try_files $uri $uri/ /index.php?$args; }
         location ~ \.php$ { include /etc/nginx/fastcgi.conf; fastcgi_pass 127.0.0.1:FASTCGI; }
-        include snippets/syncline.conf;
-    }"""),
-    "apache": ("sites-available/site.conf", r"""Listen PORT
+        LAST
+    }""",
+    "apache": r"""Listen PORT
     <VirtualHost *:PORT>
         DocumentRoot ROOT
-        Include conf-available/syncline.conf
+        FIRST
         <Directory ROOT>
             RewriteEngine On
             RewriteCond %{REQUEST_FILENAME} !-f
@@ -37,13 +38,13 @@ SITES = {
         <FilesMatch \.php$>
             SetHandler proxy:fcgi://127.0.0.1:FASTCGI
         </FilesMatch>
-    </VirtualHost>"""),
-    "caddy": ("Caddyfile", """http://:PORT {
+    </VirtualHost>""",
+    "caddy": """http://:PORT {
         root * ROOT
-        import syncline.caddy
+        LAST
         php_fastcgi 127.0.0.1:FASTCGI
         file_server
-    }"""),
+    }""",
 }
 MISSING = {"a.jpg": 301, "a-150x150.jpg": 200, "a.pdf": 404}
 
@@ -69,16 +70,15 @@ class Doubt(e2e_case.ClusterTest):
         self.sites[name] = port
 
     def start_site(self, name, kind, ours):
-        (file, text), port = SITES[kind], free_port()
-        for word, value in {"PORT": port, "FASTCGI": self.fastcgi, "ROOT": self.node.folder.parent}.items():
-            text = text.replace(word, str(value))
-        if not ours:
-            text = text.replace("include snippets/syncline.conf;", "")
-        self.serve(name, kind, port, [*ours, {"file": file, "text": text}])
+        port = free_port()
+        site = site_part(kind, SITES[kind], ["--fetch-on-miss"] if ours else [], PORT=port,
+                         FASTCGI=self.fastcgi, ROOT=self.node.folder.parent)
+        self.serve(name, kind, port, [*ours, site])
 
     def printed(self, kind, *options):
         servers = [f"--server=web{n}=127.0.0.{n}" for n in (1, 2, 3)]
-        return parts_of(self.node.json("lb", kind, *servers, "--uri", "/uploads/", *options), self.node.name)
+        printed = self.node.json("lb", kind, "--fetch-on-miss", *servers, "--uri", "/uploads/", *options)
+        return parts_of(printed, self.node.name)
 
     def setUp(self):
         super().setUp()

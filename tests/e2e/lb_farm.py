@@ -16,6 +16,31 @@ from farm.cluster import die_with_parent
 from farm.ports import free_port
 from farm.web_server import program
 
+BOTH_STEPS = ("--barrier", "--fetch-on-miss")
+# The lines that an administrator adds to a site, by the word that stands for them in a test's site.
+# FIRST and LAST are in the site's block, HOOK is in the application's location, and END is outside.
+BARRIER_LINES = {
+    "nginx": {"FIRST": "include snippets/syncline-barrier-server.conf;",
+              "HOOK": "include snippets/syncline-barrier.conf;"},
+    "apache": {"FIRST": "Include conf-available/syncline.conf"},
+    "caddy": {"FIRST": "import syncline-barrier.caddy", "END": "import syncline-barrier-server.caddy"}}
+FETCH_LINES = {"nginx": {"LAST": "include snippets/syncline.conf;"},
+               "apache": {"FIRST": "Include conf-available/syncline.conf"},
+               "caddy": {"LAST": "import syncline.caddy"}}
+SITE_FILES = {"nginx": "site.conf", "apache": "sites-available/site.conf", "caddy": "Caddyfile"}
+
+
+def site_part(kind, text, steps=(), **words):
+    """Returns a site as a part for WebServer, with the lines for these options of `syncline lb`.
+    Each of `words` is replaced by its value first.
+    """
+    lines = dict.fromkeys(("FIRST", "HOOK", "LAST", "END"), "")
+    for option, added in zip(BOTH_STEPS, (BARRIER_LINES, FETCH_LINES)):
+        lines.update(added[kind] if option in steps else {})
+    for word, value in (*words.items(), *lines.items()):
+        text = re.sub(rf"\b{word}\b", lambda _: str(value), text)
+    return {"file": SITE_FILES[kind], "text": text}
+
 
 class SlowNode(http.server.ThreadingHTTPServer):
     """Stands before a real node and makes every miss certain: a file of the node's folder reaches
@@ -65,31 +90,44 @@ class SlowNode(http.server.ThreadingHTTPServer):
         self.server_close()
 
 
+def told_by(headers):
+    """Returns what a hook says about a request, in whichever of the two forms it has asked."""
+    names = ("Method", "Length", "Type", "Forwarded-For", "Client", "Agent")
+    if headers["Syncline-Request"]:
+        return dict(zip(names, headers["Syncline-Request"].split("|")))
+    return {name: headers.get("Syncline-" + name, "") for name in names}
+
+
 class ScriptedNode(http.server.ThreadingHTTPServer):
-    """Answers /v1/barrier with the statuses `short` and `long`. None: it is frozen."""
+    """Answers /v1/barrier with the statuses `short` and `long`. None: it is frozen.
+
+    `asked` gets the method, the path and the headers of each request. The path of a long question
+    ends with "?long".
+    """
 
     class Handler(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
 
         def do_GET(self):
             node = self.server
-            target = re.sub(r"id=[-\w]+&?", "", self.path).rstrip("?")  # Caddy adds an id
-            node.asked.append((self.command, target, self.headers))
+            path, _, query = self.path.partition("?")
+            is_long = "long" in urllib.parse.parse_qs(query)
+            node.asked.append((self.command, path + is_long * "?long", self.headers))
             node.meanwhile()
             node.connections.add(self.connection)
-            is_long = target.endswith("?long=1")
             status = node.long if is_long else node.short
-            if target.startswith("/v1/fetch/"):
+            if path.startswith("/v1/fetch/"):
                 status = 204
             if status is None:
                 node.stopped.wait()
                 return
             time.sleep(node.long_seconds if is_long else 0)
-            self.send_response(status)
-            step = {202: "@syncline_long", 204: self.headers["Syncline-Resume"]}.get(status)
-            if step and self.headers["Syncline-Resume"]:
-                self.send_header("X-Accel-Redirect", step)
             reason = b"secret reason\n" if status >= 400 else b""
+            if self.headers["Syncline-Request"]:
+                status, reason = {202: 425, 409: 403}.get(status, status), b""
+            self.send_response(status)
+            if self.headers["Syncline-Resume"]:
+                self.send_header("X-Accel-Redirect", self.headers["Syncline-Resume"])
             self.send_header("Content-Length", str(len(reason)))
             self.end_headers()
             self.wfile.write(reason)

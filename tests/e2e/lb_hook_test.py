@@ -13,7 +13,7 @@ import time
 import e2e_case
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of, program
-from lb_farm import Php, ScriptedNode
+from lb_farm import Php, ScriptedNode, site_part, told_by
 
 PAGE = """<?php
 $names = ['REQUEST_METHOD', 'REQUEST_URI', 'QUERY_STRING', 'SCRIPT_NAME', 'PATH_INFO'];
@@ -25,6 +25,7 @@ echo json_encode(array_intersect_key($_SERVER, array_flip($names)) + [
 NGINX = r"""limit_req_zone $uri zone=loose:1m rate=10000r/s;
 limit_req_zone $uri zone=strict:1m rate=1r/m;
 server {
+    FIRST
     listen PORT; root ROOT; client_max_body_size 100k;
     limit_req zone=loose burst=1000 nodelay;
     include /etc/nginx/fastcgi_params;
@@ -36,24 +37,23 @@ server {
     location /named/ { try_files $uri @app; }
     location @app { APP }
     location /members/ {
-        APP satisfy any; deny all; auth_basic members; auth_basic_user_file ROOT/../passwords;
+        PASS satisfy any; deny all; auth_basic members; auth_basic_user_file ROOT/../passwords;
     }
     location /denied/ { APP deny all; }
     location /internal/ { APP internal; }
-    location /checked/ { APP auth_request /check; }
+    location /checked/ { PASS auth_request /check; }
     location = /check { if ($http_authorization) { return 204; } return 403; }
     location /small/ { APP client_max_body_size 1k; }
     location /large/ { APP client_max_body_size 1m; }
     location /limited/ { APP limit_req zone=strict; }
     location /gone/ { error_page 404 /index.php; return 404; }
     location ~ ^/captured/(\w+) { APP add_header X-Captured $1; }
-    OURS
 }"""
 APACHE = r"""Listen PORT
 <VirtualHost *:PORT>
     DocumentRoot ROOT
     AllowEncodedSlashes NoDecode
-    OURS
+    FIRST
     <Directory ROOT>
         RewriteEngine On
         RewriteCond %{REQUEST_FILENAME} !-f
@@ -69,15 +69,15 @@ APACHE = r"""Listen PORT
 </VirtualHost>"""
 CADDY = """http://:PORT {
     root * ROOT
-    OURS
+    FIRST
     @closed path /denied/* /members/* /internal/*
     respond @closed 403
     php_fastcgi 127.0.0.1:FASTCGI
     file_server
-}"""
-SITES = {"nginx": ("site.conf", NGINX, "include snippets/syncline.conf;"),
-         "apache": ("sites-available/site.conf", APACHE, "Include conf-available/syncline.conf"),
-         "caddy": ("Caddyfile", CADDY, "import syncline.caddy")}
+}
+END"""
+SITES = {"nginx": NGINX, "apache": APACHE, "caddy": CADDY}
+USES_AUTH_REQUEST = ("nginx", "proxy_pass")  # which turns each refusal but 403 into 500
 
 Request = collections.namedtuple("Request", "target method body headers", defaults=("GET", None, {}))
 ANN = {"Authorization": "Basic YW5uOnB3"}
@@ -90,12 +90,14 @@ UPLOADS = [Request("/index.php", "POST", 65536 * b"x"),
 TOUR = [READ, WRITE, *UPLOADS, Request("/index.php", "HEAD"), Request("/index.php", "DELETE"),
         *map(Request, ["/index.php/a%2Fb/c%20d%3F?x=%26&y=a+b", "/page/a%2Fb?long=1", "/named/a?b",
                        "/index.php/a.css", "/a.css", "/denied/", "/internal/", "/members/", "/checked/",
-                       "/gone/", "/captured/word"]),
+                       "/gone/", "/captured/word",
+                       "/syncline-barrier"]),
         Request("/members/", headers=ANN), Request("/checked/", headers=ANN),
         Request("/named/", "POST", b"a=b"), Request("/small/", "POST", 2000 * b"x"),
         Request("/small/", "POST", [2000 * b"x"]), Request("/large/", "POST", 200_000 * b"x")]
 # Each might make the node refuse the hook's question, or make the hook think that it has asked.
-TRICKS = [Request("/index.php?long=1", headers={"Syncline-Resume": "/internal/", "Syncline-Method": "PUT"}),
+TRICKS = [Request("/index.php?long=1", headers={"Syncline-Resume": "/internal/", "Syncline-Method": "PUT",
+                                                "Syncline-Client": "::2", "Syncline-Request": "PUT|"}),
           Request("/index.php", headers={"User-Agent": 7000 * "a", "X-Forwarded-For": 7000 * "1"}),
           Request("/index.php/a.css", headers={"Syncline-Waited": "GET"}),
           Request("/index.php/syncline-readyz"), Request("/v1/barrier")]
@@ -135,19 +137,15 @@ class Hooks(e2e_case.ClusterTest):
         return port
 
     def site(self, kind, php, port, ours=()):
-        file, text, include = SITES[kind]
-        hook = "include snippets/syncline-barrier.conf;" if ours else ""
-        words = {"APP": f"{hook} fastcgi_pass 127.0.0.1:FASTCGI;", "PORT": port, "FASTCGI": php.port,
-                 "OURS": include if ours else "", "ROOT": self.root}
-        for word, value in words.items():
-            text = text.replace(word, str(value))
-        return self.serve(kind, port, [*ours, {"file": file, "text": text}], php.port)
+        site = site_part(kind, SITES[kind], ["--barrier"] if ours else [], APP="HOOK PASS",
+                         PASS="fastcgi_pass 127.0.0.1:FASTCGI;", PORT=port, FASTCGI=php.port, ROOT=self.root)
+        return self.serve(kind, port, [*ours, site], php.port)
 
     def sites(self, hook, node):
         """Returns the ports of one site without and with the hook."""
         kind, port, php = hook if hook in SITES else "nginx", free_port(), self.keep(Php())
         before = self.site(kind, php, free_port())
-        options = ["lb", kind, "--http-port", node.server_port, "--app-port", port]
+        options = ["lb", kind, "--barrier", "--http-port", node.server_port, "--app-port", port]
         printer = self.farm.nodes[0]
         if hook == "proxy_pass":
             printed = printer.json(*options, "--app-backend", f"127.0.0.1:{before}")
@@ -167,7 +165,7 @@ class Hooks(e2e_case.ClusterTest):
         tour = [each for each in TOUR if hook not in ("apache", "caddy") or not isinstance(each.body, list)]
         expected = [(request, ask(before, request)) for request in tour]
         self.assertEqual(hashlib.md5(WRITE.body).hexdigest(), json.loads(ask(before, WRITE)[1])["body"])
-        for node.short in (204, 202, 404):  # 404: a node of 1.0.0
+        for node.short in (204, 202):
             for request, answer in expected:
                 self.assertEqual(answer, ask(after, request), f"{node.short}: {request.method} {request.target}")
         node.short = 204
@@ -175,67 +173,74 @@ class Hooks(e2e_case.ClusterTest):
 
     def check_question(self, node, port):
         node.asked.clear()
-        headers = {"X-Forwarded-For": "192.0.2.7, 10.0.0.1", "User-Agent": "a/1 (b, c)", "Content-Type": "a/b"}
+        headers = {"X-Forwarded-For": "192.0.2.7, 10.0.0.1", "User-Agent": "a/1 (b, c)", "Content-Type": "a/b",
+                   "Syncline-Forwarded-For": "192.0.2.8, 10.0.0.2", "Cookie": "secret", "Authorization": "secret",
+                   "Syncline-Client": "::2", "Syncline-Request": "GET||||::2|"}
         ask(port, Request("/page?long=1", "PUT", b"12345", headers))
-        ((method, target, told),) = node.asked
+        ((method, target, sent),) = node.asked
         self.assertEqual(("GET", "/v1/barrier"), (method, target))
-        self.assertRegex(told["Syncline-Client"], r"^192\.0\.2\.7, 10\.0\.0\.1, 127\.9\.9\.9$")
-        self.assertEqual(["a/1 (b, c)", "PUT", "a/b", "5"],
-                         [told["Syncline-" + name] for name in ("Agent", "Method", "Type", "Length")])
+        self.assertNotRegex(str(sent), "secret|::2")
+        told = told_by(sent)
+        self.assertRegex(told.pop("Client"), r"^192\.0\.2\.7, 10\.0\.0\.1, ?127\.9\.9\.9$")
+        self.assertEqual({"Agent": "a/1 (b, c)", "Method": "PUT", "Type": "a/b", "Length": "5",
+                          "Forwarded-For": "192.0.2.8, 10.0.0.2"}, told)
         # A forger must not be able to hide the address that the balancer has added.
         for padding in (300 * " ", 300 * ",", "\t", "\xe4"):
-            ask(port, Request("/page", headers={"X-Forwarded-For": f"192.0.2.7{padding}, 10.0.0.1"}))
-            self.assertRegex(node.asked[-1][2]["Syncline-Client"], r"10\.0\.0\.1, 127\.9\.9\.9$")
+            forged = dict.fromkeys(("X-Forwarded-For", "Syncline-Forwarded-For"), f"192.0.2.7{padding}, 10.0.0.1")
+            ask(port, Request("/page", headers=forged))
+            told = told_by(node.asked[-1][2])
+            self.assertRegex(told["Client"], r"10\.0\.0\.1, ?127\.9\.9\.9$")
+            self.assertRegex(told["Forwarded-For"], r"10\.0\.0\.1$")
 
-    def assert_unavailable(self, port, request):
-        status, body, headers = ask(port, request)
-        self.assertEqual((503, "1"), (status, headers["Retry-After"]), f"{request.method} {request.target}")
+    def assert_refused(self, hook, port, request):
+        status, body, _ = ask(port, request)
+        self.assertEqual(500 if hook in USES_AUTH_REQUEST else 503, status, f"{request.method} {request.target}")
         self.assertNotRegex(body, b"secret|REQUEST_URI")
 
-    def check_refusals(self, node, port):
+    def check_refusals(self, hook, node, port):
         node.short = 409
-        self.assertEqual(409, ask(port, READ)[0], "for lb check")
+        self.assertEqual(409 if hook in ("apache", "php") else 403, ask(port, READ)[0], "for lb check")
         node.short = 503
         node.asked.clear()
         for request in (READ, WRITE, *UPLOADS, *TRICKS):
-            self.assert_unavailable(port, request)
+            self.assert_refused(hook, port, request)
         self.assertEqual({("GET", "/v1/barrier")}, {asked[:2] for asked in node.asked})
-        self.assertLess(max(len(str(told)) for _, _, told in node.asked), 1000)
-        self.assertNotIn("/internal/", [told["Syncline-Resume"] for _, _, told in node.asked])
+        self.assertNotIn("PUT", [told_by(sent)["Method"] for _, _, sent in node.asked[-len(TRICKS):]])
+        if hook in ("apache", "php"):
+            self.assertEqual("1", ask(port, WRITE)[2]["Retry-After"])
         node.short, node.long, node.long_seconds = 202, 503, 1.2  # longer than the first question may take
-        self.assert_unavailable(port, WRITE)
-        first, second = (told for _, _, told in node.asked[-2:])
-        for name in ("Client", "Method", "Length"):
-            self.assertEqual(first["Syncline-" + name], second["Syncline-" + name])
+        self.assert_refused(hook, port, WRITE)
+        first, second = node.asked[-2:]
+        self.assertEqual(("/v1/barrier?long", told_by(first[2])), (second[1], told_by(second[2])))
 
-    def check_failures(self, node, port, expected):
-        node.short = None
-        node.asked.clear()
-        began = time.monotonic()
-        self.assertEqual(6 * [200], [ask(port, request)[0] for request in 3 * (READ, WRITE)])
-        self.assertLess(time.monotonic() - began, self.deadline(2.5))
-        self.assertEqual(1, len(node.asked), "a frozen node costs one pause")
-        self.assert_unavailable(port, UPLOADS[0])
+    def check_failures(self, hook, node, port, expected):
+        node.short, node.long_seconds = None, 0
+        for request in (READ, WRITE):
+            began = time.monotonic()
+            self.assertEqual(200, ask(port, request)[0])
+            self.assertLess(time.monotonic() - began, self.deadline(2.5), "a frozen node holds no read")
+        if hook in ("apache", "php"):
+            self.assertEqual([WRITE.method, READ.method], [told_by(sent)["Method"] for _, _, sent in node.asked[-2:]],
+                             "a frozen node costs one pause")
+        self.assert_refused(hook, port, UPLOADS[0])
         node.stop()
         for request in UPLOADS:
-            self.assert_unavailable(port, request)
+            self.assert_refused(hook, port, request)
         for request, answer in expected:
-            if request.method == "GET" or request is WRITE:
+            if request.method in ("GET", "DELETE") or request is WRITE:
                 self.assertEqual(answer, ask(port, request), f"dead: {request.target}")
 
     def check(self, hook, node, before, after):
         expected = self.check_tour(hook, node, before, after)
         if hook == "nginx":
             self.assertEqual([200, 503], [ask(after, Request("/limited/"))[0] for _ in range(2)])
-            self.assertEqual(404, ask(after, Request("/syncline-barrier/long"))[0])
-            self.assertLess(len(node.connections), len(node.asked) / 2, "connections are kept")
         self.check_question(node, after)
         if hook in SITES:
             node.asked.clear()
             ask(after, Request("/a.css"))
             self.assertEqual([], node.asked, "a static file does not wait")
-        self.check_refusals(node, after)
-        self.check_failures(node, after, expected)
+        self.check_refusals(hook, node, after)
+        self.check_failures(hook, node, after, expected)
         self.say(f"{hook} obeys the node")
 
     def test_every_hook(self):

@@ -6,22 +6,19 @@ import contextlib
 import http.client
 import http.server
 import itertools
-import re
 import socket
-import subprocess
 import threading
-import unittest
 
 import e2e_case
 import needs
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of
-from lb_farm import ScriptedNode
+from lb_farm import BOTH_STEPS, ScriptedNode, site_part
 
 NGINX = r"""limit_req_zone $binary_remote_addr zone=once:1m rate=1r/m;
 recursive_error_pages on;
 server {
-    GUARD
+    FIRST
     listen PORT; root ROOT; client_max_body_size 64m;
     set $closed 0;
     if ($uri ~ /flagged/) { set $closed 1; }
@@ -32,11 +29,11 @@ server {
     proxy_http_version 1.1;
     MORE
     location / { try_files $uri @app; }
-    location @app { NAME_APP HOOK if ($closed) { return 403; } PASS }
+    location @app { HOOK if ($closed) { return 403; } PASS }
     location /job { HOOK proxy_ignore_client_abort on; PASS }
     location /shop/ { rewrite ^/shop(/.*) $1 break; try_files /none @app; }
     location /uploads/ { rewrite ^/uploads(/.*) $1 break; try_files /none @fetching; }
-    location @fetching { NAME_OTHER FETCH HOOK PASS }
+    location @fetching { FETCH HOOK PASS }
     location /moved/ { rewrite ^/moved(/.*) /page$1?moved=1 last; }
     location /protected/ { internal; }
     location /denied/ { HOOK deny all; PASS }
@@ -44,12 +41,12 @@ server {
     location /limited/ { HOOK limit_req zone=once; PASS }
     location /checked/ { auth_request /check; try_files /none @app; }
     location = /check { internal; return 204; }
-    OURS
+    LAST
 }"""
 APACHE = """Listen PORT
 <VirtualHost *:PORT>
     DocumentRoot ROOT
-    OURS
+    FIRST
     <LocationMatch ^/(denied|members|protected)/>
         Require all denied
     </LocationMatch>
@@ -57,19 +54,19 @@ APACHE = """Listen PORT
     ProxyPass / http://BACKEND/
 </VirtualHost>"""
 CADDY = """http://:PORT {
-    OURS
+    FIRST
+    LAST
     @closed path /denied/* /protected/*
     respond @closed 403
     basicauth /members/* {
     }
     reverse_proxy BACKEND
-}"""
-SITES = {"nginx": ("site.conf", NGINX, "include snippets/syncline.conf;"),
-         "apache": ("sites-available/site.conf", APACHE, "Include conf-available/syncline.conf"),
-         "caddy": ("Caddyfile", CADDY, "import syncline.caddy")}
+}
+END"""
+SITES = {"nginx": NGINX, "apache": APACHE, "caddy": CADDY}
 KINDS = list(filter(installed, SITES))
-FETCH = "if ($syncline_miss) { set $syncline_again $uri; rewrite ^ /syncline-fetch last; }"
-GUARD = "if ($syncline_asking) { set $syncline_guarded 1; break; }"
+FETCH = """if ($syncline_miss) {
+    set $syncline_named @fetching; set $syncline_again $uri; rewrite ^ /syncline-fetch last; }"""
 PAGES = ["/", "/page?a=%26&b", "/a%20b?c", "/shop/cart?a", "/store/cart?a", "/old/a?b",
          "/moved/a?b", "/checked/a", "/uploads/none"]
 CLOSED = ["/denied/", "/members/", "/flagged/", "/fl%61gged/", "/%3F/flagged/", "/page?closed=1",
@@ -126,21 +123,11 @@ def ask(port, target, body=None, headers=None):
         return answer.status, answer.read()
 
 
-def first_status(port, start, headers, host="site"):
+def first_status(port, start, headers):
     """Sends the head of a request, and never its body."""
     with socket.create_connection(("127.0.0.1", port), 60) as connection:
-        connection.sendall(f"{start} HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n\r\n".encode())
+        connection.sendall(f"{start} HTTP/1.1\r\nHost: site\r\n{headers}\r\n\r\n".encode())
         return int(connection.recv(100).split()[1])
-
-
-def fails_with_old_caddy_from_new_go(test):
-    """Go 1.23 refuses to send a malformed trailer, and Caddy 2.6 cannot match a chunked request."""
-    if not installed("caddy"):
-        return test
-    version = subprocess.check_output(["caddy", "version"], text=True)
-    go = re.search(r"go1\.(\d+)", subprocess.check_output(["caddy", "build-info"], text=True))
-    is_affected = version.lstrip("v").startswith("2.6.") and int(go[1]) >= 23
-    return unittest.expectedFailure(test) if is_affected else test
 
 
 class SameSite(e2e_case.ClusterTest):
@@ -165,37 +152,59 @@ class SameSite(e2e_case.ClusterTest):
         e2e_case.wait_until(server.listening(port), server.log, self.deadline(15))
         return port
 
-    def site(self, kind, node_port=None, more="", guard=""):
-        """With the port of a node, the site has our lines."""
-        file, text, include = SITES[kind]
+    def parts(self, kind, port, node_port, text, more=""):
+        """With the port of a node, the site has the lines of both optional steps."""
+        site = site_part(kind, text, BOTH_STEPS if node_port else [], MORE=more,
+                         FETCH=FETCH if node_port else "", PASS="proxy_pass http://BACKEND;",
+                         BACKEND=self.application.address, PORT=port, ROOT=self.root)
+        if not node_port:
+            return [site]
+        printed = self.node.json("lb", kind, *BOTH_STEPS, "--http-port", node_port, "--app-port", port)
+        return [*parts_of(printed, "web1"), site]
+
+    def site(self, kind, node_port=None, more=""):
         port = free_port()
-        ours = {"OURS": include, "HOOK": "include snippets/syncline-barrier.conf;", "FETCH": FETCH,
-                "GUARD": guard, "NAME_APP": guard and "set $syncline_named @app;",
-                "NAME_OTHER": guard and "set $syncline_named @fetching;"}
-        text = text.replace("MORE", more)
-        words = {word: value if node_port else "" for word, value in ours.items()}
-        words.update(PASS="proxy_pass http://BACKEND;", BACKEND=self.application.address,
-                     PORT=port, ROOT=self.root)
-        for word, value in words.items():
-            text = text.replace(word, str(value))
-        parts = []
-        if node_port:
-            printed = self.node.json("lb", kind, "--http-port", node_port, "--app-port", port)
-            parts = parts_of(printed, "web1")
-        return self.serve(kind, port, [*parts, {"file": file, "text": text}])
+        return self.serve(kind, port, self.parts(kind, port, node_port, SITES[kind], more))
 
     def test_the_answers_are_equal(self):
-        for kind, guard in [("nginx", GUARD), *((kind, "") for kind in KINDS)]:
+        for kind in KINDS:
             node = self.keep(ScriptedNode())
             before = self.site(kind)
-            after = self.site(kind, node.server_port, guard=guard)
+            after = self.site(kind, node.server_port)
             for node.short, target, body in itertools.product((204, 202), PAGES + CLOSED, BODIES):
-                with self.subTest(kind, guard=bool(guard), node=node.short, target=target,
-                                  bytes=len(body or "")):
+                with self.subTest(kind, node=node.short, target=target, bytes=len(body or "")):
                     node.asked.clear()
                     self.assertEqual(ask(before, target, body), ask(after, target, body))
                     if target in PAGES:
                         self.assertEqual(1, [each[1] for each in node.asked].count("/v1/barrier"))
+
+    def test_nginx_refuses_a_site_whose_rules_the_barrier_would_change(self):
+        text = "IN_HTTP server { FIRST listen PORT; IN_SERVER location / { HOOK IN_LOCATION PASS } }"
+        places = ("IN_HTTP", "IN_SERVER", "IN_LOCATION")
+        for place, rule in itertools.product(places, ("satisfy any;", "auth_request /login;", "")):
+            site = text
+            for each in places:
+                site = site.replace(each, rule if each == place else "")
+            port = free_port()
+            nginx = WebServer("nginx", self.farm.directory / str(port),
+                              self.parts("nginx", port, self.node.http_port, site))
+            self.assertIn("is duplicate" if rule else "is successful", nginx.check()[1], site)
+
+    def test_nginx_asks_the_node_whatever_else_the_site_does_with_a_request(self):
+        for more in ("if (!-e $request_filename) { rewrite ^ /job last; }",
+                     "if ($uri !~ ^/page) { return 204; }",
+                     "error_page 500 502 503 =200 /sorry.txt; proxy_intercept_errors on;",
+                     "proxy_cache pages; proxy_cache_key same; proxy_cache_valid any 1h;"):
+            node, port = self.keep(ScriptedNode()), free_port()
+            text = "proxy_cache_path ROOT/../cache keys_zone=pages:1m;" + NGINX
+            self.serve("nginx", port, self.parts("nginx", port, node.server_port, text, more))
+            self.application.paths.clear()
+            ask(port, "/page")
+            node.short = 503
+            ask(port, "/page", b"refused")
+            node.short, node.long = 202, 503
+            ask(port, "/page", b"refused later")
+            self.assertEqual((4, 1), (len(node.asked), len(self.application.paths)), more)
 
     def test_a_denied_visitor_is_not_asked_for_its_body(self):
         lengths = ("Content-Length: 50000000", "Transfer-Encoding: chunked", "Content-Length: 5")
@@ -208,17 +217,16 @@ class SameSite(e2e_case.ClusterTest):
     def test_nginx_stores_no_body_before_its_rules(self):
         port = self.site("nginx", self.node.http_port)
         self.assertEqual(200, ask(port, "/limited/")[0])
-        for target, status in {"/denied/": 403, "/flagged/": 403, "/limited/": 503,
-                               "/syncline-healthz": 413, "/syncline-readyz": 413,
-                               "/syncline-barrier/unbounded": 404}.items():
+        for target, status in {"/denied/": 403, "/flagged/": 403, "/limited/": 503}.items():
             got = first_status(port, f"POST {target}", "Content-Length: 50000000")
             self.assertEqual(status, got, target)
 
     def test_an_error_page_opens_no_internal_location(self):
-        port = self.site("nginx", self.node.http_port, "error_page 404 = @app;")
-        for body in BODIES:
-            self.assertEqual(404, ask(port, "/protected/a.txt", body)[0])
-            self.assertEqual(200, ask(port, "/page", body)[0])
+        ports = [self.site("nginx", each, "error_page 404 = @app;") for each in (None, self.node.http_port)]
+        for target, body in itertools.product(("/protected/a.txt", "/page"), BODIES):
+            before, after = (ask(port, target, body) for port in ports)
+            self.assertEqual(before, after)
+            self.assertNotIn(b"secret", after[1])
 
     def test_a_recursive_internal_location_stays_closed(self):
         lines = "internal; alias ROOT/protected/; recursive_error_pages on;"
@@ -226,27 +234,28 @@ class SameSite(e2e_case.ClusterTest):
             location /vault/ {{ {lines} }}
             location /uploads/vault/ {{ {lines} error_page 404 = @fetching; }}
             location /direct/ {{ {lines} error_page 404 = /job; }}"""
-        ports = [self.site("nginx", each, more, GUARD) for each in (None, self.node.http_port)]
+        ports = [self.site("nginx", each, more) for each in (None, self.node.http_port)]
         for prefix, body in itertools.product(("/vault", "/uploads/vault", "/direct"), BODIES):
             with self.subTest(prefix, bytes=len(body or "")):
                 before, after = (ask(port, prefix + "/a.txt?b", body) for port in ports)
                 self.assertEqual(before, after)
 
     def test_our_sub_request_changes_no_variable_of_the_site(self):
-        self.assertIn(GUARD, self.node.command("lb", "nginx"))
         more = """if ($uri !~ ^/staff/) { set $public 1; }
             location /staff/ { HOOK if ($public != 1) { return 403; } PASS }
+            location /staff/later/ { HOOK try_files /none @staff; }
+            location @staff { if ($public != 1) { return 403; } PASS }
             if ($uri ~ ^/former/) { set $closed 1; }
             rewrite ^/former(/.*) /page$1;
             auth_request_set $permit $upstream_status;
             location /permitted/ { HOOK if ($permit = "") { return 403; } PASS }"""
         node = self.keep(ScriptedNode())
-        ports = [self.site("nginx", each, more, GUARD) for each in (None, node.server_port)]
-        for target, body in itertools.product(("/staff/", "/former/", "/permitted/"), BODIES):
+        ports = [self.site("nginx", each, more) for each in (None, node.server_port)]
+        for target, body in itertools.product(("/staff/", "/staff/later/", "/former/", "/permitted/"), BODIES):
             with self.subTest(target=target, bytes=len(body or "")):
                 self.assertEqual([403, 403], [ask(port, target, body)[0] for port in ports])
         node.short = 503
-        self.assertEqual(503, ask(ports[1], "/page", BODIES[-1])[0], "the barrier still holds")
+        self.assertEqual(500, ask(ports[1], "/page", BODIES[-1])[0], "the barrier still holds")
 
     def test_nginx_mirrors_no_denied_request(self):
         more = "mirror /copy; location = /copy { internal; PASS }"
@@ -282,8 +291,8 @@ class SameSite(e2e_case.ClusterTest):
         for kind in KINDS:
             site = free_port()
             balancer = free_port()
-            printed = self.node.json("lb", kind, "--app-port", site, "--listen", balancer,
-                                     "--app-backend", self.application.address)
+            printed = self.node.json("lb", kind, *BOTH_STEPS, "--checks=app", "--app-port", site,
+                                     "--listen", balancer, "--app-backend", self.application.address)
             self.serve(kind, site, parts_of(printed, "web1"))
             self.serve(kind, balancer, parts_of(printed))
             self.assertEqual((200, b"GET / 0 https"),
@@ -300,54 +309,44 @@ class SameSite(e2e_case.ClusterTest):
             for target, headers in itertools.product(("/?a=%0a", "/uploads/none?a=%0a"), tricks):
                 with self.subTest(kind, target=target, trick=str(headers)[:60]):
                     self.assertLess(ask(port, target, headers=headers)[0], 500)
-                    self.assertEqual(200, ask(port, "/syncline-readyz")[0])
 
-    def test_odd_framing_takes_no_server_out(self):
+    def test_odd_framing_turns_the_barrier_off_for_nobody_else(self):
         tricks = ("Trailer: a b", "Connection: upgrade\r\nUpgrade: \xe4", "Te: trailers")
         for kind in KINDS:
             port = self.site(kind, self.node.http_port)
-            front = free_port()
-            printed = self.node.json("lb", "haproxy", "--app-port", port, "--listen", front)
-            self.serve("haproxy", front, parts_of(printed))
-            for target, trick in itertools.product(("/", "/syncline-readyz"), tricks):
-                empty_body = f"{trick}\r\nTransfer-Encoding: chunked\r\n\r\n0"
-                first_status(front, f"GET {target}", empty_body)
-                self.assertEqual(200, ask(port, "/syncline-readyz")[0], f"{kind}: {target} {trick}")
-
-    def test_no_balancer_passes_a_malformed_trailer_to_caddy(self):
-        needs.program("caddy")
-        port = self.site("caddy", self.node.http_port)
-        for balancer in ("haproxy", *KINDS):
-            front = free_port()
-            printed = self.node.json("lb", balancer, "--app-port", port, "--listen", front)
-            self.serve(balancer, front, parts_of(printed))
-            for start in ("GET /", "DELETE /", "POST /", "GET /syncline-readyz"):
-                first_status(front, start, "Trailer: a b\r\nTransfer-Encoding: chunked\r\n\r\n0")
-                self.assertEqual(200, ask(port, "/syncline-readyz")[0], f"{balancer}: {start}")
-                self.assertEqual(200, ask(front, "/")[0], f"{balancer}: {start}")
-
-    @fails_with_old_caddy_from_new_go
-    def test_a_malformed_trailer_leaves_caddys_barrier_on(self):
-        """For a visitor who gets around the balancer: see "Visitors" in protocol/THREATS.md."""
-        needs.program("caddy")
-        port = self.site("caddy", self.node.http_port)
-        starts = ("GET /", "DELETE /", "POST /", "GET /uploads/none", "GET /syncline-readyz")
-        for host, start in itertools.product(("site", "syncline-check"), starts):
-            first_status(port, start, "Trailer: a b\r\nTransfer-Encoding: chunked\r\n\r\n0", host)
-            self.assertEqual(200, ask(port, "/syncline-readyz")[0], f"{host}: {start}")
+            for start, trick in itertools.product(("GET /", "POST /", "GET /uploads/none"), tricks):
+                first_status(port, start, f"{trick}\r\nTransfer-Encoding: chunked\r\n\r\n0")
+                probe = ask(port, "/", headers={"User-Agent": "syncline-lb-check/refuse"})
+                self.assertIn(probe[0], (403, 409), f"{kind}: {start} {trick}")
 
     def test_caddy_gives_its_node_no_body(self):
-        """A late body would make the node hang up, and Caddy would take it for dead."""
         needs.program("caddy")
         node = self.keep(ScriptedNode())
         node.short = 202
         port = self.site("caddy", node.server_port)
-        targets = ("/syncline-readyz", "/syncline-healthz", "/v1/barrier", "/v1/barrier?long=1")
-        for host, target in itertools.product(("site", "syncline-check"), targets):
+        for target in ("/", "/v1/barrier", "/v1/barrier?long=1"):
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, 60)) as visitor:
-                visitor.request("GET", target, b"body", {"Host": host})
-                visitor.getresponse()
+                visitor.request("GET", target, b"body", {"Host": "site"})
+                self.assertEqual(f"GET {target} 4 http", visitor.getresponse().read().decode())
         self.assertEqual({None}, {told["Content-Length"] for _, _, told in node.asked})
+
+    def test_the_web_server_passes_on_the_two_checks_and_nothing_else(self):
+        lines = {"nginx": ("include snippets/syncline-checks.conf;", ""),
+                 "apache": ("Include conf-available/syncline-checks.conf", ""),
+                 "caddy": ("import syncline-checks.caddy", "import syncline-checks.caddy")}
+        for kind, host in itertools.product(KINDS, ("site", "syncline-check")):
+            port = free_port()
+            named = ["--site=site"] if host == "site" else []
+            printed = self.node.json("lb", kind, "--checks=app", "--app-port", port, *named)
+            inside, outside = lines[kind]
+            text = SITES[kind].replace("END", outside) if outside and not named else SITES[kind].replace("FIRST", inside)
+            self.serve(kind, port, [*parts_of(printed, "web1"), *self.parts(kind, port, None, text)])
+            headers = {"Host": host, "X-Forwarded-For": "192.0.2.7"}
+            with self.subTest(kind, host=host):
+                self.assertEqual((200, b"ready\n"), ask(port, "/syncline-readyz", headers=headers))
+                self.assertEqual((200, b"ok\n"), ask(port, "/syncline-healthz", headers=headers))
+                for target in ("/syncline-metrics", "/syncline-readyz/../metrics", "/syncline-readyz/%2e%2e/metrics"):
+                    self.assertNotIn(b"syncline_", ask(port, target, headers=headers)[1], target)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import e2e_case
 import needs
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of
-from lb_farm import Php, SlowNode
+from lb_farm import BOTH_STEPS, SITE_FILES, Php, SlowNode, site_part
 
 PHP = b"<?php /* secret */ echo 'ran ', $_SERVER['REQUEST_URI'], ' ', $_SERVER['QUERY_STRING'];"
 UPLOADS = {
@@ -36,11 +36,12 @@ TRICKS = [
 ]
 
 NGINX = r"""server {
+    FIRST
     listen PORT; root ROOT;
     location / { try_files $uri /index.php?$args; }
     location ~ \.jpg$ { expires 1d; }
     location ~ \.php$ {
-        BARRIER
+        HOOK
         include /etc/nginx/fastcgi.conf; fastcgi_pass 127.0.0.1:FASTCGI; try_files $uri =404;
     }
     location ~ (\.sql|/\.env)$ { deny all; }
@@ -53,12 +54,12 @@ NGINX = r"""server {
     location /uploads/gone/ { return 404; }
     location /uploads/checked/ { auth_request /check; }
     location = /check { return 403; }
-    OURS
+    LAST
 }"""
 APACHE = r"""Listen PORT
 <VirtualHost *:PORT>
     DocumentRoot ROOT
-    OURS
+    FIRST
     <Directory ROOT>
         AllowOverride All
         RewriteEngine On
@@ -84,7 +85,8 @@ APACHE = r"""Listen PORT
 </VirtualHost>"""
 CADDY = """http://:PORT {
     root * ROOT
-    OURS
+    FIRST
+    LAST
     @closed path *.sql */.env /uploads/private/* /uploads/internal/*
     respond @closed 403
     basicauth /uploads/members/* {
@@ -98,10 +100,8 @@ CADDY = """http://:PORT {
     @dynamic not path *.jpg
     php_fastcgi @dynamic 127.0.0.1:FASTCGI
     file_server
-}"""
-INSTALL = {"nginx": ("site.conf", "include snippets/syncline.conf;"),
-           "apache": ("sites-available/site.conf", "Include conf-available/syncline.conf"),
-           "caddy": ("Caddyfile", "import syncline.caddy")}
+}
+END"""
 
 
 def ask(port, target, method="GET"):
@@ -139,7 +139,8 @@ class SiteRules(e2e_case.ClusterTest):
         self.fastcgi = php.port
 
     def printed(self, kind, *options):
-        return parts_of(self.node.json("lb", kind, "--http-port", self.slow.port, *options), "web1")
+        printed = self.node.json("lb", kind, *BOTH_STEPS, "--http-port", self.slow.port, *options)
+        return parts_of(printed, "web1")
 
     def serve(self, kind, port, parts):
         server = WebServer(kind, self.farm.directory / str(port), parts)
@@ -151,13 +152,10 @@ class SiteRules(e2e_case.ClusterTest):
 
     def site(self, kind, text, *options):
         """Starts the site. With options for `syncline lb`, the site has our lines."""
-        (file, include), port = INSTALL[kind], free_port()
+        port = free_port()
         ours = self.printed(kind, "--app-port", port, *options) if options else []
-        words = {"PORT": port, "FASTCGI": self.fastcgi, "OURS": include if ours else "",
-                 "BARRIER": "include snippets/syncline-barrier.conf;" if ours else "", "ROOT": self.root}
-        for word, value in words.items():
-            text = text.replace(word, str(value))
-        return self.serve(kind, port, [*ours, {"file": file, "text": text}])
+        site = site_part(kind, text, BOTH_STEPS if ours else [], PORT=port, FASTCGI=self.fastcgi, ROOT=self.root)
+        return self.serve(kind, port, [*ours, site])
 
     def put_on_disk(self, files):
         shutil.rmtree(self.uploads, ignore_errors=True)
@@ -203,7 +201,7 @@ class SiteRules(e2e_case.ClusterTest):
         self.check_without_node(*self.check("nginx", NGINX))
 
     def test_nginx_with_error_pages(self):
-        self.check("nginx", NGINX.replace("OURS", "error_page 403 404 /index.php; OURS"), 404)
+        self.check("nginx", NGINX.replace("LAST", "error_page 403 404 /index.php; LAST"), 404)
 
     def test_apache(self):
         before, after = self.check("apache", APACHE)
@@ -227,7 +225,7 @@ class SiteRules(e2e_case.ClusterTest):
 
     def test_an_application_behind_our_site_keeps_its_rules(self):
         backend = self.site("nginx", NGINX)
-        for kind in filter(installed, INSTALL):
+        for kind in filter(installed, SITE_FILES):
             port = free_port()
             self.serve(kind, port, self.printed(kind, "--folder", self.uploads, "--app-port", port,
                                                 "--app-backend", f"127.0.0.1:{backend}"))

@@ -1,4 +1,5 @@
 """The WebDAV suite litmus gives the same result through the balancer as on one plain Apache."""
+import pathlib
 import re
 import subprocess
 
@@ -29,7 +30,8 @@ class WebDav(e2e_case.ClusterTest):
         return port
 
     def apache(self, port, folder, parts=()):
-        ours = "Include conf-available/syncline.conf" if parts else ""
+        files = [pathlib.Path(part["file"]).name for part in parts if "conf-available" in part["file"]]
+        ours = "\n".join(f"Include conf-available/{file}" for file in files)
         text = SITE.format(modules=APACHE_MODULES, port=port, folder=folder, ours=ours)
         return self.serve("apache", port, [*parts, {"file": "sites-available/dav", "text": text}])
 
@@ -51,7 +53,8 @@ class WebDav(e2e_case.ClusterTest):
         front = free_port()
         for node in self.farm.nodes:
             node.wait_ready()
-            printed = node.json("lb", "haproxy", "--app-server=apache", "--listen", front, *servers)
+            printed = node.json("lb", "haproxy", "--app-server=apache", "--barrier", "--fetch-on-miss",
+                                "--checks=app", "--listen", front, *servers)
             self.apache(ports[node.name], node.folder, parts_of(printed, node.name))
         self.assertEqual(expected, self.litmus(self.serve("haproxy", front, parts_of(printed))))
 

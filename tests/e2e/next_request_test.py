@@ -1,7 +1,7 @@
 """A request sees the files of the last one, on any server, with only the lines of `syncline lb`.
 
-Three nodes, each with PHP behind another web server. Unless a step says otherwise, HAProxy has no
-affinity and sends each request to the next server.
+Four nodes, each with another hook for the barrier: nginx, Apache, Caddy and PHP's own. Unless a
+step says otherwise, HAProxy has no affinity and sends each request to the next server.
 """
 import contextlib
 import hashlib
@@ -14,36 +14,42 @@ import time
 import e2e_case
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of
-from lb_farm import Php
+from lb_farm import Php, site_part
 
 MIB = 1 << 20
 SITES = {
-    "nginx": ("site.conf", r"""server {
+    "nginx": r"""server {
+    FIRST
     listen PORT; root ROOT; client_max_body_size 0;
     location /site.php/ {
-        include snippets/syncline-barrier.conf;
+        HOOK
         fastcgi_split_path_info ^(.+\.php)(/.*)$;
         include /etc/nginx/fastcgi.conf;
         fastcgi_param PATH_INFO $fastcgi_path_info;
         fastcgi_pass 127.0.0.1:FASTCGI;
     }
-    include snippets/syncline.conf;
-}"""),
-    "apache": ("sites-available/site.conf", """Listen PORT
+    include snippets/syncline-checks.conf;
+}""",
+    "apache": """Listen PORT
 <VirtualHost *:PORT>
     DocumentRoot ROOT
-    Include conf-available/syncline.conf
+    FIRST
+    Include conf-available/syncline-checks.conf
     ProxyFCGIBackendType GENERIC
     <Files site.php>
         SetHandler proxy:fcgi://127.0.0.1:FASTCGI
     </Files>
-</VirtualHost>"""),
-    "caddy": ("Caddyfile", """http://:PORT {
+</VirtualHost>""",
+    "caddy": """http://:PORT {
     root * ROOT
-    import syncline.caddy
+    FIRST
     php_fastcgi 127.0.0.1:FASTCGI
-}"""),
 }
+import syncline-checks.caddy
+END""",
+}
+# Caddy hides more of X-Forwarded-For from PHP than the others do.
+WEB_SERVER_OF_HOOK = {"nginx": "nginx", "apache": "apache", "caddy": "caddy", "php": "caddy"}
 _addresses = (f"127.8.0.{number}" for number in itertools.count(1))
 
 
@@ -81,28 +87,41 @@ class Visitor:
 
 
 class NextRequest(e2e_case.ClusterTest):
+    nodes = len(WEB_SERVER_OF_HOOK)
+
     def setUp(self):
         super().setUp()
-        root = self.farm.directory / "html"
-        root.mkdir()
-        shutil.copy(pathlib.Path(__file__).with_name("next_request_site.php"), root / "site.php")
+        self.root = self.farm.directory / "html"
+        self.root.mkdir()
+        shutil.copy(pathlib.Path(__file__).with_name("next_request_site.php"), self.root / "site.php")
         self.ports = {node.name: free_port() for node in self.farm.nodes}
-        for node, kind in zip(self.farm.nodes, SITES):
-            kind = kind if installed(kind) else "nginx"
-            php = Php(["post_max_size=0"], FOLDER=str(node.folder), SERVER=node.name)
-            self.addCleanup(php.stop)
-            file, text = SITES[kind]
-            for word, value in {"PORT": self.ports[node.name], "FASTCGI": php.port, "ROOT": root}.items():
-                text = text.replace(word, str(value))
-            parts = [*parts_of(self.printed(node, "--app-server", kind), node.name), {"file": file, "text": text}]
-            self.serve(kind, parts, self.ports[node.name], php.port)
-            e2e_case.wait_until(lambda: status_of(self.ports[node.name], "/syncline-readyz", {}) == 200,
-                                f"{node.name} is ready", self.deadline(15))
+        for node, (hook, kind) in zip(self.farm.nodes, WEB_SERVER_OF_HOOK.items()):
+            self.start_site(node, kind if installed(kind) else "nginx", hook == "php")
         self.in_turn, self.with_affinity = self.balancer("--no-affinity"), self.balancer()
 
-    def printed(self, node, *options):
+    def start_site(self, node, kind, uses_php_hook):
+        parts = parts_of(self.printed(node, "haproxy", "--app-server", kind), node.name)
+        settings = ["post_max_size=0", f"sys_temp_dir={self.farm.directory}"]
+        if uses_php_hook:
+            hook = self.farm.directory / "barrier.php"
+            hook.write_text(next(part["text"] for part in parts if part["name"] == "php"))
+            settings.append(f"auto_prepend_file={hook}")
+        php = Php(settings, FOLDER=str(node.folder), SERVER=node.name)
+        self.addCleanup(php.stop)
+        port = self.ports[node.name]
+        site = site_part(kind, SITES[kind], [] if uses_php_hook else ["--barrier"], PORT=port,
+                         FASTCGI=php.port, ROOT=self.root)
+        self.serve(kind, [*parts, site], port, php.port)
+        self.wait_ready(node)
+
+    def wait_ready(self, node):
+        e2e_case.wait_until(
+            lambda: status_of(self.ports[node.name], "/syncline-readyz", {"Host": "syncline-check"}) == 200,
+            f"{node.name} is ready", self.deadline(30))
+
+    def printed(self, node, balancer, *options):
         servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.ports.items()]
-        return node.json("lb", "haproxy", *servers, *options)
+        return node.json("lb", balancer, "--barrier", "--checks=app", *servers, *options)
 
     def serve(self, kind, parts, *ports):
         server = WebServer(kind, self.farm.directory / str(ports[0]), parts)
@@ -111,9 +130,9 @@ class NextRequest(e2e_case.ClusterTest):
         for port in ports:
             e2e_case.wait_until(server.listening(port), server.log, self.deadline(15))
 
-    def balancer(self, *options):
+    def balancer(self, *options, kind="haproxy"):
         port = free_port()
-        self.serve("haproxy", parts_of(self.printed(self.farm.nodes[0], "--listen", port, *options)), port)
+        self.serve(kind, parts_of(self.printed(self.farm.nodes[0], kind, "--listen", port, *options)), port)
 
         def uses_all():
             visitor = Visitor(port)
@@ -162,6 +181,42 @@ class NextRequest(e2e_case.ClusterTest):
         self.assertEqual(list(range(1, 31)), [int(visitor.ask("count")) for _ in range(30)])
         self.assertEqual(set(self.ports), visitor.servers)
 
+    def behind_a_cdn(self):
+        balancers = {"haproxy": self.in_turn}
+        if installed("caddy"):
+            balancers["caddy"] = self.balancer("--no-affinity", kind="caddy")
+        for number, (kind, port) in enumerate(balancers.items()):
+            visitor, chunks = Visitor(port), [self.random.randbytes(2 * MIB) for _ in range(8)]
+            forwarded = {"X-Forwarded-For": f"192.0.2.{number}"}
+            for chunk in chunks:
+                visitor.address = next(_addresses)  # another edge of the CDN
+                visitor.ask("append", kind, "POST", chunk, forwarded)
+            self.assertEqual(digest(b"".join(chunks)), visitor.ask("digest", kind, headers=forwarded), kind)
+            self.assertEqual(set(self.ports), visitor.servers)
+
+    def through_restarts(self):
+        """The chunks go straight to the servers, as from a balancer that has not noticed yet."""
+        visitor, data, counts = Visitor(None), b"", itertools.count(1)
+
+        def step(node):
+            nonlocal data
+            visitor.port, chunk = self.ports[node.name], self.random.randbytes(MIB)
+            visitor.ask("append", "restarts", "POST", chunk, forwarded)
+            data += chunk
+            self.assertEqual(next(counts), int(visitor.ask("count", headers=forwarded)))
+
+        forwarded = dict.fromkeys(("X-Forwarded-For", "Syncline-Forwarded-For"), "192.0.2.99")
+        for node, other in zip(self.farm.nodes, self.farm.nodes[1:] + self.farm.nodes[:1]):
+            step(other)
+            node.kill9()
+            self.assertRaisesRegex(AssertionError, "status 50[03] ", step, node)
+            step(other)
+            node.start()
+            self.wait_ready(node)
+            self.farm.wait_linked(self.deadline(30))
+            step(node)
+        self.assertEqual(digest(data), visitor.ask("digest", "restarts", headers=forwarded))
+
     def growing_upload(self):
         def written():
             counters = (pathlib.Path(f"/proc/{node.process.pid}/io").read_text() for node in self.farm.nodes)
@@ -178,13 +233,6 @@ class NextRequest(e2e_case.ClusterTest):
         self.assertEqual(set(self.ports), visitor.servers)
         self.assertLess(written() - before, 10 * len(data))
 
-    def a_visitor_cannot_make_a_node_look_dead(self):
-        junk = {f"Junk-{number}": 1000 * "a" for number in range(200)}
-        for port, target, _ in itertools.product(self.ports.values(), ("/site.php/digest", "/syncline-readyz"), range(3)):
-            with contextlib.suppress(OSError):  # a web server may refuse these headers itself
-                self.assertNotEqual(200, status_of(port, target, junk))
-            self.assertEqual(200, status_of(port, "/syncline-readyz", {}))
-
     def bystander(self):
         first, *others = self.farm.nodes
         self.wait_equal()
@@ -200,13 +248,13 @@ class NextRequest(e2e_case.ClusterTest):
             reader.ask("digest", "nothing")
             seconds.append(time.monotonic() - began)
         self.assertFalse([node.name for node in others if (node.folder / "film").exists()], "the film is still on its way")
-        # Two of three reads are on a server that lacks the film. One that waited would take 0.9 s.
+        # Three of four reads are on a server that lacks the film. One that waited would take 0.9 s.
         self.assertLess(sorted(seconds)[len(seconds) // 2], 0.5)
 
     def test_on_one_farm(self):
         for step in (self.appended_chunks, self.chunks_with_offsets, self.second_requests,
                      self.small_changes, self.file_session, self.growing_upload,
-                     self.a_visitor_cannot_make_a_node_look_dead, self.bystander):
+                     self.behind_a_cdn, self.through_restarts, self.bystander):
             with self.subTest(step.__name__):
                 step()
                 self.say(step.__name__.replace("_", " "))

@@ -69,7 +69,7 @@ class Sites(unittest.TestCase):
     @classmethod
     def site_of(cls, node, *options):
         servers = [f"--server={each.name}=host{each.number}" for each in cls.farm.nodes]
-        printed = node.json("lb", "iis", "--uri", "/uploads/", *servers, *options)
+        printed = node.json("lb", "iis", "--barrier", "--fetch-on-miss", "--uri", "/uploads/", *servers, *options)
         parts = {part["name"]: part["text"] for part in printed["parts"] if node.name in part["nodes"]}
         site = cls.kind(cls.farm.directory / f"site-{node.name}", node.folder, parts)
         cls.addClassCleanup(site.close)

@@ -11,11 +11,12 @@
 namespace syncline {
 namespace {
 
-// Matches "METHOD LENGTH TYPE" of a request that is refused without a node, unless it is a read:
-// a length of 65536 or more or "chunked", or the type of a form with files or of raw bytes.
+// Matches "METHOD|LENGTH|TYPE" of an upload, which must not go on without the node's answer: no
+// length, a length of 65536 or more, or the type of a form with files or of raw bytes. It follows
+// needs_the_node() in node/server/http_barrier.h, and is used without regard to case.
 constexpr const char* kUploadRegex =
-    "^[^ ]+ (?:chunked|[0-9]{6}|[7-9][0-9]{4}|6[6-9][0-9]{3}|65[6-9][0-9]{2}|655[4-9][0-9]|"
-    "6553[6-9]|[0-9]* (?:(?:multipart|image|audio|video)/|.*octet-stream))";
+    "(?:POST|PUT|PATCH)[|](?:[|]|[0-9]{6}|[7-9][0-9]{4}|6[6-9][0-9]{3}|65[6-9][0-9]{2}|"
+    "655[4-9][0-9]|6553[6-9]|[0-9]*[|](?:(?:multipart|image|audio|video)/|[^|]*octet-stream))";
 
 std::string percent_encoded(std::string_view text) {
   std::string out;
@@ -28,14 +29,19 @@ std::string percent_encoded(std::string_view text) {
 }
 
 LbValues app_values(const LbOptions& o, const LbServer& server, bool explain) {
-  const Address node = parse_address(server.node).value_or(Address{});
+  Address node = parse_address(server.node).value_or(Address{});
+  if (node.host == "localhost") node.host = "127.0.0.1";  // nginx would need a resolver
   LbValues values = common_values(o, explain);
   values.update({{"upload_regex", kUploadRegex},
                  {"app_port", server.port},
                  {"app_port_is_80", server.port == 80},
                  {"backend", o.app_backend},
                  {"serve_files", o.serve_files},
-                 {"node", server.node},
+                 {"barrier", o.barrier},
+                 {"fetch_on_miss", o.fetch_on_miss},
+                 {"any_step", o.barrier || o.fetch_on_miss},
+                 {"checks", o.checks == LbChecks::app},
+                 {"node", node.text()},
                  {"node_host", node.host},
                  {"node_port", node.port}});
   int number = 0;
@@ -86,6 +92,42 @@ void note_paths(const LbOptions& o, LbPart& part) {
         "Only for servers that have {}. On any other, run `syncline lb` there.", folder.path));
 }
 
+// Returns the names of the parts that the options ask for. No program has all of them.
+std::vector<std::string_view> wanted_parts(const LbOptions& o) {
+  // Apache and IIS load the hooks of both steps through the same files.
+  const bool is_iis = o.app_server == LbProgram::iis;
+  const bool shares_snippet = is_iis || o.app_server == LbProgram::apache;
+  std::vector<std::string_view> names;
+  if (o.barrier) names = {"barrier", "barrier-server", "barrier-question", "barrier-guards"};
+  if (o.fetch_on_miss || (o.barrier && is_iis)) names.push_back("script");
+  if (o.fetch_on_miss) names.push_back("http");
+  if (o.fetch_on_miss || (o.barrier && shares_snippet)) names.push_back("snippet");
+  if (o.checks == LbChecks::app) names.push_back("checks");
+  if (!o.app_backend.empty()) names.push_back("site");
+  return names;
+}
+
+std::vector<LbPart> parts_of_group(const LbOptions& o, std::string_view machine,
+                                   const LbValues& values) {
+  const bool is_iis = o.app_server == LbProgram::iis;
+  std::vector<LbPart> parts;
+  if (o.barrier && !is_iis) {  // the part names a path of Linux
+    parts.push_back(make_part("php", "barrier", machine, values).value());
+    parts.back().name = "php";
+  }
+  for (const std::string_view name : wanted_parts(o)) {
+    auto part = make_part(program_name(*o.app_server), name, machine, values);
+    if (!part) continue;
+    // IIS has the folders in its script. A comment in XML could not name an option, either.
+    if (o.fetch_on_miss && name == (is_iis ? "script" : "snippet")) {
+      note_paths(o, *part);
+      note_guessed_prefixes(o, *part);
+    }
+    parts.push_back(*std::move(part));
+  }
+  return parts;
+}
+
 }  // namespace
 
 std::vector<LbPart> web_server_parts(const LbPlan& plan, bool explain) {
@@ -93,27 +135,12 @@ std::vector<LbPart> web_server_parts(const LbPlan& plan, bool explain) {
   std::vector<LbPart> parts;
   const auto groups = group_servers(plan.servers);
   for (const ServerGroup& group : groups) {
-    LbValues values = app_values(o, group.example, explain);
-    values["question"] = make_part("caddy", "question", "", values).value().text;
     const std::string machine = fmt::format("{}app server: {}", groups.size() == 1 ? "every " : "",
                                             fmt::join(group.names, ", "));
-    for (const std::string_view name : {"script", "http", "barrier", "snippet", "checks", "site"}) {
-      if (name == "checks" && !o.site.empty()) continue;
-      if (name == "site" && o.app_backend.empty()) continue;
-      auto part = make_part(program_name(*o.app_server), name, machine, values);
-      if (!part) continue;
-      part->nodes = group.names;
-      // IIS has the folders in its script. A comment in XML could not name an option, either.
-      if (name == (o.app_server == LbProgram::iis ? "script" : "snippet")) {
-        note_paths(o, *part);
-        note_guessed_prefixes(o, *part);
-      }
-      parts.push_back(*std::move(part));
+    for (LbPart& part : parts_of_group(o, machine, app_values(o, group.example, explain))) {
+      part.nodes = group.names;
+      parts.push_back(std::move(part));
     }
-    if (o.app_server == LbProgram::iis) continue;  // the part names a path of Linux
-    LbPart& php = parts.emplace_back(make_part("php", "barrier", machine, values).value());
-    php.name = "php";
-    php.nodes = group.names;
   }
   return parts;
 }
