@@ -14,7 +14,7 @@ from watching import WatchingTest, http_token
 SYNCLINE = e2e_case.BINARIES / "syncline"
 # Hides the web servers of this machine and of other tests.
 OWN_MACHINE = ["unshare", "--mount", "--pid", "--kill-child", "--mount-proc"]
-NO_WEB_SERVER = "for d in nginx apache2 httpd caddy; do test ! -d /etc/$d || mount -t tmpfs none /etc/$d; done"
+NO_WEB_SERVER = "for d in nginx apache2 httpd caddy php; do test ! -d /etc/$d || mount -t tmpfs none /etc/$d; done"
 
 
 class DoctorTest(WatchingTest):
@@ -183,31 +183,65 @@ class Machine(DoctorTest):
         (etc / "sites").mkdir(parents=True)
         os.mkfifo(etc / "sites" / "fifo")
         (etc / "nginx.conf").write_text("http { include sites/*; include /dev/zero; include nginx.conf; }")
-        snippet = self.node.command("lb", "nginx", "--part", "snippet")
-        (etc / "syncline.conf").write_text(snippet)
+
+        def install(program, *options):
+            for part in self.node.json("lb", program, *options)["parts"]:
+                file = etc / part["file"].split("/", 3)[-1]
+                file.parent.mkdir(exist_ok=True)
+                file.write_text(part["text"].replace("/etc/syncline/", f"{etc}/"))
 
         def line(before=":", server="nginx"):
             done = self.shell(self.node, f"{before}; {NO_WEB_SERVER}; mount --bind {etc} /etc/{server}")
             return self.findings(done, "web server")
 
-        (etc / "sites" / "shop").write_text("server {\n # include syncline.conf;\n}")
-        self.assertRegex(line(), "^note no site of nginx has .* -> syncline lb ")
-        site = "server { %s location @a { %s include syncline-barrier.conf; } include syncline.conf; }"
-        (etc / "sites" / "shop").write_text(site % ("", ""))
-        self.assertRegex(line(), "^note a guard line is missing.*syncline_asking.*syncline_named")
-        (etc / "sites" / "shop").write_text(site % (
-            "if ($syncline_asking) { set $syncline_guarded 1; break; }", "set $syncline_named @a;"))
+        def change_port(name):
+            port = str(self.node.http_port)
+            (etc / name).write_text((etc / name).read_text().replace(port, port + "0"))
+
+        install("nginx", "--barrier")
+        (etc / "sites" / "shop").write_text("server {\n # include snippets/syncline-barrier-server.conf;\n}")
+        self.assertEqual("ok no lines of Syncline found; most sites need none", line())
+        site = """server { include snippets/syncline-barrier-server.conf;
+            location / { include snippets/syncline-barrier.conf; location /staff/ { %s } } }"""
+        (etc / "sites" / "shop").write_text(site % "satisfy any;")
+        self.assertRegex(line(), "^bad /etc/nginx/sites/shop:2: .*lets everybody in -> .*auth_request off;")
+        (etc / "sites" / "shop").write_text(site % "")
         self.assertEqual("ok nginx has Syncline's lines", line(self.nginx("nobody")))
-        self.assertRegex(line(f"{self.nginx('nobody')}; touch -d '1 hour' {etc}/syncline.conf"),
+        self.assertRegex(line(f"{self.nginx('nobody')}; touch -d '1 hour' {etc}/snippets/*"),
                          "^note nginx was not reloaded .* -> systemctl reload nginx")
-        (etc / "syncline.conf").write_text(snippet.replace(f":{self.node.http_port}", f":{self.node.http_port}0"))
+        change_port("snippets/syncline-barrier-question.conf")
         self.assertRegex(line(), f"^bad .* Syncline's port {self.node.http_port} ")
-        for server, word, file, include in (("apache2", "apache", "apache2.conf", "IncludeOptional"),
-                                            ("caddy", "caddy", "Caddyfile", "import")):
+        for server, word, file, text, script in (
+                ("apache2", "apache", "apache2.conf", "IncludeOptional conf-available/*", "fetch-on-miss.lua"),
+                ("caddy", "caddy", "Caddyfile", "import syncline.caddy", "syncline.caddy")):
             needs.program(server)
-            (etc / file).write_text(f"{include} syncline.*")
-            (etc / "syncline.conf").write_text(self.node.command("lb", word, "--part", "snippet"))
+            install(word, "--fetch-on-miss")
+            (etc / file).write_text(text)
             self.assertEqual(f"ok {server} has Syncline's lines", line(server=server))
+            change_port(script)
+            self.assertRegex(line(server=server), f"^bad .* Syncline's port {self.node.http_port} ")
+
+    def test_the_barrier_of_php(self):
+        self.found()
+        self.run_node()
+        etc = self.farm.directory / "etc"
+        settings = etc / "php/8.2/fpm/conf.d/90-syncline.ini"
+        for directory in (settings.parent, etc / "syncline"):
+            directory.mkdir(parents=True)
+        for name in ("passwd", "group"):
+            shutil.copy(f"/etc/{name}", etc)
+
+        def line():
+            return self.findings(self.shell(self.node, f"mount --bind {etc} /etc"), "web server")
+
+        settings.write_text(";auto_prepend_file = /etc/syncline/barrier.php\n")
+        self.assertRegex(line(), "^ok no lines")
+        settings.write_text(settings.read_text()[1:])
+        self.assertRegex(line(), "^bad PHP loads .* is missing")
+        for port, expected in ((self.node.http_port, "^ok PHP has"), (1, "^bad .* Syncline's port")):
+            hook = self.node.command("lb", "nginx", "--barrier", "--part=php", f"--http-port={port}")
+            (etc / "syncline/barrier.php").write_text(hook)
+            self.assertRegex(line(), expected)
 
     def test_the_report_has_no_secrets_and_no_contents(self):
         self.found()

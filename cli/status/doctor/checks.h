@@ -29,7 +29,8 @@ Findings check_watches(const StatusReply& status);
 // empty, takes the user of the web server's workers, or else the folder's owner.
 Finding check_site_user(const std::string& folder, const std::string& user);
 
-// Looks for the lines of `syncline lb` in the web server's configuration. `port` is the node's.
+// Checks the optional lines of `syncline lb` in the configuration of the web servers and of PHP.
+// A server without any is healthy. `port` is the node's HTTP port, if that is known.
 Finding check_web_server(std::optional<std::uint16_t> port);
 
 }  // namespace syncline

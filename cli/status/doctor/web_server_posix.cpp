@@ -11,12 +11,16 @@
 #include <sstream>
 
 #include "cli/status/doctor/checks.h"
+#include "cli/status/doctor/nginx_barrier.h"
 #include "cli/status/doctor/web_workers.h"
 
 namespace syncline {
 namespace {
 
 constexpr const char* kWebServer = "web server";
+constexpr const char* kPhpHook = "/etc/syncline/barrier.php";
+constexpr const char* kGenerateAgain =
+    "run your `syncline lb` command again on this server, and install its files";
 constexpr std::size_t kMaxConfigFiles = 2000;
 constexpr off_t kMaxConfigBytes = 256 << 10;  // of one file
 
@@ -24,20 +28,19 @@ struct WebServer {
   const char* program;  // also the name of its service
   const char* root;     // includes are relative to this directory
   const char* config;
-  const char* lb_word;
 };
-constexpr WebServer kWebServers[] = {{"nginx", "/etc/nginx", "nginx.conf", "nginx"},
-                                     {"apache2", "/etc/apache2", "apache2.conf", "apache"},
-                                     {"httpd", "/etc/httpd", "conf/httpd.conf", "apache"},
-                                     {"caddy", "/etc/caddy", "Caddyfile", "caddy"}};
+constexpr WebServer kWebServers[] = {{"nginx", "/etc/nginx", "nginx.conf"},
+                                     {"apache2", "/etc/apache2", "apache2.conf"},
+                                     {"httpd", "/etc/httpd", "conf/httpd.conf"},
+                                     {"caddy", "/etc/caddy", "Caddyfile"}};
 
 // What the files that a web server loads say about Syncline. Their text is never printed.
 struct OurLines {
-  bool in_a_site = false, name_the_port = false;
+  bool ask_the_node = false;
+  bool name_the_port = false;
+  bool have_auth_request = false;  // nginx's barrier
+  bool are_from_1_2 = false;       // nginx's barrier of releases 1.1 and 1.2
   std::int64_t changed_s = 0;
-  bool has_nginx_barrier = false;
-  bool guards_a_server = false;
-  bool lacks_location_name = false;
 };
 
 // Plugins have the web server include files that the site writes. So the path may lead to a FIFO
@@ -84,31 +87,32 @@ std::vector<std::string> files_matching(const std::string& pattern) {
   return files;
 }
 
-// Reads one file for the guard lines of "The barrier" in cli/manual/balancer.md.
-void find_nginx_guards(const std::vector<std::string>& words, OurLines& lines) {
-  bool owes_name = false;
-  for (std::size_t i = 1; i < words.size(); ++i) {
-    if (words[i - 1] == "location") owes_name = words[i].starts_with('@');
-    if (words[i] == "$syncline_named") owes_name = false;
-    if (words[i - 1] == "set" && words[i] == "$syncline_guarded") lines.guards_a_server = true;
-    if (!words[i].ends_with("syncline-barrier.conf")) continue;
-    lines.has_nginx_barrier = true;
-    lines.lacks_location_name |= owes_name;
-  }
+// Wildcards count only in root's files, because a pattern can take hours.
+std::vector<std::string> files_included(const std::string& pattern, const struct stat& includer) {
+  const bool is_roots = includer.st_uid == 0 && (includer.st_mode & S_IWOTH) == 0;
+  return is_roots ? files_matching(pattern) : std::vector{pattern};
 }
 
-std::vector<std::string> missing_guards(const OurLines& lines) {
-  std::vector<std::string> cures;
-  if (lines.has_nginx_barrier && !lines.guards_a_server)
-    cures.emplace_back(
-        "begin the server block with: if ($syncline_asking) { set $syncline_guarded 1; break; }");
-  if (lines.lacks_location_name)
-    cures.emplace_back(
-        "begin each location @NAME that has the barrier with: set $syncline_named @NAME;");
-  return cures;
+bool has_number(const std::string& text, const std::string& number) {
+  const auto is_digit_at = [&](std::size_t at) {
+    return at < text.size() && std::isdigit(static_cast<unsigned char>(text[at]));
+  };
+  for (auto at = text.find(number); at != std::string::npos; at = text.find(number, at + 1))
+    if (!is_digit_at(at - 1) && !is_digit_at(at + number.size())) return true;
+  return false;
 }
 
-// Follows the includes. Wildcards count only in root's files: a pattern can take hours.
+bool is_our_lua_script(const std::string& word) {
+  return word.ends_with("/barrier.lua") || word.ends_with("/fetch-on-miss.lua");
+}
+
+// A balancer on this machine names the checks' path too, but after other words.
+bool asks_the_node(const std::string& before, const std::string& word) {
+  if (word == "/syncline-readyz") return before == "=" || before == "path" || before == "ProxyPass";
+  return word == "Syncline-Client" || word == "Syncline-Request" || is_our_lua_script(word);
+}
+
+// Follows the includes.
 OurLines find_our_lines(const WebServer& server, const std::string& port) {
   const std::filesystem::path root = server.root;
   std::vector<std::string> files{root / server.config};
@@ -120,24 +124,37 @@ OurLines find_our_lines(const WebServer& server, const std::string& port) {
   for (std::size_t next = 0; next < files.size(); ++next) {
     struct stat about {};
     const auto words = config_words(read_config(files[next], about));
-    find_nginx_guards(words, lines);
-    const bool is_roots = about.st_uid == 0 && (about.st_mode & S_IWOTH) == 0;
-    for (std::size_t i = 0; i < words.size(); ++i) {
+    const bool needs_reload = !is_our_lua_script(files[next]);
+    for (std::size_t i = 1; i < words.size(); ++i) {
       const std::string& word = words[i];
-      lines.in_a_site |= word.find("/\\.syncline") != std::string::npos;
-      const std::size_t at = word.find(port);
-      lines.name_the_port |= at != std::string::npos &&
-                             !std::isdigit(static_cast<unsigned char>(word[at + port.size()]));
-      if (word.find("syncline") != std::string::npos)
+      lines.ask_the_node |= asks_the_node(words[i - 1], word);
+      lines.name_the_port |= has_number(word, port);
+      lines.have_auth_request |= word == "syncline-barrier";
+      lines.are_from_1_2 |= word == "@syncline_current";
+      if (needs_reload && word.find("syncline") != std::string::npos)
         lines.changed_s = std::max<std::int64_t>(lines.changed_s, about.st_mtime);
-      if (i == 0 || !is_include(words[i - 1])) continue;
-      if (is_roots)
-        std::ranges::for_each(files_matching(root / word), add);
-      else
-        add(root / word);
+      if (is_our_lua_script(word)) add(root / word);
+      if (is_include(words[i - 1])) std::ranges::for_each(files_included(root / word, about), add);
     }
   }
   return lines;
+}
+
+std::optional<Finding> check_locations(const WebServer& nginx) {
+  const std::filesystem::path root = nginx.root;
+  const auto read = [](const std::string& path) {
+    struct stat about {};
+    return NginxFile{path, read_config(path, about)};
+  };
+  const auto includes = [&](const std::string& pattern, const std::string& from) {
+    struct stat about {};
+    if (::stat(from.c_str(), &about) != 0) about.st_mode = S_IWOTH;
+    std::vector<NginxFile> files;
+    for (const std::string& path : files_included(root / pattern, about))
+      files.push_back(read(path));
+    return files;
+  };
+  return check_nginx_barrier(read(root / nginx.config), includes);
 }
 
 // A reload starts new workers. Their start is known only to about a second.
@@ -148,46 +165,72 @@ bool runs_since_before(const WebServer& server, std::int64_t time_s) {
   return newest_s > 0 && newest_s + 2 < time_s;
 }
 
-std::string print_the_lines(const WebServer& server) {
-  return fmt::format("syncline lb haproxy --app-server {} --output-dir lb (or name your balancer)",
-                     server.lb_word);
+// Returns nullopt if this web server has no lines of ours.
+std::optional<Finding> check_lines(const WebServer& server, std::optional<std::uint16_t> port) {
+  using enum Finding::Grade;
+  const std::string name = server.program, reload = "systemctl reload " + name;
+  const OurLines lines = find_our_lines(server, std::to_string(port.value_or(0)));
+  const auto misplaced = lines.have_auth_request ? check_locations(server) : std::nullopt;
+  if (misplaced && misplaced->grade == bad) return misplaced;
+  if (!lines.ask_the_node) return std::nullopt;
+  if (port && !lines.name_the_port) {
+    return Finding{bad,
+                   kWebServer,
+                   fmt::format("the lines in {} do not name Syncline's port {}", name, *port),
+                   {kGenerateAgain, reload}};
+  }
+  if (misplaced) return misplaced;
+  if (runs_since_before(server, lines.changed_s))
+    return Finding{note, kWebServer, name + " was not reloaded since the lines changed", {reload}};
+  if (lines.are_from_1_2) {
+    return Finding{note,
+                   kWebServer,
+                   "nginx has the lines of an earlier release, which still work",
+                   {"to remove them or to replace them with fewer, see barrier.md in the manual"}};
+  }
+  return Finding{ok, kWebServer, name + " has Syncline's lines"};
+}
+
+// Only looks where Debian and Red Hat keep the settings of PHP under a web server.
+bool php_loads_our_hook() {
+  for (const char* pattern :
+       {"/etc/php/*/*/php.ini", "/etc/php/*/*/*.d/*", "/etc/php.ini", "/etc/php*.d/*"}) {
+    for (const std::string& file : files_matching(pattern)) {
+      struct stat about {};
+      std::istringstream lines(read_config(file, about));
+      for (std::string line; std::getline(lines, line);)
+        if (line.find(kPhpHook) < line.find(';')) return true;
+    }
+  }
+  return false;
+}
+
+// Returns nullopt if PHP has no barrier.
+std::optional<Finding> check_php_hook(std::optional<std::uint16_t> port) {
+  using enum Finding::Grade;
+  if (!php_loads_our_hook()) return std::nullopt;
+  struct stat about {};
+  const std::string hook = read_config(kPhpHook, about);
+  if (!hook.empty() && (!port || has_number(hook, std::to_string(*port))))
+    return Finding{ok, kWebServer, "PHP has Syncline's barrier"};
+  return Finding{bad,
+                 kWebServer,
+                 fmt::format("PHP loads {}, which {}", kPhpHook,
+                             hook.empty() ? "is missing" : "does not name Syncline's port"),
+                 {kGenerateAgain}};
 }
 
 }  // namespace
 
 Finding check_web_server(std::optional<std::uint16_t> port) {
-  using enum Finding::Grade;
-  Finding without{note,
-                  kWebServer,
-                  "there is no configuration of nginx, Apache or Caddy in /etc",
-                  {"to test another one: syncline lb check http://BALANCER/uploads/"}};
-  bool is_first = true;
-  for (const WebServer& server : kWebServers) {
-    if (::access(fmt::format("{}/{}", server.root, server.config).c_str(), R_OK) != 0) continue;
-    const std::string name = server.program, reload = "systemctl reload " + name;
-    const OurLines lines = find_our_lines(server, fmt::format(":{}", port.value_or(0)));
-    if (!lines.in_a_site && std::exchange(is_first, false)) {
-      without.text = "no site of " + name + " has Syncline's lines, so a new upload can give 404";
-      without.cures = {print_the_lines(server)};
-    }
-    if (!lines.in_a_site) continue;
-    if (port && !lines.name_the_port) {
-      return {bad,
-              kWebServer,
-              fmt::format("the lines in {} do not name Syncline's port {}", name, *port),
-              {print_the_lines(server), reload}};
-    }
-    if (auto cures = missing_guards(lines); !cures.empty()) {
-      cures.insert(cures.begin(),
-                   "if your lines are from Syncline 1.1: " + print_the_lines(server));
-      return {note, kWebServer,
-              "a guard line is missing, so visitors may get past the site's rules", cures};
-    }
-    if (runs_since_before(server, lines.changed_s))
-      return {note, kWebServer, name + " was not reloaded since the lines changed", {reload}};
-    return {ok, kWebServer, name + " has Syncline's lines"};
-  }
-  return without;
+  Findings found;
+  if (const auto php = check_php_hook(port)) found.push_back(*php);
+  for (const WebServer& server : kWebServers)
+    if (const auto lines = check_lines(server, port)) found.push_back(*lines);
+  for (const Finding::Grade grade : {Finding::Grade::bad, Finding::Grade::note, Finding::Grade::ok})
+    if (const auto at = std::ranges::find(found, grade, &Finding::grade); at != found.end())
+      return *at;
+  return {Finding::Grade::ok, kWebServer, "no lines of Syncline found; most sites need none"};
 }
 
 }  // namespace syncline

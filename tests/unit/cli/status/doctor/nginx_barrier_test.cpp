@@ -1,0 +1,84 @@
+#include "cli/status/doctor/nginx_barrier.h"
+
+#include <gmock/gmock.h>
+
+#include <map>
+
+#include "cli/setup/lb/lb.h"
+
+namespace syncline::nginx_barrier_cases {
+namespace {
+
+using ::testing::StartsWith;
+
+const std::string kFirst = "include snippets/syncline-barrier-server.conf;";
+const std::string kAsk = "include snippets/syncline-barrier.conf;";
+
+// Returns "GRADE TEXT" for a file "site" that may include the generated parts and itself, or "".
+std::string verdict(const std::string& site) {
+  LbPlan plan{{}, {{.name = "web1", .host = "web1", .node = "127.0.0.1:7441", .node_outside = ""}}};
+  plan.options.app_server = LbProgram::nginx;
+  plan.options.barrier = true;
+  std::map<std::string, std::string> files{{"/etc/nginx/site", site}};
+  for (const LbPart& part : make_lb_parts(plan, false)) files[part.file] = part.text;
+  const auto includes = [&](const std::string& pattern, const std::string&) {
+    return std::vector<NginxFile>{{pattern, files["/etc/nginx/" + pattern]}};
+  };
+  const auto found = check_nginx_barrier({"nginx.conf", "http { include site; }"}, includes);
+  if (!found) return "";
+  return (found->grade == Finding::Grade::bad ? "bad " : "note ") + found->text;
+}
+
+std::string in_server(const std::string& lines) { return "server { " + kFirst + lines + " }"; }
+
+TEST(NginxBarrier, locations_beside_the_application_may_have_any_rules) {
+  EXPECT_EQ(verdict(in_server("set $a 1; location / { " + kAsk + R"( location /a { deny all; } }
+      location /b { satisfy any; auth_request /check; })")),
+            "");
+}
+
+TEST(NginxBarrier, satisfy_any_inside_the_application_is_open) {
+  const std::string inner = "location / { " + kAsk + " location /a { location /a/b {\nsatisfy any;";
+  EXPECT_THAT(verdict(in_server(inner + "} } }")), StartsWith("bad site:2: this `satisfy any`"));
+  EXPECT_EQ(verdict(in_server(inner + "auth_request off; } } }")), "") << "the advice works";
+}
+
+TEST(NginxBarrier, the_rules_around_the_application_must_not_be_overridden) {
+  const std::string inner = " location ~ [.]py$ { " + kAsk + " } }";
+  EXPECT_THAT(verdict(in_server("location / {\nauth_request /check;" + inner)),
+              StartsWith("bad site:2: the barrier replaces"));
+  EXPECT_THAT(verdict(in_server("location / { location ~ a { " + kAsk + " }\n\nsatisfy 'any'; }")),
+              StartsWith("bad site:3: the barrier overrides"));
+  EXPECT_EQ(verdict(in_server("location / { auth_request off;" + inner)), "");
+}
+
+TEST(NginxBarrier, an_auth_request_inside_the_application_skips_the_barrier) {
+  EXPECT_THAT(verdict(in_server("location / { " + kAsk + " location /a { auth_request /b; } }")),
+              StartsWith("note site:1: this auth_request replaces the barrier"));
+}
+
+TEST(NginxBarrier, each_server_block_needs_both_includes_in_their_places) {
+  const std::string application = " location / { " + kAsk + " }";
+  EXPECT_THAT(verdict(in_server(application) + "\nserver {" + application + "}"),
+              StartsWith("bad site:2: this server block lacks"));
+  EXPECT_THAT(verdict("server { listen 80;\nrewrite ^ /a last;" + kFirst + application + "}"),
+              StartsWith("bad site:2: this line also runs"));
+  EXPECT_THAT(verdict(in_server("")), StartsWith("note site:1: no location"));
+}
+
+TEST(NginxBarrier, braces_in_quotes_comments_and_variables_end_no_block) {
+  for (const std::string odd :
+       {"add_header A \"}\";", "add_header A 'b\\'}';", "# }\n", "set $a ${b}c;", "set $a b#c;"}) {
+    EXPECT_THAT(verdict(in_server("location / { " + kAsk + odd + "location /a { satisfy any; } }")),
+                StartsWith("bad "))
+        << odd;
+  }
+}
+
+TEST(NginxBarrier, endless_nesting_is_reported_and_not_followed) {
+  for (const std::string& text : {std::string("include site;"), std::string(100'000, '{')})
+    EXPECT_THAT(verdict(text), StartsWith("note nginx.conf: too large"));
+}
+
+}  // namespace
+}  // namespace syncline::nginx_barrier_cases
