@@ -204,6 +204,8 @@ class Machine(DoctorTest):
         site = """server { include snippets/syncline-barrier-server.conf;
             location / { include snippets/syncline-barrier.conf; location /staff/ { %s } } }"""
         (etc / "sites" / "shop").write_text(site % "satisfy any;")
+        self.assertRegex(line(), "^note .* too deeply nested")
+        (etc / "nginx.conf").write_text("http { include sites/*; include /dev/zero; }")
         self.assertRegex(line(), "^bad /etc/nginx/sites/shop:2: .*lets everybody in -> .*auth_request off;")
         (etc / "sites" / "shop").write_text(site % "")
         self.assertEqual("ok nginx has Syncline's lines", line(self.nginx("nobody")))

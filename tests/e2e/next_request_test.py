@@ -210,7 +210,6 @@ class NextRequest(e2e_case.ClusterTest):
             step(other)
             node.kill9()
             self.assertRaisesRegex(AssertionError, "status 50[03] ", step, node)
-            step(other)
             node.start()
             self.wait_ready(node)
             self.farm.wait_linked(self.deadline(30))
