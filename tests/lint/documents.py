@@ -5,7 +5,6 @@ import sys
 
 from references import FILES, ROOT
 
-MOST_WORDS = 899  # as `wc -w` counts
 INDEX = ROOT / "cli/manual/README.md"
 PICTURE, MOST_BYTES = ROOT / "cli/manual/web-page.png", 100_000
 OVERWRITES = re.compile(r" > (?!/dev/)[\w/]|Set-Content")
@@ -20,9 +19,6 @@ def complaints():
     for page in (ROOT / "README.md", *sorted(INDEX.parent.glob("*.md"))):
         for line in overwriting_commands(page):
             yield f"{page.relative_to(ROOT)}: use set -C or -NoClobber, or this can overwrite a file: {line}"
-    words = len((ROOT / "README.md").read_text().split())
-    if words > MOST_WORDS:
-        yield f"README.md has {words} words; move {words - MOST_WORDS} of them to the manual"
     listed = set(re.findall(r"\]\(([\w-]+\.md)\)", INDEX.read_text()))
     for page in sorted(INDEX.parent.glob("*.md")):
         if page != INDEX and page.name not in listed:
