@@ -144,9 +144,11 @@ struct HttpServer::Impl final : HttpListener::Site {
     return !token.empty() && same_secret(token, options.token);
   }
 
-  // A web server passes the health checks on for any visitor.
+  // A web server passes the health checks on for any visitor. nginx adds no X-Forwarded-For by
+  // itself, so its lines ask with `?brief=1`.
   bool gets_details(Request request) const {
-    return is_local(request.client) && !request.headers.contains("x-forwarded-for");
+    return is_local(request.client) && !request.headers.contains("x-forwarded-for") &&
+           !request.parameter("brief");
   }
 
   // Returns whether the request may be answered. Otherwise the response says why not.
