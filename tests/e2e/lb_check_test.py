@@ -8,7 +8,7 @@ import e2e_case
 from examples_test import Example
 from farm.ports import free_port
 from farm.web_server import WebServer, parts_of
-from lb_farm import Application
+from lb_farm import BOTH_STEPS, Application
 
 NGINX = """
 map $request_method $pool {{ POST pinned; default all; }}
@@ -41,7 +41,7 @@ class LbCheck(e2e_case.ClusterTest):
         self.members = options
 
     def printed(self, kind, *options):
-        return self.farm.nodes[0].json("lb", kind, "--uri", "/upload/", *options)
+        return self.farm.nodes[0].json("lb", kind, *BOTH_STEPS, "--checks=app", "--uri", "/upload/", *options)
 
     def serve(self, kind, name, parts):
         server = WebServer(kind, self.farm.directory / "servers" / name, parts)
@@ -108,7 +108,7 @@ class LbCheck(e2e_case.ClusterTest):
         e2e_case.wait_until(self.running[-1].listening(port), "nginx listens", self.deadline(15))
         done = self.check(f"http://127.0.0.1:{port}/upload/", servers=[])
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^problem +barrier: 12 of 24 requests .* snippets/syncline-barrier.conf")
+        self.assertRegex(done.stdout, r"(?m)^problem +barrier: 12 of 24 requests .* --barrier")
 
     def test_a_server_that_is_not_ready_and_asked_nevertheless(self):
         apps = [Application(node) for node in self.farm.nodes]
@@ -142,12 +142,14 @@ class LbCheck(e2e_case.ClusterTest):
         node = self.farm.nodes[0]
         for prefix, status, verdict in (("/uploads/", 0, "ok"), ("/wrong/", 1, "problem")):
             port = free_port()
-            printed = node.json("lb", "nginx", "--uri", prefix, *self.members)
+            printed = node.json("lb", "nginx", "--fetch-on-miss", "--checks=app", "--uri", prefix, *self.members)
             site = (f"server {{ listen {port}; root {node.folder.parent};"
-                    "if ($cookie_user != ann) { return 403; } include snippets/syncline.conf; }")
+                    "if ($cookie_user != ann) { return 403; }"
+                    "include snippets/syncline-checks.conf; include snippets/syncline.conf; }")
             self.serve("nginx", str(port), [*parts_of(printed, node.name), {"file": "site.conf", "text": site}])
             e2e_case.wait_until(self.running[-1].listening(port), "nginx listens", self.deadline(15))
-            done = node.cli("lb", "check", f"http://127.0.0.1:{port}/uploads/", "--header", "Cookie: user=ann", "--timeout=1ms")
+            done = node.cli("lb", "check", f"http://127.0.0.1:{port}/uploads/", "--header", "Cookie: user=ann", "--timeout=1ms",
+                            *BOTH_STEPS, "--except=web2", "--except=web3")
             self.assertEqual(status, done.returncode, done.stdout + done.stderr)
             self.assertRegex(done.stdout, rf"(?m)^{verdict} +fetch on miss")
             self.assertRegex(done.stdout, r"(?m)^unclear +barrier: / gives status 403 .* --app-path")

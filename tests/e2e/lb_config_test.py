@@ -1,12 +1,9 @@
 """Real balancers accept the output of `syncline lb`, and behave as promised.
 
-No method is pinned. Unready servers get no requests, but the site stays up if none is ready.
+Here the web servers have all optional parts. tests/e2e/lb_default_test.py covers the default.
 """
 import http.client
-import http.server
-import itertools
 import re
-import threading
 import tomllib
 import urllib.parse
 import uuid
@@ -15,54 +12,14 @@ import xml.etree.ElementTree
 import e2e_case
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of
-from lb_farm import Application, SlowNode
+from lb_farm import BOTH_STEPS, Application, SlowNode
 
 NAMES = ["plain.jpg", "with a space.jpg", "100%.jpg", "käse.jpg", "a+b&c=d.jpg", "sub/folder/x.jpg", "semi;colon.jpg"]
 
 
 BALANCERS = ("nginx", "haproxy", "apache", "caddy")
+ALL_PARTS = (*BOTH_STEPS, "--checks=app")
 APP_SERVERS = {"web1": "nginx", "web2": "apache", "web3": "caddy"}
-
-
-class ReadyServer(http.server.ThreadingHTTPServer):
-    """An app server that passes the balancer's checks and answers the rest with one status."""
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            status = 503 if "fails-everywhere" in self.path else self.server.status
-            path = urllib.parse.urlsplit(self.path).path  # Apache's checks send a whole URL
-            if path.startswith("/syncline-"):
-                status = 503 if path in self.server.failing else 200
-                self.server.checks.append(path)
-            self.send_response(status)
-            self.send_header("X-Visitor", self.headers.get("X-Forwarded-For", ""))
-            self.send_header("Content-Length", "0")
-            self.end_headers()
-
-        do_POST = do_GET
-
-        def log_message(self, *_):
-            pass
-
-    def __init__(self, status, failing=()):
-        super().__init__(("127.0.0.1", 0), self.Handler)
-        self.status, self.failing, self.checks = status, failing, []
-        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
-
-    def stop(self):
-        self.shutdown()
-        self.server_close()
-
-
-def visit(port, headers, method="GET", edge=1):
-    """Asks by way of one of a CDN's edges, and returns the status. Adds a cookie to `headers`."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, 20, (f"127.2.0.{edge}", 0))
-    connection.request(method, "/", headers=headers)
-    answer = connection.getresponse()
-    connection.close()
-    if cookie := answer.getheader("Set-Cookie"):
-        headers["Cookie"] = cookie.partition(";")[0]
-    return answer.status
 
 
 class Printed(e2e_case.ClusterTest):
@@ -99,7 +56,7 @@ class Printed(e2e_case.ClusterTest):
             self.running.append(app)
             kind = kind if installed(kind) else "nginx"
             others = [f"--server={other.name}=127.0.0.1:{9000 + other.number}" for other in self.farm.nodes if other is not node]
-            printed = self.lb("nginx", "--app-server", kind, "--app-backend", f"127.0.0.1:{app.port}",
+            printed = self.lb("nginx", *ALL_PARTS, "--app-server", kind, "--app-backend", f"127.0.0.1:{app.port}",
                               f"--server={node.name}=127.0.0.1:{port}", f"--folder={node.folder}", *others)
             self.run_server(kind, node.name, parts_of(printed, node.name))
             options.append(f"--server={node.name}=127.0.0.1:{port}")
@@ -107,20 +64,20 @@ class Printed(e2e_case.ClusterTest):
 
     def test_what_programs_and_parsers_say(self):
         here = [f"--server=web{n}=127.0.0.1:{9100 + n}" for n in (1, 2, 3)]
-        for number, options in enumerate(([], ["--explain", "--site", "www.example.org", "--app-backend", "127.0.0.1:8080"])):
+        for number, options in enumerate(([], [*ALL_PARTS, "--explain", "--site", "www.example.org", "--app-backend", "127.0.0.1:8080"])):
             for kind in filter(installed, BALANCERS):
                 printed = self.lb(kind, *here, *options, "--listen", "9180")
                 self.assert_accepted(kind, f"{kind}{number}", parts_of(printed))
                 if kind != "haproxy" and number:
                     self.assert_accepted(kind, f"{kind}-app{number}", parts_of(printed, "web1"))
             self.assert_traefik(self.lb("traefik", *here, *options, "--listen", "80"), options)
-            self.assert_iis(self.lb("iis", *here, *options), options)
+            self.assert_iis(self.lb("iis", *here, *BOTH_STEPS, *options), options)
         for text in (self.farm.nodes[0].command("lb", kind, *here) for kind in (*BALANCERS, "traefik", "iis")):
             for name in ("web1", "web2", "web3", "balancer"):
                 self.assertIn(name, text)
             self.assertNotIn("replaces `", text)
         text = self.farm.nodes[0].command("lb", "haproxy", *here, "--explain")
-        self.assertRegex(text, r"# replaces `use_backend app1 if METH_POST`.*\n    use_backend syncline_ready")
+        self.assertRegex(text, r"# replaces `use_backend app1 if METH_POST`.*\n    use_backend syncline\n")
 
     def assert_accepted(self, kind, name, parts):
         status, said = WebServer(kind, self.farm.directory / "checked" / name, parts).check()
@@ -131,15 +88,12 @@ class Printed(e2e_case.ClusterTest):
         self.assertEqual(":80", fixed["entryPoints"]["web"]["address"])
         services, router = dynamic["http"]["services"], dynamic["http"]["routers"]["syncline"]
         self.assertNotIn("Method", router["rule"])
-        chain = [services[router["service"].removesuffix("@file")]["failover"]]
-        chain.append(services[chain[0]["fallback"]]["failover"])
-        names = [chain[0]["service"], chain[1]["service"], chain[1]["fallback"]]
-        self.assertEqual(["/syncline-readyz", "/syncline-healthz", None],
-                         [services[name]["loadBalancer"].get("healthCheck", {}).get("path") for name in names])
-        for name in names:
-            self.assertIn("cookie", services[name]["loadBalancer"]["sticky"])
-            self.assertEqual([f"http://127.0.0.1:910{n}" for n in (1, 2, 3)],
-                             [server["url"] for server in services[name]["loadBalancer"]["servers"]])
+        failover = services[router["service"].removesuffix("@file")]["failover"]
+        groups = [services[failover[name]]["loadBalancer"] for name in ("service", "fallback")]
+        self.assertEqual(["/syncline-readyz", None], [group.get("healthCheck", {}).get("path") for group in groups])
+        for group in groups:
+            self.assertIn("cookie", group["sticky"])
+            self.assertEqual([f"http://127.0.0.1:910{n}" for n in (1, 2, 3)], [server["url"] for server in group["servers"]])
         self.assertEqual("--site" in options, "www.example.org" in str(dynamic))
 
     def assert_iis(self, printed, options):
@@ -154,12 +108,13 @@ class Printed(e2e_case.ClusterTest):
             "rule": {"name", "patternSyntax", "stopProcessing"}, "match": {"url"}, "conditions": {"logicalGrouping"},
             "add": {"input", "pattern", "matchType", "negate", "name", "type"},
             "location": {"path", "inheritInChildApplications"}, "modules": set(),
+            "serverVariables": set(), "set": {"name", "value"},
             "action": {"type", "url", "statusCode", "statusReason", "statusDescription"},
         }
-        balancer, script, app = (part["text"] for part in printed["parts"][:3])
-        balancer, app = map(xml.etree.ElementTree.fromstring, (balancer, app))
+        balancer, script, app, checks = (part["text"] for part in printed["parts"][:4])
+        balancer, app, checks = map(xml.etree.ElementTree.fromstring, (balancer, app, checks))
         self.assertIn(f"class {app.find('.//modules/add').get('type')} : IHttpModule", script)
-        for element in (*balancer.iter(), *app.iter()):
+        for element in (*balancer.iter(), *app.iter(), *checks.iter()):
             self.assertIn(element.tag, known)
             self.assertLessEqual(set(element.attrib), known[element.tag], element.tag)
         farm = balancer.find("webFarms/webFarm")
@@ -168,7 +123,7 @@ class Printed(e2e_case.ClusterTest):
                          [(s.get("address"), s.find("applicationRequestRouting").get("httpPort")) for s in farm.iter("server")])
         self.assertTrue(farm.find(".//healthCheck").get("url").endswith("/syncline-readyz"))
         self.assertEqual("http://syncline/{R:0}", balancer.find(".//globalRules/rule/action").get("url"))
-        self.assertEqual(["readyz", "healthz"], [a.get("url").rpartition("/")[2] for a in app.iterfind(".//action[@url]")],
+        self.assertEqual(["readyz", "healthz"], [a.get("url").rpartition("/")[2] for part in (app, checks) for a in part.iterfind(".//action[@url]")],
                          "nothing but the checks bypasses the site")
         text = self.farm.nodes[0].command("lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)], "--explain")
         whole = xml.etree.ElementTree.fromstring("<all>" + re.sub(r"(?ms)^// ==.*?(?=^<!--)", "", text) + "</all>")  # without the C#
@@ -185,7 +140,7 @@ class Printed(e2e_case.ClusterTest):
             slow, self.ports = SlowNode(node, self.farm.directory / kind), {kind: free_port()}
             self.running.append(slow)
             slow.directory.mkdir()
-            printed = self.lb(kind, "--app-backend", f"127.0.0.1:{app.port}", "--serve-files", "--http-port", slow.port,
+            printed = self.lb(kind, *ALL_PARTS, "--app-backend", f"127.0.0.1:{app.port}", "--serve-files", "--http-port", slow.port,
                               "--app-port", self.ports[kind], "--folder", slow.directory, "--server=web2=b", "--server=web3=c")
             self.run_server(kind, kind, parts_of(printed, node.name))
             e2e_case.wait_until(lambda: self.takers(kind, "GET", 1) == {node.name}, f"{kind} serves", self.deadline(15))
@@ -206,77 +161,26 @@ class Printed(e2e_case.ClusterTest):
         slow.asked.clear()
         self.assertEqual((201, "web1"), self.request(kind, "POST", f"/upload/{kind}.txt", b"new")[:2])
         self.assertEqual("new", (slow.node.folder / f"{kind}.txt").read_text())
-        self.assertEqual((200, b"ready\n"), self.request(kind, "GET", "/syncline-readyz")[::2])
+        self.assertEqual((200, b"ready\n"), self.request(kind, "GET", "/syncline-readyz", None, {"Host": "syncline-check"})[::2])
         self.assertEqual([], slow.asked)
         slow.status_of = lambda name: 504
         self.assertEqual(503, self.request(kind, "GET", "/upload/a-silent-member-may-have-it")[0])
 
-    def test_a_read_of_a_cut_off_server_is_retried(self):
-        servers = [ReadyServer(status) for status in (503, 200, 200)]
-        self.running += servers
-        options = [f"--server=web{n}=127.0.0.1:{server.server_port}" for n, server in enumerate(servers, 1)]
-        for kind in ("nginx", "haproxy"):
-            self.ports = {kind: free_port()}
-            balancer = self.run_server(kind, kind, parts_of(self.lb(kind, *options, "--listen", self.ports[kind])))
-            e2e_case.wait_until(balancer.listening(self.ports[kind]), balancer.log, self.deadline(15))
-            self.assertEqual(503, self.request(kind, "GET", "/upload/fails-everywhere")[0])
-            self.assertEqual(12 * [200], [self.request(kind, "GET", "/upload/a.jpg")[0] for _ in range(12)], kind)
-            self.assertEqual({200, 503}, {self.request(kind, "POST", "/upload/a.jpg")[0] for _ in range(60)},
-                             f"{kind} sends a POST once")
-
-    def test_a_visitor_stays_on_one_server(self):
-        kinds = filter(installed, (*BALANCERS, "traefik"))
-        for kind, switch in itertools.product(kinds, ([], ["--no-affinity"])):
-            servers = {status: ReadyServer(status) for status in (200, 201, 202)}
-            self.running += servers.values()
-            options = [f"--server=web{n}=127.0.0.1:{server.server_port}"
-                       for n, server in enumerate(servers.values(), 1)]
-            port = free_port()
-            printed = self.lb(kind, *options, *switch, "--listen", port)
-            balancer = self.run_server(kind, f"{kind}{len(switch)}", parts_of(printed))
-            e2e_case.wait_until(lambda: status_at(port, "/") in servers, balancer.log, self.deadline(15))
-            for name in ("User-Agent", "X-Forwarded-For"):
-                spread = {visit(port, {name: f"192.0.2.{n}"}) for n in range(60)}
-                self.assertEqual(set(servers), spread, f"{kind} by {name}")
-            ann = {"User-Agent": "a (b, c)", "X-Forwarded-For": "192.0.2.7"}
-            takers = {visit(port, ann, method, edge) for method in ("GET", "POST") for edge in range(1, 9)}
-            self.assertEqual(3 if switch else 1, len(takers), kind)
-            servers.pop(takers.pop()).stop()
-            if kind != "traefik":  # which retries nothing
-                self.assertIn(visit(port, ann, "POST"), servers, f"{kind}: her server has gone")
-            self.running.pop().stop()
-
-    def test_fallbacks_keep_the_visitors_address(self):
-        checks = ["/syncline-readyz", "/syncline-healthz"]
-        for kind, count in itertools.product(filter(installed, ("apache", "caddy")), (1, 2)):
-            servers, port = [ReadyServer(200, checks[:count]) for _ in range(3)], free_port()
-            self.running += servers
-            options = [f"--server=web{n}=127.0.0.1:{s.server_port}" for n, s in enumerate(servers, 1)]
-            balancer = self.run_server(kind, f"{kind}{count}", parts_of(self.lb(kind, *options, "--listen", port)))
-            # Apache needs `count` failures. One more check shows that it has counted them.
-            enough = count + 1 if kind == "apache" else 2
-            e2e_case.wait_until(lambda: all(s.checks.count(checks[count - 1]) >= enough for s in servers),
-                                balancer.log, self.deadline(20))
-            # Caddy sends its first checks before it listens.
-            e2e_case.wait_until(balancer.listening(port), balancer.log, self.deadline(15))
-            visitor = http.client.HTTPConnection("127.0.0.1", port, 10, ("127.9.9.9", 0))
-            visitor.request("GET", "/")
-            self.assertEqual("127.9.9.9", visitor.getresponse().getheader("X-Visitor"), (kind, count))
-            visitor.close()
-            self.running.pop().stop()
-
     def test_each_part_goes_to_its_own_file(self):
         node, out = self.farm.nodes[0], self.farm.directory / "out"
-        command = ["lb", "haproxy", "--listen=80", "--server=web2=127.0.0.2", "--server=web3=127.0.0.3"]
+        command = ["lb", "haproxy", "--fetch-on-miss", "--listen=80", "--server=web2=127.0.0.2", "--server=web3=127.0.0.3"]
         node.command(*command, "--output-dir", out)
         text = node.command(*command, "--part", "balancer")
         self.assertEqual(text, (out / "balancer/etc/haproxy/haproxy.cfg").read_text())
         self.assertIn("user haproxy", text)
         self.assert_accepted("haproxy", "part", [{"file": "haproxy.cfg", "text": text}])
         for each in self.farm.nodes:
-            self.assertIn(f":{each.http_port}/healthz", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
+            self.assertIn(f":{each.http_port}", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
         self.assert_refused(node.cli(*command, "--part", "snippet"), 1, "--output-dir")
-        self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, barrier, http, php, snippet")
+        self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, http, snippet")
+        for name in ("snippet", "barrier", "php", "checks"):
+            self.assertIn(f"Part: {name}", node.command("lb", "haproxy", *command[3:], "--http-port=7441", "--part", name),
+                          "a script for 1.2 names no optional step")
         node.command(*command, "--output-dir", out)
         mine = out / "app/web3/etc/nginx/snippets/syncline.conf"
         mine.write_text("edited")
@@ -288,7 +192,7 @@ class Printed(e2e_case.ClusterTest):
         self.ports = {}
         for kind in filter(installed, (*BALANCERS, "traefik")):
             self.ports[kind] = free_port()
-            self.run_server(kind, "balancer-" + kind, parts_of(self.lb(kind, *servers, "--listen", self.ports[kind])))
+            self.run_server(kind, "balancer-" + kind, parts_of(self.lb(kind, *ALL_PARTS, *servers, "--listen", self.ports[kind])))
         first, second, third = self.farm.nodes
         everyone = {"web1", "web2", "web3"}
         for kind in self.ports:
@@ -308,7 +212,7 @@ class Printed(e2e_case.ClusterTest):
         self.nobody_but({"web1", "web2"}, "the server whose node was killed")
         self.farm.isolate(first)
         e2e_case.wait_until(lambda: not first.ready() and not second.ready(), "no node is ready", self.deadline(30))
-        self.served_by({"web1", "web2"}, "none is ready: those that are healthy")
+        self.served_by(everyone, "none is ready")
         first.kill9()
         second.kill9()
         self.served_by(everyone, "no node at all: whoever answers")
@@ -376,7 +280,7 @@ class WithToken(e2e_case.ClusterTest):
 
     def status_of_a_miss(self, node, kind):
         port = free_port()
-        printed = node.json("lb", "nginx", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
+        printed = node.json("lb", "nginx", "--fetch-on-miss", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
                             "--app-backend", f"127.0.0.1:{free_port()}", "--serve-files")
         server = WebServer(kind, self.farm.directory / kind, parts_of(printed, node.name))
         server.start()
@@ -410,7 +314,7 @@ class TwoFolders(e2e_case.ClusterTest):
         self.addCleanup(slow.stop)
         for kind in filter(installed, ("nginx", "apache", "caddy")):
             port = free_port()
-            printed = node.json("lb", "nginx", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
+            printed = node.json("lb", "nginx", "--fetch-on-miss", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
                                 "--app-backend", f"127.0.0.1:{free_port()}", "--folder", f"my média={empty}", "--uri", "my média=/m/",
                                 "--serve-files", "--http-port", slow.port)
             (empty / "a b.txt").unlink(missing_ok=True)

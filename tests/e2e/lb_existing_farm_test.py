@@ -5,7 +5,6 @@ import http.client
 import http.server
 import os
 import signal
-import socket
 import subprocess
 import threading
 import uuid
@@ -21,8 +20,8 @@ APP_SERVERS = {
 server { listen PORT; server_name shop.example.com; return 200 shop; }
 server {
     listen PORT; server_name www.example.com; root ROOT;
-    location = /who { include snippets/syncline-barrier.conf; }
-    include snippets/syncline.conf;
+    location = /who { }
+    include snippets/syncline-checks.conf;
 }"""),
     "apache": ("sites-available/site.conf", """Listen PORT
 <VirtualHost *:PORT>
@@ -33,7 +32,7 @@ server {
 <VirtualHost *:PORT>
     ServerName www.example.com
     DocumentRoot ROOT
-    Include conf-available/syncline.conf
+    Include conf-available/syncline-checks.conf
 </VirtualHost>"""),
     "caddy": ("Caddyfile", """http://shop.example.com:PORT {
     respond shop
@@ -41,9 +40,8 @@ server {
 http://www.example.com:PORT {
     root * ROOT
     file_server
-    import syncline.caddy
-}
-import syncline-checks.caddy"""),
+    import syncline-checks.caddy
+}"""),
 }
 BALANCERS = {
     "haproxy": ("haproxy.cfg", """defaults
@@ -138,7 +136,7 @@ class ExistingFarm(e2e_case.ClusterTest):
 
     def printed(self, node, balancer, *options):
         servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.places.items()]
-        return node.json("lb", balancer, *servers, *options)
+        return node.json("lb", balancer, "--checks=app", f"--site={SITE}", *servers, *options)
 
     def serve(self, kind, port, parts, file, text):
         server = WebServer(kind, self.farm.directory / str(port), [*parts, {"file": file, "text": text}])
@@ -185,10 +183,8 @@ class ExistingFarm(e2e_case.ClusterTest):
         for node, kind in zip(self.farm.nodes, APP_SERVERS):
             self.start_app_server(node, kind if installed(kind) else "nginx")
         ports = {kind: self.start_balancer(kind) for kind in filter(installed, BALANCERS)}
-        ports["with --site"] = self.start_balancer("haproxy", "--site", SITE)
         for port in self.places.values():
-            self.assertEqual((200, "ready\n"), ask(port, "syncline-check", "/syncline-readyz"))
-            self.assertIn(ask(port, "Syncline-Check:80", "/who")[0], (403, 421), "the site has no second name")
+            self.assertEqual((200, "ready\n"), ask(port, SITE, "/syncline-readyz"))
         for port in ports.values():
             self.wait_for_users(port, set(self.places))
             self.assertEqual((200, "shop"), ask(port, OTHER, "/who"))
@@ -204,14 +200,14 @@ class ExistingFarm(e2e_case.ClusterTest):
 
     def test_checks_that_reach_another_site_and_a_rule_for_post(self):
         def spoil(text):
-            return filled(text, **{"Host syncline-check": "Host localhost", "shop if {": "shop if METH_POST or {"})
+            return filled(text, **{f"Host {SITE}": "Host localhost", "shop if {": "shop if METH_POST or {"})
 
         for node in self.farm.nodes:
             self.start_app_server(node, "nginx")
         first, port = self.farm.nodes[0], self.start_balancer("haproxy", change=spoil)
         done = first.cli(*self.check_of(port, "--timeout=1ms"))
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^problem +health checks: web1 got \d+ requests while it was drained")
+        self.assertRegex(done.stdout, r"(?m)^problem +health checks: web1 got requests while it was drained")
         self.assertRegex(done.stdout, r"(?m)^problem +method pinning: every POST went to web1")
         self.assert_nothing_is_left()
 
@@ -226,10 +222,6 @@ class ExistingFarm(e2e_case.ClusterTest):
 
     def test_what_our_nginx_lines_must_not_change(self):
         first = self.farm.nodes[0]
-        self.start_app_server(first, "nginx", lambda text: text.split("shop; }")[1].replace(f"server_name {SITE};", ""))
-        with socket.create_connection(("127.0.0.1", self.places["web1"]), 20) as old_check:
-            old_check.sendall(b"GET /who HTTP/1.0\r\n\r\n")
-            self.assertIn(b" 200 ", old_check.makefile("rb").readline(), "a site without a name, and no Host")
         for number, rule in enumerate(("satisfy any;", "auth_request /login;")):
             site = {"file": "site.conf", "text": f"server {{ listen {free_port()}; {rule} include snippets/syncline-route.conf; }}"}
             balancer = WebServer("nginx", self.farm.directory / f"closed{number}", [*parts_of(self.printed(first, "nginx")), site])
@@ -245,7 +237,8 @@ class ExistingFarm(e2e_case.ClusterTest):
         self.addCleanup(page.shutdown)
         location = f"location ~ ^/(upload|login)$ {{ proxy_pass http://127.0.0.1:{page.server_port}; }} location"
         self.start_app_server(first, "nginx", lambda text: text.replace("location", location))
-        done = first.cli(*self.check_of(port, "--upload-path=/upload", "--timeout=1ms"))
+        alone = ["--except=web2", "--except=web3"]
+        done = first.cli(*self.check_of(port, "--upload-path=/upload", "--timeout=1ms", *alone))
         self.assertEqual(0, done.returncode, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"(?m)^ok +an upload \(POST\) was taken, and stored as 2026/\w+\.dat$")
         self.assertIn("12 of 12 uploads were there", done.stdout)
@@ -254,7 +247,7 @@ class ExistingFarm(e2e_case.ClusterTest):
         self.assertIn(len("logo"), sizes, "the site has made root purge a file")
         done = first.cli(*self.check_of(port, "--upload-path=/login", "--timeout=1ms"))
         self.assertRegex(done.stdout, r"(?m)^problem +an upload \(POST\) got status 303, but its bytes did not reach")
-        done = first.cli("lb", "check", f"http://127.0.0.1:{port}/wrong/", f"--header=Host: {SITE}", "--timeout=1ms")
+        done = first.cli("lb", "check", f"http://127.0.0.1:{port}/wrong/", f"--header=Host: {SITE}", "--timeout=1ms", *alone)
         self.assertRegex(done.stdout, r"(?m)^problem +\S+/wrong/ does not serve the files of \S+ \(status 404\)")
         self.assertEqual(1, done.stdout.count("problem"), done.stdout)
 

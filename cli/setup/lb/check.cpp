@@ -39,40 +39,61 @@ std::string statuses_text(const std::map<int, std::size_t>& counts) {
   return counts_text(named);
 }
 
-// Judges which servers the balancer uses. Returns false if that leaves nothing to say of a drain.
-bool judge_rotation(const StatusReply& status, const LbTurns& gets, Findings& out) {
-  if (!gets.others.empty()) {
-    out.push_back(
-        {bad, fmt::format("health checks: no server answered {} through the balancer ({}); "
-                          "use the URL that visitors use, and give that site the lines "
-                          "of `syncline lb` on every web server",
-                          kLbHealthyPath, statuses_text(gets.others))});
-    return false;
+std::vector<std::string> ready_web_peers(const LbCheckOptions& o) {
+  std::vector<std::string> names;
+  for (const PeerStatus& peer : o.member->status.peers) {
+    if (peer.linked && peer.ready && !peer.archive &&
+        std::ranges::count(o.not_web_servers, peer.name) == 0)
+      names.push_back(peer.name);
   }
-  if (status.ready && !gets.nodes.contains(status.node)) {
-    out.push_back({bad, fmt::format("health checks: {} is ready, but all requests went to {}; the "
-                                    "balancer lacks it, fails to check it, or keeps an address on "
-                                    "one server; compare its lines with those of `syncline lb`",
-                                    status.node, counts_text(gets.nodes))});
-    return false;
-  }
-  out.push_back({good, fmt::format("requests went to {}", counts_text(gets.nodes))});
-  for (const PeerStatus& peer : status.peers) {
-    if (peer.linked && peer.ready && !peer.archive && !gets.nodes.contains(peer.name))
-      out.push_back({unknown, fmt::format("health checks: {} is ready and got no request; if it is "
-                                          "a web server, run this check there",
-                                          peer.name)});
-  }
-  return true;
+  return names;
 }
 
-void judge_drain(const StatusReply& status, const LbRotation& seen, Findings& out) {
-  const bool has_stand_in = std::ranges::any_of(status.peers, [&](const PeerStatus& peer) {
-    return peer.linked && peer.ready && seen.gets.nodes.contains(peer.name);
-  });
+std::size_t count_opaque_labels(const StatusReply& status, const LbTurns& turns) {
+  return static_cast<std::size_t>(std::ranges::count_if(turns.nodes, [&](const auto& entry) {
+    return entry.first != status.node &&
+           std::ranges::count(status.peers, entry.first, &PeerStatus::name) == 0;
+  }));
+}
+
+// Judges which servers the balancer uses. Returns false if that leaves nothing to say of a drain.
+bool judge_rotation(const LbCheckOptions& o, const LbTurns& gets, Findings& out) {
+  if (!gets.others.empty()) {
+    out.push_back({bad, fmt::format("health checks: answers for {} did not name their server ({}); "
+                                    "use the URL that clients use, "
+                                    "install the lines of `syncline lb`, delete any rule for POST, "
+                                    "and see that the balancer "
+                                    "reaches the health port; behind a balancer of your own, give "
+                                    "the web servers the part "
+                                    "`checks` of `syncline lb haproxy --checks app`",
+                                    kLbHealthyPath, statuses_text(gets.others))});
+    return false;
+  }
+  const std::vector<std::string> unused = unused_servers(o, gets);
+  if (unused.empty()) {
+    out.push_back({good, fmt::format("requests went to {}", counts_text(gets.nodes))});
+    return true;
+  }
+  out.push_back(
+      {bad,
+       fmt::format(
+           "health checks: {} {} ready, but all requests went to {}; the balancer lacks a "
+           "server, cannot reach its health port, or that web server is down; if a member is no "
+           "web server, add --except NAME",
+           fmt::join(unused, ", "), unused.size() == 1 ? "is" : "are", counts_text(gets.nodes))});
+  return std::ranges::count(unused, o.member->status.node) == 0;
+}
+
+void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Findings& out) {
+  const StatusReply& status = o.member->status;
   const LbTurns* without = status.ready ? (seen.drained ? &*seen.drained : nullptr) : &seen.gets;
   const char* state = status.ready ? "drained" : "not ready";
-  if (!has_stand_in) {
+  if (status.ready && !reaches_member(o, seen.gets) && unused_servers(o, seen.gets).empty()) {
+    out.push_back(
+        {unknown,
+         fmt::format("health checks: {} is no web server; to test them, run this check on one",
+                     status.node)});
+  } else if (!has_stand_in(o, seen.gets)) {
     out.push_back({unknown, fmt::format("health checks: no other server is ready and in use, so {} "
                                         "cannot be taken out; check again when one is",
                                         status.node)});
@@ -80,11 +101,13 @@ void judge_drain(const StatusReply& status, const LbRotation& seen, Findings& ou
     out.push_back(
         {unknown, fmt::format("health checks: {} could not be drained: {}", status.node,
                               seen.drain_error.empty() ? status.reason : seen.drain_error)});
-  } else if (const auto got = without->nodes.find(status.node); got != without->nodes.end()) {
-    out.push_back({bad, fmt::format("health checks: {} got {} request{} while it was {}; give the "
-                                    "balancer and the web servers the lines of `syncline lb`, with "
-                                    "--site and the site's name",
-                                    status.node, got->second, plural(got->second), state)});
+  } else if (reaches_member(o, *without)) {
+    out.push_back(
+        {bad,
+         fmt::format(
+             "health checks: {} got requests while it was {} ({}); the balancer's checks do not "
+             "reach Syncline; follow the first lines of the output of `syncline lb`",
+             status.node, state, counts_text(without->nodes))});
   } else if (!without->others.empty()) {
     out.push_back({bad, fmt::format("health checks: requests failed while {} was {} ({})",
                                     status.node, state, statuses_text(without->others))});
@@ -141,7 +164,7 @@ void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Findings&
     known = std::max({known, seen.servers.size(), seen.readers.size()});
   if (takers.empty()) {
     out.push_back({unknown, fmt::format("method pinning: which server takes a POST cannot be told: "
-                                        "no server answered one at {}",
+                                        "no answer for {} named its server",
                                         kLbHealthyPath)});
     return;
   }
@@ -185,12 +208,14 @@ void judge_first_reads(const LbCheckOptions& o, const LbObservation& seen, Findi
                      asked, asked)});
     return;
   }
+  // A balancer that cannot retry is normal. But a site that loses sight of a real upload is not.
   if (missing > 0)
     out.push_back(
-        {bad,
+        {seen.written_locally && !o.needs_fetch_on_miss ? unknown : bad,
          fmt::format(
-             "{} of {} uploads were not there when read back at once through the balancer: no miss "
-             "handling on the app servers, and no wait in the upload handler",
+             "{} of {} uploads were not there when another client read them at once; if the "
+             "balancer can retry a 404, run `syncline lb` with --uri and this URL's prefix, and "
+             "otherwise with --fetch-on-miss",
              missing, asked)});
   if (wrong > 0)
     out.push_back({bad, fmt::format("stale reads: {} of {} uploads came back with other bytes",
@@ -226,13 +251,10 @@ std::size_t requests_to(const LbObservation& seen, const std::string& name) {
 // Judges the servers that were named with --server.
 void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
   for (const LbCheckServer& s : seen.servers) {
-    if (s.ready == 200) continue;
+    // Any other status comes from a site that passes no health checks on, which is the default.
+    if (s.ready >= 0 && s.ready < 500) continue;
     const std::size_t n = requests_to(seen, s.name);
-    if (s.ready == 404)
-      out.push_back({bad, fmt::format("missing health check: {} answers 404 at {}: no balancer can "
-                                      "ask it whether it is ready",
-                                      s.name, o.ready_path)});
-    else if (n > 0)
+    if (n > 0)
       out.push_back(
           {bad,
            fmt::format(
@@ -250,24 +272,43 @@ void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& 
   }
 }
 
-void judge_fetch_on_miss(const LbObservation& seen, Findings& out) {
-  if (!seen.misses_reach_node)
-    out.push_back({unknown, "fetch on miss: to test it, run this check on a member that is ready"});
-  else if (*seen.misses_reach_node)
+void judge_fetch_on_miss(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+  if (seen.misses_reach_node == true)
     out.push_back({good, "fetch on miss: this server asks Syncline for missing files"});
+  else if (!seen.misses_reach_node)
+    out.push_back({unknown, "fetch on miss: to test it, run this check on a member that is ready"});
+  else if (!o.needs_fetch_on_miss)
+    out.push_back({good, "fetch on miss: not in use (optional)"});
   else
     out.push_back({bad,
-                   "fetch on miss: no request for a missing file reached Syncline here; print "
-                   "the web server's lines again with --uri and this URL's prefix"});
+                   "fetch on miss: no request for a missing file reached Syncline here; run "
+                   "`syncline lb` with --fetch-on-miss, --uri and this URL's prefix"});
+}
+
+// Some applications answer a missing file with a redirect or a page, which no balancer retries.
+void judge_missing_file(const LbObservation& seen, Findings& out) {
+  if (!seen.missing_status || *seen.missing_status == 404 || seen.misses_reach_node == true) return;
+  out.push_back(
+      {unknown,
+       fmt::format(
+           "a missing upload gets {}, so the balancer cannot retry one that has not arrived "
+           "yet; let the web server answer 404 there, or use `syncline lb` with --fetch-on-miss",
+           status_text(*seen.missing_status))});
+}
+
+// nginx and Caddy can only refuse with 403, and a node of 1.1 refuses with 503.
+bool is_refusal(int status) { return status == 403 || status == 409 || status == 503; }
+
+bool shows_barrier(const LbBarrierProbe& probe) {
+  return !is_refusal(probe.plain) && std::ranges::any_of(probe.refusals, [](const auto& entry) {
+    return is_refusal(entry.first);
+  });
 }
 
 LbFinding judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
   constexpr const char* kAdvice =
-      "install the parts that `syncline lb` prints, and reload; with nginx, begin the "
-      "application's location with `include snippets/syncline-barrier.conf;`";
+      "install the parts of `syncline lb --barrier` on every web server, and reload";
   const std::string where = probe.server.empty() ? "through the balancer" : "on " + probe.server;
-  // A node of 1.1 refuses with 503.
-  const auto is_refusal = [](int status) { return status == 409 || status == 503; };
   std::size_t asked = 0;
   std::size_t refused = 0;
   for (const auto& [status, count] : probe.refusals) {
@@ -287,6 +328,15 @@ LbFinding judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
                            asked - refused, asked, o.app_path, where, kAdvice)};
 }
 
+// The barrier is optional, but it works only if all servers have it.
+void judge_barriers(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+  if (o.needs_barrier || std::ranges::any_of(seen.barriers, shows_barrier)) {
+    for (const LbBarrierProbe& probe : seen.barriers) out.push_back(judge_barrier(o, probe));
+  } else if (!seen.barriers.empty()) {
+    out.push_back({good, fmt::format("barrier: not in use at {} (optional)", o.app_path)});
+  }
+}
+
 void judge_rest(const LbObservation& seen, Findings& out) {
   std::vector<std::string> left;
   for (const LbProbe& p : seen.probes)
@@ -304,12 +354,37 @@ const char* grade_name(LbFinding::Grade grade) {
 
 }  // namespace
 
+std::vector<std::string> unused_servers(const LbCheckOptions& options, const LbTurns& turns) {
+  const StatusReply& status = options.member->status;
+  std::vector<std::string> names = ready_web_peers(options);
+  if (status.ready && !status.archive &&
+      std::ranges::count(options.not_web_servers, status.node) == 0)
+    names.insert(names.begin(), status.node);
+  std::erase_if(names, [&](const std::string& name) { return turns.nodes.contains(name); });
+  if (names.size() <= count_opaque_labels(status, turns)) names.clear();
+  return names;
+}
+
+bool reaches_member(const LbCheckOptions& options, const LbTurns& turns) {
+  const StatusReply& status = options.member->status;
+  std::vector<std::string> others = ready_web_peers(options);
+  std::erase_if(others, [&](const std::string& name) { return turns.nodes.contains(name); });
+  return turns.nodes.contains(status.node) || count_opaque_labels(status, turns) > others.size();
+}
+
+bool has_stand_in(const LbCheckOptions& options, const LbTurns& turns) {
+  const std::vector<std::string> others = ready_web_peers(options);
+  if (!others.empty() && count_opaque_labels(options.member->status, turns) > 1) return true;
+  return std::ranges::any_of(others,
+                             [&](const std::string& name) { return turns.nodes.contains(name); });
+}
+
 std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation& seen) {
   Findings out;
   bool is_used = true;
   if (options.member) {
-    is_used = judge_rotation(options.member->status, seen.rotation.gets, out);
-    if (is_used) judge_drain(options.member->status, seen.rotation, out);
+    is_used = judge_rotation(options, seen.rotation.gets, out);
+    if (is_used) judge_drain(options, seen.rotation, out);
   } else {
     out.push_back({unknown, "health checks: to test them, run this check as root on a member"});
   }
@@ -317,8 +392,11 @@ std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation&
   if (seen.renamed) judge_renamed(options, *seen.renamed, out);
   if (!seen.written_locally && !seen.renamed) judge_uploads(options, seen, out);
   // Otherwise no request can have reached the node, whatever the web server's lines are.
-  if (is_used && seen.is_served) judge_fetch_on_miss(seen, out);
-  for (const LbBarrierProbe& probe : seen.barriers) out.push_back(judge_barrier(options, probe));
+  if (is_used && seen.is_served) {
+    judge_fetch_on_miss(options, seen, out);
+    judge_missing_file(seen, out);
+  }
+  judge_barriers(options, seen, out);
   judge_first_reads(options, seen, out);
   judge_servers(options, seen, out);
   judge_health(options, seen, out);

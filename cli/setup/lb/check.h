@@ -12,7 +12,9 @@
 // drained. Makes small test files (probes), reads them back, and judges the answers.
 namespace syncline {
 
-// Where an app server passes a request on to its node's /healthz, which names the node.
+// The path of the requests that tell which server the balancer chooses. A web server that passes
+// health checks on lets its node answer there. Any other answers 404, and the balancer's cookie or
+// header names the server.
 inline constexpr const char* kLbHealthyPath = "/syncline-healthz";
 
 // The running node of the server on which the check runs.
@@ -35,7 +37,10 @@ struct LbCheckOptions {
   std::string server_header = "X-Served-By";  // the response header that names the server
   std::string ready_path = "/syncline-readyz";
   std::uint32_t probes = 12;
-  std::uint64_t timeout_ms = 5000;  // for all probes to reach all servers
+  std::uint64_t timeout_ms = 5000;           // for all probes to reach all servers
+  std::vector<std::string> not_web_servers;  // members that the balancer need not use
+  bool needs_barrier = false;                // a farm without the barrier fails the check
+  bool needs_fetch_on_miss = false;
   std::optional<LbMember> member;
 };
 
@@ -59,12 +64,13 @@ struct LbCheckServer {
 };
 // Who answered a series of requests for kLbHealthyPath through the balancer.
 struct LbTurns {
-  std::map<std::string, std::size_t> nodes;  // answers by a node's name; off a member, by its tag
-  std::map<int, std::size_t> others;         // answers that came from no node, by status
+  // Answers by the server's name, or by an opaque label where the name is not known.
+  std::map<std::string, std::size_t> nodes;
+  std::map<int, std::size_t> others;  // answers that named no server, by status
 };
 struct LbRotation {
-  LbTurns gets, posts;
-  std::optional<LbTurns> drained;  // GET while the member was drained; nullopt: it was not
+  LbTurns gets, posts;             // equal if only the answers to POST name a server
+  std::optional<LbTurns> drained;  // while the member was drained; nullopt: it was not
   bool is_back = true;             // the balancer used the member again afterwards
   std::string drain_error;         // why it could not be drained
   std::string resume_error;        // why it is still drained
@@ -82,9 +88,10 @@ struct LbObservation {
   // The first upload, if the site took it and never served it by its name. No other one was made.
   std::optional<LbProbe> renamed;
   std::vector<LbProbe> probes;
-  std::vector<std::string> readers;  // distinct servers that answered reads through the balancer
-  bool written_locally = false;      // `probes` went straight into the member's folder
-  bool is_served = true;             // the balancer has served a probe, at once or later
+  std::vector<std::string> readers;   // distinct servers that answered reads through the balancer
+  bool written_locally = false;       // `probes` went straight into the member's folder
+  bool is_served = true;              // the balancer has served a probe, at once or later
+  std::optional<int> missing_status;  // the balancer's answer for a file that nobody has
   std::optional<bool> misses_reach_node;  // nullopt: no member, or its metrics cannot be read
 };
 
@@ -96,6 +103,16 @@ struct LbFinding {
 
 // Whether a site has taken an upload. A form's page often redirects with 302 or 303.
 inline bool is_taken(int status) { return status / 100 == 2 || status == 302 || status == 303; }
+
+// Returns the ready web servers that `turns` has not reached. If opaque labels hide which ones
+// those are, returns all that may be among them. Needs options.member.
+std::vector<std::string> unused_servers(const LbCheckOptions& options, const LbTurns& turns);
+
+// Whether `turns` has reached the member's own server. Needs options.member.
+bool reaches_member(const LbCheckOptions& options, const LbTurns& turns);
+
+// Whether the balancer uses a ready server other than the member's. Needs options.member.
+bool has_stand_in(const LbCheckOptions& options, const LbTurns& turns);
 
 // Turns an observation into findings, without IO. The check has failed if any finding is bad.
 std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation& seen);

@@ -59,6 +59,7 @@ class SiteProber {
     if (o_.member && seen_.probes.empty() && !probe_by_writing())
       return fail(Error::Code::io,
                   fmt::format("cannot write into {}; run this as root", o_.member->folder.path));
+    probe_missing_file();
     probe_fetch_on_miss();
     probe_barriers();
     return std::move(seen_);
@@ -122,6 +123,12 @@ class SiteProber {
         answer ? answer->body.find("syncline_file_requests_total{") : std::string::npos;
     if (at == std::string::npos) return std::nullopt;
     return answer->body.substr(at, answer->body.find('#', at) - at);
+  }
+
+  void probe_missing_file() {
+    LbProbe missing;
+    missing.name = random_name();
+    seen_.missing_status = read(balancer_, missing).status;
   }
 
   // Uploads spread too fast to be missed at will, so this asks for a file that nobody has.

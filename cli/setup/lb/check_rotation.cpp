@@ -4,6 +4,7 @@
 #include <random>
 
 #include "cli/ask.h"
+#include "cli/setup/lb/plan.h"
 #include "cli/setup/lb/site.h"
 #include "protocol/control/text.h"
 
@@ -13,6 +14,11 @@ namespace {
 // A balancer that chooses at random skips a server in so many turns with a chance of 1 in 160,000.
 constexpr std::size_t kTurnsPerServer = 12;
 constexpr std::uint64_t kDrainTimeoutMs = 15'000;
+
+// Apache's cookie is ".web1", and nginx's "web1~417".
+std::string bare_label(const std::string& value) {
+  return value.substr(0, value.find('~')).erase(0, value.starts_with('.') ? 1 : 0);
+}
 
 class RotationWatcher {
  public:
@@ -26,9 +32,12 @@ class RotationWatcher {
     // A balancer that has just started may not have checked every server yet.
     poll_site(o_.timeout_ms, [&] {
       seen_.gets = take_turns("GET");
+      seen_.posts = take_turns("POST");
+      // Without lines on the web servers, only the cookie in the answer to a POST names a server.
+      method_ = seen_.gets.others.empty() || seen_.posts.nodes.empty() ? "GET" : "POST";
+      if (method_ == "POST") seen_.gets = seen_.posts;
       return seen_.gets.nodes.empty() || uses_all_ready(seen_.gets);
     });
-    seen_.posts = take_turns("POST");
     if (may_drain()) watch_a_drain();
     return std::move(seen_);
   }
@@ -37,13 +46,34 @@ class RotationWatcher {
   // No cache in front of the balancer has an answer for it.
   std::string fresh_path() { return fmt::format("{}?{:08x}", kLbHealthyPath, random_()); }
 
-  std::string name_of(const std::string& tag) const {
-    if (!o_.member) return tag;
+  // Returns the name of the member that has this name or tag, or nothing.
+  std::string member_called(const std::string& word) const {
+    if (!o_.member || word.empty()) return "";
+    const auto matches = [&](const std::string& name, const NodeId& id) {
+      return word == name || (word.size() >= kTagDigits && to_hex(id).starts_with(word));
+    };
     const StatusReply& status = o_.member->status;
-    if (to_hex(status.id).starts_with(tag)) return status.node;
+    if (matches(status.node, status.id)) return status.node;
     for (const PeerStatus& peer : status.peers)
-      if (to_hex(peer.id).starts_with(tag)) return peer.name;
-    return tag;
+      if (matches(peer.name, peer.id)) return peer.name;
+    return "";
+  }
+
+  // Returns the server that has answered: its name, else an opaque label, else nothing.
+  std::string server_of(const httplib::Response& answer) const {
+    std::string label = answer.get_header_value("Syncline-Node");
+    if (label.empty() && answer.status >= 500) return "";  // perhaps the balancer's own answer
+    if (label.empty()) label = bare_label(answer.get_header_value("Syncline-Server"));
+    for (auto [header, end] = answer.headers.equal_range("Set-Cookie"); header != end; ++header) {
+      const std::string cookie = header->second.substr(0, header->second.find(';'));
+      const std::string value = bare_label(cookie.substr(cookie.find('=') + 1));
+      if (label.empty() &&
+          (cookie.starts_with("syncline_server=") || !member_called(value).empty()))
+        label = value;
+    }
+    if (label.empty()) return member_called(answer.get_header_value(o_.server_header));
+    const std::string name = member_called(label);
+    return name.empty() ? label : name;
   }
 
   LbTurns take_turns(std::string_view method) {
@@ -52,29 +82,23 @@ class RotationWatcher {
       if (is_interrupted()) break;
       auto client = balancer_.client();
       const auto answer = method == "GET" ? client.Get(fresh_path()) : client.Post(fresh_path());
-      const std::string tag = answer ? answer->get_header_value("Syncline-Node") : "";
-      ++(tag.empty() ? turns.others[answer ? answer->status : -1] : turns.nodes[name_of(tag)]);
+      const std::string server = answer ? server_of(*answer) : "";
+      ++(server.empty() ? turns.others[answer ? answer->status : -1] : turns.nodes[server]);
     }
     return turns;
   }
 
   bool uses_all_ready(const LbTurns& turns) const {
     if (!o_.member) return true;
-    const StatusReply& status = o_.member->status;
-    return turns.nodes.contains(status.node) == status.ready &&
-           std::ranges::all_of(status.peers, [&](const PeerStatus& peer) {
-             return !peer.linked || !peer.ready || peer.archive || turns.nodes.contains(peer.name);
-           });
+    return unused_servers(o_, turns).empty() &&
+           (o_.member->status.ready || !reaches_member(o_, turns));
   }
 
   // Only while another ready server gets requests: the site must stay up.
   bool may_drain() const {
     if (!o_.member || is_interrupted() || !seen_.gets.others.empty()) return false;
-    const StatusReply& status = o_.member->status;
-    return status.state == NodeState::ready && seen_.gets.nodes.contains(status.node) &&
-           std::ranges::any_of(status.peers, [&](const PeerStatus& peer) {
-             return peer.linked && peer.ready && seen_.gets.nodes.contains(peer.name);
-           });
+    return o_.member->status.state == NodeState::ready && reaches_member(o_, seen_.gets) &&
+           has_stand_in(o_, seen_.gets);
   }
 
   void watch_a_drain() {
@@ -85,8 +109,8 @@ class RotationWatcher {
     const auto drain = ask(home, DrainRequest{kDrainTimeoutMs}, kDrainTimeoutMs + kAnswerMs);
     if (drain && drain->done) {
       poll_site(o_.timeout_ms, [&] {
-        seen_.drained = take_turns("GET");
-        return !seen_.drained->nodes.contains(name);
+        seen_.drained = take_turns(method_);
+        return !reaches_member(o_, *seen_.drained);
       });
     } else {
       seen_.drain_error = drain ? "the others did not catch up in time" : drain.error().message;
@@ -94,12 +118,13 @@ class RotationWatcher {
     if (const auto resumed = ask(home, ResumeRequest{}); !resumed)
       seen_.resume_error = resumed.error().message;
     seen_.is_back =
-        poll_site(o_.timeout_ms, [&] { return take_turns("GET").nodes.contains(name); });
+        poll_site(o_.timeout_ms, [&] { return reaches_member(o_, take_turns(method_)); });
   }
 
   const LbCheckOptions& o_;
   const LbSite& balancer_;
   std::mt19937 random_{std::random_device{}()};
+  std::string_view method_;  // of the requests whose answers name a server
   LbRotation seen_;
 };
 

@@ -25,6 +25,14 @@ struct CheckLb {
   std::string folder;  // name; empty: the node's first
 };
 
+// Scripts for 1.2 ask for a web server's part by its name alone, because all parts were made then.
+void add_steps_for_part(std::string_view part, LbOptions& o) {
+  if (part == "checks" && !o.checks) o.checks = LbChecks::app;
+  if (o.barrier || o.fetch_on_miss || o.no_affinity) return;
+  o.fetch_on_miss = part == "snippet" || part == "http" || part == "script";
+  o.barrier = o.fetch_on_miss || part == "php" || part.starts_with("barrier");
+}
+
 int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   const auto members = ask(context.home, MembersRequest{});
   if (!members) return failed(members.error());
@@ -44,6 +52,7 @@ int print_lb_parts(const Context& context, const PrintLb& print_lb) {
     if (!written) return failed(written.error());
     text = fmt::format("{}\nThe head of each file says how to install it.\n",
                        fmt::join(*written, "\n"));
+    for (const std::string& line : lb_advice(*plan)) text += line + "\n";
   } else if (parts.size() > 1 && !context.json && writes_to_file()) {
     fmt::print(stderr,
                "syncline: this output holds {} parts; for one of them add --part balancer, for all "
@@ -125,14 +134,16 @@ void declare_lb_print(Command command, LbProgram program) {
   command.option("--part", lb.part, "print one part only: balancer, route, snippet, ...");
   command.option("--output-dir", lb.output_dir, "write each file below this directory");
   command
-      .option("--checks", lb.checks, "app: ask through the app server; node: ask Syncline's port")
-      .one_of({"app", "node"})
-      .hidden();
+      .option(
+          "--checks", lb.checks,
+          "node: check Syncline's port (default, if the balancer can); app: through the web server")
+      .one_of({"app", "node"});
   command.flag("--explain", lb.explain, "say which line replaces which of a pinned set-up")
       .hidden();
   command.with_json().runs([&lb](const Context& context) {
     if (!lb.app_server.empty()) lb.options.app_server = lb_program(lb.app_server);
-    if (lb.checks == "node") lb.options.checks = LbChecks::node;
+    if (!lb.checks.empty()) lb.options.checks = lb.checks == "app" ? LbChecks::app : LbChecks::node;
+    add_steps_for_part(lb.part, lb.options);
     return print_lb_parts(context, lb);
   });
 }
@@ -148,6 +159,9 @@ void declare_lb_check(Command command) {
   command.repeated("--header", o.headers,
                    "'NAME: VALUE' to send with every request, such as a Cookie");
   command.option("--folder", lb.folder, "name of the folder at that URL (default: the first)");
+  command.repeated("--except", o.not_web_servers, "name of a member that is no web server");
+  command.flag("--barrier", o.needs_barrier, "fail if the web servers lack the barrier");
+  command.flag("--fetch-on-miss", o.needs_fetch_on_miss, "fail if this server lacks fetch on miss");
   const Option method = command.option("--method", o.method, "HTTP method of an upload")
                             .one_of({"POST", "PUT"})
                             .shows_default();

@@ -15,8 +15,16 @@
 namespace syncline {
 namespace {
 
+// A comment in XML must not contain two hyphens in a row.
+std::string without_dashes(std::string_view text) {
+  std::string out(text);
+  for (std::size_t at = out.find(" --"); at != out.npos; at = out.find(" --"))
+    out.replace(at, 3, " the option ");
+  return out;
+}
+
 std::string comment_of(const LbPart& part, std::string_view text) {
-  if (part.file.ends_with(".config")) return fmt::format("<!-- {} -->\n", text);
+  if (part.file.ends_with(".config")) return fmt::format("<!-- {} -->\n", without_dashes(text));
   if (part.file.ends_with(".cs")) return fmt::format("// {}\n", text);
   return fmt::format("{} {}\n", part.file.ends_with(".lua") ? "--" : "#", text);
 }
@@ -31,6 +39,8 @@ std::string contents_of(const std::filesystem::path& path) {
 
 std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain) {
   std::vector<LbPart> parts = balancer_parts(plan, explain);
+  const std::vector<std::string> advice = lb_advice(plan);
+  parts.front().notes.insert(parts.front().notes.begin(), advice.begin(), advice.end());
   std::ranges::move(web_server_parts(plan, explain), std::back_inserter(parts));
   return parts;
 }

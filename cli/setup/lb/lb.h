@@ -4,10 +4,10 @@
 
 #include "cli/setup/lb/plan.h"
 
-// `syncline lb PROGRAM`: turns a plan into configuration for the balancer and the app servers.
-// The parts are additions to what is there, unless the options ask for a whole file.
+// `syncline lb PROGRAM`: turns a plan into configuration for the balancer and, on request, for the
+// web servers. The parts are additions to what is there, unless the options ask for a whole file.
 //
-// The app servers' lines never send a file themselves. They make the node fetch a missing upload
+// The web servers' lines never send a file themselves. They make the node fetch a missing upload
 // and leave the request to the site, so that what the site denied or executed stays denied or
 // executed. The same holds for the barrier, at which a request waits before the application gets
 // it. tests/e2e/lb_site_rules_test.py checks this with the real web servers.
@@ -26,6 +26,10 @@ struct LbPart {
 // Returns the balancer's parts, then those of each group of app servers with equal settings. With
 // `explain`, comments name the lines that they replace in a farm with pinned POST and rsync.
 std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain);
+
+// Returns what to do before the parts are installed, and who needs the barrier, as lines of text.
+// The first part's notes begin with the same lines.
+std::vector<std::string> lb_advice(const LbPlan& plan);
 
 // Returns the one part of this name. Error::invalid: there is none, or the app servers differ.
 Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view name);

@@ -6,12 +6,13 @@
 
 #include "cli/setup/lb/check.h"
 #include "cli/setup/lb/template.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 namespace {
 
-// The host that health checks ask for if the site's name is not known. The app servers' lines give
-// the site this name. A longer one would not fit nginx's smallest server_names_hash_bucket_size.
+// The host that health checks through a web server ask for if the site's name is not known. They
+// then reach the default site, or with Caddy a block of this name.
 constexpr const char* kCheckHost = "syncline-check";
 
 }  // namespace
@@ -39,6 +40,18 @@ LbValues common_values(const LbOptions& o, bool explain) {
       {"why_check", "a server gets requests only while it is ready"},
       {"replaces_rsync",
        "replaces `* * * * * rsync -az app1::uploads/ ...`: Syncline sends each upload at once"}};
+}
+
+std::vector<std::string> guessed_prefix_notes(const LbOptions& o) {
+  std::vector<std::string> notes;
+  for (const LbFolder& folder : o.folders) {
+    if (!folder.uri_is_guess) continue;
+    notes.push_back(
+        fmt::format("Assumed: the site serves {}/a.jpg as {}a.jpg", folder.path, folder.uri));
+    notes.push_back(fmt::format("If it does not, add: --uri {}",
+                                shell_word(printable(folder.name) + "=/prefix/")));
+  }
+  return notes;
 }
 
 std::optional<LbPart> make_part(std::string_view program, std::string_view name,

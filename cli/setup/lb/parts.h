@@ -22,6 +22,9 @@ std::string prefix_regex(std::string_view uri);
 // Returns the variables that the templates of balancers and of web servers share.
 LbValues common_values(const LbOptions& o, bool explain);
 
+// Returns the notes that say which URL prefixes were guessed, and how to correct them.
+std::vector<std::string> guessed_prefix_notes(const LbOptions& o);
+
 // Renders the template PROGRAM-NAME for `machine`, such as "the balancer". Returns nullopt if the
 // program has no part of this name.
 std::optional<LbPart> make_part(std::string_view program, std::string_view name,

@@ -12,6 +12,7 @@
 namespace syncline {
 namespace {
 
+constexpr std::uint16_t kNodePort = 7440;
 constexpr std::uint16_t kHttpPort = 7441;
 
 tl::unexpected<Error> invalid(std::string text) {
@@ -95,15 +96,6 @@ Status check_words(const LbOptions& o) {
       return invalid("--app-backend: expected the application's HOST:PORT, like 127.0.0.1:8080");
   }
   return {};
-}
-
-Status check_checks(const LbOptions& o) {
-  if (o.checks == LbChecks::app) return {};
-  using enum LbProgram;
-  if (o.balancer == haproxy || o.balancer == caddy || o.balancer == traefik) return {};
-  return invalid(
-      fmt::format("--checks node: {} can only ask the port that it also sends requests to",
-                  kLbPrograms[static_cast<std::size_t>(o.balancer)]));
 }
 
 // The values of one option: a bare "/uploads/", and each "NAME=/avatars/".
@@ -193,29 +185,30 @@ Result<std::map<std::string, Place>> places(const std::vector<std::string>& opti
   return out;
 }
 
-// Returns the member's first host that is not loopback, or else a loopback host.
-std::string host_of(const MemberStatus& member) {
-  std::string loopback;
+// Returns the member's first address that is not loopback, or else a loopback address. The host is
+// empty if no address is known.
+Address address_of(const MemberStatus& member) {
+  Address loopback{"", kNodePort};
   for (const std::string& text : member.addresses) {
     const auto address = parse_address(text);
     if (!address || address->is_wildcard()) continue;
-    if (!address->is_loopback()) return address->host;
-    if (loopback.empty()) loopback = address->host;
+    if (!address->is_loopback()) return *address;
+    if (loopback.host.empty()) loopback = *address;
   }
   return loopback;
 }
 
-void place_node(LbServer& server, const std::string& told, std::uint16_t port) {
-  const auto http = parse_address(told);
-  Address at = http ? *http : Address{"127.0.0.1", kHttpPort};
-  if (port != 0) at.port = port;
-  if (at.is_wildcard()) {
-    server.node_outside = Address{server.host, at.port}.text();
-  } else if (!at.is_loopback()) {
-    server.node_outside = at.text();
-  }
-  if (!at.is_loopback()) at.host = "127.0.0.1";
-  server.node = at.text();
+void place_node(LbServer& server, const MemberStatus& member, const LbOptions& o) {
+  Address http = parse_address(member.http).value_or(Address{"127.0.0.1", kHttpPort});
+  if (o.http_port != 0) http.port = o.http_port;
+  // In 1.2, `--checks node` meant the node's HTTP port, so it still does where that port is open.
+  server.uses_health_port = o.checks != LbChecks::node || http.is_loopback();
+  if (server.uses_health_port)
+    server.check = {server.host, address_of(member).port};
+  else
+    server.check = {http.is_wildcard() ? server.host : http.host, http.port};
+  if (!http.is_loopback()) http.host = "127.0.0.1";
+  server.node = http.text();
 }
 
 Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply& members) {
@@ -225,7 +218,11 @@ Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply&
   for (const MemberStatus& m : members.members) {
     if (m.state != "joined") continue;
     if (m.archive && !told->contains(m.name)) continue;  // no site runs there
-    LbServer server{m.name, host_of(m), o.app_port, "", ""};
+    LbServer server;
+    server.name = m.name;
+    server.tag = to_hex(m.id).substr(0, kTagDigits);
+    server.host = address_of(m).host;
+    server.port = o.app_port;
     if (const auto at = told->find(m.name); at != told->end()) {
       server.host = at->second.host;
       if (at->second.port != 0) server.port = at->second.port;
@@ -234,7 +231,7 @@ Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply&
     if (server.host.empty())
       return invalid(
           fmt::format("no address of {0} is known: name one with --server {0}=HOST", m.name));
-    place_node(server, m.http, o.http_port);
+    place_node(server, m, o);
     for (const LbServer& other : out)
       if (other.address() == server.address())
         return invalid(fmt::format(
@@ -249,6 +246,52 @@ Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply&
     return invalid("the cluster has no members that run a site; name one with --server NAME=HOST");
   std::ranges::sort(out, {}, &LbServer::name);
   return out;
+}
+
+// Returns why the balancer cannot send its checks to the nodes, or nothing if it can.
+std::string obstacle_to_direct_checks(const LbPlan& plan) {
+  using enum LbProgram;
+  const LbProgram balancer = plan.options.balancer;
+  const std::string_view name = kLbPrograms[static_cast<std::size_t>(balancer)];
+  if (balancer == apache || balancer == iis)
+    return fmt::format("{} can only ask the port that it also sends requests to", name);
+  const bool asks_one_port = balancer == caddy || balancer == traefik;
+  const LbServer& first = plan.servers.front();
+  for (const LbServer& server : plan.servers) {
+    if (asks_one_port &&
+        (server.check.host != server.host || server.check.port != first.check.port))
+      return fmt::format("{} asks one port of every server itself; {} has Syncline at {}", name,
+                         server.name, server.check.text());
+    // Behind one NAT address, for example, the health ports cannot be told apart.
+    if (std::ranges::count(plan.servers, server.check, &LbServer::check) > 1)
+      return fmt::format("several servers would be checked at {}", server.check.text());
+  }
+  return "";
+}
+
+// Caddy and Traefik rely on the node to notice a dead web server, and one setting names its port.
+bool would_miss_a_dead_web_server(const LbPlan& plan) {
+  const LbProgram balancer = plan.options.balancer;
+  return (balancer == LbProgram::caddy || balancer == LbProgram::traefik) &&
+         std::ranges::any_of(plan.servers, [&](const LbServer& server) {
+           return server.port != plan.servers.front().port;
+         });
+}
+
+Status choose_checks(LbPlan& plan) {
+  std::optional<LbChecks>& checks = plan.options.checks;
+  const std::string obstacle = obstacle_to_direct_checks(plan);
+  if (checks == LbChecks::node && !obstacle.empty())
+    return invalid(fmt::format("--checks node: {}; use --checks app", obstacle));
+  if (!checks)
+    checks =
+        obstacle.empty() && !would_miss_a_dead_web_server(plan) ? LbChecks::node : LbChecks::app;
+  if (checks == LbChecks::node) return {};
+  for (LbServer& server : plan.servers) {
+    server.check = {server.host, server.port};
+    server.uses_health_port = false;
+  }
+  return {};
 }
 
 }  // namespace
@@ -275,7 +318,6 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
   if (!folders) return tl::unexpected(folders.error());
   o.folders = *std::move(folders);
   if (const Status good = check_words(o); !good) return tl::unexpected(good.error());
-  if (const Status good = check_checks(o); !good) return tl::unexpected(good.error());
   if (o.agent_port != 0 && o.balancer != LbProgram::haproxy)
     return invalid("--agent-port: only haproxy asks an agent");
   if (o.is_whole() && o.balancer == LbProgram::iis)
@@ -283,20 +325,7 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
   auto servers = servers_of(o, members);
   if (!servers) return tl::unexpected(servers.error());
   plan.servers = *std::move(servers);
-  const auto check_port = [&](const LbServer& s) { return parse_address(s.node_outside)->port; };
-  for (const LbServer& server : plan.servers) {
-    if (o.checks == LbChecks::node && server.node_outside.empty())
-      return invalid(fmt::format(
-          "--checks node: {} answers on {} only; set http in its config.toml, or leave the "
-          "checks to its web server (--checks app)",
-          server.name, server.node));
-    if (o.checks == LbChecks::node && o.balancer != LbProgram::haproxy &&
-        (parse_address(server.node_outside)->host != server.host ||
-         check_port(server) != check_port(plan.servers.front())))
-      return invalid(fmt::format(
-          "--checks node: {} asks one port of every server itself; {} has Syncline at {}",
-          kLbPrograms[static_cast<std::size_t>(o.balancer)], server.name, server.node_outside));
-  }
+  if (const Status good = choose_checks(plan); !good) return tl::unexpected(good.error());
   return plan;
 }
 

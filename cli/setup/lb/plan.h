@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/address.h"
 #include "protocol/control/control.h"
 #include "protocol/error.h"
 
@@ -18,8 +19,8 @@ inline constexpr std::string_view kLbPrograms[] = {"nginx", "haproxy", "apache",
 // Returns nullopt for a name that is not in kLbPrograms.
 std::optional<LbProgram> lb_program(std::string_view name);
 
-// Where the balancer sends its health checks. The app's web server passes them on to its node, so
-// that a dead web server fails them too.
+// Where the balancer sends its health checks: to the web server, which passes them on to its node,
+// or directly to the node.
 enum class LbChecks : std::uint8_t { app, node };
 
 // One synced folder as the site serves it.
@@ -33,14 +34,14 @@ struct LbFolder {
 struct LbOptions {
   LbProgram balancer = LbProgram::nginx;
   std::optional<LbProgram> app_server;  // default: the balancer's program, or nginx
-  LbChecks checks = LbChecks::app;
-  std::uint16_t listen = 0;      // the port of a new balancer; 0: add to an existing one
-  std::uint16_t app_port = 80;   // the port of the app servers' web server
-  std::uint16_t http_port = 0;   // the nodes' HTTP port; 0: as each node reports, else 7441
-  std::uint16_t agent_port = 0;  // the nodes' port for HAProxy's agent-check; 0: not used
-  bool no_affinity = false;      // a client's requests go to the servers in turn
-  bool barrier = false;          // web servers get the barrier's hook; no_affinity implies it
-  bool fetch_on_miss = false;    // web servers have a missing upload fetched
+  std::optional<LbChecks> checks;       // default: node, if the balancer can
+  std::uint16_t listen = 0;             // the port of a new balancer; 0: add to an existing one
+  std::uint16_t app_port = 80;          // the port of the app servers' web server
+  std::uint16_t http_port = 0;          // the nodes' HTTP port; 0: as each node reports, else 7441
+  std::uint16_t agent_port = 0;         // the nodes' port for HAProxy's agent-check; 0: not used
+  bool no_affinity = false;             // a client's requests go to the servers in turn
+  bool barrier = false;        // web servers get the barrier's hook; no_affinity implies it
+  bool fetch_on_miss = false;  // web servers have a missing upload fetched
   // URL prefixes and paths of folders, each "NAME=VALUE". A bare VALUE is for the first folder, and
   // leaves out every folder that is not named.
   std::vector<std::string> uris, paths;
@@ -54,13 +55,18 @@ struct LbOptions {
   bool is_whole() const { return listen != 0; }
 };
 
+// A node calls itself by so many hex digits of its ID in the header Syncline-Node.
+inline constexpr std::size_t kTagDigits = 8;
+
 struct LbServer {
   std::string name;
   std::string host;  // of its web server, as the balancer reaches it; IPv6 without brackets
   std::uint16_t port = 80;
-  std::string node;             // HOST:PORT of its node's HTTP server, from the same machine
-  std::string node_outside;     // HOST:PORT from the balancer; empty if bound to loopback
-  std::string address() const;  // host:port
+  std::string node;               // HOST:PORT of its node's HTTP server, from the same machine
+  std::string tag{};              // what its node sends in the header Syncline-Node
+  Address check{};                // where the balancer sends health checks
+  bool uses_health_port = false;  // `check` needs the setting health_port
+  std::string address() const;    // host:port
 };
 
 struct LbPlan {

@@ -75,16 +75,6 @@ std::vector<ServerGroup> group_servers(const std::vector<LbServer>& servers) {
   return groups;
 }
 
-void note_guessed_prefixes(const LbOptions& o, LbPart& part) {
-  for (const LbFolder& folder : o.folders) {
-    if (!folder.uri_is_guess) continue;
-    part.notes.push_back(
-        fmt::format("Assumed: the site serves {}/a.jpg as {}a.jpg", folder.path, folder.uri));
-    part.notes.push_back(fmt::format("If it does not, add: --uri {}",
-                                     shell_word(printable(folder.name) + "=/prefix/")));
-  }
-}
-
 // With a wrong path, fetch on miss would hand fresh uploads to the application without an error.
 void note_paths(const LbOptions& o, LbPart& part) {
   for (const LbFolder& folder : o.folders)
@@ -121,7 +111,7 @@ std::vector<LbPart> parts_of_group(const LbOptions& o, std::string_view machine,
     // IIS has the folders in its script. A comment in XML could not name an option, either.
     if (o.fetch_on_miss && name == (is_iis ? "script" : "snippet")) {
       note_paths(o, *part);
-      note_guessed_prefixes(o, *part);
+      std::ranges::move(guessed_prefix_notes(o), std::back_inserter(part->notes));
     }
     parts.push_back(*std::move(part));
   }

@@ -14,7 +14,7 @@ REAL_TOKEN = re.compile(r"syncline-[\w-]{100,}")
 def blocks(page, heading):
     section = (ROOT / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     found = re.findall(r"^```(\w*)\n(.*?)^```", section, re.M | re.S)
-    return [text for language, text in found if language != "powershell"]
+    return [text for language, text in found if language not in ("powershell", "haproxy")]
 
 
 def steps(page, heading):

@@ -100,7 +100,7 @@ TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
   seen.probes[0].taken_by = "web2";
   EXPECT_EQ(bad_lines(seen), "");
   seen.servers[0].ready = 404;
-  EXPECT_THAT(bad_lines(seen), HasSubstr("web1 answers 404 at /syncline-readyz"));
+  EXPECT_EQ(bad_lines(seen), "") << "a web server need not pass health checks on";
 }
 
 TEST(LbCheck, failed_uploads_are_counted_by_their_status_and_leftovers_named) {
@@ -144,7 +144,7 @@ TEST_F(LbCheckOnAMember, a_drain_must_take_the_server_out_and_the_site_must_stay
   EXPECT_THAT(report(),
               HasSubstr("problem  health checks: requests failed while web1 was drained"));
   seen.rotation.drained->nodes["web1"] = 1;
-  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got 1 request while it was dra"));
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got requests while it was dra"));
   seen.rotation.resume_error = "no answer";
   EXPECT_THAT(report(), HasSubstr("problem  web1 is still drained (no answer); run: syncline res"));
 }
@@ -152,7 +152,7 @@ TEST_F(LbCheckOnAMember, a_drain_must_take_the_server_out_and_the_site_must_stay
 TEST_F(LbCheckOnAMember, a_server_that_is_out_already_proves_as_much) {
   options.member->status.ready = false;
   seen.rotation.drained.reset();
-  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got 12 requests while it was not"));
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got requests while it was not"));
   seen.rotation.gets.nodes.erase("web1");
   EXPECT_THAT(report(), HasSubstr("ok       health checks: web1 got no request while it was not"));
 }
@@ -163,7 +163,43 @@ TEST_F(LbCheckOnAMember, an_unused_server_is_the_one_diagnosis) {
   EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 is ready, but all requests went"));
   EXPECT_THAT(report(), ::testing::Not(HasSubstr("fetch on miss")));
   seen.rotation.gets.others[200] = 12;
-  EXPECT_THAT(report(), HasSubstr("no server answered /syncline-healthz through the balancer"));
+  EXPECT_THAT(report(), HasSubstr("answers for /syncline-healthz did not name their server"));
+}
+
+TEST_F(LbCheckOnAMember, another_ready_server_without_requests_is_a_problem) {
+  seen.rotation.gets.nodes.erase("web2");
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web2 is ready, but all requests went"));
+  options.not_web_servers = {"web2"};
+  EXPECT_THAT(report(), ::testing::Not(HasSubstr("web2 is ready")));
+}
+
+TEST_F(LbCheckOnAMember, a_missing_upload_must_get_404_unless_it_is_fetched) {
+  seen.missing_status = 301;
+  EXPECT_THAT(report(), ::testing::Not(HasSubstr("a missing upload")));
+  seen.misses_reach_node = false;
+  EXPECT_THAT(report(), HasSubstr("unclear  a missing upload gets status 301"));
+}
+
+TEST_F(LbCheckOnAMember, opaque_cookies_are_counted) {
+  seen.rotation.gets.nodes = {{"5f3a", 12}, {"77c1", 12}};
+  seen.rotation.drained->nodes = {{"77c1", 24}};
+  EXPECT_THAT(report(), ::testing::Not(::testing::ContainsRegex("unclear|problem")));
+  seen.rotation.drained = seen.rotation.gets;
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got requests while it was dra"));
+  seen.rotation.gets.nodes.erase("5f3a");
+  EXPECT_THAT(report(), HasSubstr("problem  health checks: web1, web2 are ready, but all"));
+}
+
+TEST_F(LbCheckOnAMember, the_optional_steps_may_be_missing_but_not_half_installed) {
+  seen.misses_reach_node = false;
+  seen.barriers = {{"", 200, {{200, 24}}}};
+  EXPECT_THAT(report(), ::testing::Not(::testing::ContainsRegex("unclear|problem")));
+  seen.barriers = {{"", 200, {{200, 12}, {403, 12}}}};
+  EXPECT_THAT(report(), HasSubstr("problem  barrier: 12 of 24 requests"));
+  seen.barriers = {{"", 200, {{200, 24}}}};
+  options.needs_barrier = options.needs_fetch_on_miss = true;
+  EXPECT_THAT(report(), HasSubstr("problem  barrier: 24 of 24 requests"));
+  EXPECT_THAT(report(), HasSubstr("problem  fetch on miss: no request"));
 }
 
 TEST(LbCheck, off_a_member_a_renamed_upload_is_no_problem) {

@@ -97,19 +97,7 @@ TEST(Lb, the_node_is_asked_on_loopback_at_its_port) {
   const LbPlan p = plan({}, members);
   EXPECT_EQ(p.servers[0].node, "127.0.0.1:7441");
   EXPECT_EQ(p.servers[1].node, "127.0.0.1:7555");
-  EXPECT_EQ(p.servers[1].node_outside, "10.0.0.2:7555");
   EXPECT_EQ(p.servers[2].node, "127.0.0.1:7441");
-  EXPECT_EQ(p.servers[2].node_outside, "10.1.0.3:7441");
-  const std::string all = render(make_lb_parts(p, false));
-  EXPECT_THAT(all, HasSubstr("For app server: a, c (nginx)"));
-  EXPECT_THAT(all, HasSubstr("proxy_pass http://127.0.0.1:7555$syncline_fetch;"));
-}
-
-TEST(Lb, app_servers_that_are_alike_share_a_part) {
-  const auto parts = make_lb_parts(plan(), false);
-  EXPECT_EQ(parts.front().nodes.size(), 0u);
-  for (std::size_t i = 2; i < parts.size(); ++i) EXPECT_EQ(parts[i].nodes.size(), 3u);
-  EXPECT_THAT(render(parts), HasSubstr("For every app server: web1, web2, web3 (nginx)"));
 }
 
 TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
@@ -128,13 +116,11 @@ TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
               HasSubstr("both be 10.0.0.2:80"));
   EXPECT_THAT(refusal(with([](auto& o) { o.app_server = LbProgram::haproxy; })),
               HasSubstr("serve no files"));
-  EXPECT_THAT(refusal(with([](auto& o) { o.checks = LbChecks::node; })),
-              HasSubstr("can only ask the port"));
   EXPECT_THAT(refusal(with([](auto& o) {
                 o.checks = LbChecks::node;
-                o.balancer = LbProgram::haproxy;
+                o.balancer = LbProgram::apache;
               })),
-              HasSubstr("web1 answers on 127.0.0.1:7441 only"));
+              HasSubstr("can only ask the port"));
   EXPECT_THAT(refusal({}, {{member("web1", {})}}), HasSubstr("--server web1=HOST"));
   EXPECT_THAT(refusal({}, {}), HasSubstr("no members"));
 }
@@ -179,30 +165,13 @@ TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
               ElementsAre(HasSubstr("would both serve /uploads/small/")));
 }
 
-TEST(Lb, what_a_folder_lacks_is_asked_for_by_its_name) {
-  for (const LbProgram program : {LbProgram::nginx, LbProgram::apache, LbProgram::caddy}) {
-    LbOptions o;
-    o.balancer = program;
-    o.app_backend = "127.0.0.1:8080";
-    const auto made = make_lb_plan(o, three(), two_folders());
-    ASSERT_TRUE(made) << made.error().message;
-    const std::string all = render(make_lb_parts(*made, true));
-    SCOPED_TRACE(all);
-    for (const std::string name : {"uploads", "avatars"}) {
-      EXPECT_THAT(all, ::testing::ContainsRegex("/v1/fetch/([?]path=)?" + name));
-      EXPECT_THAT(all, HasSubstr("/srv/" + name));
-    }
-    EXPECT_THAT(all, Not(HasSubstr("{{")));
-    EXPECT_THAT(all, Not(HasSubstr("}}")));
-  }
-}
-
 TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
     for (const bool explain : {false, true}) {
       LbOptions o;
       o.balancer = static_cast<LbProgram>(i);
       o.app_backend = explain ? "127.0.0.1:8080" : "";
+      o.barrier = o.fetch_on_miss = explain;
       o.site = explain ? "www.example.org" : "";
       const std::string all = text(o, explain);
       SCOPED_TRACE(all);
@@ -210,12 +179,12 @@ TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
       EXPECT_THAT(all, Not(HasSubstr("}}")));
       EXPECT_THAT(all, HasSubstr("10.0.0.1"));
       EXPECT_THAT(all, HasSubstr("2001:db8::3"));
-      EXPECT_THAT(all, HasSubstr("/syncline-readyz"));
+      EXPECT_THAT(all, HasSubstr("readyz"));
       EXPECT_THAT(all, Not(HasSubstr("/v1/file"))) << "it would bypass the site's rules";
       EXPECT_EQ(all.find("replaces `") != std::string::npos, explain);
       if (!explain) {
         EXPECT_FALSE(
-            std::regex_search(all, std::regex("METH_POST|method POST|Method\\(|\\bPOST;")));
+            std::regex_search(all, std::regex("METH_POST|method POST|Method\\(`POST|\\bPOST;")));
       }
     }
   }
@@ -223,9 +192,10 @@ TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
 
 TEST(Lb, explain_names_the_old_line_above_the_new_one) {
   LbOptions o;
+  o.fetch_on_miss = true;
   for (const auto& [program, old, now] :
-       {std::tuple{LbProgram::nginx, "map $request_method", "proxy_pass http://$syncline_server"},
-        {LbProgram::haproxy, "use_backend app1 if METH_POST", "use_backend syncline_ready"},
+       {std::tuple{LbProgram::nginx, "map $request_method", "proxy_pass http://syncline;"},
+        {LbProgram::haproxy, "use_backend app1 if METH_POST", "use_backend syncline"},
         {LbProgram::apache, "RewriteCond %{REQUEST_METHOD} =POST", "ProxyPass \"/\""},
         {LbProgram::caddy, "@post method POST", "reverse_proxy"},
         {LbProgram::traefik, "Method(`POST`)", "service ="},
@@ -240,20 +210,66 @@ TEST(Lb, explain_names_the_old_line_above_the_new_one) {
   }
 }
 
-TEST(Lb, checks_may_go_to_the_nodes_own_port) {
+TEST(Lb, checks_go_to_the_health_port_if_the_balancer_can_ask_it) {
+  using enum LbProgram;
+  for (const LbProgram program : {nginx, haproxy, apache, caddy, traefik, iis}) {
+    LbOptions o;
+    o.balancer = program;
+    const bool is_direct = program != apache && program != iis;
+    EXPECT_EQ(plan(o).servers[0].check.text(), is_direct ? "10.0.0.1:7440" : "10.0.0.1:80");
+    EXPECT_EQ(text(o).find("config set health_port open+web:80\n") != std::string::npos, is_direct);
+    for (const LbPart& part : make_lb_parts(plan(o), false))
+      EXPECT_TRUE(part.nodes.empty() || (!is_direct && part.name == "checks")) << part.name;
+  }
+}
+
+TEST(Lb, checks_go_through_the_web_servers_where_the_ports_do_not_allow_more) {
+  const MembersReply uneven{{member("a", {"10.0.0.1:7440"}), member("b", {"10.0.0.2:7450"})}};
+  LbOptions o;
+  o.balancer = LbProgram::haproxy;
+  EXPECT_EQ(plan(o, uneven).options.checks, LbChecks::node);
+  o.balancer = LbProgram::traefik;
+  EXPECT_EQ(plan(o, uneven).options.checks, LbChecks::app);
+  o.servers = {"web1=10.0.0.1:81"};
+  EXPECT_EQ(plan(o).options.checks, LbChecks::app) << "no node could check the web server";
+  o.balancer = LbProgram::haproxy;
+  EXPECT_THAT(text(o), HasSubstr("config set health_port open\n"));
+  o.servers = {"web1=gateway:81", "web2=gateway:82"};
+  EXPECT_EQ(plan(o).options.checks, LbChecks::app) << "both health ports would be gateway:7440";
+}
+
+TEST(Lb, checks_node_still_means_an_http_port_that_is_open) {
   LbOptions o;
   o.balancer = LbProgram::haproxy;
   o.checks = LbChecks::node;
   const MembersReply members{{member("a", {"10.0.0.1:7440"}, "0.0.0.0:7441"),
                               member("b", {"10.0.0.2:7440"}, "10.1.0.2:7444")}};
   std::string all = render(make_lb_parts(plan(o, members), false));
-  EXPECT_THAT(all, HasSubstr("uri /readyz "));
-  EXPECT_THAT(all, HasSubstr("server a 10.0.0.1:80 addr 10.0.0.1 port 7441"));
-  EXPECT_THAT(all, HasSubstr("server b 10.0.0.2:80 addr 10.1.0.2 port 7444"));
+  EXPECT_THAT(all, HasSubstr("server a 10.0.0.1:80 cookie a check port 7441"));
+  EXPECT_THAT(all, HasSubstr("server b 10.0.0.2:80 cookie b check addr 10.1.0.2 port 7444"));
+  EXPECT_THAT(all, Not(HasSubstr("health_port")));
   o.balancer = LbProgram::caddy;
   EXPECT_THAT(refusal(o, members), HasSubstr("asks one port of every server itself"));
   all = render(make_lb_parts(plan(o, {{members.members[0]}}), false));
   EXPECT_THAT(all, HasSubstr("health_port 7441"));
+}
+
+TEST(Lb, the_output_says_who_needs_the_barrier_unless_it_is_there) {
+  EXPECT_THAT(text({}), HasSubstr("can be stored short"));
+  const LbOptions in_turn = with([](auto& o) { o.no_affinity = true; });
+  EXPECT_TRUE(plan(in_turn).options.barrier);
+  EXPECT_THAT(text(in_turn), Not(HasSubstr("Add --barrier")));
+}
+
+TEST(Lb, a_missing_upload_is_asked_for_on_five_servers_at_most) {
+  MembersReply members;
+  for (const char last : std::string("1234567"))
+    members.members.push_back(
+        member(std::string("web") + last, {std::string("10.0.0.") + last + ":7440"}));
+  const LbOptions o = with([](auto& options) { options.balancer = LbProgram::haproxy; });
+  const std::string all = render(make_lb_parts(plan(o, members), false));
+  EXPECT_THAT(all, HasSubstr("    retries 5\n"));
+  EXPECT_THAT(all, HasSubstr("Only 5 servers are asked"));
 }
 
 TEST(Lb, haproxy_may_ask_the_agent_as_well) {
@@ -261,17 +277,17 @@ TEST(Lb, haproxy_may_ask_the_agent_as_well) {
   o.balancer = LbProgram::haproxy;
   EXPECT_THAT(text(o), Not(HasSubstr("agent-")));
   o.agent_port = 7442;
-  EXPECT_THAT(text(o), HasSubstr("rise 1 agent-check agent-port 7442 agent-inter 1s\n"));
+  EXPECT_THAT(text(o), HasSubstr(" agent-check agent-port 7442 agent-inter 1s\n"));
   o.balancer = LbProgram::nginx;
   EXPECT_THAT(refusal(o), HasSubstr("only haproxy"));
 }
 
 TEST(Lb, json_has_every_part) {
-  const LbPlan p = plan();
+  const LbPlan p = plan(with([](auto& o) { o.fetch_on_miss = true; }));
   const auto json = nlohmann::json::parse(lb_json(p, make_lb_parts(p, false)));
   EXPECT_EQ(json["balancer"], "nginx");
   EXPECT_EQ(json["servers"].size(), 3u);
-  ASSERT_EQ(json["parts"].size(), 6u);
+  ASSERT_EQ(json["parts"].size(), 4u);
   EXPECT_EQ(json["parts"][0]["nodes"].size(), 0u);
   EXPECT_EQ(json["parts"][3]["nodes"], (std::vector<std::string>{"web1", "web2", "web3"}));
 }
@@ -288,12 +304,6 @@ TEST(Lb, the_prefix_is_guessed_from_common_layouts_and_the_guess_is_told) {
     o.uris = {"/given/"};
     EXPECT_THAT(text(o), Not(HasSubstr("Assumed")));
   }
-}
-
-TEST(Lb, the_snippet_says_that_it_fits_one_path_of_the_folder) {
-  LbOptions o;
-  o.paths = {"/data/pictures"};
-  EXPECT_THAT(text(o), HasSubstr("Only for servers that have /data/pictures."));
 }
 
 TEST(Lb, a_skipped_section_leaves_no_blank_line) {
@@ -318,7 +328,7 @@ TEST(Lb, no_part_is_named_like_a_file_of_the_farm_unless_a_whole_one_is_asked_fo
   }));
   const LbPart file = make_lb_parts(whole, false).front();
   EXPECT_EQ(file.file, "/etc/haproxy/haproxy.cfg");
-  EXPECT_THAT(file.text, HasSubstr("    bind :81\n    use_backend syncline_ready if { nbsrv"));
+  EXPECT_THAT(file.text, HasSubstr("    bind :81\n    use_backend syncline_uploads if METH_GET"));
 }
 
 }  // namespace

@@ -19,8 +19,7 @@ constexpr LbProgram kWebServers[] = {LbProgram::nginx, LbProgram::apache, LbProg
 LbPlan plan_for(LbProgram web_server, bool barrier, bool fetch_on_miss) {
   LbPlan plan;
   for (const char* name : {"web1", "web2", "web3"})
-    plan.servers.push_back(
-        {.name = name, .host = name, .node = "127.0.0.1:7441", .node_outside = ""});
+    plan.servers.push_back({.name = name, .host = name, .node = "127.0.0.1:7441"});
   plan.options.app_server = web_server;
   plan.options.checks = LbChecks::node;
   plan.options.barrier = barrier;

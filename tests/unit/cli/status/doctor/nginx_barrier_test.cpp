@@ -16,7 +16,7 @@ const std::string kAsk = "include snippets/syncline-barrier.conf;";
 
 // Returns "GRADE TEXT" for a file "site" that may include the generated parts and itself, or "".
 std::string verdict(const std::string& site) {
-  LbPlan plan{{}, {{.name = "web1", .host = "web1", .node = "127.0.0.1:7441", .node_outside = ""}}};
+  LbPlan plan{{}, {{.name = "web1", .host = "web1", .node = "127.0.0.1:7441"}}};
   plan.options.app_server = LbProgram::nginx;
   plan.options.barrier = true;
   std::map<std::string, std::string> files{{"/etc/nginx/site", site}};
