@@ -19,6 +19,7 @@ enum class ProblemKind : std::uint8_t {
   disk_error,
   refused_changes,
   refused_uploads,
+  health_port,
   membership,
   discovery,
   worn_cluster,

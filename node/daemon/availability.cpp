@@ -8,6 +8,8 @@ namespace syncline {
 // HAProxy keeps an agent's "drain" until it reads "ready". But "ready" also overrides a state that
 // an administrator has set by hand, so we send it only for a while.
 constexpr std::chrono::seconds kSayReady{60};
+// A balancer that checks less often would not notice a stop in time anyway.
+constexpr std::chrono::seconds kLongestCheckInterval{15};
 constexpr std::uint64_t kResumeTimeoutMs = 2'000;
 
 static NodeState state_of(Readiness::State state) {
@@ -70,9 +72,14 @@ ReadyReply Availability::ready() const {
   return reply;
 }
 
+bool Availability::has_balancer() const {
+  return Clock::now() < balancer_seen_at_.load() + kLongestCheckInterval;
+}
+
 std::string Availability::agent_line() {
   const ReadyReply reply = ready();
   if (reply.ready) {
+    note_balancer();
     if (!ready_since_) ready_since_ = Clock::now();
     return Clock::now() < *ready_since_ + kSayReady ? "up ready 100%" : "up 100%";
   }

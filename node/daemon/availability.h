@@ -1,4 +1,6 @@
 #pragma once
+#include <atomic>
+
 #include "node/daemon/folders.h"
 #include "node/daemon/links.h"
 #include "node/daemon/pending_replies.h"
@@ -15,6 +17,10 @@ class Availability {
 
   ReadyReply ready() const;
   std::string agent_line();  // the reply to HAProxy's agent-check, without the newline
+  // Call when a balancer has been told that this server is ready. Thread-safe.
+  void note_balancer() { balancer_seen_at_ = Clock::now(); }
+  // True if that has happened so recently that the balancer may still send requests here.
+  bool has_balancer() const;
   // Each answers when its goal is reached, or at the timeout with the state so far.
   void drain(const DrainRequest& request, ControlAnswer answer);
   void resume(ControlAnswer answer);
@@ -37,6 +43,7 @@ class Availability {
   const Links& links_;
   PendingReplies drains_, resumes_, leaves_;
   std::optional<Clock::time_point> ready_since_;  // as told to agents; reset by resume()
+  std::atomic<Clock::time_point> balancer_seen_at_{Clock::time_point::min()};
 };
 
 }  // namespace syncline

@@ -148,8 +148,9 @@ void ClusterSettings::update() {
     const auto missing_percent = values.history.disposable ? 100 : values.mass_delete_percent;
     folder->runner->set_options(values.attributes, static_cast<std::uint32_t>(missing_percent),
                                 std::chrono::seconds(values.rescan_seconds));
-    links_.set_bandwidth(values.bandwidth);  // these two are the same for every folder
+    links_.set_bandwidth(values.bandwidth);  // these three are the same for every folder
     set_log_level(values.log);
+    health_port_ = values.health_port;
   }
 }
 

@@ -24,6 +24,7 @@ class ClusterSettings {
   void mark_dirty() { dirty_ = true; }  // the cluster's own folder has changed
   void poll();                          // updates if so; call every turn
   void handle(const ConfigRequest& request, ControlAnswer answer);
+  HealthPortSetting health_port() const { return health_port_; }  // as of the last update()
 
  private:
   using Source = SettingEntry::Source;
@@ -54,6 +55,7 @@ class ClusterSettings {
   Folders& folders_;
   Links& links_;
   Texts texts_;  // as of the last update()
+  HealthPortSetting health_port_;
   bool dirty_ = false;
 };
 

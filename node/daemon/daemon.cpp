@@ -15,6 +15,7 @@
 #include "node/daemon/explainer.h"
 #include "node/daemon/first_start.h"
 #include "node/daemon/handover.h"
+#include "node/daemon/health_port.h"
 #include "node/daemon/history_commands.h"
 #include "node/daemon/hook.h"
 #include "node/daemon/more_folders.h"
@@ -96,6 +97,7 @@ class Daemon final : private ControlHandler {
   ClientRequests clients_{home_, loop_, driver_, members_, folders_, explainer_};
   BarrierRequests barriers_{driver_, members_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
+  HealthPort health_port_{home_, loop_, links_, availability_, *this};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
   SiteHandovers site_handovers_{loop_, driver_, members_};
   ConflictCommands conflicts_{driver_, members_, folders_};
@@ -149,9 +151,10 @@ Status Daemon::start_servers() {
   control_ = std::move(*control);
   const auto token = http_token(home_.path);
   if (!token) return tl::unexpected(token.error());
-  HttpServer::Options options{home_.config.http, *token, to_hex(home_.identity.node).substr(0, 8)};
+  HttpServer::Options options{home_.config.http, *token, node_tag(home_)};
   options.socket = process_variable("SYNCLINE_HTTP_SOCKET");
   options.hand_over = std::bind_front(&SiteHandovers::add, &site_handovers_);
+  options.on_ready_check = [this] { availability_.note_balancer(); };
   auto http = HttpServer::start(
       options, *this, [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, &clients_,
       &barriers_);
@@ -208,6 +211,7 @@ void Daemon::shut_down() {
   for (const auto& f : folders_.all())
     if (const auto open = folders_.slots()->get(f->id())) open->fs->interrupt();
   http_.reset();
+  health_port_.apply({});
   agent_.reset();
   control_.reset();
   folders_.stop();
@@ -224,6 +228,7 @@ void Daemon::turn() {
   jobs_.outcomes_taken();
   folders_.poll();
   settings_.poll();
+  health_port_.apply(settings_.health_port());
   history_.poll();
   deleted_.poll();
   alarms_.poll();
@@ -337,6 +342,7 @@ StatusReply Daemon::status(bool thorough) {
       {ProblemKind::disk_error, recovery_.problem()},
       {ProblemKind::hook, hook_.problem()},
       {ProblemKind::hook, alarm_hook_.problem()},
+      {ProblemKind::health_port, health_port_.problem()},
       {ProblemKind::discovery, discovery_.problem()},
       {ProblemKind::readable_key, discovery_.mode_problem()},
       {ProblemKind::old_release, barriers_.upgrade_problem()},

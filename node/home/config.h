@@ -23,6 +23,14 @@ struct BalancerConfig {
   bool operator==(const BalancerConfig&) const = default;
 };
 
+// The setting `health_port`: "closed", "open", or "open+web:PORT".
+struct HealthPortSetting {
+  bool is_open = false;
+  std::uint16_t web_port = 0;  // the checks also need a web server at this TCP port; 0: they do not
+  std::string text() const;
+  bool operator==(const HealthPortSetting&) const = default;
+};
+
 // The program that is called for events.
 struct HookConfig {
   std::vector<std::string> command;  // an absolute path and its arguments; empty: no hook
@@ -59,6 +67,7 @@ struct Config {
   std::uint64_t mass_delete_percent = 50;  // 1 to 100: ScanOptions::missing_percent
   Bandwidth bandwidth;
   std::map<std::string, FolderSettings> folders;  // by name
+  HealthPortSetting health_port;
   BalancerConfig balancer;
   HookConfig hook;
   bool operator==(const Config&) const = default;

@@ -29,6 +29,7 @@ using Keys = std::map<std::string_view, Take, std::less<>>;
 Keys folder_keys(FolderSettings& folder);
 Keys limits_keys(Config& config);
 Take log_key(Config& config);
+Take health_port_key(Config& config);
 
 // Gives `take` a value that was typed without the quotes and brackets of TOML. The text counts as
 // a string, a number, a flag, or a list with commas: the first of these that the key accepts.

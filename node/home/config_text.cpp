@@ -127,6 +127,9 @@ std::string config_text(const Config& c) {
   for (const auto& [name, folder] : c.folders) folders += folder_text(name, folder);
   const std::string example = c.advertise.empty() ? "# advertise = [\"192.0.2.7:7440\"]"
                                                   : "advertise = [" + list_text(c.advertise) + "]";
+  // Release 1.2 refuses unknown keys, so the default is written as a comment.
+  const std::string health_port = (c.health_port.is_open ? "health_port = " : "# health_port = ") +
+                                  toml_string(c.health_port.text());
   return fmt::format(
       R"(# The settings of this server. After a change, run: syncline restart
 # What `syncline config set` has set for the cluster overrides them: see `syncline config list`.
@@ -143,6 +146,10 @@ listen = {}
 # The address for health checks, metrics and waits. 127.0.0.1 always answers at its port, too. Other
 # machines need "Authorization: Bearer TOKEN", from the file http-token, but not for health checks.
 http = {}
+
+# "open" lets a balancer ask /readyz and /healthz, and nothing else, over TCP at the address of
+# `listen`. With "open+web:80", both checks also fail while no web server answers on port 80.
+{}
 
 # debug, info, warning, error
 log = {}
@@ -170,7 +177,7 @@ agent = {}
 seconds_behind = {}
 {})",
       toml_string(c.name), toml_string(c.listen), example, membership_text(c), toml_string(c.http),
-      quoted_word(c.log, kLevels), c.ready_without_majority, c.rescan_seconds,
+      health_port, quoted_word(c.log, kLevels), c.ready_without_majority, c.rescan_seconds,
       c.mass_delete_percent, toml_string(c.bandwidth.upload), list_text(c.bandwidth.schedule),
       hook_text(c.hook), toml_string(c.balancer.agent), c.balancer.seconds_behind, folders);
 }

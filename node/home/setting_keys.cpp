@@ -20,6 +20,7 @@ Config as_config(const SettingValues& values) {
   config.mass_delete_percent = values.mass_delete_percent;
   config.bandwidth = values.bandwidth;
   config.log = values.log;
+  config.health_port = values.health_port;
   config.folders[kAnyFolder] = {.attributes = values.attributes, .history = values.history};
   return config;
 }
@@ -28,6 +29,7 @@ Config as_config(const SettingValues& values) {
 Keys server_keys(Config& config) {
   Keys keys = limits_keys(config);
   keys["log"] = log_key(config);
+  keys["health_port"] = health_port_key(config);
   return keys;
 }
 
@@ -66,7 +68,7 @@ std::string closest_key(std::string_view word) {
 
 SettingValues setting_values(const Config& config, const FolderSettings& folder) {
   return {folder.history,   folder.attributes, config.rescan_seconds, config.mass_delete_percent,
-          config.bandwidth, config.log};
+          config.bandwidth, config.log,        config.health_port};
 }
 
 const std::vector<SettingKey>& setting_keys() {
@@ -118,6 +120,7 @@ Result<SettingValues> with_setting(const SettingValues& values, const SettingKey
 }
 
 std::string setting_text(const SettingValues& values, const SettingKey& key) {
+  if (key.name == "health_port") return values.health_port.text();
   const toml::table file = as_toml(values);
   if (key.name == "log") return typed_form(*file["log"].node());
   const auto section = key.is_per_folder ? file["folders"][kAnyFolder] : file["limits"];

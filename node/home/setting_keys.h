@@ -11,13 +11,14 @@ struct SettingValues {
   std::uint64_t rescan_seconds = 0, mass_delete_percent = 0;
   Bandwidth bandwidth;
   LogLevel log = LogLevel::info;
+  HealthPortSetting health_port;
   bool operator==(const SettingValues&) const = default;
 };
 SettingValues setting_values(const Config& config, const FolderSettings& folder);
 
 struct SettingKey {
   std::string name;
-  bool is_per_folder = false;  // otherwise it is `log`, or in [limits]
+  bool is_per_folder = false;  // otherwise it is `log`, `health_port`, or in [limits]
 };
 // Returns all keys: those of a folder by name, then the others by name.
 const std::vector<SettingKey>& setting_keys();

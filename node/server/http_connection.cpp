@@ -24,13 +24,14 @@ HttpConnection& connection_of(Handle* handle) {
   return *static_cast<HttpConnection*>(handle->data);
 }
 
-// Returns "" after an error. An IPv4 client of an IPv6 socket gets its IPv4 address.
-std::string peer_of(const uv_tcp_t& socket) {
+// Returns the host at one end of the socket, or "" after an error. An IPv4 connection to an IPv6
+// socket has IPv4 addresses.
+std::string host_of(const uv_tcp_t& socket, decltype(uv_tcp_getpeername) get_name) {
   sockaddr_storage storage{};
   auto* address = reinterpret_cast<sockaddr*>(&storage);
   int size = sizeof storage;
   char text[INET6_ADDRSTRLEN];
-  if (uv_tcp_getpeername(&socket, address, &size) != 0) return {};
+  if (get_name(&socket, address, &size) != 0) return {};
   if (storage.ss_family == AF_UNIX) return "127.0.0.1";
   if (uv_ip_name(address, text, sizeof text) != 0) return {};
   constexpr std::string_view mapped = "::ffff:";
@@ -53,7 +54,10 @@ HttpConnection* HttpConnection::accept(uv_stream_t* listener, Owner& owner) {
   self->socket_.data = self.get();
   self->deadline_.data = self.get();
   self->write_.data = self.get();
-  if (uv_accept(listener, self->stream()) == 0) self->client_ = peer_of(self->socket_);
+  if (uv_accept(listener, self->stream()) == 0) {
+    self->client_ = host_of(self->socket_, uv_tcp_getpeername);
+    self->server_ = host_of(self->socket_, uv_tcp_getsockname);
+  }
   if (self->client_.empty()) {
     self->close();
     return nullptr;
@@ -130,6 +134,7 @@ void HttpConnection::parse(std::string_view bytes) {
     keep_alive_ = parser_->may_keep_alive();
     http::Request request = std::move(parser_->request());
     request.client = client_;
+    request.server = server_;
     return owner_.on_request(*this, std::move(request));
   }
   if (parsed == Parsed::in_body && was_in_head && !parser_->request().header("expect").empty()) {

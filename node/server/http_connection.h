@@ -67,7 +67,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   uv_shutdown_t shutdown_{};
   int open_handles_ = 2;
   std::shared_ptr<HttpConnection> self_;
-  std::string client_;
+  std::string client_, server_;
   State state_ = State::idle;
   std::optional<http::RequestParser> parser_;
   bool keep_alive_ = false;

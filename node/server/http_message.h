@@ -17,10 +17,13 @@ struct Request {
   std::string target;                          // as sent: percent-encoded, with the query
   std::map<std::string, std::string> headers;  // names in lower case; of equal names the first
   std::string body;
-  std::string client;  // its numeric address
+  std::string client;    // its numeric address
+  std::string server{};  // the numeric address at which the client has reached this machine
 
   // Returns the target without its query, still percent-encoded.
   std::string_view path() const;
+  // True for the query "peek", by which a script that asks /readyz says that it is no balancer.
+  bool is_peek() const { return target.ends_with("?peek"); }
   // Returns the value of a header, or "". `name` must be in lower case.
   std::string header(const std::string& name) const;
   // Returns a decoded value of the query. Returns nullopt if it is missing or malformed.

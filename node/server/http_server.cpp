@@ -203,7 +203,9 @@ struct HttpServer::Impl final : HttpListener::Site {
   void ready(Request request, Outcome reply, Response response) {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->ready ? 200 : 503;
+    response.headers["Syncline-Node"] = options.tag;
     if (!state) return response.set_content("Syncline does not answer\n", kText);
+    if (state->ready && !request.is_peek()) options.on_ready_check();
     std::string text = state->ready
                            ? std::string(state_name(state->state)) + "\n"
                            : told(request, "not ready",

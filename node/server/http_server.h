@@ -20,7 +20,7 @@ class HttpServer {
     // The bearer token. Required of callers from other machines; /healthz and /readyz never need
     // it.
     std::string token;
-    // Sent as the header Syncline-Node with /healthz and /v1/barrier. By it `syncline lb check`
+    // Sent as the header Syncline-Node with both checks and /v1/barrier. By it `syncline lb check`
     // sees where a balancer sends a GET or a POST. Every visitor may read it.
     std::string tag{};
     // The process's limit of open files is raised towards this. Connections take at most half.
@@ -30,6 +30,8 @@ class HttpServer {
     // Serves POST /v1/handover on the loop's thread, with a DrainReply. Null: there is no such
     // path.
     std::function<void(std::uint64_t timeout_ms, ControlAnswer)> hand_over{};
+    // Called on a listener's thread whenever /readyz has told a balancer that this server is ready.
+    std::function<void()> on_ready_check = [] {};
   };
   // Runs a function on the loop's thread soon. Called from any thread.
   using Post = std::function<void(std::function<void()>)>;

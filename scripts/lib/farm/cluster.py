@@ -172,7 +172,8 @@ class Node:
     def ready(self):
         if not self.running():
             raise AssertionError(f"{self.name} ended with exit status {self.process.returncode}")
-        return self.http("/readyz")[0] == 200
+        # Without the query, the node would take the test for a balancer, and its stop would wait.
+        return self.http("/readyz?peek")[0] == 200
 
     def wait_ready(self, timeout=30):
         wait_until(self.ready, lambda: f"{self.name} is ready; /readyz says {self.http('/readyz')}", timeout)

@@ -35,6 +35,15 @@ TEST(SettingKeys, a_duration_may_have_a_unit) {
   EXPECT_EQ(stored("rescan_seconds", "1 hour"), "3600");
 }
 
+TEST(SettingKeys, the_health_port_takes_no_address) {
+  const SettingKey key = find_setting_key("health_port").value();
+  for (const char* text : {"closed", "open", "open+web:80", "open+web:65535"})
+    EXPECT_EQ(setting_text(with_setting(kDefaults, key, text).value(), key), text);
+  for (const char* text : {"", "true", "22", "0.0.0.0:22", "open+web:", "open+web:0",
+                           "open+web:65536", "open+web:80x", "open+web:10.0.0.1:80"})
+    EXPECT_FALSE(with_setting(kDefaults, key, text)) << text;
+}
+
 TEST(SettingKeys, what_belongs_to_one_server_is_no_key) {
   for (const char* name :
        {"path", "mode", "durability", "name", "listen", "http", "advertise", "discover", "key_file",

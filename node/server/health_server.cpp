@@ -1,0 +1,93 @@
+#include "node/server/health_server.h"
+
+#include "node/server/http_listener.h"
+#include "node/server/http_port.h"
+
+namespace syncline {
+
+constexpr std::chrono::milliseconds kHealthTimeout{3'000};
+constexpr std::size_t kHealthOpenFiles = 65536;
+
+struct HealthServer::Impl final : HttpListener::Site {
+  // HttpServer may use half of the process's descriptors, so this port gets a quarter.
+  Impl(Options o, Loop& loop, ControlHandler& handler, PortProbe& probe)
+      : options(std::move(o)),
+        node(handler),
+        web_server(probe),
+        listener(
+            *this, [&loop](std::function<void()> fn) { loop.post(std::move(fn)); },
+            HttpLimits::within(http_port::raise_open_files(kHealthOpenFiles) / 4)) {}
+
+  bool is_own_machine(const std::string&) const override { return false; }
+  bool has_token(const http::Request&) const override { return false; }
+
+  void answer(HttpExchange& exchange) override {
+    const http::Request& request = exchange.request;
+    const bool is_read = request.method == "GET" || request.method == "HEAD";
+    exchange.response.headers["Syncline-Node"] = options.tag;
+    if (request.path() == "/readyz" && is_read) return check(exchange, &ReadyReply::ready);
+    if (request.path() == "/healthz" && (is_read || request.method == "POST"))
+      return check(exchange, &ReadyReply::healthy);
+    reply(exchange, 404, "this port answers only /readyz and /healthz\n");
+  }
+
+  static void reply(HttpExchange& exchange, int status, const char* text) {
+    exchange.response.status = status;
+    exchange.response.set_content(text, "text/plain; charset=utf-8");
+  }
+
+  enum class Verdict : std::uint8_t { passed, failed, no_web_server };
+
+  // Runs on the node's loop.
+  void judge(const std::string& host, bool ReadyReply::*wanted, std::function<void(Verdict)> done) {
+    node.handle(ReadyRequest{}, [=, this](const Result<ControlReply>& reply) {
+      const auto* state = reply ? std::get_if<ReadyReply>(&*reply) : nullptr;
+      if (!state || !(state->*wanted)) return done(Verdict::failed);
+      if (web_port == 0) return done(Verdict::passed);
+      web_server.ask({host, web_port}, [done](bool is_alive) {
+        done(is_alive ? Verdict::passed : Verdict::no_web_server);
+      });
+    });
+  }
+
+  void check(HttpExchange& exchange, bool ReadyReply::*wanted) {
+    exchange.ask<Verdict>(
+        [this, wanted, host = exchange.request.server](std::function<void(Verdict)> done) {
+          judge(host, wanted, std::move(done));
+        },
+        kHealthTimeout,
+        [this, wanted, &exchange](std::optional<Verdict> verdict) {
+          const bool is_readyz = wanted == &ReadyReply::ready;
+          if (!verdict) return reply(exchange, 503, "Syncline does not answer\n");
+          if (verdict == Verdict::no_web_server)
+            return reply(exchange, 503, "the web server does not answer\n");
+          if (verdict == Verdict::failed)
+            return reply(exchange, 503, is_readyz ? "not ready\n" : "not healthy\n");
+          if (is_readyz && !exchange.request.is_peek()) options.on_ready_check();
+          reply(exchange, 200, is_readyz ? "ready\n" : "ok\n");
+        });
+  }
+
+  const Options options;
+  ControlHandler& node;
+  std::uint16_t web_port = 0;  // node's loop only
+  PortProbe& web_server;       // likewise
+  HttpListener listener;       // last, because its thread uses the other members
+};
+
+HealthServer::HealthServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+HealthServer::~HealthServer() = default;
+
+Result<std::unique_ptr<HealthServer>> HealthServer::start(Options options, Loop& loop,
+                                                          ControlHandler& handler,
+                                                          PortProbe& probe) {
+  auto impl = std::make_unique<Impl>(std::move(options), loop, handler, probe);
+  const auto bound = impl->listener.bind(impl->options.listen);
+  if (!bound) return tl::unexpected(bound.error());
+  impl->listener.begin();
+  return std::unique_ptr<HealthServer>(new HealthServer(std::move(impl)));
+}
+
+void HealthServer::set_web_port(std::uint16_t port) { impl_->web_port = port; }
+
+}  // namespace syncline
