@@ -5,11 +5,14 @@
 #include <spdlog/spdlog.h>
 
 #include "protocol/control/plural.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 
 // When a whole stack stops, the ephemeral members may get their signal a moment after this node.
 constexpr std::chrono::seconds kAwaitHandOvers{2};
+// Each round of a hand-over may read a growing file whole.
+constexpr std::chrono::milliseconds kPauseBetweenRounds{250};
 
 Handover::Handover(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& members,
                    const Folders& folders, Availability& availability)
@@ -56,8 +59,36 @@ void Handover::poll() {
 
 void Handover::prepare_stop() {
   if (std::exchange(is_stop_prepared_, true)) return;
-  driver_.replica().prepare_stop(current_time());
+  driver_.replica().prepare_stop(current_time(), availability_.has_balancer());
   driver_.post(Tick{});
+}
+
+// Returns "" if there is none. See UnreadChanges::growing_file().
+std::string Handover::growing_file() const {
+  for (const auto& f : folders_.all()) {
+    const std::string path = f->runner ? f->runner->growing_file() : "";
+    if (!path.empty()) return f->path() + "/" + driver_.replica().shown(f->id(), path);
+  }
+  return "";
+}
+
+// True once the peers have all closed files. A round of the hand-over cannot read a file while its
+// next chunk is appended, so such a round is repeated.
+bool Handover::is_confirmed() {
+  Replica& replica = driver_.replica();
+  if (!is_stop_prepared_) return false;
+  round_missed_a_file_ |= !growing_file().empty();
+  if (!replica.awaited_for_stop().empty()) return false;
+  if (!round_missed_a_file_) return true;
+  if (Clock::now() < next_round_at_) {
+    next_round_.set(next_round_at_);
+    return false;
+  }
+  round_missed_a_file_ = !growing_file().empty();
+  next_round_at_ = Clock::now() + kPauseBetweenRounds;
+  replica.repeat_hand_over(current_time());
+  driver_.post(Tick{});
+  return replica.awaited_for_stop().empty();  // no peer is there to take the file
 }
 
 void Handover::take_over() {
@@ -68,7 +99,7 @@ void Handover::take_over() {
     has_ephemeral_peer = true;
     if (peer.standing.leaving) stays_until_ = Clock::now() + kAwaitHandOvers;
   }
-  if (!driver_.replica().awaited_for_stop().empty() && driver_.problem().empty()) return;
+  if (!is_confirmed() && driver_.problem().empty()) return;
   if (!has_ephemeral_peer || Clock::now() >= stays_until_) end();
 }
 
@@ -88,8 +119,7 @@ void Handover::hand_over() {
   if (has_nothing_to_lose() && std::ranges::none_of(replica.peers(), stays)) return conclude();
   // Until another member has its files, this node stays ready.
   if (replica.drain_view().phase >= DrainView::Phase::leaving) prepare_stop();
-  if (availability_.is_drained() && !has_open_files(folders_) && replica.awaited_for_stop().empty())
-    conclude();
+  if (is_confirmed() && availability_.is_drained() && !has_open_files(folders_)) conclude();
 }
 
 // Call when another member has all that this node has published.
@@ -107,7 +137,10 @@ void Handover::conclude() {
 void Handover::give_up() {
   if (phase_ == Phase::taking_over) {
     const auto lacking = members_.names_of(driver_.replica().awaited_for_stop());
-    if (lacking.empty())
+    if (const std::string file = growing_file(); !file.empty())
+      spdlog::warn("stopping, although {} keeps changing; its latest content stays on this server",
+                   printable(file));
+    else if (lacking.empty())
       spdlog::warn("stopping, although an ephemeral server may not have handed over yet");
     else
       spdlog::warn("stopping, although {} may lack this server's latest files until it is back",

@@ -26,6 +26,8 @@ class Handover {
   void hand_over();
   void take_over();
   void prepare_stop();
+  bool is_confirmed();
+  std::string growing_file() const;
   bool has_nothing_to_lose() const;
   void conclude();
   void give_up();
@@ -38,6 +40,9 @@ class Handover {
   const Folders& folders_;
   Availability& availability_;
   Loop::Alarm& deadline_;
+  Loop::Alarm& next_round_ = loop_.alarm([] {});  // only causes a turn
+  Clock::time_point next_round_at_{};
+  bool round_missed_a_file_ = false;  // so the peers' confirmation does not cover it
   Phase phase_ = Phase::running;
   bool is_stop_prepared_ = false;
   Clock::time_point stays_until_{};  // in Phase::taking_over, if no member hands over by then

@@ -94,6 +94,8 @@ class ChangeDetector {
   std::vector<Intake::LongWait> long_waits(Clock::time_point before) const {
     return looks_.intake().long_waits(before);
   }
+  // See UnreadChanges::growing_file().
+  std::string growing_file() const { return looks_.unread().growing_file(); }
   // See IgnoreFollower::problem().
   const std::string& ignore_problem() const { return ignore_file_.problem(); }
   // True while a look or a scan is under way that may find a change.

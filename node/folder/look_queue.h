@@ -70,6 +70,7 @@ class LookQueue {
   void retry_problems();
 
   UnreadChanges& unread() { return unread_; }
+  const UnreadChanges& unread() const { return unread_; }
   OwnChanges& own_changes() { return own_changes_; }
   // Bracket an apply. applied() starts the looks that have waited for it.
   void applying(const std::string& path);

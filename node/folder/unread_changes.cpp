@@ -10,6 +10,9 @@ constexpr unsigned kBusyLooksMax = 3;
 constexpr std::size_t kExpeditedAtOnce = 32;  // as many looks as may run
 // A barrier's time runs out without an event.
 constexpr std::chrono::milliseconds kDeadlineCheck{50};
+// A file that stays open for longer is no upload between two chunks, but rather a log.
+constexpr std::chrono::seconds kSkippedRemembered{5};
+constexpr std::size_t kSkippedMax = 256;
 }  // namespace
 
 UnreadChanges::UnreadChanges(const FolderContext& context, const FolderCondition& condition,
@@ -62,8 +65,24 @@ void UnreadChanges::on_look(const std::string& path, ChangeTicket upto, bool was
   const bool retries = was_busy && last > upto && changes_.size_of(last) == ChangeSize::small;
   changes_.finish(path, [&](ChangeTicket ticket, Goal& goal) {
     if (ticket > upto || goal.kind == Goal::Kind::scan) return false;
-    return !retries || ++goal.busy_looks >= kBusyLooksMax;
+    if (retries && ++goal.busy_looks < kBusyLooksMax) return false;
+    if (was_busy && goal.kind == Goal::Kind::look) note_skipped(path);
+    return true;
   });
+  if (!was_busy) skipped_ms_.erase(path);
+}
+
+void UnreadChanges::note_skipped(const std::string& path) {
+  const std::uint64_t now = now_ms();
+  std::erase_if(skipped_ms_,
+                [&](const auto& each) { return now >= each.second + to_ms(kSkippedRemembered); });
+  if (skipped_ms_.size() < kSkippedMax) skipped_ms_[path] = now;
+}
+
+std::string UnreadChanges::growing_file() const {
+  for (const auto& [path, since_ms] : skipped_ms_)
+    if (now_ms() < since_ms + to_ms(kSkippedRemembered)) return path;
+  return "";
 }
 
 void UnreadChanges::on_own_change(const std::string& path) {
@@ -78,6 +97,7 @@ void UnreadChanges::on_paced(const std::string& path) {
 
 void UnreadChanges::clear() {
   changes_ = {};
+  skipped_ms_.clear();
   for (const Flush& flush : std::exchange(flushes_, {}))
     context_.tell(ChangesFlushed{flush.order.folder, flush.order.round, false});
 }

@@ -1,5 +1,6 @@
 #pragma once
 #include <functional>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -42,6 +43,10 @@ class UnreadChanges {
   // Answers the orders that need not wait any longer. Call whenever looks or scans have ended.
   void poll();
   bool empty() const { return changes_.empty() && !changes_.has_overflowed(); }
+  // Returns a file that was closed within the last seconds, but that no look could read because it
+  // was being written again, like an upload that grows by chunks. Flushes do not wait for such a
+  // file. Returns "" if there is none.
+  std::string growing_file() const;
   // True if an order waits for a small change of the path.
   bool do_readers_await(const std::string& path) const;
 
@@ -64,6 +69,7 @@ class UnreadChanges {
 
   std::uint64_t now_ms() const;
   void add(const std::string& path, Goal goal, ChangeSize size = ChangeSize::small);
+  void note_skipped(const std::string& path);
   void measure_new_changes();
   void measure(FileSystem& disk, ChangeTicket ticket);
   void expedite(ChangeSize size, ChangeTicket upto);
@@ -78,6 +84,7 @@ class UnreadChanges {
   const Looks looks_;
   const WorkScheduler::Timer timer_;
   ChangeQueue<Goal> changes_;
+  std::map<std::string, std::uint64_t> skipped_ms_;  // when a busy look ended a path's change
   ChangeTicket last_ticket_ = 0;
   ChangeTicket measured_upto_ = 0;  // later changes count as small, because nobody has asked yet
   std::vector<Flush> flushes_;      // as many as Positions has rounds

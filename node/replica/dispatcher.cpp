@@ -39,6 +39,8 @@ void Replica::Dispatcher::deliver_notes() {
     while (env.has_notes()) {
       core::Note note = env.take_note();
       histories.deliver(note);
+      if (const auto* replaced = std::get_if<core::VersionReplaced>(&note.body))
+        own_visitors.on_version(replaced->versions->second);
       if (auto* concerned = tree(note.folder)) concerned->deliver(note);
       if (std::holds_alternative<core::LagChanged>(note.body)) health.measure_soon();
       if (std::holds_alternative<core::PathChanged>(note.body) ||

@@ -265,11 +265,12 @@ DrainView Replica::drain_view() const {
   return view;
 }
 
-void Replica::prepare_stop(Now now) {
+void Replica::prepare_stop(Now now, bool has_balancer) {
   at(now).health.prepare_stop();
   core_->histories.prepare_stop();
-  core_->own_visitors.prepare_stop();
+  core_->own_visitors.prepare_stop(has_balancer);
 }
+void Replica::repeat_hand_over(Now now) { at(now).own_visitors.flush(); }
 std::vector<NodeId> Replica::awaited_for_stop() const { return core_->own_visitors.awaited(); }
 
 void Replica::bootstrap(Now now) {

@@ -186,7 +186,10 @@ class Replica {
   void want_copies(Now now, bool wanted);
 
   // Takes this node out of service for the rest of its run, and hands its visitors over.
-  void prepare_stop(Now now);
+  // `has_balancer`: a balancer sends requests here, even if no barrier has reported any.
+  void prepare_stop(Now now, bool has_balancer = false);
+  // Hands over once more, with the files that have been closed since. Call after prepare_stop().
+  void repeat_hand_over(Now now);
   // Returns the linked members in service that have not confirmed that hand-over yet.
   std::vector<NodeId> awaited_for_stop() const;
 

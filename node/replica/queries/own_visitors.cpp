@@ -11,6 +11,8 @@ constexpr std::chrono::seconds kLastRequest{2};
 constexpr std::chrono::seconds kLastUpload{15};
 // A stop does not wait longer for a balancer that goes on sending visitors.
 constexpr auto kLastVisitor = kBalancerDelay + kLastRequest;
+// The size from which the barrier takes a request's body for an upload.
+constexpr std::uint64_t kSmallestChunkBytes = 64 * 1024;
 
 OwnVisitors::OwnVisitors(Env& env, Gossip& gossip, RecentClients& clients, OtherVisitors& others,
                          Positions& positions)
@@ -41,11 +43,31 @@ void OwnVisitors::on_visit(Visit::Kind kind) {
   announce(true);
 }
 
+void OwnVisitors::on_version(const Record& record) {
+  if (record.dot.actor != env_.options.actor || record.revision) return;
+  if (record.content.kind != Kind::file || record.content.size < kSmallestChunkBytes) return;
+  chunk_written_ms_ = env_.now.mono_ms;
+  if (has_unseen_visitors_) stay_for_next_chunk();
+}
+
+// Without a barrier, a written file is the only sign of an upload. Its next chunk may be on its way
+// here already, but none begins after the balancer has moved the visitors.
+void OwnVisitors::stay_for_next_chunk() {
+  if (!chunk_written_ms_) return;
+  const std::uint64_t end_ms =
+      std::min(*chunk_written_ms_, *stopping_since_ms_ + to_ms(kLastVisitor)) + to_ms(kLastUpload);
+  if (end_ms > env_.now.mono_ms) uploads_end_ms_ = end_ms;
+}
+
 // Begins anew even after a drain, because a job may have written since.
-void OwnVisitors::prepare_stop() {
+void OwnVisitors::prepare_stop(bool has_balancer) {
   if (stopping_since_ms_) return;
   stopping_since_ms_ = env_.now.mono_ms;
-  if (!gossip_.announcer.standing.takes_visitors) flush();
+  if (gossip_.announcer.standing.takes_visitors) return;
+  // A drain has handed the visitors over only if a barrier had reported them.
+  has_unseen_visitors_ = has_balancer && phase_ == Phase::open;
+  if (!has_unseen_visitors_) return flush();
+  stay_for_next_chunk();
 }
 
 void OwnVisitors::flush() {
@@ -94,8 +116,10 @@ void OwnVisitors::tick(bool is_drained) {
 
 std::uint64_t OwnVisitors::next_tick_ms() const {
   if (!unready_since_ms_) return kNever;
-  if (!gossip_.announcer.standing.takes_visitors)
-    return stopping_since_ms_ ? uploads_end_ms_ : kNever;
+  if (!gossip_.announcer.standing.takes_visitors) {
+    if (!stopping_since_ms_) return kNever;
+    return phase_ == Phase::open ? *unready_since_ms_ + to_ms(kLastVisitor) : uploads_end_ms_;
+  }
   const std::uint64_t quiet_ms =
       std::max(*unready_since_ms_ + to_ms(kBalancerDelay), visited_ms_ + to_ms(kLastRequest));
   return stopping_since_ms_ ? std::min(quiet_ms, *stopping_since_ms_ + to_ms(kLastVisitor))

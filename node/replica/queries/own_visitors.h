@@ -16,8 +16,11 @@ class OwnVisitors {
 
   // Call before each barrier sends anything.
   void on_visit(Visit::Kind kind);
-  // See Replica::prepare_stop() and Replica::awaited_for_stop().
-  void prepare_stop();
+  // Call for each version that becomes live.
+  void on_version(const Record& record);
+  // See Replica::prepare_stop(), Replica::repeat_hand_over() and Replica::awaited_for_stop().
+  void prepare_stop(bool has_balancer);
+  void flush();
   std::vector<NodeId> awaited() const;
 
   void on_greeted(const Peer& peer);
@@ -34,7 +37,7 @@ class OwnVisitors {
   };
 
   void announce(bool takes_visitors);
-  void flush();
+  void stay_for_next_chunk();
 
   Env& env_;
   Gossip& gossip_;
@@ -44,6 +47,9 @@ class OwnVisitors {
   std::optional<std::uint64_t> unready_since_ms_, stopping_since_ms_;
   std::uint64_t visited_ms_ = 0;
   std::uint64_t uploads_end_ms_ = kNever;  // kNever once a flush has begun after that time
+  // For a stop behind a balancer, on a server whose requests no barrier reports:
+  bool has_unseen_visitors_ = false;
+  std::optional<std::uint64_t> chunk_written_ms_;  // the last local write that may be a chunk
   Request flush_;
   Dot position_;                           // in Phase::withdrawn
   std::map<NodeId, Request> withdrawals_;  // closed once the peer has confirmed

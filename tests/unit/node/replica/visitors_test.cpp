@@ -203,6 +203,58 @@ TEST_F(WithdrawalTest, ANewcomerDoesNotTakeAStoppedServerForFailed) {
   visit(2, {kAnn, Kind::write});
 }
 
+// No server has ever been asked at its barrier.
+class StopWithoutBarrierTest : public testing::Ready {
+ protected:
+  StopWithoutBarrierTest() : Ready(2) { start(); }
+  void write_chunk(std::size_t n) {
+    farm_.upload(n, "video", std::string(++chunks_ << 16, 'v'));
+    farm_.run();
+  }
+  void prepare_stop(bool has_balancer) {
+    replica(0).prepare_stop(farm_.now(), has_balancer);
+    farm_.advance(0);
+  }
+  bool may_stop_after(std::uint64_t seconds) {
+    for (std::uint64_t i = 0; i < seconds; ++i) farm_.advance(1000);
+    return replica(0).awaited_for_stop().empty();
+  }
+
+  std::size_t chunks_ = 0;
+};
+
+TEST_F(StopWithoutBarrierTest, WithoutABalancerItEndsAtOnce) {
+  write_chunk(0);
+  prepare_stop(false);
+  EXPECT_TRUE(may_stop_after(0));
+}
+
+TEST_F(StopWithoutBarrierTest, ItWaitsForTheBalancerButNotForAnotherServersUpload) {
+  write_chunk(1);
+  prepare_stop(true);
+  EXPECT_FALSE(of(0).takes_readers());
+  EXPECT_FALSE(may_stop_after(5));
+  EXPECT_TRUE(may_stop_after(1));
+}
+
+TEST_F(StopWithoutBarrierTest, ItStaysForTheNextChunkOfAnUpload) {
+  write_chunk(0);
+  prepare_stop(true);
+  EXPECT_FALSE(may_stop_after(14));
+  EXPECT_TRUE(may_stop_after(2));
+}
+
+TEST_F(StopWithoutBarrierTest, ItEndsAlthoughChunksKeepComing) {
+  prepare_stop(true);
+  for (int second = 0; second < 20; ++second) {
+    write_chunk(0);
+    EXPECT_FALSE(may_stop_after(1));
+  }
+  EXPECT_TRUE(may_stop_after(1));
+  write_chunk(0);
+  EXPECT_TRUE(may_stop_after(0));
+}
+
 class QueueWorkerTest : public BarrierTest {
  protected:
   std::uint64_t wait(std::size_t n, const std::string& path) {

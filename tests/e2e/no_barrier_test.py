@@ -1,0 +1,194 @@
+"""A farm whose web servers have no hook: the balancer asks the health port, and a stop hands over
+without the help of a barrier.
+"""
+import concurrent.futures
+import http.client
+import http.server
+import os
+import signal
+import socket
+import threading
+import time
+
+import e2e_case
+from farm import ports
+
+BALANCER_SECONDS = 3.5  # the time that a stop gives the balancer
+
+
+def ask(node, target, method="GET", headers=None):
+    """Returns (status, body, headers) from the node's health port; status 0 if it is closed."""
+    connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=10)
+    try:
+        connection.request(method, target, headers=headers or {})
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode(), answer.headers
+    except OSError:
+        return 0, "", {}
+    finally:
+        connection.close()
+
+
+class QuietHandler(http.server.BaseHTTPRequestHandler):
+    def log_message(self, *_):
+        pass
+
+
+class NoBarrierTest(e2e_case.ClusterTest):
+    nodes = 2
+
+    def until(self, condition, what):
+        return e2e_case.wait_until(condition, what, self.deadline(30))
+
+    def await_status(self, node, status, target="/readyz?peek"):
+        self.until(lambda: ask(node, target)[0] == status,
+                   lambda: f"{node.name} answers {status} at {target}, not {ask(node, target)[:2]}")
+
+    def set_health_port(self, value):
+        self.farm.nodes[0].command("config", "set", "health_port", value)
+
+
+class HealthPort(NoBarrierTest):
+    def test_one_command_opens_the_checks_and_nothing_else_on_all_servers(self):
+        first, second = self.farm.nodes
+        self.assertEqual([0, 0], [ask(node, "/readyz")[0] for node in self.farm.nodes])
+        self.assert_refused(first.cli("config", "set", "health_port", "7442"), 1, "open+web:80")
+        self.set_health_port("open")
+        for node in self.farm.nodes:
+            self.await_status(node, 200)
+        for method in ("GET", "HEAD", "POST"):
+            status, _, headers = ask(second, "/healthz", method, {"Host": "www.example.com"})
+            self.assertEqual((200, 8), (status, len(headers["Syncline-Node"])))
+        token = {"Authorization": "Bearer " + (second.home / "http-token").read_text().strip()}
+        for request in ("GET /", "GET /metrics", "GET /v1/status", "GET /v1/barrier", "POST /readyz",
+                        "GET /v1/fetch/uploads/a", "POST /v1/wait", "POST /v1/handover",
+                        "GET /readyz/../v1/status"):
+            method, target = request.split()
+            self.assertEqual(404, ask(second, target, method, token)[0], request)
+
+        self.say("an unready server gives no reason")
+        second.command("folder", "pause", "uploads")
+        self.until(lambda: ask(second, "/readyz?peek")[:2] == (503, "not ready\n"), "it is not ready")
+        second.command("folder", "resume", "uploads")
+
+        self.say("the setting outlasts a restart, and reaches a new server")
+        second.stop()
+        second.start()
+        third = self.farm.new_node()
+        third.join(first.invite())
+        third.start()
+        for node in (second, third):
+            self.await_status(node, 200)
+        first.command("config", "unset", "health_port")
+        for node in self.farm.nodes:
+            self.await_status(node, 0)
+
+    def test_a_variable_opens_one_server_and_a_dead_web_server_fails_both_checks(self):
+        first, second = self.farm.nodes
+        web_port = ports.free_port()
+        second.stop()
+        second.variables["SYNCLINE_HEALTH_PORT"] = f"open+web:{web_port}"
+        second.start()
+        second.wait_ready()
+        self.assertEqual(0, ask(first, "/readyz")[0])
+        self.assertEqual((503, "the web server does not answer\n"), ask(second, "/readyz")[:2])
+        with http.server.HTTPServer(("127.0.0.1", web_port), QuietHandler) as web_server:
+            threading.Thread(target=web_server.serve_forever, daemon=True).start()
+            self.await_status(second, 200)
+            self.assertEqual(200, ask(second, "/healthz")[0])
+            self.say("the web server hangs, but the kernel still accepts its connections")
+            web_server.shutdown()
+            self.await_status(second, 503)
+            self.assertEqual(503, ask(second, "/healthz")[0])
+
+    def test_a_port_that_another_program_has_is_a_problem_until_it_is_free(self):
+        second = self.farm.nodes[1]
+
+        def kinds():
+            return [problem["kind"] for problem in second.status()["problems"]]
+
+        with socket.create_server(("127.0.0.1", second.port)):
+            self.set_health_port("open")
+            self.until(lambda: kinds() == ["health_port"], lambda: f"a problem, not {kinds()}")
+            self.assertIn(f"another program listens on TCP 127.0.0.1:{second.port}",
+                          second.cli("status").stdout)
+        self.await_status(second, 200)
+        self.assertEqual([], kinds())
+
+
+class Stop(NoBarrierTest):
+    def append(self, node, size):
+        with open(node.folder / "video.part", "ab") as file:
+            file.write(os.urandom(size))
+
+    def assert_handed_over(self, node, to):
+        self.assertEqual(0, node.process.wait(self.deadline(40)))
+        self.assertNotIn("stopping, although", node.log.read_text())
+        self.assert_contents(e2e_case.tree.contents(node.folder), to)
+
+    def test_it_tells_the_balancer_and_takes_a_slow_chunk_along(self):
+        first, second = self.farm.nodes
+        self.set_health_port("open")
+        self.await_status(first, 200, "/readyz")
+        self.say("all is well in a farm without hooks")
+        self.append(first, 1 << 20)
+        self.wait_equal()
+        for node in self.farm.nodes:
+            self.assertEqual([], node.status()["problems"])
+            self.assertNotIn("barrier", node.command("status").lower())
+
+        first.process.terminate()
+        signalled = time.monotonic()
+        self.await_status(first, 503, "/readyz")
+        # The chunk's request began just before the balancer noticed, and its body took 4 s.
+        while time.monotonic() < signalled + BALANCER_SECONDS + 4:
+            self.assertEqual((503, 200), (ask(first, "/readyz")[0], ask(first, "/healthz")[0]))
+            time.sleep(0.1)
+        self.append(first, 1 << 20)
+        (first.folder / "thumbnail.jpg").write_bytes(b"small")
+        self.assert_handed_over(first, second)
+
+    def test_it_waits_for_a_file_that_was_closed_but_is_being_appended_to(self):
+        first, second = self.farm.nodes
+        self.append(first, 20 << 20)
+        self.wait_equal()
+        # The node is frozen, so that it cannot read the file between the two chunks.
+        first.process.send_signal(signal.SIGSTOP)
+        self.append(first, 1 << 20)
+        with open(first.folder / "video.part", "ab", buffering=0) as next_chunk:
+            next_chunk.write(b"a slow chunk")
+            first.process.terminate()
+            first.process.send_signal(signal.SIGCONT)
+            self.until(lambda: "stopping" in first.http("/readyz")[1], "it stays for the file")
+            for _ in range(20):
+                time.sleep(0.05)
+                next_chunk.write(b" goes on")
+        self.assert_handed_over(first, second)
+
+    def test_it_hands_over_the_closed_chunks_of_a_file_that_goes_on_growing(self):
+        first, second = self.farm.nodes
+        self.append(first, 20 << 20)
+        stopped = threading.Event()
+
+        def upload():
+            while not stopped.wait(0.2):
+                self.append(first, 1 << 18)
+
+        def size(node):
+            return (node.folder / "video.part").stat().st_size
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            pool.submit(upload)
+            try:
+                self.until(lambda: size(first) > 23 << 20, "the file has grown for a while")
+                closed = size(first) - (1 << 18)
+                self.assertEqual(0, first.stop())
+            finally:
+                stopped.set()
+        self.assertGreaterEqual(size(second), closed)
+        self.assertTrue((first.folder / "video.part").read_bytes().startswith(
+            (second.folder / "video.part").read_bytes()))
+
+
+if __name__ == "__main__":
+    e2e_case.main()
