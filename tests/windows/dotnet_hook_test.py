@@ -98,11 +98,13 @@ class EveryStatus:
         return fetch
 
     def test_the_node_learns_who_asks_for_what(self):
-        headers = {"X-Forwarded-For": "192.0.2.7, 10.0.0.1", "User-Agent": "bröwser ".encode() + b"x" * 4000, "Content-Type": "text/plain"}
+        headers = {"X-Forwarded-For": "192.0.2.7, 10.0.0.1", "User-Agent": "bröwser ".encode() + b"x" * 4000, "Content-Type": "text/plain",
+                   "Syncline-Forwarded-For": "192.0.2.8, 10.0.0.2"}
         self.assertEqual(b"3", self.site.request("POST", "/app.ashx?name=told", b"abc", headers).body)
         told = self.node.asked[0][1]
         self.assertEqual(["192.0.2.7, 10.0.0.1, 127.0.0.1", "POST", "text/plain", "3"],
                          [told[f"Syncline-{name}"] for name in ("Client", "Method", "Type", "Length")])
+        self.assertEqual("192.0.2.8, 10.0.0.2", told["Syncline-Forwarded-For"])
         self.assertRegex(told["Syncline-Agent"], r"^br\?+wser x{1000,1020}$")
         self.site.request("GET", "/app.ashx?name=told")
         self.assertEqual(["127.0.0.1", None], [self.node.asked[1][1][f"Syncline-{name}"] for name in ("Client", "Length")])
