@@ -37,7 +37,7 @@ constexpr WebServer kWebServers[] = {{"nginx", "/etc/nginx", "nginx.conf"},
 // What the files that a web server loads say about Syncline. Their text is never printed.
 struct OurLines {
   bool ask_the_node = false;
-  bool name_the_port = false;
+  bool lack_the_port = false;      // in a file that asks the node
   bool have_auth_request = false;  // nginx's barrier
   bool are_from_1_2 = false;       // nginx's barrier of releases 1.1 and 1.2
   std::int64_t changed_s = 0;
@@ -109,7 +109,7 @@ bool is_our_lua_script(const std::string& word) {
 // A balancer on this machine names the checks' path too, but after other words.
 bool asks_the_node(const std::string& before, const std::string& word) {
   if (word == "/syncline-readyz") return before == "=" || before == "path" || before == "ProxyPass";
-  return word == "Syncline-Client" || word == "Syncline-Request" || is_our_lua_script(word);
+  return word == "Syncline-Client" || word == "Syncline-Request";
 }
 
 // Follows the includes.
@@ -124,18 +124,21 @@ OurLines find_our_lines(const WebServer& server, const std::string& port) {
   for (std::size_t next = 0; next < files.size(); ++next) {
     struct stat about {};
     const auto words = config_words(read_config(files[next], about));
-    const bool needs_reload = !is_our_lua_script(files[next]);
+    const bool is_script = is_our_lua_script(files[next]);  // Apache needs no reload for these
+    bool asks = is_script;
     for (std::size_t i = 1; i < words.size(); ++i) {
       const std::string& word = words[i];
-      lines.ask_the_node |= asks_the_node(words[i - 1], word);
-      lines.name_the_port |= has_number(word, port);
+      asks |= asks_the_node(words[i - 1], word);
       lines.have_auth_request |= word == "syncline-barrier";
       lines.are_from_1_2 |= word == "@syncline_current";
-      if (needs_reload && word.find("syncline") != std::string::npos)
+      if (!is_script && word.find("syncline") != std::string::npos)
         lines.changed_s = std::max<std::int64_t>(lines.changed_s, about.st_mtime);
       if (is_our_lua_script(word)) add(root / word);
       if (is_include(words[i - 1])) std::ranges::for_each(files_included(root / word, about), add);
     }
+    const auto names_port = [&](const std::string& word) { return has_number(word, port); };
+    lines.ask_the_node |= asks;
+    lines.lack_the_port |= asks && std::ranges::none_of(words, names_port);
   }
   return lines;
 }
@@ -173,7 +176,7 @@ std::optional<Finding> check_lines(const WebServer& server, std::optional<std::u
   const auto misplaced = lines.have_auth_request ? check_locations(server) : std::nullopt;
   if (misplaced && misplaced->grade == bad) return misplaced;
   if (!lines.ask_the_node) return std::nullopt;
-  if (port && !lines.name_the_port) {
+  if (port && lines.lack_the_port) {
     return Finding{bad,
                    kWebServer,
                    fmt::format("the lines in {} do not name Syncline's port {}", name, *port),
