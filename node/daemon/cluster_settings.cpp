@@ -208,6 +208,11 @@ Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& k
   if (request.action == ConfigRequest::Action::set) {
     const auto values = with_setting({}, key, request.value);
     if (!values) return tl::unexpected(values.error());
+    if (values->history.disposable && scope == kClusterFolder)
+      return fail(Error::Code::invalid,
+                  "a disposable folder has no conflicts and no guard against mass deletion, so "
+                  "name the one with the sessions: syncline config set disposable true --folder "
+                  "NAME");
     value = next[path] = setting_text(*values, key);
   }
   if (home_.config.archive && !is_attribute_key(key)) set_own(next, scope, key, value);

@@ -62,6 +62,14 @@ class Settings(e2e_case.ClusterTest):
         first.command("config", "unset", "safe_links")
         self.until((first.folder / "out").is_symlink, "the link is synced after all")
 
+    def test_only_a_named_folder_becomes_disposable(self):
+        first = self.farm.nodes[0]
+        self.assert_refused(first.cli("config", "set", "disposable", "true"), 1, "--folder")
+        self.assertEqual("false", self.value(first, "disposable"))
+        first.command("config", "unset", "disposable")  # removes what release 1.2 has stored
+        self.set("disposable", "true", "--folder", first.status()["folders"][0]["name"])
+        self.assertNotIn("disposable", first.cli("doctor").stdout)
+
     def test_more_days_here_may_be_fewer_on_a_server_that_is_down(self):
         first, second = self.farm.nodes
         second.stop()

@@ -64,6 +64,24 @@ Findings examine_stopped(const std::string& home, const RunDoctor& options, cons
   return found;
 }
 
+// Release 1.2 accepted `config set disposable true` without --folder, and that value still counts.
+Findings check_disposable(const std::string& home) {
+  const ConfigRequest request{.action = ConfigRequest::Action::get, .key = "disposable"};
+  const ConfigReply reply = ask(home, request).value_or(ConfigReply{});
+  Findings found;
+  for (const SettingEntry& setting : reply.settings) {
+    if (setting.value != "true" || setting.source != SettingEntry::Source::cluster) continue;
+    found.push_back(
+        {Finding::Grade::bad,
+         "settings",
+         "`disposable` is set for all folders, so " + setting.folder +
+             " keeps no conflicts and has no guard against mass deletion",
+         {"for each folder of sessions: syncline config set disposable true --folder NAME",
+          "then: syncline config unset disposable"}});
+  }
+  return found;
+}
+
 // Such a node has no links, and no firewall is to blame.
 bool is_former_member(const MembersReply& all) {
   return std::ranges::any_of(all.members, [](const MemberStatus& m) {
@@ -83,6 +101,7 @@ Findings examine_running(const std::string& home, const RunDoctor& options, cons
   Findings found = check_node(s);
   append(found, check_links(s, members));
   for (const auto check : {check_copies, check_clocks, check_watches}) append(found, check(s));
+  append(found, check_disposable(home));
   append(found, check_room(home));
   for (const FolderStatus& folder : s.folders) {
     append(found, check_room(folder.path));
