@@ -3,7 +3,9 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/command_paths.h"
 #include "protocol/control/plural.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 
@@ -26,7 +28,8 @@ void add_history(FolderStatus& status, const HistorySummary& summary, const Memb
     status.alarms.push_back(alarm_status(alarm, members));
 }
 
-std::string alarm_text(const AlarmStatus& alarm, const std::string& folder) {
+std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
+                       const std::string& directory) {
   std::string text = fmt::format("mass change: {} has deleted or rewritten {} since {}", alarm.node,
                                  counted(alarm.files, "file"), iso8601(alarm.since));
   if (alarm.over_quota) text += "; keeping the old versions has put the history over its quota";
@@ -34,9 +37,15 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder) {
     text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
   text += fmt::format("; run `syncline rewind {} --to {}` to undo that", shell_word(folder),
                       iso8601(alarm.since));
-  return text + (alarm.over_quota || !alarm.held_on.empty()
-                     ? ", or `syncline approve` to accept it"
-                     : ". If it was intended, do nothing: the alarm ends in a day");
+  if (!alarm.over_quota && alarm.held_on.empty())
+    return text + ". If it was intended, do nothing: the alarm ends in a day";
+  text += ", or `syncline approve` to accept it";
+  constexpr std::size_t kLongestName = 200;  // an application chooses it, and status has a limit
+  if (directory.empty() || directory.size() > kLongestName) return text;
+  return text + fmt::format(
+                    ". Most old versions are from {}/: if that has only backups, logs or caches, "
+                    "add the line `{}/` to .synclineignore before you approve",
+                    printable(directory), printable(literal_pattern(directory)));
 }
 
 // All servers that have a folder list the same alarms. Those of release 1.1 have no kind.
@@ -68,11 +77,10 @@ void Alarms::poll() {
       open_[key] = std::max(level, told == known.end() ? 0 : told->second);
       if (told != known.end() && told->second >= level) continue;
       const AlarmStatus alarm = alarm_status(change, members_);
-      spdlog::warn("folder {}: {}", folder->home.name, alarm_text(alarm, folder->home.name));
-      events_.raise({.type = "mass_change",
-                     .folder = folder->home.name,
-                     .server = alarm.node,
-                     .text = alarm_text(alarm, folder->home.name)});
+      const std::string text = alarm_text(alarm, folder->home.name, summary.main_directory);
+      spdlog::warn("folder {}: {}", folder->home.name, text);
+      events_.raise(
+          {.type = "mass_change", .folder = folder->home.name, .server = alarm.node, .text = text});
     }
   }
 }

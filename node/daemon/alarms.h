@@ -7,8 +7,10 @@ namespace syncline {
 
 // Fills in a folder's `history` and `alarms`.
 void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members);
-// Returns one line: what has happened, and what to type.
-std::string alarm_text(const AlarmStatus& alarm, const std::string& folder);
+// Returns one line: what has happened, and what to type. `directory` is
+// HistorySummary::main_directory.
+std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
+                       const std::string& directory);
 // Every server reports every alarm. Leaves one problem for each in the status.
 void drop_repeated_alarms(StatusReply& status);
 

@@ -9,8 +9,7 @@
 
 namespace syncline {
 
-// Returns the ignore pattern that matches this path. A line break can only be matched by '?'.
-static std::string literal_pattern(const std::string& path) {
+std::string literal_pattern(const std::string& path) {
   if (path.find_first_of("*?[\r\n") == std::string::npos) return '/' + path;  // '\' is literal then
   std::string pattern = "/";
   for (const char c : path) {

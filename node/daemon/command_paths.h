@@ -3,6 +3,9 @@
 
 namespace syncline {
 
+// Returns the ignore pattern that matches this path. A line break can only be matched by '?'.
+std::string literal_pattern(const std::string& path);
+
 // Resolves the paths of all commands. Their forms are: absolute; FOLDER or FOLDER/PATH, by
 // the folder's name; or relative to the folder `name` (empty: the first), which "./" enforces.
 class CommandPaths {

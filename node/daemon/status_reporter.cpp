@@ -62,9 +62,11 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
       s.problems.push_back({f.name, "", f.reason, s.now, ProblemKind::folder_stopped});
     if (f.state == FolderState::paused)
       s.problems.push_back({f.name, "", "paused: " + f.reason, s.now, ProblemKind::folder_paused});
-    for (const AlarmStatus& alarm : f.alarms)
-      s.problems.push_back(
-          {f.name, "", alarm_text(alarm, f.name), alarm.since, ProblemKind::mass_change});
+    for (const AlarmStatus& alarm : f.alarms) {
+      const auto history = driver_.replica().history_summary(folders_.id_of(f.name).value_or(0));
+      s.problems.push_back({f.name, "", alarm_text(alarm, f.name, history.main_directory),
+                            alarm.since, ProblemKind::mass_change});
+    }
     if (std::string held = held_text(f); !held.empty())
       s.problems.push_back({f.name, "", std::move(held), s.now, ProblemKind::one_way});
   }

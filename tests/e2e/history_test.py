@@ -295,6 +295,25 @@ class HistoryTest(e2e_case.ClusterTest):
         self.expect({**files, "upload": "honest"})
         self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
 
+    def test_the_alarm_names_the_directory_of_rotated_backups_and_its_ignore_line(self):
+        one, two, _ = self.farm.nodes
+        backups = "plugin/[nightly] backups"
+        self.write(one, {"2026/a.jpg": "photo", f"{backups}/monday/site.zip": "backup" * 1000})
+        configure(self.farm, max_disk_percent=0)  # a restart makes all files old
+        self.write(one, {"2026/a.jpg": "cropped", f"{backups}/tuesday/site.zip": "newer" * 1000})
+        shutil.rmtree(one.folder / backups / "monday")
+        for node in (one, two):
+            self.until(lambda: f"are from {backups}/:" in node.cli("status").stdout, "status names it")
+        line = re.search("add the line `(.*?)`", " ".join(two.cli("doctor").stdout.split()))[1]
+        (one.folder / ".synclineignore").write_text(line + "\n")
+        self.until(lambda: all(node.status()["folders"][0]["rules"] == 1 for node in self.farm.nodes), "the rule counts")
+        two.command("approve")
+        (one.folder / backups / "wednesday.zip").write_text("newest")
+        (one.folder / "plugin/upload").write_text("synced")
+        one.command("wait", "plugin/upload")
+        self.assertFalse((two.folder / backups / "wednesday.zip").exists())
+        self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
+
     def test_paths_are_not_mistaken(self):
         one = self.farm.nodes[0]
         self.write(one, {"p[1].jpg": "meant", "p1.jpg": "other"})

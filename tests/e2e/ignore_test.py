@@ -3,7 +3,7 @@ import json
 import subprocess
 
 import e2e_case
-from farm import tree
+from farm import manual, tree
 
 
 def status(node):
@@ -30,6 +30,21 @@ class Ignore(e2e_case.ClusterTest):
         for node in self.farm.nodes:
             e2e_case.wait_until(lambda: (status(node)["folders"][0]["rules"], status(node)["folders"][0]["state"]) == (count, "ok"),
                                 lambda: f"{node.name} has {count} rules: {status(node)['folders']}", self.deadline(30))
+
+    def test_the_wordpress_page_leaves_out_backups_logs_and_page_caches(self):
+        a, b, _ = self.farm.nodes
+        (rules,) = manual.blocks("cli/manual/wordpress.md", "Leave out backups, logs and page caches")
+        self.write(a, ".synclineignore", rules.encode())
+        self.wait_rules(sum(line[:1] not in ("", "#") for line in rules.splitlines()))
+        ignored = ("backups/1.zip", "backwpup-1a2b3c-backups/site.tar.gz", "backwpup/1a2b3c/backups/site.zip",
+                   "backupbuddy_backups/full.zip", "ai1wm-backups/site.wpress", "wc-logs/fatal-errors.log",
+                   "forms/debug.log", "2026/error_log", "cache/page/index.html", "wpo-cache/index.html")
+        synced = {"2026/12/backup.zip", "2026/12/cache.jpg", "2026/12/catalog.pdf", "elementor/css/post-1.css",
+                  "woocommerce_uploads/book.zip", "sites/2/2026/12/blog.png"}
+        for path in (*ignored, *synced):
+            self.write(a, path)
+        a.command("wait")
+        self.wait_names(b, {".synclineignore", *synced})
 
     def test_the_rules_outlast_the_replacement_of_their_file(self):
         a, b, _ = self.farm.nodes

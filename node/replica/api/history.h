@@ -120,6 +120,9 @@ struct HistorySummary {
   std::uint64_t short_lived_since_ms = 0;  // since when it has all other versions, too
   std::uint64_t versions = 0, bytes = 0;
   std::vector<MassChange> alarms{};
+  // While an alarm is open: the directory that most bytes of the history come from, if there is
+  // one.
+  std::string main_directory{};
 };
 
 }  // namespace syncline

@@ -30,10 +30,37 @@ void Census::count_damage(const HistoryRow& row, MassChange& alarm) {
   (is_back ? restored_ : unfinished_).insert(alarm.writer);
 }
 
+// When the table is full, the directories that cannot matter yet make room.
+void Census::count_directories(const HistoryRow& row) {
+  constexpr std::size_t kLevels = 4, kMostDirectories = 1'000;
+  const std::string& path = row.record.path;
+  const std::uint64_t size = row.record.content.size, total = directory_bytes_[""] += size;
+  std::size_t slash = path.find('/');
+  for (std::size_t level = 0; level < kLevels && slash != path.npos; ++level) {
+    directory_bytes_[path.substr(0, slash)] += size;
+    slash = path.find('/', slash + 1);
+  }
+  if (directory_bytes_.size() < kMostDirectories) return;
+  const std::uint64_t negligible = total / (kMostDirectories / kLevels / 2);
+  std::erase_if(directory_bytes_, [&](const auto& each) { return each.second <= negligible; });
+}
+
+// Only a directory and those above it can have such a share, and the deepest sorts last.
+std::string Census::main_directory() const {
+  std::string found;
+  const auto all = directory_bytes_.find("");
+  for (const auto& [path, bytes] : directory_bytes_) {
+    if (path.empty() || bytes <= all->second / 3 * 2) continue;
+    if (exists(folder_.peek(path))) found = path;
+  }
+  return found;
+}
+
 void Census::count(const HistoryRow& row, const NodeId& writer) {
   constexpr std::uint64_t kFineMs = 3'600'000;  // before that, minutes bound the memory
   for (MassChange& alarm : alarms_)
     if (alarm.writer == writer) count_damage(row, alarm);
+  if (retention_.protects(row)) count_directories(row);
   const auto explains = [&](const MassChange& alarm) {
     return alarm.over_quota && alarm.writer == writer && row.until_ms > alarm.period.first_ms;
   };

@@ -29,6 +29,9 @@ class Census {
   }
   // Returns the change to blame if the protected versions without an alarm exceed a limit.
   std::optional<MassChange> find_excess(std::uint64_t max_versions) const;
+  // Returns the deepest directory that still exists and held two thirds of the bytes of all
+  // protected versions, or "". One that is gone may be a single night's part of the backups.
+  std::string main_directory() const;
 
  private:
   struct Share {
@@ -37,6 +40,7 @@ class Census {
     Timeline timeline;
   };
   void count(const HistoryRow& row, const NodeId& writer);
+  void count_directories(const HistoryRow& row);
   void count_damage(const HistoryRow& row, MassChange& alarm);
 
   const FolderScope& folder_;
@@ -45,6 +49,7 @@ class Census {
   std::vector<MassChange> alarms_;
   std::set<NodeId> restored_, unfinished_;  // writers with a file that is back, or is not
   std::map<NodeId, Share> shares_;
+  std::map<std::string, std::uint64_t, std::less<>> directory_bytes_;  // "" has the total
   Bytes cursor_;
 };
 

@@ -88,6 +88,7 @@ void MassChangeGuard::begin_census() {
 // A large history is counted less often, so that the walk takes a small part of the time.
 void MassChangeGuard::end_census(const Peers& peers) {
   census_ms_ = folder_.now_ms() + 500 + store_.table.totals().versions / 20;
+  main_directory_ = census_->main_directory();
   for (const MassChange& counted : census_->counted()) {
     // A node that has joined since knows only a part of the change.
     if (counted.files == 0 || retention_.since_ms().value_or(kNever) > counted.period.first_ms)

@@ -24,6 +24,8 @@ class MassChangeGuard {
   std::uint64_t next_tick_ms() const {
     return book_.is_stale() || release_after_ || census_ ? 0 : kNever;
   }
+  // Census::main_directory() of the latest census.
+  const std::string& main_directory() const { return main_directory_; }
 
  private:
   NodeId writer_to_watch(const Record& version, std::uint64_t at_ms);
@@ -44,6 +46,7 @@ class MassChangeGuard {
   Retention& retention_;
   std::map<NodeId, DamageMeter> meters_;
   std::optional<Census> census_;
+  std::string main_directory_;
   std::array<std::uint64_t, 4> counted_state_{};  // at the start of the last census
   std::uint64_t census_ms_ = 0;                   // the earliest start of the next one
   std::uint64_t publish_ms_ = kNever;             // when the counts will have stood for long enough
