@@ -93,16 +93,22 @@ Result<Folders::Location> Folders::locate(const std::string& name, const std::st
   std::string& path = place.path;
   while (path.ends_with('/')) path.pop_back();
   if (is_absolute_path(path)) {
+    // Either path may lead through a symlink, so the second attempt resolves both.
+    bool resolves = false;
+    const auto root_of = [&](const LocalFolder& f) {
+      return resolves ? real_path(f.path()) : f.path();
+    };
     const auto holds = [&](const auto& f) {
-      return !f->home.removing && is_below(path, f->path());
+      return !f->home.removing && is_below(path, root_of(*f));
     };
     auto it = std::ranges::find_if(folders_, holds);
     if (it == folders_.end()) {
+      resolves = true;
       path = without_symlinks_above(path);
       it = std::ranges::find_if(folders_, holds);
     }
     if (name.empty() && it != folders_.end()) place.folder = it->get();
-    const std::string& root = place.folder->path();
+    const std::string root = root_of(*place.folder);
     if (!is_below(path, root))
       return fail(Error::Code::not_found,
                   given + " is not inside " +
@@ -216,7 +222,7 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   if (!mode || !durability)
     return fail(Error::Code::invalid, "no such mode or durability; see config.toml");
   add.settings = *settings;
-  add.settings.path = *path;
+  add.settings.path = lasting_path(request.path);
   add.settings.durability = *durability;
   add.settings.mode = *mode;
   return add;

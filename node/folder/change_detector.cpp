@@ -349,6 +349,18 @@ void ChangeDetector::check_up() {
       });
 }
 
+// Only check_up() stops the folder, so that a deploy has time to move it into the new site.
+void ChangeDetector::check_path() {
+  const auto folder = open();
+  if (!folder || !stopped().empty() || std::exchange(checking_path_, true)) return;
+  context_.scheduler.run(
+      "", Priority::bulk, [folder] { return folder->fs->check_root(); },
+      [this](const Status& same) {
+        checking_path_ = false;
+        if (!same) check_up_soon();
+      });
+}
+
 void ChangeDetector::check_up_soon() {
   if (!std::exchange(checks_soon_, true)) set_timer(check_timer_, kCheckSoon);
 }

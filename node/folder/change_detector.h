@@ -46,6 +46,9 @@ class ChangeDetector {
   // Changes these three options. New attributes count as soon as no task uses the folder.
   void set_options(const AttributeOptions& attributes, std::uint32_t missing_percent,
                    std::chrono::seconds rescan);
+  // Checks on a worker that the path still leads to the open directory, because no watcher reports
+  // that a deploy has replaced a directory above it. If not, the folder stops within a second.
+  void check_path();
   // Makes earlier backups of the folder recognisable, from the index's next commit on.
   void remember_tree();
   // To be called when the index records another state of the folder's disk: see DiskChanges.
@@ -157,7 +160,7 @@ class ChangeDetector {
 
   const WorkScheduler::Timer period_timer_, check_timer_, forget_timer_, configure_timer_;
   std::chrono::seconds reopen_delay_;
-  bool checking_ = false, checks_soon_ = false;
+  bool checking_ = false, checking_path_ = false, checks_soon_ = false;
   // Set while the index forgets a replaced tree: the last path that is done.
   std::optional<std::string> forget_cursor_;
 };

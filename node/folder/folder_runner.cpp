@@ -8,6 +8,7 @@ namespace {
 constexpr std::size_t kBurstEvents = 64;
 constexpr std::chrono::microseconds kLeakPerEvent{100};
 constexpr std::chrono::milliseconds kPollInBurst{2};
+constexpr std::chrono::seconds kPathCheckPause{1};
 }  // namespace
 
 SystemPlatform::SystemPlatform(std::string path, Loop& loop, Executor& executor)
@@ -43,6 +44,19 @@ void SystemPlatform::on_readable() {
   const bool in_burst = recent_events_ >= kBurstEvents;
   if (std::exchange(polling_, in_burst) != in_burst) loop_.set_watching(watcher_->fd(), !in_burst);
   if (in_burst) scheduler_.set_timer(poll_timer_, Clock::now() + kPollInBurst);
+}
+
+FolderRunner::FolderRunner(Options options, Loop& loop, Executor& executor, Index& index, Kv& kv,
+                           std::function<void(Event)> tell)
+    : SystemPlatform(options.path, loop, executor),
+      ChangeDetector({std::move(options), scheduler(), index, kv, std::move(tell)}, *this),
+      path_timer_(scheduler().add_timer([this] { on_path_timer(); })) {
+  on_path_timer();
+}
+
+void FolderRunner::on_path_timer() {
+  check_path();
+  scheduler().set_timer(path_timer_, Clock::now() + kPathCheckPause);
 }
 
 }  // namespace syncline

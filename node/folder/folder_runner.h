@@ -33,9 +33,12 @@ class SystemPlatform : public FolderPlatform {
 class FolderRunner : private SystemPlatform, public ChangeDetector {
  public:
   FolderRunner(Options options, Loop& loop, Executor& executor, Index& index, Kv& kv,
-               std::function<void(Event)> tell)
-      : SystemPlatform(options.path, loop, executor),
-        ChangeDetector({std::move(options), scheduler(), index, kv, std::move(tell)}, *this) {}
+               std::function<void(Event)> tell);
+
+ private:
+  void on_path_timer();
+
+  const WorkScheduler::Timer path_timer_;
 };
 
 }  // namespace syncline

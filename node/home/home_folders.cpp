@@ -19,12 +19,6 @@ using Json = nlohmann::json;
 std::string states_file(const std::string& home) { return home + "/folders.json"; }
 std::string config_file(const std::string& home) { return home + "/config.toml"; }
 
-// Leaves a missing path unchanged: its disk may not be mounted yet.
-std::string without_symlinks(fs::path path) {
-  if (!path.has_filename()) path = path.parent_path();  // "/srv/uploads/"
-  return real_path(path.string());
-}
-
 // The file is {"paused": [NAME...], "removing": [NAME...]}.
 Status load_folder_states(const std::string& file, std::vector<HomeFolder>& folders) {
   const auto text = read_private(file, limits::home_file_bytes);
@@ -50,12 +44,24 @@ bool is_inside(const fs::path& inner, const fs::path& outer) {
 
 }  // namespace
 
+std::string lasting_path(const std::string& path) {
+  std::error_code error;
+  fs::path named = fs::absolute(path, error);
+  if (!named.has_filename()) named = named.parent_path();  // "/srv/uploads/"
+  const std::string resolved = real_path(named.string());
+  const fs::path normal = named.lexically_normal();
+  if (!normal.has_filename() || real_path(normal.string()) != resolved) return resolved;
+  for (fs::path part = normal; part.has_relative_path(); part = part.parent_path())
+    if (fs::is_symlink(part, error)) return normal.generic_string();
+  return resolved;
+}
+
 Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
                                              const Config& config) {
   std::vector<HomeFolder> folders;
   for (auto [name, settings] : config.folders) {
     if (settings.path.empty()) continue;
-    settings.path = without_symlinks(settings.path);
+    settings.path = lasting_path(settings.path);
     if (name == first.name)
       folders.insert(folders.begin(), {first.id, name, settings});
     else
@@ -115,7 +121,8 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     return refuse(
         fmt::format("the home {} must not be inside it: its secrets would be synced", home));
   for (const HomeFolder& f : folders) {
-    if (is_inside(canonical, f.settings.path) || is_inside(f.settings.path, canonical))
+    const fs::path other = real_path(f.settings.path);
+    if (is_inside(canonical, other) || is_inside(other, canonical))
       return refuse(fmt::format("it and \"{}\" ({}) must not be inside each other", f.name,
                                 printable(f.settings.path)));
   }

@@ -8,8 +8,13 @@
 // paused or being removed.
 namespace syncline {
 
-// Returns the node's folders, beginning with `first`, which the cluster was founded with. Resolves
-// symlinks in the paths that exist. Fails with Error::invalid, naming the file.
+// Returns the form of `path` by which the node opens a folder: absolute, and without "..". Symlinks
+// stay in it, so that the node follows a deploy that points `current` to another release. A path
+// without symlinks becomes canonical. The path need not exist: its disk may not be mounted yet.
+std::string lasting_path(const std::string& path);
+
+// Returns the node's folders, beginning with `first`, which the cluster was founded with. Each has
+// its lasting_path(). Fails with Error::invalid, naming the file.
 Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
                                              const Config& config);
 
@@ -24,8 +29,8 @@ Status write_folder_settings(const std::string& home, const std::string& name,
 
 // Returns the canonical form of the absolute `path`, if this node can sync it. It must be a
 // writable directory. It must not overlap the home, one of the given folders, or the folder of
-// another node. Fails with Error::not_found or Error::refused. A read-only mount passes, for it
-// may be the service's sandbox: call check_writable_directory() before writing.
+// another node. Fails with Error::not_found or Error::refused. A read-only mount passes, which
+// is enough for a dry run: call check_writable_directory() before writing.
 Result<std::string> usable_folder(const std::string& path, const std::string& home,
                                   const std::vector<HomeFolder>& folders);
 

@@ -125,7 +125,7 @@ Status HomeSetup::create_folder(const std::string& folder) {
 Status HomeSetup::check_folder(const std::string& folder) {
   const auto path = usable_folder(folder, home_, {});
   if (!path) return tl::unexpected(path.error());
-  folder_.path = *path;
+  folder_.path = lasting_path(folder);
   return check_writable_directory(*path);
 }
 
@@ -165,7 +165,9 @@ Status HomeSetup::probe_disk() const {
   return fail(usable.error().code, fmt::format("folder {}: {}", path, usable.error().message));
 }
 
-std::string HomeSetup::folder_name() const { return fs::path(folder_.path).filename().string(); }
+std::string HomeSetup::folder_name() const {
+  return fs::path(real_path(folder_.path)).filename().string();
+}
 
 Status HomeSetup::write(const std::string& name, const std::string& text) {
   const std::string path = home_ + name;

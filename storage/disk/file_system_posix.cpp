@@ -509,8 +509,8 @@ Status PosixFileSystem::check_root() {
   if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return {};
   return fail(
       Error::Code::refused,
-      fmt::format("'{}' is no longer the directory that the server opened: it was moved, or a file "
-                  "system was mounted or unmounted there; restart Syncline if that was intended",
+      fmt::format("'{}' is no longer the directory that the server opened: it was replaced, or a "
+                  "file system was mounted or unmounted there; Syncline tries the new one",
                   root_path_));
 }
 

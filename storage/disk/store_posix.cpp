@@ -26,6 +26,7 @@ const std::string kOwnName(kOwnDirectory);
 struct StoreSite {
   Fd parent;
   std::string path, outer, inner;
+  bool is_final = false;  // a store that is here does not move to a better place
 };
 
 Fd open_subdirectory(int parent, const std::string& name) {
@@ -112,12 +113,20 @@ Fd find_store(int parent) {
   return name.empty() ? Fd() : open_subdirectory(parent, name);
 }
 
-// Leaves out "/", and shared directories such as /tmp.
+// A store in one of these directories is outside the site already. It stays where the systemd unit
+// can reach it, also the unit of release 1.2 after a downgrade.
+bool holds_sites(const std::filesystem::path& directory) {
+  return directory == "/srv" || directory == "/var/www" || directory == "/usr/share" ||
+         directory == "/usr/local";
+}
+
+// Returns the best place first. Leaves out "/", and shared directories such as /tmp.
 std::vector<StoreSite> sites_for(int root, const std::string& root_path,
                                  const std::filesystem::path& in_home) {
   std::vector<StoreSite> sites;
   std::error_code ignored;
   std::filesystem::path above = std::filesystem::canonical(root_path, ignored);
+  const bool is_through_symlink = above != root_path;
   std::string below;
   for (Fd at = open_subdirectory(root, ".."); at.valid() && can_rename_between(root, at.get());
        at = open_subdirectory(at.get(), "..")) {
@@ -126,7 +135,16 @@ std::vector<StoreSite> sites_for(int root, const std::string& root_path,
     if (!above.has_relative_path() || (status_at(at.get()).st_mode & S_ISVTX) != 0) break;
     // Two folders "a-b" and "a/b" must not share a store.
     const auto depth = static_cast<unsigned>(sites.size() + 1);
-    sites.push_back({duplicate(at.get()), above, kOwnName, fmt::format("work{}{}", depth, below)});
+    sites.push_back({duplicate(at.get()), above, kOwnName, fmt::format("work{}{}", depth, below),
+                     !is_through_symlink && holds_sites(above)});
+  }
+  // A deploy may point a symlink in the path to another release, so that must not name the store.
+  // Without a symlink this place comes last, and only serves to find a store again.
+  if (!sites.empty()) {
+    std::string name = fmt::format("work0-{}{}", std::ranges::count(root_path, '/'), root_path);
+    std::ranges::replace(name, '/', '-');
+    StoreSite by_path{duplicate(sites.back().parent.get()), sites.back().path, kOwnName, name};
+    sites.insert(is_through_symlink ? sites.end() : sites.begin(), std::move(by_path));
   }
   const std::filesystem::path home = in_home.parent_path().parent_path();
   if (Fd fd(::open(home.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
@@ -146,6 +164,30 @@ Fd open_outer(const StoreSite& site, int root, bool make) {
   const bool is_ours =
       owner == ::geteuid() || owner == status_at(parent).st_uid || owner == status_at(root).st_uid;
   return is_ours && can_rename_between(root, outer.get()) ? std::move(outer) : Fd();
+}
+
+// Removes the `.syncline` of `site`, unless it holds the store of another folder.
+void remove_if_unused(const StoreSite& site, int outer) {
+  if (!find_subdirectory(outer, [](const std::string&) { return true; }).empty()) return;
+  (void)::unlinkat(outer, kOwnName.c_str(), 0);
+  (void)::unlinkat(site.parent.get(), site.outer.c_str(), AT_REMOVEDIR);
+}
+
+// Renames the store that is in use to the best place that takes it. If none does, it stays.
+void move_to_best_site(const std::vector<StoreSite>& sites, int root) {
+  for (auto from = sites.begin(); from != sites.end(); ++from) {
+    const Fd old_outer = open_outer(*from, root, false);
+    if (!old_outer.valid() || !take_back(old_outer.get(), root, from->path) ||
+        !open_subdirectory(old_outer.get(), from->inner).valid())
+      continue;
+    for (auto to = sites.begin(); to != from && !from->is_final; ++to) {
+      const Fd outer = open_outer(*to, root, true);
+      if (outer.valid() && take_back(outer.get(), root, to->path) &&
+          ::renameat(old_outer.get(), from->inner.c_str(), outer.get(), to->inner.c_str()) == 0)
+        return remove_if_unused(*from, old_outer.get());
+    }
+    return;
+  }
 }
 
 }  // namespace
@@ -183,6 +225,7 @@ Store::Store(Fd parent, std::string name, Fd outer, Fd directory, std::string pa
 
 Result<Store> Store::open(int root, const std::string& root_path, const std::string& in_home) {
   std::vector<StoreSite> sites = sites_for(root, root_path, in_home);
+  move_to_best_site(sites, root);
   Fd inside;
   for (const bool make : {false, true}) {
     if (make) inside = find_store(root);

@@ -15,7 +15,8 @@ namespace syncline::posix {
 // 2. `.syncline/` in the highest directory above the folder, which is the farthest from the site;
 // 3. `.syncline/` in the folder itself.
 //
-// A store that exists stays where it is. Immutable, so any thread may use it.
+// A store that exists in a later place moves to the first one, because it may lie inside the site,
+// where deploys delete it. Immutable, so any thread may use it.
 class Store {
  public:
   // Finds or makes the store of the folder `root`. `in_home` is its path for the first case.

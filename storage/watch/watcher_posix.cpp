@@ -223,12 +223,12 @@ void InotifyWatcher::handle(const Raw& raw, const Sink& sink) {
 void InotifyWatcher::handle_root(const Raw& raw, const Sink& sink) {
   if (raw.name.empty() && (raw.mask & IN_ATTRIB))
     sink({EventKind::attributes, "", {}, true, false, {}});
-  const char* reason = nullptr;
-  if (raw.mask & IN_DELETE_SELF) reason = "the folder was deleted";
-  if (raw.mask & IN_MOVE_SELF) reason = "the folder was renamed";
-  if (raw.name == kOwnDirectory && (raw.mask & (IN_DELETE | IN_MOVED_FROM | IN_ATTRIB)))
+  // A deploy may move the folder away and back, so the owner of the watcher checks its marker.
+  if ((raw.mask & IN_MOVE_SELF) ||
+      (raw.name == kOwnDirectory && (raw.mask & (IN_DELETE | IN_MOVED_FROM | IN_ATTRIB))))
     sink({EventKind::attributes, std::string(kOwnDirectory), {}, true, false, {}});
-  if (reason != nullptr) sink({EventKind::root_lost, "", {}, true, false, reason});
+  if (raw.mask & IN_DELETE_SELF)
+    sink({EventKind::root_lost, "", {}, true, false, "the folder was deleted"});
 }
 
 void InotifyWatcher::recheck_if_directory(Id parent, const Raw& raw, const Sink& sink) {

@@ -15,7 +15,7 @@ SECRET = b"a passport"
 
 
 class OwnFiles(e2e_case.ClusterTest):
-    """web2's history has SECRET. Its node sees `mount` as a mount of its own, as under systemd."""
+    """web2's history has SECRET. Its node sees `mount` as a mount of its own."""
 
     nodes = 0
 
@@ -136,6 +136,21 @@ class OwnFiles(e2e_case.ClusterTest):
         move("files")
         self.two.command("folder", "resume")
         self.assertEqual([], self.two.status()["problems"])
+
+    def test_a_store_inside_the_site_moves_out_when_the_mount_is_gone(self):
+        """Release 1.2 made the folder's parent a mount of its own."""
+        self.begin(mount="folder")
+        for mount in ("home", None):
+            before = self.two.store()
+            self.two.stop()
+            self.mount = mount and getattr(self.two, mount)
+            self.start()
+            self.until(lambda: self.two.store() != before, "the log names the new place")
+            self.assert_undisturbed()
+            self.assert_history_is_kept_and_private()
+            self.assertEqual([], self.two.status()["problems"])
+        self.assertEqual(self.two.home / "work", self.two.store().parent)
+        self.assertFalse(before.parent.exists(), "nothing stays that could break the site's backup")
 
     def test_a_store_inside_fixes_itself(self):
         self.begin(mount="folder")
