@@ -21,7 +21,6 @@
 #include "node/loop/log.h"
 #include "node/loop/service_manager.h"
 #include "node/relay/relay.h"
-#include "node/sandbox/confine.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "storage/win32/process.h"
@@ -116,7 +115,7 @@ int try_disk(const std::string& folder) {
   return findings ? kDone : kFailed;
 }
 
-// For `syncline restart`: the hook's program, then the folders. A zero byte ends each.
+// For `syncline restart` and `doctor`: the hook's program, then the folders. A zero byte ends each.
 int print_needs(const std::string& path) {
   const auto home = load_home(path);
   if (!home) return failed(home.error());
@@ -156,10 +155,6 @@ int run_command(const CLI::App& app, Arguments& a) {
   a.setup.home = *home;
   if (app.got_subcommand("run")) return run_node({*home});
   if (app.got_subcommand("needs")) return print_needs(*home);
-  if (app.got_subcommand("confine")) {
-    const Status confined = confine_service(*home);
-    return confined ? kDone : failed(confined.error());
-  }
   if (a.dry_run) {
     const auto preview = preview_join(read_token(), a.setup, &Transport::create);
     if (!preview) return failed(preview.error());
@@ -193,8 +188,7 @@ int main(int argc, char** argv) {
   add_setup_options(*join, a);
   join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
   app.add_subcommand("run", "run Syncline in the foreground");
-  app.add_subcommand("needs", "print what the daemon needs from a sandbox");
-  app.add_subcommand("confine", "narrow the sandbox; the systemd unit runs this at each start");
+  app.add_subcommand("needs", "print the hook's program and the folders of config.toml");
   app.add_subcommand("try-disk", "try what a disk and this system can do")
       ->add_option("FOLDER", a.setup.folder, "a folder on that disk")
       ->required();

@@ -1,11 +1,8 @@
 #include <fmt/format.h>
 
-#include <filesystem>
-
 #include "cli/ask.h"
 #include "cli/output.h"
 #include "cli/process.h"
-#include "cli/service.h"
 #include "cli/setup/setup.h"
 #include "cli/status/status.h"
 #include "cli/table.h"
@@ -49,56 +46,13 @@ std::string render_reverted(const RevertReply& reply) {
   return fmt::format("reverting {} path{}\n", reply.paths, reply.paths == 1 ? "" : "s");
 }
 
-// A dry run never restarts the service.
-Result<PreviewReply> preview_folder_on_node(const std::string& home,
-                                            const FolderAddRequest& request) {
-  constexpr std::uint64_t kWalkMs = 3'600'000;  // millions of files on a slow disk
-  auto reply = ask(home, FolderPreviewRequest{request}, kWalkMs);
-  std::error_code missing;
-  const std::string folder = std::filesystem::canonical(request.path, missing).string();
-  // To the node, a hidden directory looks empty.
-  const bool is_hidden =
-      reply ? sandbox_hides(home, folder) : is_sandbox_refusal(folder, reply.error());
-  if (missing || !is_hidden || !service_manages(home)) return reply;
-  return fail(Error::Code::refused,
-              "the service's sandbox hides " + folder +
-                  " until it is added; for a dry run, name it in BindReadOnlyPaths= with "
-                  "`systemctl edit synclined`, and restart");
-}
-
-// Restarts the service if its sandbox has to be widened.
-Result<FolderReply> add_folder_to_node(const std::string& home, const FolderAddRequest& request) {
-  auto reply = ask(home, request);
-  std::error_code missing;
-  const std::string folder = std::filesystem::canonical(request.path, missing).string();
-  if (reply) announce_service_folder(home, folder);
-  const bool is_closed =
-      reply ? sandbox_covers_part_of(home, folder) : is_sandbox_refusal(folder, reply.error());
-  if (missing || !is_closed || !service_manages(home)) return reply;
-  const auto status = ask(home, StatusRequest{});
-  if (!status) return reply;
-  std::vector<std::string> folders;
-  for (const FolderStatus& known : status->folders) folders.push_back(known.path);
-  folders.push_back(folder);
-  fmt::print(stderr, "Restarting the service, so that it may write to {}.\n", printable(folder));
-  announce_service_folder(home, folder);
-  const Status widened = allow_service_folders(home, folders).and_then(start_service);
-  reply = widened.and_then([&] { return reply ? reply : ask(home, request); });
-  folders.pop_back();
-  if (!reply) (void)allow_service_folders(home, folders).and_then(start_service);
-  (void)await_first_sync(home);  // a script may go on to restart the next server
-  return reply;
-}
-
 int run_folder_add(const Context& context, FolderAddRequest request, bool dry_run) {
+  constexpr std::uint64_t kWalkMs = 3'600'000;  // millions of files on a slow disk
   request.path = absolute_path(request.path);
   warn_of_rsync_jobs(request.path);
-  if (dry_run) {
-    const auto preview = preview_folder_on_node(context.home, request);
-    return preview ? tell(context, *preview, render_preview(*preview)) : failed(preview.error());
-  }
-  const auto added = add_folder_to_node(context.home, request);
-  return added ? tell(context, *added, render_folder(*added)) : failed(added.error());
+  if (!dry_run) return ask_and_tell(context, request, render_folder);
+  const auto preview = ask(context.home, FolderPreviewRequest{request}, kWalkMs);
+  return preview ? tell(context, *preview, render_preview(*preview)) : failed(preview.error());
 }
 
 void declare_folder_add(Command add) {

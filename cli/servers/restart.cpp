@@ -1,5 +1,3 @@
-#include <sstream>
-
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/process.h"
@@ -9,7 +7,8 @@
 namespace syncline {
 namespace {
 
-// Checks config.toml, fits the service's sandbox to it, and restarts the service.
+// Checks config.toml, gives the service the capabilities that a hook needs, and restarts the
+// service.
 int restart_node(const std::string& home) {
   if (!service_manages(home))
     return failed({Error::Code::refused,
@@ -17,15 +16,10 @@ int restart_node(const std::string& home) {
   const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
   if (!needs) return failed(needs.error());
   if (needs->status != 0) return needs->status;  // synclined has said why
-  std::istringstream fields(needs->output);
-  std::string hook;
-  std::getline(fields, hook, '\0');
-  std::vector<std::string> folders;
-  for (std::string folder; std::getline(fields, folder, '\0');) folders.push_back(folder);
-  const auto status = allow_service_hook(home, hook)
-                          .and_then([&] { return allow_service_folders(home, folders); })
-                          .and_then(start_service)
-                          .and_then([&] { return await_first_sync(home); });
+  const bool has_hook = !needs->output.starts_with('\0');
+  const auto status = allow_service_hook(home, has_hook).and_then(start_service).and_then([&] {
+    return await_first_sync(home);
+  });
   return status ? kDone : failed(status.error());
 }
 

@@ -74,13 +74,12 @@ void print_joined(const SetupReport& node, const StatusReply& status) {
 
 Status start_new_node(const SetupReport& node, bool quiet) {
   const bool managed = service_manages(node.home), founded = node.inviter.empty();
-  const Status allowed = allow_service_folders(node.home, {node.folder});
   if (founded && (quiet || !managed)) warn_of_rsync_jobs(node.folder);
   if (!managed) {
     if (!quiet) print_manual_start(node);
     return {};
   }
-  if (const Status started = allowed.and_then(start_service); !started || quiet) return started;
+  if (const Status started = start_service(); !started || quiet) return started;
   const auto status = await_first_sync(node.home);
   if (!status) return tl::unexpected(status.error());
   if (founded) return print_founded(node, *status);

@@ -4,6 +4,7 @@ install(FILES synclined.service DESTINATION lib/systemd/system)
 # People try `systemctl status syncline`. Alias= in the unit would hold only while it is enabled.
 file(CREATE_LINK synclined.service ${CMAKE_CURRENT_BINARY_DIR}/syncline.service SYMBOLIC)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/syncline.service DESTINATION lib/systemd/system)
+install(PROGRAMS remove-old-drop-ins DESTINATION lib/syncline)
 install(FILES 60-syncline.conf DESTINATION lib/sysctl.d)
 install(FILES syncline.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES synclined.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

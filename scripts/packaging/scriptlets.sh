@@ -14,6 +14,8 @@ reload_units() {
 after_installation() {
   if [ -e /usr/local/bin/synclined ]; then
     echo "syncline: the copy in /usr/local is used in place of this package; remove that copy" >&2
+  else
+    /usr/lib/syncline/remove-old-drop-ins || true
   fi
   [ -d /run/systemd/system ] || return 0
   # Reads all of sysctl.d, so that the administrator's own values win. Containers may refuse.
@@ -64,7 +66,12 @@ markers_and_stores() {
   # These places may also have the stores of folders that were synced in the past.
   stores_above /srv/any
   stores_above /var/www/any
-  [ ! -d $home/work ] || echo $home/work
+  # After a purge, the history may be all that is left of the home.
+  if [ "$(ls -A $home 2>/dev/null)" = work ]; then
+    echo $home
+  elif [ -d $home/work ]; then
+    echo $home/work
+  fi
 }
 
 # Prints the lines that name Syncline in the administrator's own files of web servers.

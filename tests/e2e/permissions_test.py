@@ -2,7 +2,6 @@
 import datetime
 import os
 import pwd
-import shlex
 import shutil
 import subprocess
 import sys
@@ -164,19 +163,6 @@ class Permissions(e2e_case.ClusterTest):
         self.assert_refused(self.first.cli("folder", "resume", "--refill"), 1, "symlink")
         self.assert_refused(self.farm.new_node().cli("init", str(link)), 1, "symlink")
         self.assertEqual([], os.listdir(target))
-
-    def test_init_lets_the_service_write_to_the_folder(self):
-        needs.mounts()
-        folder = self.farm.directory / "100% html" / "uploads"
-        folder.mkdir(parents=True)
-        init = shlex.join([str(self.farm.binaries / "syncline"), "init", str(folder),
-                           "--home", "/var/lib/syncline"])
-        script = ("mount -t tmpfs none /var/lib && mount -t tmpfs none /etc/systemd && "
-                  "mount -t tmpfs none /run && "  # hides the real systemd
-                  f"mkdir /etc/systemd/system && {init} && "
-                  "cat /etc/systemd/system/synclined.service.d/*")
-        output = subprocess.check_output(["unshare", "--mount", "sh", "-c", script], text=True)
-        self.assertIn(f'[Service]\nReadWritePaths="-{self.farm.directory}/100%% html"\n', output)
 
     def test_a_folder_that_is_read_only_for_the_node_names_the_units_setting(self):
         needs.mounts()

@@ -26,14 +26,13 @@ MAY_INCLUDE = {
     "node/membership": ["storage/index", "node/replica"],
     "node/folder": [*STORAGE, "node/loop", "node/replica"],
     "node/server": [*STORAGE, "node/loop"],
-    "node/sandbox": ["storage/disk", "node/home"],
     "node/relay": ["node/loop", "node/server"],
     "node/home": ["storage/disk", "storage/folder", "node/link", "node/replica", "node/membership"],
     "node/daemon": [*STORAGE, "node/loop", "node/link", "node/replica", "node/folder",
                     "node/membership", "node/server", "node/home"],
     "node/check": ["storage/disk", "storage/watch", "node/loop"],
     "node/main.cpp": ["node/check", "node/loop", "node/link", "node/home", "node/daemon",
-                      "node/relay", "node/sandbox"],
+                      "node/relay"],
     "cli": [],
 }
 

@@ -1,87 +1,88 @@
-"""What an intruder in the node can reach, and what must go on working in the narrowed sandbox."""
+"""The systemd unit: what it keeps from an intruder, and that it is never in a site's way."""
 import json
-import re
 
 import containers
 import images
 import install_test
-from pages import REAL_TOKEN
+import pages
+from install_test import NODE_PID, RPM
 
-FOLDER = "/var/www/html/data/uploads"
-CONFIG = "/var/lib/syncline/config.toml"
+SITE = "/home/site/public_html"
+FOLDER = f"{SITE}/uploads"
 DROP_INS = "/etc/systemd/system/synclined.service.d"
-SECRETS = ("/etc/decoy.key", "/etc/decoy/deep/key", "/var/backups/dump", "/var/lib/decoy/key",
-           "/opt/decoy/key", "/srv/dump", "/run/decoy.key")
-CODE = ("/var/www/html/index.php", "/var/www/html/lib/a.php", "/srv/other site/app.py")
-SOCKET = "systemd-run --socket-property={ListenStream=/run/decoy.sock,SocketMode=600} sleep 100"
-CONNECT = """perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/decoy.sock") or die'"""
-HOOK = f"""
-[hook]
-command = ["/bin/sh", "-c", "awk 1 /etc/site.ini /run/site/late > {CODE[1]}"]
-user = "www-data"
+RUNTIME_DROP_INS = "/run/systemd/system/synclined.service.d"
+SECRETS = ("/etc/shadow", "/etc/ssh/ssh_host_ed25519_key", "/etc/ssl/private/site.key",
+           "/etc/letsencrypt/archive/site/privkey1.pem", "/root/.ssh/id_ed25519",
+           "/root/.aws/credentials", "/root/.my.cnf")
+READ_ONLY = ("/etc/x", "/usr/bin/x", "/usr/lib/x", "/usr/local/bin/x")
+AS_SITE = "setpriv --reuid=www-data --regid=www-data --clear-groups"
+HEADING = "# Syncline rewrites this file. For your own settings: systemctl edit synclined\n[Service]\n"
+# The history of each folder lands inside the site with the drop-in of release 1.2.
+OLD_FOLDERS = (FOLDER, "/var/lib/wp/content/media", "/var/lib/wp/content/themes",
+               "/usr/share/site/files", "/opt/docs")
+KEPT_LINE = 'ReadWritePaths="-/etc/site"\n'
+OLD_DROP_IN = HEADING + f"""BindPaths="-{SITE}"
+ReadWritePaths="-{SITE}"
+ReadWritePaths="-/var/lib/wp/content"
+ReadWritePaths="-/usr/share/site"
+ReadWritePaths="-/opt/docs"
 """
-
-
-def furnish(server):
-    for path in (*SECRETS, *CODE):
-        server.run(f"echo secret | install -D -m {644 if path in CODE else 600} /dev/stdin '{path}'")
-    server.run(f"chmod 700 /var/lib/decoy; install -d -o www-data {FOLDER}")
 
 
 def can(server, command):
     """Tries a command as root, with the node's view of the files."""
-    pid = server.run(install_test.NODE_PID)
+    pid = server.run(NODE_PID)
     server.run(f"{pid}nsenter -t $MainPID -m true")
     return server.attempt(f"{pid}nsenter -t $MainPID -m {command}").returncode == 0
 
 
-def crash(server):
-    before = server.run(install_test.NODE_PID)
-    server.run(f"{before}kill -9 $MainPID")
-    server.wait_for(f"test $({install_test.NODE_PID}) != {before}systemctl is-active synclined")
-
-
 class Confinement(containers.ServerTest):
-    def pair(self, release=images.DEBIAN_12, before_join="true"):
+    def pair(self, release=images.DEBIAN_12, folder=FOLDER, before="true",
+             install=lambda server: server.run("dpkg -i syncline_*.deb")):
         web1, web2 = self.both = self.servers(images.minimal(release), "web1", "web2")
+        web1.run("dpkg -i syncline_*.deb")
+        install(web2)
         for server in self.both:
-            furnish(server)
-            server.run("dpkg -i syncline_*.deb")
-        token = REAL_TOKEN.search(web1.run(f"syncline init {FOLDER}"))[0]
-        web2.run(f"{before_join}; echo {token} | syncline cluster join - {FOLDER}")
+            server.run(f"{before}; mkdir -p {folder}; chown -R www-data: {folder}/..")
+        token = pages.REAL_TOKEN.search(web1.run(f"syncline init {folder}"))[0]
+        web2.run(f"echo {token} | syncline cluster join - {folder}")
         return self.both
+
+    def add_folder(self, folder):
+        for server in self.both:
+            server.run(f"mkdir -p '{folder}'; syncline folder add '{folder}'")
 
     def assert_syncs(self, folder=FOLDER):
         for writer, reader in (self.both, self.both[::-1]):
             install_test.Install.assert_syncs(self, writer, reader, folder)
 
-    def assert_hides_secrets(self, server):
-        self.assertEqual([], [path for path in SECRETS if can(server, f"cat {path}")])
-        self.assertFalse(can(server, CONNECT))
+    def delete_a_file(self, folder=FOLDER):
+        """Afterwards only web2's history has the file."""
+        web1, web2 = self.both
+        web1.run(f"echo precious > {folder}/deleted")
+        web2.wait_for(f"grep precious {folder}/deleted")
+        web1.run(f"rm {folder}/deleted")
+        web2.wait_for(f"test ! -e {folder}/deleted")
 
-    def assert_confined(self, server):
-        self.assert_hides_secrets(server)
-        self.assertEqual([], [path for path in CODE if can(server, f"touch '{path}'")])
-        self.assertFalse(can(server, "touch /run/synclined/covers/mine"))
+    def assert_undeletes(self, folder=FOLDER):
+        web1, web2 = self.both
+        web2.wait_for("syncline ready")
+        self.assertEqual([], json.loads(web2.run("syncline status --json"))["problems"])
+        web2.run(f"syncline undelete {folder}/deleted")
+        web1.wait_for(f"grep precious {folder}/deleted")
 
     def try_an_intruder(self, release):
-        _, web2 = self.pair(release)
-        web2.run(f"{SOCKET}; {CONNECT}")
-        self.assert_confined(web2)
-        self.assertFalse(can(web2, "cat /etc/shadow"))
-        web2.write(CONFIG, web2.run(f"cat {CONFIG}") + '[folders.x]\npath = "/srv/other site"\n')
-        crash(web2)
-        self.assert_confined(web2)
-        self.assert_syncs()
-        web2.run("rm /etc/decoy.key; systemctl restart synclined; test ! -e /etc/decoy.key")
-        self.assertTrue(can(web2, f"touch '{CODE[2]}'"), "the administrator's restart opens it")
-        web2.run("rm /srv/dump")
-        crash(web2)
-        web2.run("test ! -e /srv/dump")
+        plant = "; ".join(f"mkdir -p $(dirname {path}); echo secret: >> {path}" for path in SECRETS[1:])
+        _, web2 = self.pair(release, before=plant)
+        self.assertTrue(can(web2, "grep -q . /etc/passwd") and can(web2, "touch /srv/x"))
+        self.assertEqual([], [path for path in SECRETS if can(web2, f"grep -q . {path}")])
+        self.assertEqual([], [path for path in READ_ONLY if can(web2, f"touch {path}")])
+        for before in ("true", "systemctl daemon-reexec"):  # that makes the sockets anew
+            web2.run(before)
+            self.assertFalse(can(web2, "test -e /run/systemd/private") or can(web2, "systemd-run true"))
         web2.halt(orderly=True)
         web2.boot()
         self.assert_syncs()
-        self.assert_hides_secrets(web2)
 
     def test_an_intruder_on_debian_12(self):
         self.try_an_intruder(images.DEBIAN_12)
@@ -89,75 +90,99 @@ class Confinement(containers.ServerTest):
     def test_an_intruder_on_debian_13(self):
         self.try_an_intruder(images.DEBIAN_13)
 
-    def test_new_users_and_names_are_seen(self):
-        web1, web2 = self.pair(before_join="ln -sf ../run/dhcp/resolv.conf /etc/resolv.conf")
-        web2.run("useradd -u 2002 late; mkdir /run/dhcp; echo '# new' > /run/dhcp/resolv.conf; "
-                 "echo 10.23.0.9 far > /etc/hosts.new; mv /etc/hosts{.new,}")
-        web1.run(f"useradd -u 2001 late; install -d -o late -m 2775 {FOLDER}/shared")
-        web2.wait_for(f"test $(stat -c %U:%a {FOLDER}/shared) = late:2775")
-        self.assertTrue(can(web2, "getent hosts far") and can(web2, "grep new /etc/resolv.conf"))
-        web1.run("sed -i 's/^passwd:.*/& ldap/' /etc/nsswitch.conf; syncline restart; mkdir /run/nslcd")
-        self.assertTrue(can(web1, "ls /run/nslcd"))
-        for server in self.both:
-            self.assert_confined(server)
-
-    def test_an_upgrade_keeps_history_and_drop_ins(self):
-        web1, web2 = self.pair(  # like the unit of release 1.1
-            before_join="sed -i /^ExecStartPre/d /usr/lib/systemd/system/synclined.service")
-        self.assertTrue(can(web2, f"cat {SECRETS[0]}") and can(web2, f"touch {CODE[0]}"))
-        web2.write(f"{DROP_INS}/own.conf", '[Service]\nReadWritePaths="/opt/my own"\n')
-        for text in ("first", "second"):
-            web1.run(f"echo {text} > {FOLDER}/a")
-            web2.wait_for(f"grep {text} {FOLDER}/a")
-        web2.run("mkdir -m 700 '/opt/my own'; dpkg -i syncline_*.deb")
-        self.assert_confined(web2)
-        self.assertTrue(can(web2, "touch '/opt/my own/a'"))
-        web1.run(f"echo third > {FOLDER}/a")
-        web2.wait_for("grep -rx first /var/www/.syncline; grep -rx second /var/www/.syncline")
-        self.assertEqual([], json.loads(web2.run("syncline status --json"))["problems"])
-        web2.run(f"echo [Service] > {DROP_INS}/00-confine.conf; syncline restart")
-        self.assertTrue(can(web2, f"cat {SECRETS[0]}"), "the administrator can turn it off")
-
-    def test_folders_are_added_in_closed_places(self):
-        web1, web2 = self.pair()
-        self.assertIn("sandbox hides", web1.run("! syncline folder add --dry-run /var/lib/decoy"))
-        folders = {"/var/www/html/lib": True, "/var/lib/decoy": True, "/srv/media": False}
-        for folder, restarts in folders.items():
-            for server in self.both:
-                output = server.run(f"mkdir -p {folder}; syncline folder add {folder}")
-                self.assertEqual(restarts, "Restarting" in output, folder)
-        web2.write("/srv/media/index.php", "")
-        crash(web2)
+    def test_folders_are_added_without_a_restart_and_work_after_one(self):
+        _, web2 = self.pair()
+        pid = web2.run(NODE_PID)
+        web2.run("mkdir /data; mount -t tmpfs -o mode=755 disk /data")
+        folders = ("/data/docs", "/home/other/100% media", "/usr/share/site/files", "/usr/local/www/pictures",
+                   "/tmp/trial", "/root/notes", "/app/public")
+        for folder in folders:
+            self.add_folder(folder)
+            self.assert_syncs(folder)
+        self.assertIn("ReadWritePaths=", web2.run("mkdir /etc/site; ! syncline folder add /etc/site"))
+        self.assertEqual(pid, web2.run(NODE_PID))
+        web2.run(f"test ! -e {DROP_INS}; systemctl restart synclined")
         for folder in folders:
             self.assert_syncs(folder)
+        self.assertEqual("", web2.run("find /app /home /usr/share/site /usr/local/www -path '*/.syncline/*' ! -name folder"))
 
-    def test_neighbours_are_moved_into_the_folder(self):
-        web1, web2 = self.pair(before_join="cd /var/www; mv /srv/dump .; mkdir old; echo photo > old/a.jpg")
-        web2.run(f"mv /var/www/{{old,dump,html/lib}} {FOLDER}")
-        web1.wait_for(f"grep photo {FOLDER}/old/a.jpg")
-        self.assert_syncs()
-        web1.run(f"test ! -e {FOLDER}/dump")  # and not an empty file
-        web2.wait_for("syncline status | grep 'lib.*mounted inside the folder'")
-        web2.run("syncline restart")
-        web1.wait_for(f"grep secret {FOLDER}/dump; grep secret {FOLDER}/lib/a.php")
-
-    def test_a_hook_keeps_what_its_user_can_use(self):
+    def test_the_history_is_out_of_the_way_of_backups_and_deploys(self):
         _, web2 = self.pair()
-        web2.write(CONFIG, re.sub(r"(?ms)^\[hook\].*?(?=^\[|\Z)", "", web2.run(f"cat {CONFIG}")) + HOOK)
-        web2.run(f"install -g www-data -m 640 /etc/hostname /etc/site.ini; chown www-data {CODE[1]}; "
-                 f"{SOCKET}; syncline restart; mkdir /run/site; echo late > /run/site/late")
+        self.delete_a_file()
+        web2.run(f"{AS_SITE} tar -cf /tmp/site.tar -C {SITE} .")
+        web2.run(f"find {SITE} -mindepth 1 -maxdepth 1 ! -name uploads -exec rm -r {{}} +")
+        self.assert_undeletes()
+
+    def try_deploys(self, switch):
+        """`switch` makes the directory `next` the site, and leaves the old one at `old`."""
+        _, web2 = self.both
+        self.delete_a_file()
+        prepare = "cd /home/site; rm -rf old; mkdir next"
+        web2.run(f"{prepare}; {switch}; mv old/uploads {SITE}")
         self.assert_syncs()
-        web2.wait_for(f"grep web2 {CODE[1]}; grep late {CODE[1]}")
-        self.assert_hides_secrets(web2)
+        for carry_over in (f"cp -a {FOLDER} next; touch -d yesterday next/uploads/.syncline/folder",
+                           "mkdir next/uploads"):
+            web2.run(f"{prepare}; {carry_over}; {switch}")
+            web2.wait_for("! syncline ready")
+            web2.run("syncline folder resume --refill")
+            self.assert_syncs()
+        self.assert_undeletes()
+
+    def test_a_site_is_replaced_by_a_rename(self):
+        self.pair()
+        self.try_deploys(f"mv {SITE} old; mv next {SITE}")
+
+    def test_a_site_is_replaced_by_a_symlink(self):
+        self.pair(before=f"mkdir -p /home/site/first; ln -s first {SITE}")
+        self.try_deploys(f"ln -s $(readlink {SITE}) old; new=$(date +%s%N); mv next $new; "
+                         f"ln -s $new link; mv -T link {SITE}")
+
+    def try_an_upgrade(self, install, kept=""):
+        def install_like_1_2(server):
+            install(server)
+            server.run("sed -i 's/^ProtectSystem=.*/ProtectSystem=strict/; s/^ProtectHome=.*/ProtectHome=tmpfs/; "
+                       "s/^ReadWritePaths=.*/StateDirectory=syncline\\nStateDirectoryMode=0700/' "
+                       "$(systemctl show --value -p FragmentPath synclined)")
+            server.run(f"mkdir -p /etc/site {' '.join(OLD_FOLDERS)}")
+            server.write(f"{DROP_INS}/folder.conf", OLD_DROP_IN + kept)
+            server.write(f"{DROP_INS}/own.conf", "[Service]\nBindReadOnlyPaths=/mnt\n")
+            server.run(f"mkdir {RUNTIME_DROP_INS}; cd {RUNTIME_DROP_INS}; touch 00-confine.conf needs added")
+
+        _, web2 = self.pair(install=install_like_1_2)
+        for folder in OLD_FOLDERS[1:]:
+            self.add_folder(folder)
+        for folder in OLD_FOLDERS:
+            self.delete_a_file(folder)
+        in_sites = "find /home /var/lib/wp /usr/share/site /opt -path '*/.syncline/*' -name history"
+        self.assertEqual(len(OLD_FOLDERS), len(web2.run(in_sites).split()))
+        install(web2)
+        for folder in OLD_FOLDERS:
+            self.assert_undeletes(folder)
+        self.assertEqual("", web2.run(in_sites))
+        web2.run(f"test ! -e {SITE}/.syncline; test ! -e /var/lib/wp/content/.syncline; "
+                 f"test ! -e {RUNTIME_DROP_INS}; grep /mnt {DROP_INS}/own.conf")
+        self.assertEqual(kept and HEADING + kept, web2.run(f"cat {DROP_INS}/folder.conf 2> /dev/null || true"))
+
+    def test_the_deb_removes_old_drop_ins_and_keeps_each_history(self):
+        self.try_an_upgrade(lambda server: server.run("dpkg -i syncline_*.deb"), kept=KEPT_LINE)
+
+    def test_the_rpm_removes_old_drop_ins_and_keeps_each_history(self):
+        def install(server):
+            server.install("apt install -y --no-install-recommends rpm")
+            server.run(f"{RPM} -U --force syncline-*.rpm")
+
+        self.try_an_upgrade(install)
+
+    def test_the_tarball_removes_old_drop_ins_and_keeps_each_history(self):
+        self.try_an_upgrade(lambda server: pages.Reader([server]).follow(pages.steps("cli/manual/upgrade.md", "With the tarball")))
 
     def test_a_server_joins_with_a_private_key_file(self):
         web1, web2 = self.both = self.servers(images.minimal(images.DEBIAN_12), "web1", "web2")
-        furnish(web2)
         web1.run(f"dpkg -i syncline_*.deb; mkdir -p {FOLDER}; syncline init {FOLDER}")
         web2.write("/etc/keys/farm", web1.run("syncline key issue 2> /dev/null"))
         web2.write(f"{DROP_INS}/farm.conf",
                    "[Unit]\nConditionPathExists=\n[Service]\nEnvironment=SYNCLINE_KEY_FILE=/etc/keys/farm "
                    f"SYNCLINE_DISCOVER={web1.address} SYNCLINE_FOLDER={FOLDER}\n")
-        web2.run("chmod -R go= /etc/keys; dpkg -i syncline_*.deb; systemctl start synclined")
+        web2.run(f"mkdir -p {FOLDER}; chmod -R go= /etc/keys; dpkg -i syncline_*.deb; systemctl start synclined")
         self.assert_syncs()
-        self.assert_confined(web2)
+        self.assertEqual("700\n", web2.run("stat -c %a /var/lib/syncline"))

@@ -30,7 +30,6 @@ until [ -e stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep
 echo $i > count"""
 SITE = "server {\n    root /srv;\n    include snippets/syncline.conf;\n}\n"
 RPM = "rpm --nodeps"  # Debian's glibc is not in rpm's database
-NARROWED_SANDBOX = "/run/systemd/system/synclined.service.d"
 
 
 @functools.cache
@@ -110,9 +109,7 @@ class Install(containers.ServerTest):
 
     def test_remove_keeps_the_node_and_purge_keeps_the_folders(self):
         web1, web2 = self.pair()
-        web2.run(f"test -s {NARROWED_SANDBOX}/00-confine.conf")
         web2.run("apt remove syncline; ! systemctl is-active synclined")
-        web2.run(f"test ! -e {NARROWED_SANDBOX}")
         web2.install()
         self.assert_syncs(web1, web2)
         web2.run("cp -r /etc/apt /var/lib/syncline/odd; syncline folder add /var/lib/syncline/odd; "
@@ -127,27 +124,8 @@ class Install(containers.ServerTest):
             self.assertEqual("", server.run("find /etc /usr -name '*syncline*'"))
         self.assertEqual(before, web2.run(listing))
         self.assertEqual("odd\nwork\n", web2.run("ls -A /var/lib/syncline"), "the folder and its store")
-        web1.run("test ! -e /var/lib/syncline; test -s /srv/uploads/50.jpg")
-
-    def test_the_sandbox_opens_for_folders_and_nothing_else(self):
-        web1, web2 = self.pair()
-        folders = ("/home/site/100% media", "/usr/share/site", "/tmp/trial")
-        for folder in folders:
-            for server in (web1, web2):
-                server.run(f"mkdir -p '{folder}'; syncline folder add '{folder}'")
-        for folder in folders:
-            self.assert_syncs(web1, web2, folder)
-        pid = web1.run(NODE_PID)
-        web1.run("syncline folder add --dry-run /etc; ! syncline folder add /var/lib")
-        self.assertEqual(pid, web1.run(NODE_PID))
-        inside = f"{pid}nsenter -t $MainPID -m"
-        self.assertIn("Read-only", web1.run(f"{pid}! nsenter -t $MainPID -m touch /etc/x"))
-        web1.run("mkdir /home/other; touch /home/site/.netrc /root/.netrc")
-        self.assertEqual("/home/site\n/home/site/100% media\n",
-                         web1.run(f"{inside} find /home /root -mindepth 1 -maxdepth 2"))
-        self.assertIn("sandbox hides", web1.run("! syncline folder add --dry-run /home/other"))
-        for before in ("true", "systemctl daemon-reexec"):  # that makes the sockets anew
-            web1.run(f"{before}; {inside} sh -c 'test ! -e /run/systemd/private && ! systemd-run true'")
+        self.assertEqual("work\n", web1.run("ls -A /var/lib/syncline"), "the history")
+        web1.run("test -s /srv/uploads/50.jpg")
 
     def test_disks_come_and_go_below_the_sandbox(self):
         web1, web2 = self.pair()
@@ -171,8 +149,7 @@ class Install(containers.ServerTest):
             server.run("mkdir /opt/media; syncline folder add /opt/media")
         self.assert_syncs(web1, web2, "/opt/media")
         web2.run("mv /opt/media /opt/lost; mkdir /opt/media")
-        self.assertIn("restart the service", web2.run("! syncline folder resume media --refill"))
-        web2.run("systemctl restart synclined; syncline folder resume media --refill")
+        web2.run("syncline folder resume media --refill")
         web2.wait_for("grep hello /opt/media/*")
 
     def test_hook_owners_and_history_work_in_the_sandbox(self):
@@ -231,14 +208,14 @@ class Install(containers.ServerTest):
         odd = r'''"/home/site/it's \"100%\" \\ \$(odd)"'''
         web2.run(f"mkdir -p {odd}; echo mine > {odd}/a; syncline folder add {odd} --name odd")
         web1.run("echo new > /srv/uploads/7.jpg")
-        web2.wait_for("grep new /srv/uploads/7.jpg; grep -rx 7 /srv/.syncline")
+        web2.wait_for("grep new /srv/uploads/7.jpg; grep -rx 7 /var/lib/syncline/work")
         web2.write("/etc/nginx/sites-available/shop", SITE)
         web2.write("/etc/nginx/snippets/syncline.conf", "# syncline\n")
         web2.write("/etc/systemd/system/synclined.service.d/override.conf", "")
         advice = web2.run("apt purge syncline")
         print(advice[advice.index("syncline: the following stays"):])
         self.assertIn("/etc/nginx/sites-available/shop:3: include snippets/syncline.conf;", advice)
-        web2.run("grep -rx 7 /srv/.syncline")
+        web2.run("grep -rx 7 /var/lib/syncline/work")
         self.remove_what_stays(web2, advice)
         self.assertEqual(f"50\nmine\n{SITE}", web2.run(
             f"ls /srv/uploads | wc -l; cat {odd}/a /etc/nginx/sites-available/shop"))
@@ -257,9 +234,7 @@ class Install(containers.ServerTest):
         self.assertNotIn("stays", upgrade)
         self.assertNotEqual(before, web2.run(NODE_PID))
         self.assert_syncs(web2, web1)
-        web2.run(f"test -s {NARROWED_SANDBOX}/00-confine.conf")
         web2.run(f"{RPM} -e syncline; ! systemctl is-active synclined")
-        web2.run(f"test ! -e {NARROWED_SANDBOX}")
         web2.run(f"{RPM} -i syncline-*.rpm; {RPM} --verify syncline")
         self.assert_syncs(web2, web1)
         self.remove_what_stays(web2, web2.run(f"{RPM} -e syncline"))

@@ -4,7 +4,6 @@
 %global _build_id_links none
 %global _binary_payload w6.gzdio
 %global _buildhost localhost
-%global runtime /run/systemd/system/synclined.service.d
 
 Name: syncline
 Version: @VERSION@
@@ -29,11 +28,6 @@ cd %{buildroot}
 find usr \( -name syncline -o ! -type d \) -prune -printf '/%%p\n' >%{_builddir}/files
 
 %files -f %{_builddir}/files
-# `synclined confine` writes these files at each start. An older release would leave them stale.
-%ghost %missingok %verify(not mode) %attr(0755,root,root) %dir %{runtime}
-%ghost %missingok %verify(not mode) %attr(0644,root,root) %{runtime}/00-confine.conf
-%ghost %missingok %verify(not mode) %attr(0644,root,root) %{runtime}/needs
-%ghost %missingok %verify(not mode) %attr(0644,root,root) %{runtime}/added
 
 %post
 @FUNCTIONS@
@@ -58,7 +52,7 @@ if [ "$1" = 0 ] && ! home_is_in_use; then
   if printf '%%s\n' "$folders" | grep -q "^$home/"; then
     echo "  The node's keys, settings and index, in $home. A synced folder is in there too."
   elif [ -d $home ]; then
-    echo $home | as_commands | section "The node's keys, settings and index. To delete them:"
+    echo $home | as_commands | section "The node's keys, settings and index, with any history there. To delete them:"
   fi
 fi
 reload_units
