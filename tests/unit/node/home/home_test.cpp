@@ -155,12 +155,17 @@ TEST_F(HomeTest, a_path_in_the_configuration_may_lead_over_symlinks) {
   fs::create_directory(root_ / "uploads/a");
   fs::create_directory_symlink(root_ / "uploads", root_ / "link");
   Config config = made->config;
-  for (const char* path : {"link", "link/", "uploads/"}) {
+  fs::create_directory_symlink(root_ / "uploads/a", root_ / "deep");
+  // A symlink stays, because a deploy may change it. After one, ".." is the target's parent.
+  for (const auto& [path, opened] : {std::pair<std::string, std::string>{"link", "link"},
+                                     {"link/", "link"},
+                                     {"uploads/", "uploads"},
+                                     {"deep/..", "uploads"}}) {
     config.folders["uploads"].path = (root_ / path).string();
     put(home("config.toml"), config_text(config));
     const auto home_now = load_home(home());
     ASSERT_TRUE(home_now) << home_now.error().message;
-    EXPECT_EQ(home_now->folders[0].settings.path, (root_ / "uploads").string()) << path;
+    EXPECT_EQ(home_now->folders[0].settings.path, (root_ / opened).string()) << path;
   }
   config.folders["uploads"].path = (root_ / "not/mounted/").string();
   put(home("config.toml"), config_text(config));
