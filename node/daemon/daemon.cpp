@@ -25,8 +25,8 @@
 #include "node/daemon/server_watch.h"
 #include "node/daemon/site_handovers.h"
 #include "node/daemon/status_reporter.h"
-#include "node/daemon/sync_recovery.h"
 #include "node/daemon/verifier.h"
+#include "node/folder/failed_sync.h"
 #include "node/folder/job_runner.h"
 #include "node/home/home_setup.h"
 #include "node/loop/allocator.h"
@@ -90,7 +90,6 @@ class Daemon final : private ControlHandler {
   JobRunner jobs_{scheduler_, [this](FolderId id) { return folders_.runner(id); },
                   [this](Event e) { driver_.post(std::move(e)); }};
   ClusterSettings settings_{home_, driver_, members_, folders_, links_};
-  SyncRecovery recovery_{scheduler_, driver_, folders_};
   UnsetOwners owners_{scheduler_, driver_, folders_};
   PathInspector inspector_{scheduler_, driver_, members_, folders_, owners_};
   Explainer explainer_{home_, driver_, members_, folders_, links_, inspector_};
@@ -126,21 +125,17 @@ KvOptions Daemon::kv_options() {
   KvOptions options;
   options.directory = home_.path + "/index";
   options.keeps_reserve = true;
+  // A disk that has been mounted again may have lost a part of the log, just as with a power loss.
+  if (const auto disk = open_file_system(home_.path)) options.boot_id = page_cache_id(**disk);
   const auto cannot_sync = [this](FolderId id, const Error& why) {
     loop_.post([this, id, why] {
-      if (FolderRunner* runner = folders_.runner(id)) runner->cannot_sync(why.message);
+      if (FolderRunner* runner = folders_.runner(id)) runner->cannot_sync(why);
     });
   };
   options.sync_files = [slots = folders_.slots(), cannot_sync] { return slots->sync(cannot_sync); };
   options.release_memory = release_memory;
-  options.on_unsynced = [this](const Error& error, std::vector<Bytes> keys) {
-    loop_.post([this, error, keys = std::move(keys)] { recovery_.sync_failed(error, keys); });
-  };
   options.on_durable = [this](std::uint64_t batch) {
-    loop_.post([this, batch] {
-      driver_.post(Durable{batch});
-      recovery_.reread();
-    });
+    loop_.post([this, batch] { driver_.post(Durable{batch}); });
   };
   return options;
 }
@@ -216,7 +211,8 @@ void Daemon::shut_down() {
   control_.reset();
   folders_.stop();
   executor_.join();  // the workers' last writes must be part of the final sync
-  if (result_) driver_.kv().flush_wait();
+  const Status synced = folders_.sync_for_last_time();
+  if (result_) result_ = synced.and_then([this] { return driver_.kv().flush_wait(); });
 }
 
 // Runs each time before the loop waits: receives, steps the replica, answers clients, sends.
@@ -339,7 +335,6 @@ void Daemon::execute(Effect& effect) {
 StatusReply Daemon::status(bool thorough) {
   const std::vector<NodeProblem> problems{
       {ProblemKind::disk_full, disks_.problem()},
-      {ProblemKind::disk_error, recovery_.problem()},
       {ProblemKind::hook, hook_.problem()},
       {ProblemKind::hook, alarm_hook_.problem()},
       {ProblemKind::health_port, health_port_.problem()},

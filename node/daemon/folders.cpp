@@ -4,6 +4,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/command_paths.h"
+#include "node/folder/failed_sync.h"
 #include "node/folder/tree_origin.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
@@ -38,6 +39,14 @@ void Folders::stop() {
     if (f->runner) f->runner->remember_tree();
   (void)driver_.index().commit();
   for (const auto& f : folders_) f->runner.reset();
+}
+
+Status Folders::sync_for_last_time() {
+  return slots_->sync([this](FolderId id, const Error& why) {
+    record_failed_sync(driver_.index(), id, *slots_->get(id)->fs, why);
+    (void)driver_.index().commit();  // the caller reports the first error
+    slots_->erase(id);               // lets the index become durable
+  });
 }
 
 LocalFolder* Folders::find(FolderId id) const {

@@ -30,6 +30,9 @@ class Folders {
   void load();  // creates the runners; call after ReplicaDriver::open()
   void poll();  // continues throttled runners and removals; call every turn
   void stop();  // commits the trees' markers and destroys the runners
+  // Syncs the open folders, after stop() and after the workers have ended. Records a failure in the
+  // index, because the kernel would not report it to the next run.
+  Status sync_for_last_time();
 
   // Lookups. Pointers are null for unknown folders, and valid until poll().
   const std::vector<std::unique_ptr<LocalFolder>>& all() const { return folders_; }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
+#include "node/folder/failed_sync.h"
 #include "node/folder/store_cleanup.h"
 #include "node/folder/tree_origin.h"
 #include "node/replica/api/rollback_keys.h"
@@ -116,13 +117,19 @@ void ChangeDetector::resume(bool accept_deletions) {
   set_timer(period_timer_, reopen_delay_);
 }
 
-void ChangeDetector::cannot_sync(const std::string& why) {
-  if (!options().slot->get()) return;
-  set_tree_mark(context_.index, options().id, TreeMark::unsynced);
+void ChangeDetector::cannot_sync(const Error& why) {
+  const auto folder = options().slot->get();
+  if (!folder) return;
+  record_failed_sync(context_.index, options().id, *folder->fs, why);
+  const Status usable = check_mounted_again(context_.index, options().id, *folder->fs);
+  const std::string& reason = usable ? why.message : usable.error().message;
   stop_watching();
   options().slot->put(nullptr);
-  if (is_paused()) spdlog::warn("{} has been closed: {}", options().path, why);
-  stop(why);
+  if (is_paused()) {
+    spdlog::warn("{} has been closed: {}", options().path, reason);
+    context_.tell(FolderStopped{options().id, reason});  // no wait may count on this disk
+  }
+  stop(reason);
   context_.tell(Tick{});  // commits the index
 }
 
@@ -161,11 +168,10 @@ void ChangeDetector::try_open() {
   const bool is_same_tree = origin == TreeOrigin::known || origin == TreeOrigin::ahead;
   if (!is_same_tree && options().is_busy())
     return stop("the directory was replaced; finishing the work in the old one");
-  if (origin == TreeOrigin::unsynced) return probe_disk(*std::move(disk));
   if (origin == TreeOrigin::old_copy) context_.index.set_old_copy(options().id, true);
   if (!is_same_tree) {
     const Status marked = create_marker(**disk, options().identity);  // a job may have removed it
-    return marked ? forget_tree("replaced by a copy or a backup") : stop(marked.error().message);
+    return marked ? forget_tree() : stop(marked.error().message);
   }
   if (origin == TreeOrigin::ahead) yield_to_tree();
   // Only the old Folder would know the files that its running applies retire. on_period() retries.
@@ -203,22 +209,11 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   check_up_soon();  // an application may have written to a file that a crash left aside
 }
 
-// The kernel reports a failed sync only once. Only a new write shows that the disk works again.
-void ChangeDetector::probe_disk(std::shared_ptr<FileSystem> disk) {
-  forget_cursor_ = "";
-  const auto write_and_sync = [disk, identity = options().identity] {
-    return date_marker(*disk, identity, disk->now_ns()).and_then([&] { return disk->sync_all(); });
-  };
-  context_.scheduler.run("", Priority::bulk, write_and_sync, [this](const Status& synced) {
-    forget_cursor_.reset();
-    if (!synced) return stop(synced.error().message);
-    if (!is_paused()) forget_tree("not synced");
-  });
-}
-
 // Makes the index forget what was on disk. The tree then counts as a new member's.
-void ChangeDetector::forget_tree(std::string_view why) {
-  spdlog::warn("{} was {}: its outdated files are replaced by the cluster's", options().path, why);
+void ChangeDetector::forget_tree() {
+  const bool is_damaged = tree_mark(context_.index, options().id) == TreeMark::unsynced;
+  spdlog::warn("{} was {}: its outdated files are replaced by the cluster's", options().path,
+               is_damaged ? "mounted again after a disk error" : "replaced by a copy or a backup");
   forget_cursor_ = "";
   forget_slice();
 }
@@ -283,7 +278,7 @@ void ChangeDetector::close() {
         if (synced) {
           options().slot->put(nullptr);
         } else {
-          cannot_sync(synced.error().message);
+          cannot_sync(synced.error());
         }
       });
 }

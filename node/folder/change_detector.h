@@ -40,9 +40,9 @@ class ChangeDetector {
   // Ends a pause, or retries a stopped folder at once. A full scan follows in any case. With
   // `accept_deletions` that scan believes even a mass deletion.
   void resume(bool accept_deletions);
-  // Stops and closes a folder whose sync fails, so that the other folders can become durable. Once
-  // its disk works again, its files are treated like those of a new member.
-  void cannot_sync(const std::string& why);
+  // Stops and closes a folder whose sync has failed, so that the other folders can become durable,
+  // and its disk can be unmounted. See failed_sync.h for the way back.
+  void cannot_sync(const Error& why);
   // Changes these three options. New attributes count as soon as no task uses the folder.
   void set_options(const AttributeOptions& attributes, std::uint32_t missing_percent,
                    std::chrono::seconds rescan);
@@ -113,9 +113,8 @@ class ChangeDetector {
   void try_open();
   void serve(std::shared_ptr<FileSystem> disk);
   void reconfigure();
-  void probe_disk(std::shared_ptr<FileSystem> disk);
   void yield_to_tree();
-  void forget_tree(std::string_view why);
+  void forget_tree();
   void forget_slice();
   void stop(const std::string& reason, bool needs_full_scan = false);
   void take_out_of_service(const std::string& reason);

@@ -30,19 +30,17 @@ std::shared_ptr<OpenFolder> FolderSlots::get(FolderId folder) const {
   return it == slots_.end() ? nullptr : it->second->get();
 }
 
-Status FolderSlots::sync(const Failed& lasts) {
+Status FolderSlots::sync(const Failed& failed) {
   std::map<FolderId, std::shared_ptr<OpenFolder>> open;
   {
     const std::lock_guard lock(mutex_);
     for (const auto& [id, slot] : slots_) open[id] = slot->get();
   }
   Status all;
-  const std::set<FolderId> before = std::exchange(failed_, {});
   for (const auto& [id, folder] : open) {
     const Status synced = folder ? folder->folder->sync() : Status{};
     if (synced) continue;
-    failed_.insert(id);
-    if (before.contains(id)) lasts(id, synced.error());
+    failed(id, synced.error());
     all = synced;
   }
   return all;

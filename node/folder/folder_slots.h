@@ -3,7 +3,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 
 #include "storage/disk/file_system.h"
 #include "storage/folder/folder.h"
@@ -33,15 +32,14 @@ class FolderSlots {
   void put(FolderId folder, std::shared_ptr<FolderSlot> slot);
   void erase(FolderId folder);
   std::shared_ptr<OpenFolder> get(FolderId folder) const;
-  // Syncs every open folder, and returns one of the errors. Calls `lasts` for each folder that has
-  // failed twice in a row. Only one thread may call sync().
+  // Syncs every open folder, and returns one of the errors. Calls `failed`, on the caller's thread,
+  // for each folder that has one.
   using Failed = std::function<void(FolderId folder, const Error& why)>;
-  Status sync(const Failed& lasts);
+  Status sync(const Failed& failed);
 
  private:
   mutable std::mutex mutex_;
   std::map<FolderId, std::shared_ptr<FolderSlot>> slots_;
-  std::set<FolderId> failed_;  // at the last sync()
 };
 
 }  // namespace syncline

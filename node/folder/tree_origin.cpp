@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "node/folder/failed_sync.h"
 #include "protocol/control/text.h"
 #include "protocol/rule.h"
 
@@ -90,19 +91,24 @@ void set_doubt(Index& index, FolderId id, bool is_in_doubt) {
 }  // namespace
 
 Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions& options) {
+  if (const Status usable = check_mounted_again(index, options.id, fs); !usable)
+    return tl::unexpected(usable.error());
   const TreeMark mark = tree_mark(index, options.id);
   const auto found = read_marker(fs, options.identity);
   if (!found && (mark != TreeMark::stamped || found.error().code != Error::Code::not_found))
     return tl::unexpected(found.error());
   Result<TreeOrigin> origin = TreeOrigin::known;
-  if (mark == TreeMark::unsynced) origin = TreeOrigin::unsynced;
-  if (mark == TreeMark::old) origin = TreeOrigin::old_copy;
+  if (mark == TreeMark::old || mark == TreeMark::unsynced) origin = TreeOrigin::old_copy;
   if (mark == TreeMark::stamped) origin = origin_of_stamped(index, fs, options.id, found);
   set_doubt(index, options.id, origin == TreeOrigin::in_doubt);
   return origin;
 }
 
 Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options, WhoIsRight who) {
+  // Where the system does not tell of a new mount, the administrator's word has to do.
+  if (const Status usable = check_mounted_again(index, options.id, fs);
+      !usable && !fs.mount_id().empty())
+    return usable;
   return create_marker(fs, options.identity).map([&] {
     set_tree_mark(index, options.id, who == WhoIsRight::cluster ? TreeMark::old : TreeMark::none);
   });

@@ -9,18 +9,18 @@ enum class TreeOrigin : std::uint8_t {
   ahead,     // it is this tree, but the index has forgotten its latest changes
   copied,    // its files may be edits, but its gaps are no deletions
   old_copy,  // its files are no edits, and its gaps are no deletions
-  unsynced,  // a sync has failed, so anything in it may be lost
   in_doubt,  // a restore or new work: only an administrator can tell
 };
 
-// Changes nothing on the disk. Fails if the directory is not the folder at all. A doubt lasts until
-// settle_origin(), or until the node's own marker is back. If the marker says nothing, this takes
-// one stat of each known file.
+// Changes nothing on the disk. Fails if the directory is not the folder at all, or like
+// check_mounted_again(). A doubt lasts until settle_origin(), or until the node's own marker is
+// back. If the marker says nothing, this takes one stat of each known file.
 Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions& options);
 
 enum class WhoIsRight : std::uint8_t { cluster, folder };
 // Takes an administrator's word, and gives the folder a marker if it has none. The folder must be
-// opened anew afterwards.
+// opened anew afterwards. Fails if the disk is known not to have been mounted again since a failed
+// sync.
 Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options, WhoIsRight who);
 
 // Returns the line that offers both answers as commands.

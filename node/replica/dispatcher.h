@@ -26,9 +26,8 @@ class Replica::Dispatcher {
   core::Trees trees;
   core::Histories histories{env, gossip.peers, gossip.requests};
   core::Health health{env, ledger.members, gossip, trees};
-  core::UnsyncedFiles unsynced{ledger, trees, shared.durability};
-  core::Probes probes{env, trees, shared.durability, unsynced};
-  core::Waits waits{env, ledger.members, gossip, trees, health, shared.durability, unsynced};
+  core::Probes probes{env, trees, shared.durability};
+  core::Waits waits{env, ledger.members, gossip, trees, health, shared.durability};
   core::Lookups lookups{env, ledger, trees};
   core::Finds finds{env, ledger.members, gossip, trees, lookups};
   core::Comparisons comparisons{env, gossip, trees};

@@ -222,16 +222,6 @@ bool Replica::reapply_owner(FolderId folder, const std::string& path, Now now) {
   return tree && tree->reapply_owner(path);
 }
 
-void Replica::mark_unsynced(FolderId folder, const std::string& path) {
-  core_->unsynced.add({folder, path});
-}
-
-void Replica::was_read(FolderId folder, const std::string& path, const DiskState& known,
-                       const Result<Hash128>& found, Now now) {
-  at(now).unsynced.on_read({folder, path}, known, found);
-  core_->probes.check_all();
-}
-
 Result<std::uint64_t> Replica::start_wait(FolderId folder, const std::string& path,
                                           const WaitGoal& goal, Now now) {
   return at(now).waits.start({folder, path}, goal);

@@ -139,11 +139,6 @@ class Replica {
   Likeness likeness(const NodeId& member) const;
   // Applies the owner of the path's version again. Returns false if the path is being changed.
   bool reapply_owner(FolderId folder, const std::string& path, Now now);
-  // Reports that a sync has failed, so the disk may lack bytes of this file.
-  void mark_unsynced(FolderId folder, const std::string& path);
-  // Reports what such a file hashes to when read past the page cache. Repairs it if needed.
-  void was_read(FolderId folder, const std::string& path, const DiskState& known,
-                const Result<Hash128>& found, Now now);
 
   // Waits until enough members have the version that is on this disk. Returns an id; WaitOver
   // follows. Error::not_found: no such path. refused: it is not published. full: too many waits.

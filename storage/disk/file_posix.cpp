@@ -139,8 +139,6 @@ bool is_out_of_range(std::int64_t ns) { return ns == kLatestNs || ns == kEarlies
 
 namespace {
 
-constexpr std::size_t kDirectBytes = 256 << 10,
-                      kDirectAlign = 4096;       // for O_DIRECT reads
 constexpr std::uint64_t kShortBytes = 64 << 20;  // reads and copies up to here are not interrupted
 
 tl::unexpected<Error> interruption() { return fail(Error::Code::io, "Syncline is stopping"); }
@@ -153,20 +151,9 @@ class PosixFile : public File {
         path_(std::move(path)),
         interrupted_(std::move(interrupted)) {}
 
-  void read_past_cache() override {
-    if (::fcntl(fd_.get(), F_SETFL, O_DIRECT) == 0)
-      direct_.reset(static_cast<char*>(std::aligned_alloc(kDirectAlign, kDirectBytes)));
-  }
-
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     if (offset >= kShortBytes && *interrupted_) return interruption();
     std::size_t done = 0;
-    while (direct_ && done < into.size()) {
-      const auto got = read_direct(offset + done, into.subspan(done));
-      if (!got) return got;
-      if (*got == 0) return done;
-      done += *got;
-    }
     while (done < into.size()) {
       const ssize_t got = ::pread(fd_.get(), into.data() + done, into.size() - done,
                                   static_cast<off_t>(offset + done));
@@ -263,27 +250,9 @@ class PosixFile : public File {
   }
 
  private:
-  // Up to as much as the buffer holds; 0 = end of file.
-  Result<std::size_t> read_direct(std::uint64_t offset, std::span<char> into) {
-    const std::size_t before = offset % kDirectAlign;
-    ssize_t got = 0;
-    do got = ::pread(fd_.get(), direct_.get(), kDirectBytes, static_cast<off_t>(offset - before));
-    while (got < 0 && errno == EINTR);
-    if (got < 0) return os_error(errno, "read", path_);
-    const std::size_t size =
-        std::min(into.size(),
-                 static_cast<std::size_t>(got) - std::min(static_cast<std::size_t>(got), before));
-    std::memcpy(into.data(), direct_.get() + before, size);
-    return size;
-  }
-
-  struct Free {
-    void operator()(char* bytes) const { std::free(bytes); }
-  };
   Fd fd_;
   WriterCheck writers_;
   std::string path_;
-  std::unique_ptr<char, Free> direct_;
   Interrupted interrupted_;
 };
 

@@ -38,8 +38,6 @@ class File {
   virtual ~File() = default;
   // Returns the number of bytes read, which is short only at the end of the file.
   virtual Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) = 0;
-  // Makes later reads bypass the page cache, where the file system allows that.
-  virtual void read_past_cache() {}
   virtual Status write_at(std::uint64_t offset, BytesView data) = 0;
   // Like writing `size` zeros, but takes no space where the file system has holes.
   virtual Status write_hole(std::uint64_t offset, std::size_t size);
@@ -140,8 +138,14 @@ class FileSystem {
   virtual Status set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid);
   // Copies a file to the new name `to`, sharing blocks where possible.
   virtual Status clone(std::string_view from, std::string_view to) = 0;
-  // Makes everything written so far durable.
+  // Makes everything written so far durable. An error means that the disk has lost written data.
+  // Linux reports that only once, so there this object repeats the error in all later calls.
   virtual Status sync_all() = 0;
+  // Identifies the present mount of the folder's file system, and with it the page cache. Within
+  // one boot, the result changes only when the file system is unmounted everywhere and mounted
+  // again: a bind mount, a mount namespace or `mount -o remount` makes no difference. Returns ""
+  // where the system does not tell.
+  virtual std::string mount_id() { return {}; }
   // On the disk of the node's home, a margin is left to the index. Fails with Error::full if a new
   // file of this size would take from that margin. The next two functions do not count it.
   virtual Status check_room(std::uint64_t /*bytes*/) { return {}; }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -85,6 +86,7 @@ class PosixFileSystem : public FileSystem {
   Status set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid) override;
   Status clone(std::string_view from, std::string_view to) override;
   Status sync_all() override;
+  std::string mount_id() override;
   Status check_room(std::uint64_t bytes) override;
   Result<std::uint64_t> free_bytes() override;
   Result<DiskUsage> usage() override;
@@ -125,6 +127,8 @@ class PosixFileSystem : public FileSystem {
   bool has_index_ = false;  // the node's home is on this disk
   std::mutex mutex_;        // Protects tracker_.
   std::weak_ptr<WriteTracker> tracker_;
+  std::mutex sync_mutex_;  // Held during a sync, so that no thread can miss another's error.
+  Status synced_;
 };
 
 Status PosixFileSystem::open_store(const std::string& in_home) {
@@ -469,7 +473,23 @@ Status PosixFileSystem::clone(std::string_view from, std::string_view to) {
 }
 
 Status PosixFileSystem::sync_all() {
-  if (::syncfs(paths_.root()) != 0) return os_error(errno, "sync", root_path_);
+  const std::lock_guard lock(sync_mutex_);
+  if (synced_ && ::syncfs(paths_.root()) != 0) synced_ = os_error(errno, "sync", root_path_);
+  return synced_;
+}
+
+// The kernel's mount ids are of no use here, because systemd gives the service a new mount
+// namespace at every start. These drivers make a directory in sysfs for each superblock, and sysfs
+// gives every new directory a new inode number.
+std::string PosixFileSystem::mount_id() {
+  std::error_code error;
+  const auto device = std::filesystem::read_symlink(
+      fmt::format("/sys/dev/block/{}:{}", major(paths_.device()), minor(paths_.device())), error);
+  if (error) return {};
+  for (const char* driver : {"ext4", "xfs", "f2fs"}) {
+    const std::string directory = fmt::format("/sys/fs/{}/{}", driver, device.filename().string());
+    if (struct stat raw; ::stat(directory.c_str(), &raw) == 0) return std::to_string(raw.st_ino);
+  }
   return {};
 }
 

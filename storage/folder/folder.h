@@ -172,8 +172,6 @@ class Folder {
 
   // Returns for each path whether it is still as known. Costs one stat each.
   std::vector<bool> are_unchanged(const std::vector<KnownFile>& known);
-  // Hashes the file, bypassing the page cache. Fails with Error::busy if it differs from `known`.
-  Result<Hash128> hash_on_disk(std::string_view path, const DiskState& known);
   Observation observe(std::string_view path, const DiskState& known,
                       Reading reading = Reading::if_changed);
   // Looks at `path` after a rename from `from`. Does not read a file that is still as `known`.

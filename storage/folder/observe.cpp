@@ -318,19 +318,6 @@ Observation Folder::observe_moved(std::string_view path, const std::string& from
   return out;
 }
 
-Result<Hash128> Folder::hash_on_disk(std::string_view path, const DiskState& known) {
-  const auto file = impl_->fs.open(path);
-  if (!file) return tl::unexpected(file.error());
-  (*file)->read_past_cache();
-  const auto hashed = hash_file(**file, known.content.size, impl_->key);
-  if (!hashed) return tl::unexpected(hashed.error());
-  const auto stat = (*file)->stat();
-  if (!stat) return tl::unexpected(stat.error());
-  if (!known.print.fits(stat->print))
-    return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
-  return hashed->hash;
-}
-
 Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expect,
                                  std::uint64_t offset, std::size_t size) {
   if (!Impl::is_tree_path(path)) return fail(Error::Code::unsupported, "not a path of the folder");

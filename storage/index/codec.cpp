@@ -223,17 +223,6 @@ std::uint64_t seq_of(BytesView key) {
   return seq;
 }
 
-std::optional<EntryKey> parse_entry_key(BytesView key) {
-  Reader r(key);
-  const char table = static_cast<char>(r.u8());
-  if (table != static_cast<char>(Table::live) && table != static_cast<char>(Table::dead))
-    return std::nullopt;
-  EntryKey out;
-  out.folder = static_cast<FolderId>(r.count(UINT32_MAX));
-  out.path_key = r.raw(r.left());
-  return r.ok() ? std::optional(out) : std::nullopt;
-}
-
 Bytes encode_entry(std::string_view path, const PathEntry& e) {
   constexpr std::size_t roughly = 128;  // without the fields of variable length
   const std::uint8_t flags = flags_of(e);

@@ -69,13 +69,6 @@ Bytes name_key(Table table, std::string_view name);
 Bytes prefix_end(Bytes prefix);
 std::uint64_t seq_of(BytesView log_key);
 
-// A parsed key of Table::live or Table::dead. It points into the key.
-struct EntryKey {
-  FolderId folder = 0;
-  BytesView path_key;
-};
-std::optional<EntryKey> parse_entry_key(BytesView key);
-
 Bytes encode_entry(std::string_view path, const PathEntry& entry);
 struct NamedEntry {
   std::string path;

@@ -376,24 +376,6 @@ std::vector<std::string> Index::held(FolderId folder, std::string_view after,
   return impl_->view().paths(Table::held, folder, after, limit);
 }
 
-std::vector<std::pair<FolderId, std::string>> Index::files_of(
-    const std::vector<Bytes>& keys) const {
-  std::vector<std::pair<FolderId, std::string>> out;
-  for (const Bytes& key : keys) {
-    const auto parsed = parse_entry_key(key);
-    const auto value = parsed ? impl_->view().get(key) : std::nullopt;
-    if (!value) continue;
-    auto named = decode_entry(parsed->folder, parsed->path_key, *value);
-    if (!named) {
-      impl_->view().damaged("an entry of a path");
-      break;
-    }
-    if (named->entry.disk && named->entry.disk->state.content.kind == Kind::file)
-      out.emplace_back(parsed->folder, std::move(named->path));
-  }
-  return out;
-}
-
 std::vector<std::string> Index::paths_with(FolderId folder, const Hash128& content,
                                            std::size_t limit) const {
   return impl_->view().paths_with(folder, content, limit);

@@ -134,8 +134,6 @@ class Index {
                                    std::size_t limit) const;
   // Lists the paths that are Held::unapplied or Held::unpublished.
   std::vector<std::string> held(FolderId folder, std::string_view after, std::size_t limit) const;
-  // Returns the files on disk whose entries have these Kv keys.
-  std::vector<std::pair<FolderId, std::string>> files_of(const std::vector<Bytes>& keys) const;
   // Lists the non-empty files on disk that have this content.
   std::vector<std::string> paths_with(FolderId folder, const Hash128& content,
                                       std::size_t limit) const;

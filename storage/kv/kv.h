@@ -101,13 +101,12 @@ struct KvOptions {
   // Makes the synced folders durable. Runs on the commit thread before each group commit, and once
   // before a clean close. After an error the group is retried.
   std::function<Status()> sync_files;
-  // Runs on the commit thread when sync_files has failed, with all keys that are not durable. The
-  // kernel reports an error only once, so a later success says nothing about those files.
-  std::function<void(const Error& error, std::vector<Bytes> keys)> on_unsynced;
   std::function<void(std::uint64_t durable)> on_durable;  // on the commit thread, after each group
   // Runs when the store releases its own memory, 10 s after a read.
   std::function<void()> release_memory;
-  std::string boot_id;  // for tests; empty means system_boot_id()
+  // Identifies the life of the page cache that holds the unsynced log; at most 64 bytes. The log of
+  // another life is not replayed. Empty means system_boot_id().
+  std::string boot_id;
 };
 
 // Opens LMDB behind a write-ahead log (FORMAT.md). Fails with Error::invalid for a corrupt or

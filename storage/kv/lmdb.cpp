@@ -287,19 +287,7 @@ void LmdbKv::begin_group() {
   wal_.rotate();
 }
 
-Status LmdbKv::sync_files() {
-  Status status = options_.sync_files ? options_.sync_files() : Status{};
-  if (status || !options_.on_unsynced) return status;
-  std::vector<Bytes> keys;
-  {
-    const std::shared_lock layers(layers_);
-    for (const KvOverlay* layer : {&committing_, &active_}) {
-      for (const auto& change : *layer) keys.emplace_back(change.first);
-    }
-  }
-  options_.on_unsynced(status.error(), std::move(keys));
-  return status;
-}
+Status LmdbKv::sync_files() { return options_.sync_files ? options_.sync_files() : Status{}; }
 
 bool LmdbKv::commit_group(std::unique_lock<std::mutex>& lock) {
   flush_ = false;

@@ -247,8 +247,7 @@ Seeds delta_seeds() {
 
 bool run_index(BytesView input) {
   return decode_entry(kFirstFolder, "f", input) || decode_target(input) || decode_counts(input) ||
-         decode_signature(input) || parse_entry_key(input) ||
-         metadata_of({.metadata = Bytes(input)}) != Metadata{};
+         decode_signature(input) || metadata_of({.metadata = Bytes(input)}) != Metadata{};
 }
 
 Seeds index_seeds() {

@@ -69,15 +69,19 @@ void Probes::inspect(Open& open) {
                  (folder.policy.send_only() && !folder.ledger.members.is_own(probe.dot));
 }
 
+bool can_become_durable(const Trees& trees, FolderId folder) {
+  const Tree* tree = find_tree(trees, folder);
+  return tree && (!tree->folder().stopped() || tree->folder().paused);
+}
+
 void Probes::check_all() {
   std::erase_if(open_, [&](const auto& entry) {
     const Open& open = entry.second;
     const Probe& probe = open.probe;
     const bool never = open.never || !trees_.contains(probe.folder) ||
-                       (probe.durable && !unsynced_.can_become_durable(probe.folder));
+                       (probe.durable && !can_become_durable(trees_, probe.folder));
     const bool answered =
-        never || (open.shown && (!probe.durable ||
-                                 unsynced_.is_durable({probe.folder, probe.path}, *open.shown)));
+        never || (open.shown && (!probe.durable || durability_.is_durable(*open.shown)));
     if (answered)
       env_.send(entry.first.first, Lane::control, ProbeAnswer{probe.id, never, open.unholdable});
     const bool over = answered || env_.now.mono_ms > open.expires_ms;

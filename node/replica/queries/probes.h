@@ -1,19 +1,23 @@
 #pragma once
 #include <map>
 
-#include "node/replica/queries/unsynced_files.h"
+#include "node/replica/api/path_key.h"
+#include "node/replica/tree/tree.h"
 
 namespace syncline::core {
 
 inline constexpr std::size_t kMaxProbes = 4096;
 inline constexpr std::uint64_t kProbeLifetimeMs = 60'000;
 
+// False for a folder that has stopped by itself: it may come back without its latest files.
+bool can_become_durable(const Trees& trees, FolderId folder);
+
 // The answering side of `wait`: tells a peer when this node shows a version, or that it never will.
 // A probed path passes the backlog.
 class Probes {
  public:
-  Probes(Env& env, Trees& trees, Durability& durability, UnsyncedFiles& unsynced)
-      : env_(env), trees_(trees), durability_(durability), unsynced_(unsynced) {}
+  Probes(Env& env, Trees& trees, Durability& durability)
+      : env_(env), trees_(trees), durability_(durability) {}
 
   void on_probe(const NodeId& peer, Probe probe);
   void on_path_changed(const PathKey& key);
@@ -37,7 +41,6 @@ class Probes {
   Env& env_;
   Trees& trees_;
   Durability& durability_;
-  UnsyncedFiles& unsynced_;
   std::map<std::pair<NodeId, std::uint64_t>, Open> open_;
 };
 

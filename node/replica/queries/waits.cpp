@@ -110,9 +110,8 @@ void Waits::advance(Wait& wait) {
     }
   }
   const NodeId& self = env_.options.self;
-  if (probe.durable && !unsynced_.can_become_durable(probe.folder)) wait.never.insert(self);
-  if (!wait.never.contains(self) &&
-      (!probe.durable || unsynced_.is_durable({probe.folder, probe.path}, wait.own_sync)))
+  if (probe.durable && !can_become_durable(trees_, probe.folder)) wait.never.insert(self);
+  if (!wait.never.contains(self) && (!probe.durable || durability_.is_durable(wait.own_sync)))
     wait.have.insert(self);
   count(wait);
 }

@@ -13,14 +13,13 @@ namespace syncline::core {
 class Waits {
  public:
   Waits(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees, const Health& health,
-        Durability& durability, UnsyncedFiles& unsynced)
+        Durability& durability)
       : env_(env),
         members_(members),
         gossip_(gossip),
         trees_(trees),
         health_(health),
-        durability_(durability),
-        unsynced_(unsynced) {}
+        durability_(durability) {}
 
   Result<std::uint64_t> start(const PathKey& key, const WaitGoal& goal);
   WaitView view(std::uint64_t id) const;
@@ -62,7 +61,6 @@ class Waits {
   Trees& trees_;
   const Health& health_;
   Durability& durability_;
-  UnsyncedFiles& unsynced_;
   std::map<std::uint64_t, Wait> waits_;
   std::uint64_t last_id_ = 0;
 };

@@ -67,9 +67,6 @@ class Tree {
   void set_urgent(const std::string& path, bool urgent);
   // Begins a pending path out of its turn.
   void expedite(const std::string& path, bool skip_backoff);
-  void report(const std::string& path, std::string problem) {
-    folder_.problems.report(path, std::move(problem));
-  }
 
   bool has_task(const std::string& path) const { return tasks_.contains(path); }
   // True while the index may lag behind the disk at the path.

@@ -13,6 +13,7 @@
 #include <new>
 #include <thread>
 
+#include "node/folder/failed_sync.h"
 #include "protocol/content_hash.h"
 #include "storage/folder/marker.h"
 #include "storage/folder/staging.h"
@@ -181,7 +182,12 @@ TEST_F(FolderRunnerTest, nothing_is_told_while_it_is_held_up) {
   destroy();
 }
 
-TEST_F(FolderRunnerTest, one_that_cannot_be_synced_is_closed_and_looked_at_anew) {
+struct EarlierMount : MemoryFileSystem {
+  using MemoryFileSystem::MemoryFileSystem;
+  std::string mount_id() override { return "earlier"; }
+};
+
+TEST_F(FolderRunnerTest, one_that_cannot_be_synced_stays_closed_until_its_disk_is_mounted_again) {
   std::vector<std::string> forgotten;
   std::size_t scans = 0;
   std::string reason;
@@ -198,9 +204,14 @@ TEST_F(FolderRunnerTest, one_that_cannot_be_synced_is_closed_and_looked_at_anew)
   told_ = [&](Event e) {
     if (const auto* s = std::get_if<FolderStopped>(&e)) reason = s->reason;
     if (std::get_if<ScanFinished>(&e) && ++scans == 1) {
-      runner_->cannot_sync("the disk is dead");
+      const Error why{Error::Code::io, "the disk is dead"};
+      runner_->cannot_sync(why);
       EXPECT_FALSE(slot_->get()) << "the others' files are synced without it";
-      EXPECT_EQ(reason, "the disk is dead");
+      runner_->resume(false);
+      EXPECT_FALSE(slot_->get()) << "the page cache still hides the damage";
+      EXPECT_NE(reason.find(why.message), std::string::npos);
+      EarlierMount earlier([] { return std::int64_t{0}; });
+      record_failed_sync(*index_, 1, earlier, why);
       runner_->resume(false);
     }
     if (scans == 2) loop_.stop();
@@ -211,6 +222,7 @@ TEST_F(FolderRunnerTest, one_that_cannot_be_synced_is_closed_and_looked_at_anew)
   EXPECT_EQ(reason, "");
   EXPECT_EQ(forgotten, (std::vector<std::string>{"", "a"}))
       << "like a copy that was put in its place";
+  EXPECT_TRUE(index_->is_old_copy(1)) << "its files must lose to the cluster's";
   EXPECT_TRUE(slot_->get());
   destroy();
 }

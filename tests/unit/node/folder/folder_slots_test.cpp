@@ -35,18 +35,16 @@ TEST(FolderSlots, NameAFolderThatCannotBeSyncedAndSyncTheOthers) {
     all[id]->put(std::move(open));
     slots.put(id, all[id]);
   }
-  std::vector<FolderId> lasting;
+  std::vector<FolderId> failed;
   const auto sync = [&] {
-    return slots.sync([&](FolderId id, const Error&) { lasting.push_back(id); });
+    return slots.sync([&](FolderId id, const Error&) { failed.push_back(id); });
   };
   ASSERT_TRUE(sync());
   disks[2]->dead = true;
   const int before = disks[3]->syncs;
   EXPECT_FALSE(sync());
   EXPECT_EQ(disks[3]->syncs, before + 1);
-  EXPECT_TRUE(lasting.empty()) << "it may pass";
-  EXPECT_FALSE(sync());
-  EXPECT_EQ(lasting, std::vector<FolderId>{2});
+  EXPECT_EQ(failed, std::vector<FolderId>{2});
   all[2]->put(nullptr);
   EXPECT_TRUE(sync());
 }

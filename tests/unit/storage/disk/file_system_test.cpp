@@ -143,20 +143,6 @@ TEST_P(FileSystemTest, LargeClonesAreWhole) {
   EXPECT_TRUE(copy == large);
 }
 
-TEST_P(FileSystemTest, ReadsPastTheCacheFindTheSame) {
-  std::string bytes(600'001, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<char>(i % 251);
-  write("f", bytes);
-  const auto file = fs_->open("f");
-  ASSERT_TRUE(file);
-  (*file)->read_past_cache();
-  for (const std::size_t from : {0u, 1u, 4096u, 300'000u, 600'000u, 600'001u, 700'000u}) {
-    std::string found(500'000, '\0');
-    found.resize((*file)->read_at(from, found).value_or(0));
-    EXPECT_TRUE(found == bytes.substr(std::min(from, bytes.size()), 500'000)) << "from " << from;
-  }
-}
-
 TEST_P(FileSystemTest, AttributesArriveExactly) {
   write("a", "1");
   constexpr std::int64_t before_1970_ns = -1'500'000'001;

@@ -104,22 +104,6 @@ TEST(KvLmdb, ItCountsAsClosedOnlyOnceTheFilesAreSynced) {
   EXPECT_TRUE(must_open(in_boot("boot-2", options_for(temp / "index")))->recovery().power_loss);
 }
 
-TEST(KvLmdb, AFailedSyncTellsWhatItWasAbout) {
-  TempDirectory temp;
-  KvOptions options = log_only(temp / "index");
-  std::vector<Bytes> told;
-  options.on_unsynced = [&](const Error& error, std::vector<Bytes> keys) {
-    EXPECT_EQ(error.code, Error::Code::full);
-    told = std::move(keys);
-  };
-  auto kv = must_open(options);
-  ASSERT_TRUE(kv->apply({{"a", "1"}, {"b", std::nullopt}}));
-  ASSERT_FALSE(kv->flush_wait());
-  ASSERT_TRUE(kv->apply({{"c", "1"}}));
-  kv.reset();
-  EXPECT_EQ(told, (std::vector<Bytes>{"a", "b", "c"}));
-}
-
 TEST(KvLmdb, WhatWasReplayedBecomesDurableTogetherWithTheNextBatch) {
   TempDirectory temp;
   ASSERT_TRUE(must_open(log_only(temp / "index"))->apply({{"a", "1"}}));

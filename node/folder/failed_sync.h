@@ -1,0 +1,25 @@
+#pragma once
+#include <string>
+
+#include "storage/disk/file_system.h"
+#include "storage/index/index.h"
+
+// When a sync fails, the disk has lost data that the page cache still shows. No read can tell the
+// damaged files from the others until the file system has been mounted again. So the folder stays
+// stopped until then, and afterwards counts as an old copy, whose files lose to the cluster's.
+//
+// Loop thread. The caller commits the index.
+namespace syncline {
+
+// Returns an id that changes whenever the page cache of `fs` is known to have been dropped: at a
+// reboot, and where FileSystem::mount_id() tells, at a new mount. It has at most 64 bytes.
+std::string page_cache_id(FileSystem& fs);
+
+// Records that a sync of `fs`, the folder's disk, has failed. Sets TreeMark::unsynced.
+void record_failed_sync(Index& index, FolderId id, FileSystem& fs, const Error& why);
+
+// Fails with Error::refused if a sync of the folder has failed, and `fs` may still have the page
+// cache of that time. The message says what has happened, and what to do.
+Status check_mounted_again(const Index& index, FolderId id, FileSystem& fs);
+
+}  // namespace syncline
