@@ -320,6 +320,7 @@ void ChangeDetector::check_up() {
   if (folder && !watcher_ && stopped().empty()) start_watching(*folder);
   if (watcher_) watcher_->retry_unwatched();
   if (is_blind()) blind_scans_.plan();
+  looks_.forget_old_removals();
   const bool watcher_has_work = watcher_ && !watcher_->settled();
   if (watcher_has_work) drain_watcher();
   checks_soon_ = checking_ || watcher_has_work || (folder && folder->folder->retired_count() > 0);

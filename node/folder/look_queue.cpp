@@ -34,6 +34,13 @@ constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to paus
 // Two longer reads would keep the workers for bulk tasks, and so all transfers, for too long.
 constexpr std::uint64_t kBacklogReadBytesMax = 64 << 20;
 
+constexpr std::uint64_t kRemovalKeptMs = 60'000;
+
+// The clock of the folder's disk, in milliseconds since 1970.
+std::uint64_t wall_ms(FileSystem& fs) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(fs.now_ns(), 0) / 1'000'000);
+}
+
 bool is_large(const DiskState& known) { return known.content.size > limits::inline_content_bytes; }
 
 // A session or a directory must not wait behind thousands of photos.
@@ -110,6 +117,14 @@ LookQueue::LookQueue(const FolderContext& context, const FolderCondition& condit
 void LookQueue::clear_events() {
   intake_.clear();
   unread_.clear();
+  removals_->forget_until(UINT64_MAX);
+}
+
+void LookQueue::forget_old_removals() {
+  const auto open = folder();
+  if (!open || condition_.scanning) return;
+  const std::uint64_t now_ms = wall_ms(*open->fs);
+  removals_->forget_until(now_ms - std::min(now_ms, kRemovalKeptMs));
 }
 
 bool LookQueue::has_work_at(const std::string& path) const {
@@ -134,10 +149,11 @@ void LookQueue::add_event(const WatchEvent& event) {
   dirty_paths_.on_event(event, running_.last_number());
   intake_.on_event(event, context_.scheduler.now());
   unread_.on_event(event);
+  const auto open = folder();
+  if (open) removals_->on_event(event, wall_ms(*open->fs));
   if (event.kind != WatchEvent::Kind::vanished && event.kind != WatchEvent::Kind::moved) return;
   // Windows may report a name that is gone in the application's spelling.
   const std::string& gone = event.kind == WatchEvent::Kind::moved ? event.from : event.path;
-  const auto open = folder();
   if (!open || !open->folder->traits().windows_names || known_at(gone).present()) return;
   for (const std::string& path : known_spellings(context_.index, context_.options.id, gone))
     intake_.on_event({WatchEvent::Kind::vanished, path, {}, event.directory, event.subtree, {}},
@@ -433,6 +449,10 @@ void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uin
     const DiskState known = known_at(look.path);
     if (known.content != seen.disk.content) hard_links_.on_changed(seen, known);
   }
+  if (seen.state == Observation::State::absent)
+    seen.removed_ms = removals_->time_of(seen.path);
+  else if (!seen.vacated.empty())
+    seen.removed_ms = removals_->time_of(seen.vacated);
   context_.tell(Observed{context_.options.id, std::move(seen), as_of, cause == Cause::question});
   if (look.path == kIgnoreFile) listener_.ignore_file_touched();
 }

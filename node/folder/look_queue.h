@@ -11,6 +11,7 @@
 #include "node/folder/running_looks.h"
 #include "node/folder/unread_changes.h"
 #include "storage/watch/intake.h"
+#include "storage/watch/removals.h"
 
 namespace syncline {
 
@@ -78,6 +79,10 @@ class LookQueue {
 
   bool is_deferred(const std::string& path) const { return intake_.is_deferred(path); }
   const Intake& intake() const { return intake_; }
+  // A scan may use it on its own thread, even after this queue is gone.
+  std::shared_ptr<const Removals> removals() const { return removals_; }
+  // Forgets the removals that have surely been published. To be called now and then.
+  void forget_old_removals();
   const RunningLooks& running() const { return running_; }
   // Returns the number of looks from scans that wait or are running.
   std::size_t scan_backlog() const {
@@ -124,6 +129,7 @@ class LookQueue {
   const WorkScheduler::Timer timer_;
   HardLinks hard_links_;
   Intake intake_;
+  const std::shared_ptr<Removals> removals_ = std::make_shared<Removals>();
   DirtyPaths dirty_paths_;
   OwnChanges own_changes_;
   RunningLooks running_;

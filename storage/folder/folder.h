@@ -43,6 +43,9 @@ struct Observation {
   std::string problem;  // with State::present: some attributes are not synced
   // Set by observe_moved(): the old path, if nothing is there any more.
   std::string vacated;
+  // Set by the caller: when the watcher reported the removal of an absent path, or of `vacated`.
+  // In milliseconds since 1970.
+  std::optional<std::uint64_t> removed_ms;
   std::uint64_t read_bytes = 0;  // the size of the file, if the look began to read it
   std::uint32_t links = 1;       // the number of names of a file that is `present`
 };

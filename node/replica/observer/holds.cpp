@@ -41,7 +41,7 @@ void Holds::on_scan_finished() {
              entry.held != Held::unpublished || folder_.policy.receive_only()))
       return;
     if (!entry.disk) return folder_.paths.release(path, Held::unpublished);
-    if (!is_on_disk(entry)) return publisher_.remove(path, entry, true);
+    if (!is_on_disk(entry)) return publisher_.remove(path, entry, {.offline = true});
     publisher_.publish({observation_of(path, entry.disk->state), entry, true});
   });
 }

@@ -213,7 +213,7 @@ bool Observer::remove_files_above(const Finding& finding) {
       folder_.look_at(finding.path());
       return false;
     }
-    publisher.remove(above, folder_.get(above), finding.offline, finding.interrupted);
+    publisher.remove(above, folder_.get(above), {finding.offline}, finding.interrupted);
   }
   return true;
 }
@@ -231,7 +231,7 @@ void Observer::on_present(Finding& finding) {
     if (is_on_disk(entry)) publisher.remove_tree(finding);
     return folder_.problems.report_unreadable(path, std::move(why), false);
   }
-  if (replaces_directory) publisher.remove_below(path, finding.offline);
+  if (replaces_directory) publisher.remove_below(path, {finding.offline});
   if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.may_be_latecomer() &&
       !folder_.policy.receive_only()) {
     Draft root(folder_.id, path, finding.content());  // a new member's root follows the others'

@@ -139,7 +139,7 @@ void Publisher::publish_parents(const std::string& child) {
   }
 }
 
-void Publisher::remove(const std::string& path, const PathEntry& entry, bool offline,
+void Publisher::remove(const std::string& path, const PathEntry& entry, const RemovalTime& time,
                        std::optional<Hlc> interrupted) {
   if (folder_.policy.ignores(path, entry)) return;
   if (!folder_.problems.is_stuck(path)) folder_.problems.clear(path);
@@ -155,17 +155,21 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, bool off
     draft.overwrite(*entry.disk);
   }
   draft.date_after(finding.interrupted.value_or(Hlc{}));
-  if (offline) {  // nobody knows when it happened
+  if (time.offline) {  // nobody knows when it happened
     draft.written_ms = Draft::kEarliest;
     draft.date_after(entry.disk->hlc, Lead::found_deletion);
     draft.is_found = true;
+  } else if (RULE(removal_is_dated_by_its_event,
+                  time.reported_ms && *time.reported_ms < folder_.env.now.wall_ms)) {
+    draft.written_ms = time.reported_ms;
+    draft.date_after(entry.disk->hlc, Lead::watched_change);
   }
   draft.on_disk = DiskState{};
   folder_.ledger.write(std::move(draft), std::move(finding.entry));
 }
 
 // Goes from the leaves up: a directory's tombstone does not hold while something below it lives.
-void Publisher::remove_below(const std::string& directory, bool offline) {
+void Publisher::remove_below(const std::string& directory, const RemovalTime& time) {
   std::vector<std::string> gone;
   any_below(folder_.index, folder_.id, directory,
             [&](const std::string& path, const PathEntry& entry) {
@@ -178,13 +182,15 @@ void Publisher::remove_below(const std::string& directory, bool offline) {
   std::ranges::sort(gone, preorder_less);  // the index orders very long paths differently
   for (auto path = gone.rbegin(); path != gone.rend(); ++path) {
     const PathEntry entry = folder_.get(*path);
-    if (entry.disk) remove(*path, entry, offline);
+    if (entry.disk) remove(*path, entry, time);
   }
 }
 
 void Publisher::remove_tree(const Finding& finding) {
-  if (disk_kind(finding.entry) == Kind::directory) remove_below(finding.path(), finding.offline);
-  remove(finding.path(), finding.entry, finding.offline, finding.interrupted);
+  const RemovalTime time{finding.offline,
+                         finding.is_absent() ? finding.seen.removed_ms : std::nullopt};
+  if (disk_kind(finding.entry) == Kind::directory) remove_below(finding.path(), time);
+  remove(finding.path(), finding.entry, time, finding.interrupted);
   discard_if_unused(parent_of(finding.path()));
 }
 

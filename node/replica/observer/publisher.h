@@ -5,6 +5,12 @@
 
 namespace syncline::core {
 
+// What is known of when an application has removed a path. Without either, it has just happened.
+struct RemovalTime {
+  bool offline = false;                        // see Finding::offline
+  std::optional<std::uint64_t> reported_ms{};  // see Observation::removed_ms
+};
+
 // Turns an application's changes into versions. In a receive-only folder, holds them instead.
 class Publisher {
  public:
@@ -14,11 +20,11 @@ class Publisher {
 
   // Publishes a file, link or directory.
   void publish(const Finding& finding, std::optional<Entries::Attachment> attachment = {});
-  // Publishes the removal of one path that `entry` has on disk. See Finding for the arguments.
-  void remove(const std::string& path, const PathEntry& entry, bool offline,
+  // Publishes the removal of one path that `entry` has on disk. See Finding::interrupted.
+  void remove(const std::string& path, const PathEntry& entry, const RemovalTime& time,
               std::optional<Hlc> interrupted = {});
   // Publishes the removal of everything below a directory.
-  void remove_below(const std::string& directory, bool offline);
+  void remove_below(const std::string& directory, const RemovalTime& time);
   // Publishes the removal of the finding's path, with everything below it.
   void remove_tree(const Finding& finding);
 

@@ -80,8 +80,10 @@ void Tree::on(const Observed& event) {
   }
   observe(seen, event.as_of);
   // Both paths of a renamed file go out in one message, so that the peers can move their file.
-  if (observer_.proves_vacated(seen, event.as_of))
-    observe(observation_of(seen.vacated), event.as_of);
+  if (!observer_.proves_vacated(seen, event.as_of)) return;
+  Observation vacancy = observation_of(seen.vacated);
+  vacancy.removed_ms = seen.removed_ms;
+  observe(vacancy, event.as_of);
 }
 
 void Tree::observe(const Observation& seen, std::uint64_t as_of) {

@@ -1,0 +1,47 @@
+#pragma once
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "protocol/limits.h"
+#include "storage/watch/watcher.h"
+
+namespace syncline {
+
+// The paths that the watcher has recently reported as deleted or moved away, and when. Publishing
+// the deletion of a large cache takes seconds, and must not beat what another server writes in that
+// time. Times are milliseconds since 1970. Thread-safe.
+class Removals {
+ public:
+  // Beyond `paths_max` paths, it goes on as if the watcher had lost their events.
+  explicit Removals(std::size_t paths_max = limits::intake_paths) : paths_max_(paths_max) {}
+
+  void on_event(const WatchEvent& event, std::uint64_t now_ms);
+  // Returns the time by which a path that is absent now had gone, or nullopt if no event tells.
+  std::optional<std::uint64_t> time_of(std::string_view path) const;
+  // True if the watcher has reported the removal of the path, or of a directory with the path in
+  // it.
+  bool contains(std::string_view path) const;
+  // Counts the removals that were ever reported.
+  std::uint64_t total() const;
+  // Forgets the events up to that time. Costs O(paths).
+  void forget_until(std::uint64_t ms);
+
+ private:
+  using Times = std::map<std::string, std::uint64_t, std::less<>>;
+  static std::optional<std::uint64_t> at_or_above(const Times& times, std::string_view path);
+  std::optional<std::uint64_t> reported(std::string_view path) const;
+
+  const std::size_t paths_max_;
+  mutable std::mutex mutex_;
+  Times paths_;
+  Times subtrees_;     // directories that were moved away with their contents
+  Times lost_events_;  // directories below which events were lost; "" is the folder
+  std::uint64_t total_ = 0;
+};
+
+}  // namespace syncline

@@ -1,0 +1,55 @@
+#include "storage/watch/removals.h"
+
+#include <gtest/gtest.h>
+
+namespace syncline::removals_cases {
+namespace {
+
+using EventKind = WatchEvent::Kind;
+
+WatchEvent event(EventKind kind, std::string path, bool subtree = false, std::string from = "") {
+  return {kind, std::move(path), std::move(from), subtree, subtree, {}};
+}
+
+TEST(Removals, EachFileOfARecursiveDeletionHasItsOwnTime) {
+  Removals removals;
+  removals.on_event(event(EventKind::vanished, "cache/a"), 10);
+  removals.on_event(event(EventKind::vanished, "cache"), 20);
+  EXPECT_EQ(removals.time_of("cache/a"), 10u);
+  EXPECT_EQ(removals.time_of("cache"), 20u);
+  EXPECT_EQ(removals.time_of("cache/b"), std::nullopt) << "the directory was empty by then";
+}
+
+TEST(Removals, ADirectoryThatMovesAwayDatesItsContentsEvenIfItIsMadeAgain) {
+  Removals removals;
+  removals.on_event(event(EventKind::moved, "cache.old", true, "cache"), 10);
+  removals.on_event(event(EventKind::created, "cache"), 20);
+  EXPECT_EQ(removals.time_of("cache/deep/a"), 10u);
+  EXPECT_TRUE(removals.contains("cache/deep/a"));
+  EXPECT_FALSE(removals.contains("cache.old/deep/a"));
+  removals.on_event(event(EventKind::vanished, "cache/b"), 30);
+  EXPECT_EQ(removals.time_of("cache/b"), 30u);
+}
+
+TEST(Removals, APathThatComesBackIsForgotten) {
+  Removals removals;
+  removals.on_event(event(EventKind::vanished, "a"), 10);
+  removals.on_event(event(EventKind::moved, "a", false, "a.tmp"), 20);
+  EXPECT_FALSE(removals.contains("a"));
+  removals.forget_until(20);
+  EXPECT_FALSE(removals.contains("a.tmp"));
+}
+
+TEST(Removals, LostEventsGiveATimeButProveNoRemoval) {
+  Removals removals(2);
+  removals.on_event(event(EventKind::rescan, "cache"), 10);
+  EXPECT_EQ(removals.time_of("cache/a"), 10u);
+  EXPECT_FALSE(removals.contains("cache/a"));
+  removals.on_event(event(EventKind::vanished, "a"), 20);
+  removals.on_event(event(EventKind::vanished, "b"), 30);
+  EXPECT_EQ(removals.time_of("a"), 30u) << "the table was full";
+  EXPECT_FALSE(removals.contains("a"));
+}
+
+}  // namespace
+}  // namespace syncline::removals_cases
