@@ -145,8 +145,8 @@ void ClusterSettings::update() {
     const SettingValues values = in_force(*folder, texts_).values;
     driver_.replica().set_history(folder->id(), values.history, current_time());
     driver_.replica().set_disposable(folder->id(), values.history.disposable, current_time());
-    const auto missing_percent = values.history.disposable ? 100 : values.mass_delete_percent;
-    folder->runner->set_options(values.attributes, static_cast<std::uint32_t>(missing_percent),
+    folder->runner->set_options(values.attributes,
+                                static_cast<std::uint32_t>(values.mass_delete_percent),
                                 std::chrono::seconds(values.rescan_seconds));
     links_.set_bandwidth(values.bandwidth);  // these three are the same for every folder
     set_log_level(values.log);

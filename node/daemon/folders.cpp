@@ -169,6 +169,8 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.missing_percent = static_cast<std::uint32_t>(home_.config.mass_delete_percent);
   options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
   options.looks_as_of = [this] { return driver_.replica().looks_as_of(); };
+  options.check_path = [path = f.path()] { return check_writable_directory(path); };
+  options.is_disposable = [this, id = f.id()] { return driver_.replica().is_disposable(id); };
   options.is_held_up = [this] { return driver_.stalled(); };
   options.unconfirmed_versions = [this] { return driver_.replica().unconfirmed_versions(); };
   options.is_ahead = [this] { return driver_.replica().is_ahead(current_time()); };
@@ -301,9 +303,7 @@ static Status prepare_resume(Index& index, const FolderRunner& runner,
   if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
   const auto settle = [&](WhoIsRight who) {
     // The application may have replaced the folder by a symlink to any directory.
-    return check_writable_directory(options.path).and_then([&] {
-      return settle_origin(index, **fs, options, who);
-    });
+    return options.check_path().and_then([&] { return settle_origin(index, **fs, options, who); });
   };
   if (request.refill) return settle(WhoIsRight::cluster);
   const auto origin = runner.stopped().empty() ? Result<TreeOrigin>(TreeOrigin::known)

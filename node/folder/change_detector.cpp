@@ -200,6 +200,8 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   condition_.scan_awaited = true;
   clean_store(context_, *opened->folder);
   stop_watching();
+  has_scanned_ = false;
+  removals_at_opening_ = looks_.removals()->total();
   start_watching(*opened);
   options().slot->put(opened);
   // Not earlier: a group commit syncs only open folders, and the index must not outrun the marker.
@@ -506,7 +508,9 @@ void ChangeDetector::queue_scan(const std::string& subtree, const std::string& m
   if (watcher_starting_ && subtree.empty()) return;  // on_event() asks again
   if (marker_.delays_scans()) return;                // it asks for a full one
   if (subtree.empty()) looks_.retry_problems();
-  scans_.add({folder, subtree, moved_from, accept_deletions_, !condition_.doubts_absences});
+  const bool has_marker = !condition_.doubts_absences;
+  scans_.add({folder, subtree, moved_from, accept_deletions_, has_marker,
+              has_marker && has_scanned_ && stopped().empty()});
   looks_.start(look_at(kRootPath, false), LookQueue::Cause::scan);  // no scan reports the root
 }
 
@@ -517,6 +521,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
       RULE(unlisted_directory_stops_recovery,
            error != slice.problems.end() && context_.index.is_recovering(options().id)))
     return stop("after a power loss the whole folder must be scanned: " + error->reason);
+  has_scanned_ |= slice.state == State::done && is_full_scan;
   if (RULE(full_scan_resumes_folder,
            slice.state == State::done && is_full_scan && !stopped().empty())) {
     back_in_service();
@@ -536,20 +541,24 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
       stop(slice.reason);
     }
   }
-  if (RULE(emptied_folder_stops, slice.state == State::emptied || slice.state == State::missing))
-    on_files_missing(slice);
+  if (RULE(missing_files_stop_folder, slice.state == State::missing)) on_files_missing(slice);
   drain_watcher();  // a rename may explain what the scan has missed
   looks_.pump();
 }
 
-// An index that is behind may have forgotten those deletions. The other servers know.
 void ChangeDetector::on_files_missing(const ScanSlice& slice) {
+  // The scan may have been ahead of the events that report those deletions.
+  drain_watcher();
+  if (!scanning()) return;  // an event has stopped the folder
+  const auto removals_before = std::exchange(removals_at_opening_, std::nullopt);
+  if (removals_before && removals_before != looks_.removals()->total()) return queue_scan("", "");
+  // An index that is behind may have forgotten those deletions. The other servers know.
   if (RULE(restored_index_asks_nobody, std::exchange(index_is_behind_, false))) {
     set_tree_mark(context_.index, options().id, TreeMark::old);
     return stop("the index is older than the folder; comparing with the other servers");
   }
   stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",
-       slice.state == ScanSlice::State::missing);
+       true);
 }
 
 void ChangeDetector::on_progress() {

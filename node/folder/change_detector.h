@@ -22,7 +22,7 @@ class FolderPlatform {
 };
 
 // Finds out what applications change in one folder, and tells the replica. Stops the folder when it
-// is gone or emptied, and goes on when it is back.
+// is gone, or when most of its files have gone unseen, and goes on when they are back.
 //
 // A deterministic state machine without threads or a clock. Its input is the calls below, watcher
 // events, timers and the results of tasks. Its output is events for the replica, and tasks and
@@ -151,6 +151,9 @@ class ChangeDetector {
   BlindScans blind_scans_;
   bool accept_deletions_ = false;  // until the scans have ended
   bool index_is_behind_ = false;   // likewise
+  bool has_scanned_ = false;       // a full scan has ended since the folder was opened
+  // Removals::total() when the folder was opened; nullopt once its first scan has been repeated.
+  std::optional<std::uint64_t> removals_at_opening_;
 
   Watcher* watcher_ = nullptr;
   std::string watch_error_;         // why there is no watcher

@@ -28,7 +28,11 @@ struct FolderOptions {
   std::chrono::seconds rescan{3600};   // between two full scans
   // Returns true while the index cannot be written. Observations would only pile up then.
   std::function<bool()> is_held_up = [] { return false; };
+  // Fails if `path` is no directory that the node may begin to sync: see
+  // check_writable_directory().
+  std::function<Status()> check_path = [] { return Status{}; };
   // The Replica's methods of these names.
+  std::function<bool()> is_disposable = [] { return false; };
   std::function<std::uint64_t()> looks_as_of;
   std::function<bool()> is_ahead = [] { return false; };
   std::function<std::uint64_t()> unconfirmed_versions = [] { return 0U; };

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/rule.h"
+
 namespace syncline {
 
 namespace {
@@ -59,6 +61,31 @@ void ScanQueue::advance() {
     await_index();
 }
 
+ScanOptions ScanQueue::options_for(const Request& request) const {
+  ScanOptions options;
+  options.folder = context_.options.id;
+  options.subtree = request.subtree;
+  options.moved_from = request.moved_from;
+  options.accept_deletions = request.accept_deletions ||
+                             RULE(watched_deletions_are_believed, request.was_watched) ||
+                             RULE(disposable_folder_never_asks, context_.options.is_disposable());
+  options.missing_percent = context_.options.missing_percent;
+  // What goes together with the marker may be the beginning of an `rm -rf`, reported or not.
+  if (request.needs_marker) options.removals = looks_.removals();
+  options.ignore = exclusions_.rules();
+  Folder& folder = *request.folder->folder;
+  options.check_marker = [&folder, needs_marker = request.needs_marker] {
+    return needs_marker ? folder.check_marker() : folder.file_system().check_root();
+  };
+  // Without its marker, an empty folder cannot be told from an emptied mount point.
+  options.check_empty_root = [&folder] { return folder.check_marker(); };
+  options.hash_of = [&folder](const std::string& path) {
+    const Content content = folder.observe(path, {}, Reading::always).disk.content;
+    return content.kind == Kind::file ? std::optional(content.hash) : std::nullopt;
+  };
+  return options;
+}
+
 void ScanQueue::await_index() {
   current_->scheduled = true;
   context_.scheduler.next_turn([this, scan = current_] {
@@ -66,23 +93,7 @@ void ScanQueue::await_index() {
     scan->scheduled = false;
     if (context_.options.is_held_up())
       return context_.scheduler.set_timer(retry_timer_, context_.scheduler.now() + kIndexRetry);
-    const Request& request = scan->request;
-    ScanOptions options;
-    options.folder = context_.options.id;
-    options.subtree = request.subtree;
-    options.moved_from = request.moved_from;
-    options.accept_deletions = request.accept_deletions;
-    options.missing_percent = context_.options.missing_percent;
-    options.ignore = exclusions_.rules();
-    Folder& folder = *request.folder->folder;
-    options.check_marker = [&folder, needs_marker = request.needs_marker] {
-      return needs_marker ? folder.check_marker() : folder.file_system().check_root();
-    };
-    options.hash_of = [&folder](const std::string& path) {
-      const Content content = folder.observe(path, {}, Reading::always).disk.content;
-      return content.kind == Kind::file ? std::optional(content.hash) : std::nullopt;
-    };
-    scan->scanner.emplace(*request.folder->fs, scan->index, std::move(options));
+    scan->scanner.emplace(*scan->request.folder->fs, scan->index, options_for(scan->request));
     run_slice();
   });
 }

@@ -19,6 +19,9 @@ class ScanQueue {
     std::string subtree, moved_from;  // as in ScanOptions
     bool accept_deletions = false;
     bool needs_marker = true;
+    // The folder has been scanned, and has been in service with its marker ever since. So whatever
+    // is missing is the site's own deletion, even if its event was lost.
+    bool was_watched = false;
   };
   // Gets each slice, and whether its scan covers the whole folder. Must lead to advance().
   using SliceDone = std::function<void(ScanSlice slice, bool is_full_scan)>;
@@ -41,6 +44,7 @@ class ScanQueue {
 
  private:
   struct Scan;
+  ScanOptions options_for(const Request& request) const;
   void await_index();
   void run_slice();
 

@@ -5,6 +5,7 @@
 #include "node/folder/failed_sync.h"
 #include "protocol/control/text.h"
 #include "protocol/rule.h"
+#include "storage/disk/attributes.h"
 
 namespace syncline {
 namespace {
@@ -80,6 +81,19 @@ Result<TreeOrigin> origin_of_stamped(const Index& index, FileSystem& fs, FolderI
   return RULE(restored_index_yields, true) ? TreeOrigin::ahead : TreeOrigin::known;
 }
 
+// True if the site could have put a marker into this directory. The site may have swapped the
+// folder for any other directory, and root must not begin to sync one that is closed to the site.
+bool is_sites_directory(const Index& index, FileSystem& fs, const FolderOptions& options,
+                        const Result<Marker>& found) {
+  constexpr std::uint32_t kWritableByOthers = 0022;
+  if (!options.check_path()) return false;
+  if (found && !found->is_strangers) return true;
+  const auto root = fs.stat("");
+  const auto known = index.get(options.id, kRootPath);
+  return root && known && known->disk && has_attributes(*root, known->disk->state) &&
+         (!fs.can_set_owner() || !fs.is_own(*root) || (root->mode & kWritableByOthers) != 0);
+}
+
 void set_doubt(Index& index, FolderId id, bool is_in_doubt) {
   if (index.meta(doubt_name(id)).has_value() == is_in_doubt) return;
   if (is_in_doubt)
@@ -100,6 +114,10 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
   Result<TreeOrigin> origin = TreeOrigin::known;
   if (mark == TreeMark::old || mark == TreeMark::unsynced) origin = TreeOrigin::old_copy;
   if (mark == TreeMark::stamped) origin = origin_of_stamped(index, fs, options.id, found);
+  // Sessions are not worth a question, and the cluster's are the ones that users are logged in to.
+  if ((!origin || origin == TreeOrigin::in_doubt) && options.is_disposable() &&
+      is_sites_directory(index, fs, options, found))
+    origin = TreeOrigin::old_copy;
   set_doubt(index, options.id, origin == TreeOrigin::in_doubt);
   return origin;
 }

@@ -9,7 +9,7 @@ enum class TreeOrigin : std::uint8_t {
   ahead,     // it is this tree, but the index has forgotten its latest changes
   copied,    // its files may be edits, but its gaps are no deletions
   old_copy,  // its files are no edits, and its gaps are no deletions
-  in_doubt,  // a restore or new work: only an administrator can tell
+  in_doubt,  // a restore or new work: only an administrator can tell; never if disposable
 };
 
 // Changes nothing on the disk. Fails if the directory is not the folder at all, or like

@@ -160,8 +160,8 @@ ready_without_majority = {}
 [limits]
 # The time between full scans, which find changes that the system did not report.
 rescan_seconds = {}
-# If a scan misses more than this share of the files, the folder stops and nothing is deleted. With
-# 100, only an empty folder stops. To go on: syncline folder resume NAME --accept-deletions
+# If more than this share of the files has gone while Syncline was not watching, the folder stops and
+# nothing is deleted. 100 turns that off. To go on: syncline folder resume NAME --accept-deletions
 mass_delete_percent = {}
 # The sending rate to all other servers together: "unlimited", "20 MiB/s", "100 Mbit/s".
 upload = {}

@@ -40,7 +40,8 @@ std::optional<Folder::Identity> parse_marker(std::string_view text) {
 tl::unexpected<Error> no_marker() {
   return fail(Error::Code::not_found,
               fmt::format("the marker '{}' is missing, so nothing is synced: mount the folder's "
-                          "file system; or, if it is mounted, run `syncline folder resume`",
+                          "file system; or, to fill this directory from the other servers, "
+                          "run `syncline folder resume --refill`",
                           names::kMarker));
 }
 

@@ -104,6 +104,12 @@ void Scanner::search_contents(std::size_t budget) {
 // Runs before any absence is reported. Returns false while it searches for the missing contents,
 // and after it has ended the scan because too much is gone.
 bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
+  if (totals_.entries == 0 && known_files_ > 0) {
+    if (const Status usable = options_.check_empty_root(); !usable) {
+      end(slice, ScanSlice::State::refused, usable.error().message);
+      return false;
+    }
+  }
   if (is_too_much_gone()) {
     if (!search_) (void)search_.emplace(fs_, "", options_.ignore.get()).open();
     search_contents(budget);
@@ -140,31 +146,7 @@ void Scanner::end(ScanSlice& slice, ScanSlice::State state, std::string reason) 
 void Scanner::begin(ScanSlice& slice) {
   begun_ = true;
   if (Status opened = walk_->open(); !opened)
-    return end(slice, ScanSlice::State::refused, opened.error().message);
-  if (!walk_->root_is_empty()) return;
-  if (Status marker = options_.check_marker(); !marker) {
-    return end(slice, ScanSlice::State::refused, marker.error().message);
-  }
-  if (options_.accept_deletions || !index_has_files()) return;
-  // The folder's first file may have arrived since the listing.
-  if (Status opened = walk_.emplace(fs_, "", options_.ignore.get()).open(); !opened)
-    return end(slice, ScanSlice::State::refused, opened.error().message);
-  if (!walk_->root_is_empty()) return;
-  end(slice, ScanSlice::State::emptied,
-      "the folder is empty, but it had files at the last scan; nothing was deleted on other "
-      "servers");
-}
-
-bool Scanner::index_has_files() const {
-  std::string after;
-  while (true) {
-    const auto page = index_.below(options_.folder, "", after, kPage);
-    if (page.empty()) return false;
-    for (const auto& [path, entry] : page) {
-      if (is_present(entry) && entry.disk->state.content.kind != Kind::directory) return true;
-    }
-    after = page.back().first;
-  }
+    end(slice, ScanSlice::State::refused, opened.error().message);
 }
 
 // The next entry of the index, null at its end. Valid until page_at_ changes.
@@ -268,7 +250,8 @@ void Scanner::missing(const Indexed& item) {
     ++totals_.present;
     if (!believed_ && is_file(item.second)) {
       ++known_files_;
-      missing_contents_.add(item.second.disk->state);
+      if (!options_.removals || !options_.removals->contains(item.first))
+        missing_contents_.add(item.second.disk->state);
     }
   }
   if (counting_) return;

@@ -12,6 +12,7 @@
 #include "storage/index/index.h"
 #include "storage/watch/look.h"
 #include "storage/watch/missing_contents.h"
+#include "storage/watch/removals.h"
 #include "storage/watch/scanner_walk.h"
 
 namespace syncline {
@@ -26,11 +27,14 @@ struct ScanOptions {
   std::function<Status()> check_marker;
   // Reads a file and returns its hash, if it can. Called only if many files are missing.
   std::function<std::optional<Hash128>(const std::string& path)> hash_of;
-  // Accepts any number of missing paths. Otherwise a full scan stops if the folder is empty, or if
-  // more than `missing_percent` of the files, and at least kMassDelete, are gone. A file whose
-  // content is under another name is not gone.
+  // Called if a full scan finds nothing at all where the index has files. An error ends the scan.
+  std::function<Status()> check_empty_root = [] { return Status{}; };
+  // Accepts any number of missing paths. Otherwise a full scan stops if more than `missing_percent`
+  // of the files, and at least kMassDelete, are gone. A file does not count as gone if its content
+  // is under another name, or if it is in `removals`.
   bool accept_deletions = false;
-  std::uint32_t missing_percent = 50;  // 100 turns this limit off.
+  std::uint32_t missing_percent = 50;        // 100 turns this limit off.
+  std::shared_ptr<const Removals> removals;  // may be null
 };
 
 inline constexpr std::uint64_t kMassDelete = 100;
@@ -46,7 +50,6 @@ struct ScanSlice {
   enum class State : std::uint8_t {
     more,  // call step() again
     done,
-    emptied,  // ended: the folder is empty, but the index has files
     missing,  // ended: more than ScanOptions::missing_percent of the files are gone
     refused,  // ended: the marker is missing or foreign, or the root cannot be read
   };
@@ -54,7 +57,7 @@ struct ScanSlice {
   std::vector<Look> looks;
   std::vector<ScanProblem> problems;
   std::vector<std::string> elsewhere;  // directories of other file systems, which were not entered
-  std::string reason;                  // emptied, missing, refused
+  std::string reason;                  // missing, refused
 };
 
 struct ScanTotals {
@@ -90,7 +93,6 @@ class Scanner {
   bool is_too_much_gone() const;
   void search_contents(std::size_t budget);
   bool believes(std::size_t budget, ScanSlice& slice);
-  bool index_has_files() const;
   const Indexed* indexed();
   void join_one(ScanSlice& slice);
   void met(const WalkEntry& entry, const PathEntry* known, ScanSlice& slice);

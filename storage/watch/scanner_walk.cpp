@@ -21,7 +21,6 @@ TreeWalk::TreeWalk(FileSystem& fs, std::string start, const IgnoreRules* ignore)
 Status TreeWalk::open() {
   if (start_.empty()) {
     if (Status entered = enter(""); !entered) return entered;
-    root_is_empty_ = levels_.back().items.empty();
     advance();
     return {};
   }

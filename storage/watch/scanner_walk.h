@@ -34,7 +34,6 @@ class TreeWalk {
   TreeWalk(FileSystem& fs, std::string start, const IgnoreRules* ignore = nullptr);
   // Call it first. Fails only if `start` is the root and the root cannot be listed.
   Status open();
-  bool root_is_empty() const { return root_is_empty_; }
   // Returns the current entry, or null at the end. Valid until advance().
   const WalkEntry* current() const { return at_end_ ? nullptr : &current_; }
   void advance();
@@ -57,7 +56,6 @@ class TreeWalk {
   std::vector<Level> levels_;
   WalkEntry current_;
   bool at_end_ = false;
-  bool root_is_empty_ = false;
 };
 
 }  // namespace syncline

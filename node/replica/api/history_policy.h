@@ -17,8 +17,8 @@ struct HistoryPolicy {
   MassChangeMode mass_change = MassChangeMode::alarm;
   // A mass change destroys at least so many files, and this share of the folder's bytes.
   std::uint64_t mass_change_files = 200, mass_change_percent = 30;
-  // The files are worth little, like sessions. The loser of a conflict is dropped, and a scan that
-  // misses most of the files does not stop the folder.
+  // The files are worth little, like sessions. The loser of a conflict is dropped, and the folder
+  // never stops to ask.
   bool disposable = false;
   bool operator==(const HistoryPolicy&) const = default;
 };

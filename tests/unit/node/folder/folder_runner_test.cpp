@@ -39,6 +39,7 @@ class FolderRunnerTest : public ::testing::Test {
     options.key = &key_;
     options.looks_as_of = [] { return std::uint64_t{0}; };
     options.slot = slot_;
+    options.is_disposable = [this] { return is_disposable_; };
     options.is_held_up = [this] { return held_up_; };
     options.forget_disk = [this](const std::string& after) { return forget_disk_(after); };
     runner_ = new (place_)
@@ -64,7 +65,7 @@ class FolderRunnerTest : public ::testing::Test {
   Executor executor_{2};
   FolderRunner* runner_ = nullptr;
   std::function<void(Event)> told_;
-  bool held_up_ = false;
+  bool held_up_ = false, is_disposable_ = false;
   std::function<std::string(const std::string&)> forget_disk_;
   alignas(FolderRunner) unsigned char place_[sizeof(FolderRunner)];
 };
@@ -339,6 +340,53 @@ TEST_F(KnownTreeTest, what_is_written_during_the_scan_after_a_pause_is_told) {
   loop_.run();
   EXPECT_GT(written.size(), 0u);
   EXPECT_TRUE(std::includes(heard.begin(), heard.end(), written.begin(), written.end()));
+  destroy();
+}
+
+// The index has 200 files that are not on the disk, and no event has reported their deletion.
+class MissingFilesTest : public FolderRunnerTest {
+ protected:
+  void lose_files() {
+    for (int i = 0; i < 200; ++i) {
+      PathEntry entry;
+      entry.disk.emplace().state.content = {.kind = Kind::file, .hash = key_.hash("gone")};
+      index_->put(1, "cache" + std::to_string(i), entry);
+    }
+    ASSERT_TRUE(index_->commit());
+  }
+  // Runs until a scan has ended or has stopped the folder. Returns the number of absences.
+  std::size_t scan() {
+    std::size_t absences = 0;
+    told_ = [&](Event e) {
+      if (const auto* o = std::get_if<Observed>(&e))
+        absences += o->observation.state == Observation::State::absent;
+      if (std::get_if<ScanFinished>(&e) || std::get_if<FolderStopped>(&e)) loop_.stop();
+    };
+    loop_.run();
+    told_ = nullptr;
+    return absences;
+  }
+};
+
+TEST_F(MissingFilesTest, stop_the_folder_if_they_went_while_nobody_watched) {
+  lose_files();
+  EXPECT_EQ(scan(), 0u);
+  EXPECT_TRUE(runner_->stopped().ends_with("--accept-deletions")) << runner_->stopped();
+  destroy();
+}
+
+TEST_F(MissingFilesTest, are_deletions_in_a_disposable_folder) {
+  is_disposable_ = true;
+  lose_files();
+  EXPECT_EQ(scan(), 200u);
+  destroy();
+}
+
+TEST_F(MissingFilesTest, are_deletions_if_the_folder_was_watched) {
+  ASSERT_EQ(scan(), 0u);
+  lose_files();
+  runner_->look("", true);
+  EXPECT_EQ(scan(), 200u);
   destroy();
 }
 

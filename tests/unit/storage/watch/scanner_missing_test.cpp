@@ -67,37 +67,38 @@ TEST(Scanner, NothingIsConcludedOfWhatCannotBeRead) {
   EXPECT_EQ(world.scan().state, State::refused) << "not even the root";
 }
 
-TEST(Scanner, AnEmptiedRootIsNotBelieved) {
+TEST(Scanner, AnEmptiedRootIsBelievedOnlyWithItsMarker) {
   World world;
   world.write("d/file");
   world.learn_all();
   world.fs.app_remove("d/file");
   world.fs.app_remove("d");
-  const Found refused = world.scan();
-  EXPECT_EQ(refused.state, State::emptied);
-  EXPECT_THAT(refused.looks, IsEmpty());
-  EXPECT_NE(refused.reason, "");
+  EXPECT_THAT(world.scan().absent, ElementsAre("d/file", "d"));
 
   ScanOptions options = world.options();
-  options.accept_deletions = true;
-  EXPECT_THAT(world.scan(options).absent, ElementsAre("d/file", "d"));
-
-  world.marker_ok = false;
-  EXPECT_EQ(world.scan(options).state, State::refused) << "the marker comes first";
+  options.check_empty_root = []() -> Status { return fail(Error::Code::refused, "no marker"); };
+  const Found refused = world.scan(options);
+  EXPECT_EQ(refused.state, State::refused);
+  EXPECT_THAT(refused.looks, IsEmpty());
+  world.write("new");
+  EXPECT_EQ(world.scan(options).state, State::done) << "the root is not empty";
 }
 
-TEST(Scanner, AFirstFileThatArrivesAfterTheListingStopsNothing) {
+TEST(Scanner, ReportedDeletionsDoNotCountAsMissing) {
   World world;
+  for (int i = 0; i < 250; ++i) world.write("cache/" + std::to_string(i));
+  world.write("photo");
+  world.learn_all();
+  const auto removals = std::make_shared<Removals>();
   ScanOptions options = world.options();
-  options.check_marker = [&]() -> Status {  // runs between the listing and the look at the index
-    world.write("first");
-    world.learn("first");
-    return {};
-  };
-  const Found found = world.scan(options);
-  ASSERT_TRUE(world.index->get(kFolder, "first"));
-  EXPECT_EQ(found.state, State::done) << found.reason;
-  EXPECT_THAT(found.absent, IsEmpty());
+  options.removals = removals;
+  for (int i = 0; i < 250; ++i) world.fs.app_remove("cache/" + std::to_string(i));
+  EXPECT_EQ(world.scan(options).state, State::missing);
+  for (int i = 0; i < 200; ++i) {
+    removals->on_event(
+        {WatchEvent::Kind::vanished, "cache/" + std::to_string(i), {}, false, false, {}}, 1);
+  }
+  EXPECT_THAT(world.scan(options).absent, SizeIs(250));
 }
 
 TEST(Scanner, AMassDeleteIsNotBelieved) {
