@@ -215,7 +215,7 @@ void ClientRequests::find(const std::string& name, const std::string& path, Find
 bool ClientRequests::is_cut_off(std::size_t silent) const {
   const std::size_t members = members_.peers().size() + 1;
   return driver_.replica().readiness().state == Readiness::State::cut_off ||
-         (!home_.config.ready_without_majority && members >= 3 && silent * 2 >= members);
+         (!home_.config.ready_without_majority && silent * 2 > members);
 }
 
 void ClientRequests::end_find(std::uint64_t id) {

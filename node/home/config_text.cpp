@@ -154,7 +154,7 @@ http = {}
 # debug, info, warning, error
 log = {}
 
-# Whether to stay ready while cut off from the majority of three or more servers.
+# Whether to stay ready while cut off from more than half of the servers.
 ready_without_majority = {}
 
 [limits]

@@ -78,7 +78,7 @@ class Replica {
   std::map<std::string, Bytes> values(const std::string& prefix) const;
   // Names the verified members. From then on the records of "members/" add nobody by themselves.
   // The `absent` ones are not among `members`: nothing waits for them, but they may come back.
-  // The `ephemeral` ones and the `archives` are part of no majority.
+  // The `ephemeral` ones and the `archives` are part of no quorum.
   void set_members(std::vector<NodeId> members, std::vector<NodeId> absent = {},
                    std::vector<NodeId> ephemeral = {}, std::vector<NodeId> archives = {});
   // Says why the cluster does not count this node, which then serves nobody. "" ends that.

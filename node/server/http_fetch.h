@@ -18,7 +18,7 @@ class HttpFetch {
   explicit HttpFetch(FileSource& source);
 
   // Requires a target that begins with kPrefix. 204: the disk is up to date at that path; 504: a
-  // member could not be asked; 503: no majority could be asked, or the file did not arrive.
+  // member could not be asked; 503: most could not be asked, or the file did not arrive.
   void answer(HttpExchange& exchange);
 
   std::vector<FileRequests> requests() const;

@@ -14,7 +14,7 @@ namespace syncline {
 // How far a node may be behind and still take readers.
 struct ReadyLimits {
   std::uint64_t behind_ms = 10'000;  // age of the oldest change that is pending or not heard of
-  bool without_majority = false;     // stay ready when cut off from the majority
+  bool without_majority = false;     // stay ready when cut off from more than half of the servers
 };
 
 struct GossipLimits {

@@ -26,7 +26,7 @@ struct Readiness {
     drained,
     starting,     // scanning for the first time, or looking for the other members
     catching_up,  // behind by more than ReadyLimits, or not caught up since the start
-    cut_off,      // linked to less than a majority
+    cut_off,      // linked to less than half of the servers
     stopped,      // needs an administrator
     paused,       // an administrator has paused a folder
   } state = State::starting;

@@ -141,9 +141,9 @@ std::optional<Health::Verdict> Health::find_isolation() {
   const auto is_reached = [&](const NodeId& member) {
     return member == env_.options.self || peers.greeted(member) != nullptr;
   };
-  if (members_.lacks_majority(is_reached)) {
+  if (members_.lacks_quorum(is_reached)) {
     search_until_ms_ = now_ms + kSearchMs;
-    return Verdict{State::cut_off, "it cannot reach a majority of the servers"};
+    return Verdict{State::cut_off, "it cannot reach half of the servers"};
   }
   if (now_ms < search_until_ms_ && !peers.all_members_linked())
     return Verdict{State::catching_up, kSearching};

@@ -16,7 +16,7 @@ namespace syncline::core {
 // truth.
 //
 // No other member's start or end makes a fully synced ephemeral node unready: an orchestrator has
-// no fall-back when none is ready. See MemberIds::lacks_majority().
+// no fall-back when none is ready. See MemberIds::lacks_quorum().
 //
 // Lag ends fitness only if the other members are better for the readers. A burst puts all its
 // receivers behind, and the writer alone could not take their readers.
@@ -71,7 +71,7 @@ class Health {
   bool has_caught_up_once_;    // with this index; or it has begun
   bool has_met_fully_synced_;  // with this index, and while it was not fully synced itself
   Standing told_standing_;
-  std::uint64_t search_until_ms_ = 0;  // for all members, after the majority is back
+  std::uint64_t search_until_ms_ = 0;  // for all members, after the quorum is back
 };
 
 }  // namespace syncline::core

@@ -43,7 +43,6 @@ const MemberIds::Roll& MemberIds::roll() const {
   return cache_.emplace(Roll{{ids.begin(), ids.end()}, voters_among(ids), std::move(departure)});
 }
 
-// Two members may go on without each other.
 std::vector<NodeId> MemberIds::voters_among(std::set<NodeId> ids) const {
   if (env_.options.ephemeral || env_.options.archive || env_.options.limits.without_majority)
     return {};
@@ -51,7 +50,6 @@ std::vector<NodeId> MemberIds::voters_among(std::set<NodeId> ids) const {
     return ephemeral_.contains(member) || is_archive(member);
   });
   ids.insert(env_.options.self);
-  if (ids.size() < 3) return {};
   return {ids.begin(), ids.end()};
 }
 

@@ -26,13 +26,14 @@ class MemberIds {
   // Returns why this node is no member any more, or "".
   const std::string& departure() const { return roll().departure; }
   bool all_others_in(const std::set<NodeId>& nodes) const;
-  // True if this node needs a majority, and the members for which `counts` holds are none. Only a
-  // persistent node needs one, and only of three or more persistent members: a majority of those
-  // that come and go would be lost whenever enough of them have died. Archives do not count.
+  // True if this node needs a quorum, and the members for which `counts` holds are fewer than half
+  // of the persistent web servers. Half is enough, so that a farm survives the loss of one of two
+  // data centres; both sides of an even split then go on. Only a persistent web server needs a
+  // quorum: one of members that come and go would be lost whenever enough of them have died.
   template <class Predicate>
-  bool lacks_majority(Predicate counts) const {
+  bool lacks_quorum(Predicate counts) const {
     const std::vector<NodeId>& voters = roll().voters;
-    return !voters.empty() && std::ranges::count_if(voters, counts) * 2 <= std::ssize(voters);
+    return std::ranges::count_if(voters, counts) * 2 < std::ssize(voters);
   }
 
   // Returns zero for an unknown actor.
@@ -55,7 +56,7 @@ class MemberIds {
  private:
   struct Roll {
     std::vector<NodeId> ids;
-    std::vector<NodeId> voters;  // empty if this node needs no majority
+    std::vector<NodeId> voters;  // empty if this node needs no quorum
     std::string departure;
   };
   const Roll& roll() const;

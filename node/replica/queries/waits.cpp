@@ -134,10 +134,10 @@ void Waits::count(Wait& wait) {
   // A minority takes no readers, so its confirmations alone are not enough.
   const auto are_enough = [&](const auto& counts) {
     return static_cast<std::size_t>(std::ranges::count_if(members, counts)) >= goal &&
-           !(for_all && members_.lacks_majority(counts));
+           !(for_all && members_.lacks_quorum(counts));
   };
   const auto has_it = [&](const NodeId& member) { return wait.have.contains(member); };
-  // A peer that is catching up is not waited for, unless the majority needs it.
+  // A peer that is catching up is not waited for, unless the quorum needs it.
   const auto may_get_it = [&](const NodeId& member) {
     return !wait.absent.contains(member) || (peers.greeted(member) && !wait.never.contains(member));
   };

@@ -255,6 +255,25 @@ class CutOff : public Ready {
   CutOff() : Ready(3) {}
 };
 
+class TwoDataCentres : public Ready {
+ protected:
+  TwoDataCentres() : Ready(4) {}
+};
+
+TEST_F(TwoDataCentres, half_of_the_servers_stay_ready_and_fewer_do_not) {
+  start();
+  for (const std::size_t here : {0U, 1U})
+    for (const std::size_t there : {2U, 3U}) farm_.cut(here, there);
+  farm_.advance(10'000);
+  for (std::size_t n = 0; n < 4; ++n) EXPECT_EQ(of(n).state, State::ready) << of(n).reason;
+  farm_.upload(0, "p", "bytes");
+  const std::uint64_t wait = *replica(0).start_wait(1, "p", {}, farm_.now());
+  farm_.advance(10);
+  EXPECT_TRUE(replica(0).wait_state(wait).done);
+  farm_.cut(0, 1);
+  EXPECT_EQ(of(0).state, State::cut_off);
+}
+
 TEST_F(CutOff, the_one_without_a_majority_is_not_ready) {
   start();
   ASSERT_EQ(of(0).state, State::ready) << of(0).reason;
