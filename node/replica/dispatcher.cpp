@@ -223,7 +223,7 @@ void Replica::Dispatcher::tick() {
   finds.tick();
   for (auto& [id, each] : trees) each.tick();
   deliver_notes();
-  histories.tick(gossip.clock.problem().empty());
+  histories.tick(!gossip.clock.is_disputed());
   deliver_notes();
   waits.tick();
   comparisons.tick();

@@ -155,8 +155,8 @@ void Replica::take_history_lines(std::uint64_t id) {
 
 Status Replica::purge_history(FolderId folder, const std::string& path, Now now) {
   core::FolderHistory* history = at(now).histories.find(folder);
-  if (const auto wrong = core_->gossip.clock.problem(); !wrong.empty())
-    return fail(Error::Code::refused, std::string(wrong));
+  if (const core::ClockGuard& clock = core_->gossip.clock; clock.is_disputed())
+    return fail(Error::Code::refused, clock.disagreement());
   return history ? history->purges.order(path) : no_such_folder();
 }
 
@@ -183,7 +183,10 @@ PathView Replica::explain(FolderId folder, const std::string& path, Kind on_disk
   if (const auto wrong = gossip.clock.problem(); !wrong.empty())
     return {PathReason::wrong_clock, std::string(wrong)};
   PathView view = tree->explain(path, on_disk);
-  if (is_settled(view.reason) && gossip.clock.refuses_any()) view.detail = gossip.problems.text("");
+  if (is_settled(view.reason) && gossip.clock.refuses_any()) {
+    view.detail = gossip.clock.disagreement();
+    if (view.detail.empty()) view.detail = gossip.problems.text("");
+  }
   return view;
 }
 
@@ -292,8 +295,8 @@ std::vector<TransferView> Replica::transfers() const {
 std::vector<ProblemView> Replica::problems() const {
   std::vector<ProblemView> views;
   const std::uint64_t now_ms = core_->env.now.wall_ms;
-  if (const auto clock = core_->gossip.clock.problem(); !clock.empty())
-    views.push_back({kClusterFolder, "", std::string(clock), now_ms, ProblemKind::wrong_clock});
+  if (const std::string& clocks = core_->gossip.clock.disagreement(); !clocks.empty())
+    views.push_back({kClusterFolder, "", clocks, now_ms, ProblemKind::wrong_clock});
   if (std::string wear = core_->gossip.wear(); !wear.empty())
     views.push_back({kClusterFolder, "", std::move(wear), now_ms, ProblemKind::worn_cluster});
   core_->gossip.problems.append_to(views);

@@ -45,7 +45,7 @@ void LagMeter::measure_missing() {
     VersionVector of_peer;
     for (const ActorId& actor : peer.leads) {
       // One member's wrong clock must not take all others out of service.
-      if (!gossip_.clock.refuses(actor, ClockGuard::kRefusalMs))
+      if (!gossip_.clock.refuses(actor, ClockGuard::kRefusalMs) || gossip_.clock.is_behind_all())
         of_peer.raise(actor, peer.vector.get(actor));
     }
     missing.merge(of_peer.beyond(own));

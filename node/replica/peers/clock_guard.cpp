@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "protocol/control/text.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -9,6 +10,7 @@ namespace syncline::core {
 constexpr auto kToleranceMs = static_cast<std::int64_t>(limits::clock_ahead_ms);
 constexpr std::int64_t kClockStepMs = 10'000;  // more than this is no drift
 constexpr std::uint64_t kNtpGraceMs = 120'000;
+constexpr std::ptrdiff_t kPeersToOutvote = 2;
 
 std::int64_t ClockGuard::offset_ms(std::uint64_t wall_ms) const {
   return static_cast<std::int64_t>(std::min(wall_ms, Hlc::kMaxMs) - env_.now.mono_ms);
@@ -20,7 +22,7 @@ std::int64_t ClockGuard::lead_ms(const Peer& peer) const {
 }
 
 std::string_view ClockGuard::problem() const {
-  if (!ahead_of_all_) return {};
+  if (accusers_ < kPeersToOutvote) return {};
   return "this server's clock is more than a minute ahead of every linked server's; set the clocks "
          "(chrony or ntpd)";
 }
@@ -43,23 +45,55 @@ void ClockGuard::on_hello(Peer& peer, const Hello& hello, bool first) {
   leave_future();
 }
 
-// Without a peer there is no evidence: the peer that has gone may have had the wrong clock. A new
-// server with a wrong clock must not stop the last ephemeral one.
+// A new server with a wrong clock must not stop the last ephemeral one.
+bool ClockGuard::is_witness(const Peer& peer) const {
+  return peer.greeted && (!env_.options.ephemeral || peer.standing.fully_synced);
+}
+
+// Without a peer there is no evidence: the peer that has gone may have had the wrong clock.
 void ClockGuard::judge_own_clock() {
-  const auto is_witness = [this](const Peer& peer) {
-    return peer.greeted && (!env_.options.ephemeral || peer.standing.fully_synced);
-  };
   const auto agrees = [](const Peer& peer) { return peer.greeted && !peer.clock.far_behind; };
-  const bool ahead = peers_.any(is_witness) && !peers_.any(agrees);
-  if (!std::exchange(ahead_of_all_, ahead) && ahead) env_.warn(std::string(problem()));
+  const auto accuses = [this](const auto& link) { return is_witness(link.second); };
+  const bool was_outvoted = !problem().empty();
+  accusers_ = peers_.any(agrees) ? 0 : std::ranges::count_if(peers_, accuses);
+  if (!was_outvoted && !problem().empty()) env_.warn(std::string(problem()));
+}
+
+bool ClockGuard::is_behind_all() const {
+  const auto agrees = [this](const Peer& peer) {
+    return peer.greeted && lead_ms(peer) <= kToleranceMs;
+  };
+  const auto accuses = [this](const auto& link) { return is_witness(link.second); };
+  return !peers_.any(agrees) && std::ranges::count_if(peers_, accuses) >= kPeersToOutvote;
+}
+
+// The line stays the same until a clock is set, so that it is logged and reported only once.
+void ClockGuard::compare_clocks() {
+  const auto differing = std::ranges::find_if(peers_, [this](const auto& link) {
+    return link.second.greeted && std::abs(lead_ms(link.second)) > kToleranceMs;
+  });
+  if (differing == peers_.end()) return disagreement_.clear();
+  const Peer& peer = differing->second;
+  const std::int64_t lead = lead_ms(peer);
+  if (!disagreement_.empty() && shown_lead_.first == peer.node &&
+      std::abs(lead - shown_lead_.second) <= kClockStepMs)
+    return;
+  shown_lead_ = {peer.node, lead};
+  const std::uint64_t own_ms = env_.now.wall_ms;
+  disagreement_ = fmt::format(
+      "two clocks differ by {} s: {} showed {} when {} showed {}; the server that is behind cannot "
+      "take the other's changes until you set the wrong clock (chrony or ntpd)",
+      (std::abs(lead) + 500) / 1000, env_.options.name, iso8601({own_ms}), peer.name,
+      iso8601({own_ms + static_cast<std::uint64_t>(lead)}));
+  env_.warn(disagreement_);
 }
 
 void ClockGuard::on_refusal(const Peer& peer, const ClockRefusal& refusal) {
-  if (refusal.actor != env_.options.actor) return;
+  if (refusal.actor != env_.options.actor || !disagreement_.empty()) return;
   problems_.report("",
-                   fmt::format("this server's clock is {} s ahead of {}'s, so its changes are "
-                               "refused; set the clocks (chrony or ntpd)",
-                               refusal.ahead_ms / 1000, peer.name),
+                   fmt::format("{} refuses this server's changes, because they are dated {} s in "
+                               "its future; set the clocks (chrony or ntpd)",
+                               peer.name, refusal.ahead_ms / 1000),
                    ProblemKind::wrong_clock);
 }
 
@@ -74,11 +108,12 @@ bool ClockGuard::admit(const Peer& peer, const Entries& entries) {
       continue;
     const std::uint64_t ahead_ms = time.ms() - env_.now.wall_ms;
     refused_until_ms_[entries.actor] = env_.now.mono_ms + kRefusalMs;
-    problems_.report(
-        "",
-        fmt::format("changes from {} are refused: its clock is {} s ahead of this server's",
-                    peer.name, ahead_ms / 1000),
-        ProblemKind::wrong_clock);
+    if (disagreement_.empty())
+      problems_.report("",
+                       fmt::format("changes from {} are refused, because they are dated {} s in "
+                                   "the future; set the clocks (chrony or ntpd)",
+                                   peer.name, ahead_ms / 1000),
+                       ProblemKind::wrong_clock);
     env_.send(peer.node, Lane::control, ClockRefusal{entries.actor, ahead_ms});
     return false;
   }
@@ -89,10 +124,11 @@ bool ClockGuard::admit(const Peer& peer, const Entries& entries) {
 bool ClockGuard::tick() {
   leave_future();
   if (!restamping_.empty()) restamp_slice();
-  if (RULE(clock_ahead_of_all_is_rechecked, ahead_of_all_)) {
+  if (RULE(clock_ahead_of_all_is_rechecked, is_disputed())) {
     for (auto& [node, peer] : peers_) peer.clock.far_behind &= lead_ms(peer) < -kToleranceMs;
     judge_own_clock();
   }
+  compare_clocks();
   const bool new_epoch = std::exchange(told_epoch_, ledger_.clock.epoch()) != ledger_.clock.epoch();
   if (new_epoch) refused_until_ms_.clear();
   const std::int64_t offset = offset_ms(env_.now.wall_ms);

@@ -6,8 +6,11 @@
 
 namespace syncline::core {
 
-// Keeps wrong clocks from deciding which version wins: stops a node whose clock is ahead of all its
-// peers, refuses records from the far future, and begins a new epoch afterwards (see Hlc).
+// Keeps wrong clocks from deciding which version wins: refuses records from the far future, stops a
+// node whose clock is outvoted, and begins a new epoch afterwards (see Hlc).
+//
+// Of two clocks that differ, nobody can tell which is wrong. So a node takes the blame only if at
+// least two peers contradict it, and none agrees.
 class ClockGuard {
  public:
   // How long a refused log is left alone.
@@ -22,6 +25,14 @@ class ClockGuard {
 
   // Returns why this node must publish nothing, or "".
   std::string_view problem() const;
+  // True if this node's clock is ahead of every linked peer's, even if that is only one. No peer
+  // takes its records then, and it must not expire or purge anything by its clock.
+  bool is_disputed() const { return accusers_ > 0; }
+  // True if this node's clock is outvoted by clocks that are ahead. It is then its own fault that
+  // it refuses their logs.
+  bool is_behind_all() const;
+  // Returns a line that shows this node's clock and that of a peer which differs from it, or "".
+  const std::string& disagreement() const { return disagreement_; }
   // True if the actor's log is refused, or was up to `grace_ms` ago.
   bool refuses(const ActorId& actor, std::uint64_t grace_ms = 0) const;
   bool refuses_any() const;
@@ -41,7 +52,9 @@ class ClockGuard {
  private:
   std::int64_t offset_ms(std::uint64_t wall_ms) const;
   std::int64_t lead_ms(const Peer& peer) const;
+  bool is_witness(const Peer& peer) const;
   void judge_own_clock();
+  void compare_clocks();
   void leave_future();
   void restamp_slice();
 
@@ -49,7 +62,9 @@ class ClockGuard {
   Ledger& ledger_;
   Peers& peers_;
   Problems& problems_;
-  bool ahead_of_all_ = false;
+  std::ptrdiff_t accusers_ = 0;  // see is_disputed()
+  std::string disagreement_;
+  std::pair<NodeId, std::int64_t> shown_lead_{};  // the peer and the lead in `disagreement_`
   std::optional<std::int64_t> told_offset_ms_;
   std::uint8_t told_epoch_;
   std::map<ActorId, std::uint64_t> refused_until_ms_;

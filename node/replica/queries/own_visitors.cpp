@@ -93,7 +93,7 @@ void OwnVisitors::on_greeted(const Peer& peer) {
 
 std::vector<NodeId> OwnVisitors::awaited() const {
   std::vector<NodeId> nodes;
-  if (!gossip_.clock.problem().empty()) return nodes;  // no peer takes this node's records
+  if (gossip_.clock.is_disputed()) return nodes;  // no peer takes this node's records
   const bool is_final = phase_ == Phase::withdrawn && uploads_end_ms_ == kNever;
   for (const auto& [node, peer] : gossip_.peers) {
     if (!peer.greeted || (!peer.ready && !peer.standing.takes_visitors)) continue;

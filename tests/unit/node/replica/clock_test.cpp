@@ -12,18 +12,21 @@ using Farm = testing::ReplicaFarm;
 
 constexpr std::uint64_t kFarMs = 10 * limits::clock_ahead_ms;
 
+// Both peers of node 0 have the same clock.
 void say_hello(Farm& farm, std::uint64_t wall_ms) {
-  farm.feed(0,
-            Received{Farm::node(1), encode(Hello{kProtocolVersion, "n1", wall_ms, {}, false, {}})});
+  for (const std::size_t n : {1U, 2U}) {
+    const Hello hello{kProtocolVersion, "n" + std::to_string(n), wall_ms, {}, false, {}};
+    farm.feed(0, Received{Farm::node(n), encode(hello)});
+  }
 }
 
 void greet(Farm& farm, std::uint64_t wall_ms) {
-  farm.feed(0, LinkUp{Farm::node(1)});
+  for (const std::size_t n : {1U, 2U}) farm.feed(0, LinkUp{Farm::node(n)});
   say_hello(farm, wall_ms);
 }
 
 TEST(ClockTest, AScanOfWhichNothingWasTakenIsNotTheFirst) {
-  Farm farm(2);
+  Farm farm(3);
   greet(farm, farm.now().wall_ms - 10 * limits::clock_ahead_ms);
   farm.upload(0, "p", "not taken");
   farm.feed(0, ScanFinished{1});
@@ -37,7 +40,7 @@ TEST(ClockTest, AScanOfWhichNothingWasTakenIsNotTheFirst) {
 }
 
 TEST(ClockTest, APeersClockIsSetWhileLinked) {
-  Farm farm(2);
+  Farm farm(3);
   greet(farm, farm.now().wall_ms - kFarMs);
   EXPECT_FALSE(farm.machines[0].replica->folder_stopped(1).empty());
   farm.feed(0, Tick{});
@@ -49,8 +52,8 @@ TEST(ClockTest, APeersClockIsSetWhileLinked) {
       << "it is the peer's that has moved";
 }
 
-TEST(ClockTest, ANodeGoesOnWhenItsOnlyAccuserIsGone) {
-  Farm farm(2);
+TEST(ClockTest, ANodeGoesOnWhenOnlyOneAccuserIsLeft) {
+  Farm farm(3);
   greet(farm, farm.now().wall_ms - kFarMs);
   EXPECT_NE(farm.machines[0].replica->folder_stopped(1), "");
   farm.feed(0, LinkDown{Farm::node(1)});
@@ -58,14 +61,14 @@ TEST(ClockTest, ANodeGoesOnWhenItsOnlyAccuserIsGone) {
 }
 
 TEST(ClockTest, TheOwnClockIsSetWhileLinked) {
-  Farm farm(2);
+  Farm farm(3);
   greet(farm, farm.now().wall_ms - kFarMs);
   farm.packets.clear();
   farm.epoch_ms -= kFarMs;
   farm.feed(0, Tick{});
   EXPECT_TRUE(farm.machines[0].replica->folder_stopped(1).empty());
   EXPECT_EQ(
-      std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 1)
+      std::ranges::count_if(farm.packets, [](const Farm::Packet& p) { return p.is<Hello>(); }), 2)
       << "the peers are told";
   farm.packets.clear();
   farm.feed(0, Tick{});
@@ -140,6 +143,42 @@ class WrongClockTest : public ::testing::Test {
 
   Farm farm_{3, true};
 };
+
+TEST_F(WrongClockTest, OfTwoLinkedNodesNeitherStopsAndBothShowBothClocks) {
+  farm_.link(0, 1);
+  settle();
+  farm_.cut(0, 1);
+  farm_.machines[1].ahead_ms = -300'000;
+  farm_.link(0, 1);
+  settle();
+  farm_.upload(0, "x", "taken");
+  EXPECT_TRUE(farm_.machines[0].index->get(1, "x"));
+  settle();
+  EXPECT_TRUE(farm_.machines[0].replica->readiness().takes_readers());
+  for (std::size_t n = 0; n < 2; ++n) {
+    const auto problems = farm_.machines[n].replica->problems();
+    ASSERT_EQ(problems.size(), 1u) << n;
+    for (const char* part : {"differ by 300 s", "n0 showed 2023-", "n1 showed 2023-"})
+      EXPECT_NE(problems[0].text.find(part), std::string::npos) << problems[0].text;
+  }
+  farm_.machines[1].ahead_ms = 0;
+  settle();
+  EXPECT_EQ(farm_.shown(1, "x"), "taken");
+  EXPECT_TRUE(farm_.machines[0].replica->problems().empty());
+}
+
+TEST_F(WrongClockTest, OfThreeNodesOnlyTheSlowOneLeaves) {
+  farm_.link_all();
+  settle();
+  farm_.machines[2].ahead_ms = -300'000;
+  farm_.upload(0, "x", "refused");
+  settle();
+  for (std::size_t n = 0; n < 3; ++n)
+    EXPECT_EQ(farm_.machines[n].replica->readiness().takes_readers(), n != 2) << n;
+  farm_.machines[2].ahead_ms = 0;
+  settle();
+  EXPECT_TRUE(farm_.machines[2].replica->readiness().takes_readers());
+}
 
 TEST_F(WrongClockTest, UnpublishedVersionsAreStampedAnew) {
   farm_.machines[0].ahead_ms = kYearMs;
