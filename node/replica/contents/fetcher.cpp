@@ -52,7 +52,8 @@ void Fetcher::expedite(const Hash128& hash) {
 }
 
 // Knowing a version is not having its bytes. The writer has them, and so has a peer that knew the
-// version when it took readers at the start of its link. Only the writer has a delta.
+// version when it took readers at the start of its link. Only the writer has a delta. An archive
+// comes last, because it is often far away, behind a line that is slow and paid for by the byte.
 void Fetcher::choose_peer(Fetch& fetch) {
   if (const NodeId& source = fetch.request.first_source;
       peers_.greeted(source) && !fetch.tried.contains(source)) {
@@ -66,7 +67,8 @@ void Fetcher::choose_peer(Fetch& fetch) {
                            (!fetch.is_delta() && peer.ready && peer.catch_up_goal.covers(version));
     const Wants::Service service = wants_.service(peer.node);
     const std::size_t queued = queues_.contains(peer.node) ? queues_.at(peer.node).size() : 0;
-    return std::tuple(service.silent, !has_bytes, !peer.vector.covers(version), queued,
+    const bool is_spared = peer.standing.archive && peer.node != writer;
+    return std::tuple(service.silent, is_spared, !has_bytes, !peer.vector.covers(version), queued,
                       service.owed_bytes);
   };
   std::vector<const Peer*> best;
@@ -305,6 +307,12 @@ void Fetcher::drop_staged(const Hash128& hash) {
 void Fetcher::on_link_up() {
   for (auto& [hash, fetch] : fetches_) {
     if (fetch.peer.is_zero()) fetch.tried.clear();
+    // The archive may only have been the first to link.
+    const Peer* chosen = peers_.greeted(fetch.peer);
+    if (!chosen || !chosen->standing.archive || !fetch.place || fetch.asked > 0) continue;
+    dequeue(fetch);
+    choose_peer(fetch);
+    enqueue(fetch);
   }
 }
 

@@ -96,6 +96,22 @@ TEST_F(ArchiveDatesTest, ChangesDuringItsAbsenceKeepTheirDates) {
   EXPECT_TRUE(farm.shown(1, "p1") == bytes('b'));
 }
 
+TEST_F(ArchiveTest, ItIsAskedOnlyForWhatNoOtherServerHas) {
+  start();
+  cut_off(2);
+  for (char letter = 'a'; letter <= 't'; ++letter) write({letter}, letter);
+  farm.machines[0].blind = true;
+  farm.machines[0].disk->app_remove("t");
+  std::size_t from_archive = 0;
+  farm.held = [&](const testing::ReplicaFarm::Packet& packet) {
+    from_archive += packet.from == 1 && packet.to == 2 && packet.is<Piece>();
+    return false;
+  };
+  relink(2);
+  EXPECT_TRUE(farm.shown(2, "a") == bytes('a') && farm.shown(2, "t") == bytes('t'));
+  EXPECT_EQ(from_archive, 1u);
+}
+
 TEST_F(ArchiveTest, OnlyItsOwnPurgeErases) {
   start();
   write_old("ab");
