@@ -119,6 +119,21 @@ bool listed(const History& history, const NodeView& node, const Write& w) {
   });
 }
 
+// Returns whether `w` lost a conflict at a path that an application removed later, and some node
+// still has its bytes in the history.
+bool went_into_history(const History& history, const std::vector<NodeView>& nodes, const Write& w) {
+  const auto is_later_removal = [&](const Write& later) {
+    return later.id > w.id && later.path == w.path && !later.after && !later.by_crash;
+  };
+  const auto keeps_it = [&](const NodeView& node) {
+    return std::ranges::any_of(node.conflicts, [&](const ConflictView& c) {
+      return c.path == w.path && c.past && history.may_become(w, *c.past);
+    });
+  };
+  return std::ranges::any_of(history.writes(), is_later_removal) &&
+         std::ranges::any_of(nodes, keeps_it);
+}
+
 // Returns whether another write put `state` at the path as new content. If the bytes are those of
 // `w`, overwriting `state` also overwrites `w`.
 bool uploaded_again(const History& history, const Write& w, const State& state) {
@@ -209,8 +224,9 @@ bool moved_back_to_life(const History& history, const Write& write) {
   });
 }
 
-// Checks that every written file or link is live, was overwritten, or is a conflict on every node.
-// A change of attributes writes nothing: see check_closed().
+// Checks that every written file or link is live, was overwritten, is a conflict on every node, or
+// went into the history with its removed path. A change of attributes writes nothing: see
+// check_closed().
 void check_lost_writes(World& world, const std::vector<NodeView>& nodes,
                        const Exemptions& exemptions) {
   for (const Write& w : world.history.writes()) {
@@ -228,7 +244,7 @@ void check_lost_writes(World& world, const std::vector<NodeView>& nodes,
       const auto live = node.tree.find(w.path);
       return live != node.tree.end() && world.history.may_become(w, live->second.state);
     };
-    if (is_live(nodes.front())) continue;
+    if (is_live(nodes.front()) || went_into_history(world.history, nodes, w)) continue;
     if (exemptions.is_exempt(w.path, nodes.front()) &&
         std::any_of(nodes.begin(), nodes.end(), is_live))
       continue;

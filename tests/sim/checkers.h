@@ -14,6 +14,7 @@ struct ConflictView {
   std::string path, key;  // key: folder, path and the loser's dot
   bool resolved = false;
   std::optional<State> loser;  // nullopt if the loser's bytes are missing.
+  std::optional<State> past;   // The loser of a resolved conflict, if the history has its bytes.
   bool forgiven = false;       // A power loss excuses the missing bytes.
 };
 

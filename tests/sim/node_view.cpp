@@ -162,6 +162,8 @@ NodeView Node::view() {
                         c.loser.dot.seq);
     v.resolved = c.resolved;
     if (!c.resolved) v.loser = loser_state(c.loser.content, *p.folder, world_.history);
+    if (c.resolved && world_.conditions.history != 0)
+      v.past = loser_state(c.loser.content, *p.folder, world_.history);
     if (!c.resolved && !v.loser) v.forgiven = may_be_gone(c);
     out.conflicts.push_back(std::move(v));
   }

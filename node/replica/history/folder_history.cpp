@@ -1,6 +1,7 @@
 #include "node/replica/history/folder_history.h"
 
 #include "protocol/arrival.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -10,7 +11,10 @@ constexpr std::size_t kPageBytes = 128 << 10;
 
 void FolderHistory::deliver(const Note& note) {
   if (store.policy == kNoHistory) return;
-  if (const auto* replaced = std::get_if<VersionReplaced>(&note.body)) on_replaced(*replaced);
+  if (const auto* replaced = std::get_if<VersionReplaced>(&note.body)) {
+    on_replaced(*replaced);
+    close_conflicts(*replaced);
+  }
   if (const auto* changed = std::get_if<ConflictChanged>(&note.body))
     on_conflict(changed->conflict);
   const auto* arrived = std::get_if<VersionArrived>(&note.body);
@@ -99,6 +103,24 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
   note_if_backdated(successor);
 }
 
+// Whoever deletes a file has no more use for its rivals, so they go into the history with it.
+// Otherwise the conflicts of a page cache would pile up for ever. Only the deleting node decides,
+// because it alone has seen the new name by now if the file was only renamed.
+void FolderHistory::close_conflicts(const VersionReplaced& note) {
+  const auto& [deleted, tombstone] = *note.versions;
+  if (folder.counts().open_conflicts == 0 || store.policy.days == 0 || !deleted ||
+      deleted->content.kind == Kind::deleted || tombstone.content.kind != Kind::deleted ||
+      tombstone.cause != Cause::edit || tombstone.dot.actor != folder.env.options.actor ||
+      found_ms(tombstone) || !tombstone.context.covers(deleted->dot))
+    return;
+  if (needs_bytes(deleted->content) && !folder.path_with(deleted->content.hash).empty()) return;
+  for (const Conflict& conflict : folder.conflicts_of(tombstone.path)) {
+    const auto row = store.table.get(history_position(conflict.loser));
+    if (RULE(deletion_closes_conflicts, !conflict.resolved && row))
+      folder.ledger.conflicts.resolve(conflict);
+  }
+}
+
 // The version gets its row while it still lives, because nothing else would keep its true date.
 void FolderHistory::note_if_backdated(const Record& live) {
   if (!folder.env.options.archive) return;
@@ -115,7 +137,16 @@ void FolderHistory::on_conflict(const Conflict& conflict) {
   store.conflicts.on_changed(conflict);
   if (conflict.resolved) {
     auto row = store.table.get(history_position(loser));
-    if (row && row->has_bytes) store.renew(*row);
+    if (!row || !row->has_bytes) return;
+    // A hostile application can close conflicts by deleting their files, and then flood the
+    // history.
+    if (!exists(folder.peek(loser.path)) &&
+        row->stored_ms + store.policy.protect_after_seconds * 1000 <= store.clock.stamp_ms()) {
+      HistoryRow protected_row = *row;
+      protected_row.is_protected = true;
+      store.table.replace(std::exchange(*row, protected_row), protected_row);
+    }
+    store.renew(*row);
     return;
   }
   HistoryRow row = row_of(loser, folder.get(loser.path).live.value_or(loser));

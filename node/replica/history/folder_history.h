@@ -38,6 +38,7 @@ class FolderHistory {
 
  private:
   void on_replaced(const VersionReplaced& note);
+  void close_conflicts(const VersionReplaced& note);
   void note_if_backdated(const Record& live);
   void on_conflict(const Conflict& conflict);
   HistoryRow row_of(const Record& version, const Record& successor) const;

@@ -167,6 +167,12 @@ bool Retention::walk(Bytes& cursor, const std::function<bool(HistoryRow&)>& visi
 bool Retention::expire() {
   return walk(cursors_[0], [&](HistoryRow& row) {
     if (!has_expired(row)) return false;
+    // The loser of a conflict with a deletion has been listed for long enough. Closing the conflict
+    // renews its row.
+    const Record& version = row.record;
+    if (policy_.days > 0 && has_tombstone(folder_.peek(version.path)) &&
+        folder_.ledger.conflicts.resolve(folder_.id, version.path, version.dot))
+      return true;
     row.is_protected = true;  // all that is older has gone, too
     if (!is_in_use(row)) drop(row, true);
     return true;
