@@ -19,16 +19,20 @@ struct Error {
     io,           // the operating system failed
     timed_out,
   };
+  // What the operating system blames for an error, if that calls for advice of its own.
+  enum class Cause { other, read_only, permission, device };
   Code code = Code::io;
   std::string message;
+  Cause cause = Cause::other;
 };
 
 template <class T>
 using Result = tl::expected<T, Error>;
 using Status = Result<void>;
 
-inline tl::unexpected<Error> fail(Error::Code code, std::string message) {
-  return tl::unexpected<Error>(Error{code, std::move(message)});
+inline tl::unexpected<Error> fail(Error::Code code, std::string message,
+                                  Error::Cause cause = Error::Cause::other) {
+  return tl::unexpected<Error>(Error{code, std::move(message), cause});
 }
 
 }  // namespace syncline

@@ -13,16 +13,24 @@ constexpr ProblemTraits kProblemKinds[] = {
      "A server was taken over: see SECURITY.md."},
     {ProblemKind::folder_stopped, "folder_stopped", Severity::bad, true,
      "Fix the cause, then run: syncline folder resume"},
-    {ProblemKind::disk_full, "disk_full", Severity::bad, false,
+    {ProblemKind::disk_full, "disk_full", Severity::bad, true,
      "Enlarge the disk, or free space outside the folder."},
+    {ProblemKind::read_only_disk, "read_only_disk", Severity::bad, true,
+     "Read dmesg, and mount the disk for writing."},
+    {ProblemKind::damaged_file, "damaged_file", Severity::bad, true,
+     "Check the disk, then run: syncline verify --repair"},
     {ProblemKind::watch_limit, "watch_limit", Severity::bad, false,
      "Raise the sysctl fs.inotify.max_user_watches."},
     {ProblemKind::mass_change, "mass_change", Severity::warning, false,
      "Find out what happened, then rewind or approve."},
     {ProblemKind::wrong_clock, "wrong_clock", Severity::warning, false,
      "Run chrony or ntpd on all servers."},
-    {ProblemKind::disk_error, "disk_error", Severity::warning, false,
+    {ProblemKind::disk_error, "disk_error", Severity::warning, true,
      "Read dmesg, and check the disk."},
+    {ProblemKind::permission_denied, "permission_denied", Severity::warning, true,
+     "Let Syncline's user read and write the path, and check lsattr."},
+    {ProblemKind::missing_content, "missing_content", Severity::warning, true,
+     "Start the server that wrote the file, or upload it again."},
     {ProblemKind::refused_changes, "refused_changes", Severity::warning, false,
      "Check the clock and the release of the named server."},
     {ProblemKind::refused_uploads, "refused_uploads", Severity::warning, false,
@@ -57,6 +65,8 @@ constexpr ProblemTraits kProblemKinds[] = {
      "Mount it elsewhere, and add it as a folder."},
     {ProblemKind::unread_file, "unread_file", Severity::note, true,
      "Wait for its writer, or ignore the file."},
+    {ProblemKind::unsupported_file, "unsupported_file", Severity::note, true,
+     "Rename it, move it out of the folder, or ignore it."},
     {ProblemKind::stuck_path, "stuck_path", Severity::note, true, "See: syncline explain PATH"},
     {ProblemKind::unknown, "unknown", Severity::note, true,
      "That server has another release. Run there: syncline doctor"},
@@ -78,6 +88,23 @@ const ProblemTraits& traits_of(ProblemKind kind) {
 ProblemKind problem_kind_named(std::string_view name) {
   const auto* found = std::ranges::find(kProblemKinds, name, &ProblemTraits::name);
   return found == std::end(kProblemKinds) ? ProblemKind::unknown : found->kind;
+}
+
+ProblemKind problem_kind_of(const Error& error) {
+  switch (error.cause) {
+    case Error::Cause::read_only:
+      return ProblemKind::read_only_disk;
+    case Error::Cause::permission:
+      return ProblemKind::permission_denied;
+    case Error::Cause::device:
+      return ProblemKind::disk_error;
+    case Error::Cause::other:
+      break;
+  }
+  if (error.code == Error::Code::full) return ProblemKind::disk_full;
+  const bool is_unfit =
+      error.code == Error::Code::unsupported || error.code == Error::Code::refused;
+  return is_unfit ? ProblemKind::unsupported_file : ProblemKind::stuck_path;
 }
 
 }  // namespace syncline

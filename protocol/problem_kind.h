@@ -3,6 +3,8 @@
 #include <span>
 #include <string_view>
 
+#include "protocol/error.h"
+
 // The kinds of problems that `status` lists. Decisions go by the kind, never by a problem's text.
 // `status`, `doctor`, JSON, the metrics and the manual share this table. Thread-safe.
 namespace syncline {
@@ -13,10 +15,14 @@ enum class ProblemKind : std::uint8_t {
   flooded_trust,
   folder_stopped,
   disk_full,
+  read_only_disk,
+  damaged_file,
   watch_limit,
   mass_change,
   wrong_clock,
   disk_error,
+  permission_denied,
+  missing_content,
   refused_changes,
   refused_uploads,
   health_port,
@@ -36,6 +42,7 @@ enum class ProblemKind : std::uint8_t {
   useless_rule,
   other_mount,
   unread_file,
+  unsupported_file,
   stuck_path,
   unknown,
 };
@@ -58,5 +65,7 @@ std::span<const ProblemTraits> problem_kinds();
 const ProblemTraits& traits_of(ProblemKind kind);
 // Returns ProblemKind::unknown for a name of a later release.
 ProblemKind problem_kind_named(std::string_view name);
+// Returns the kind of problem that a path has if reading or writing it fails with this error.
+ProblemKind problem_kind_of(const Error& error);
 
 }  // namespace syncline

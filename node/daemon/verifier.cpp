@@ -1,6 +1,6 @@
 #include "node/daemon/verifier.h"
 
-#include <spdlog/spdlog.h>
+#include <fmt/format.h>
 
 #include "protocol/limits.h"
 #include "storage/folder/version_files.h"
@@ -100,6 +100,9 @@ void Verifier::list(std::vector<std::string>& paths, const PathKey& key) const {
 
 void Verifier::take_kept(const Record& loser, bool intact) {
   ++run_.reply.kept;
+  // A repair removes the damaged bytes. If no server can replace them, the conflict is closed.
+  driver_.replica().note_verified(loser.folder, loser.path, {loser.content, {}},
+                                  intact || run_.reply.repair, current_time());
   if (intact) return;
   ++run_.reply.damaged_count;
   list(run_.reply.damaged, {loser.folder, loser.path});
@@ -112,22 +115,25 @@ void Verifier::take_kept(const Record& loser, bool intact) {
 void Verifier::take_file(const PathKey& key, const DiskState& known, const Observation& seen) {
   VerifyReply& r = run_.reply;
   const Verdict verdict = verdict_of(known, seen);
+  // The look finds the change, or lists the path as a problem.
+  if (FolderRunner* runner = folders_.runner(key.folder);
+      runner && (verdict == Verdict::unreadable || verdict == Verdict::changed))
+    runner->look(key.path, false);
   if (verdict == Verdict::unreadable) {
     ++r.unreadable_count;
     return list(r.unreadable, key);
   }
   if (verdict == Verdict::changed) {
     ++r.changed;
-    if (FolderRunner* runner = folders_.runner(key.folder)) runner->look(key.path, false);
     return;
   }
   ++r.files;
   r.bytes += known.content.size;
+  driver_.replica().note_verified(key.folder, key.path, known, verdict == Verdict::whole,
+                                  current_time());
   if (verdict == Verdict::whole) return;
   ++r.damaged_count;
   list(r.damaged, key);
-  spdlog::warn("{}: the content is damaged: it changed although nobody wrote to it",
-               driver_.replica().shown(key.folder, key.path));
   const Hash128& found = seen.disk.content.hash;
   if (r.repair && driver_.replica().repair(key.folder, key.path, known, found, current_time()))
     run_.repairing.insert(key);

@@ -529,8 +529,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   }
   condition_.scan_awaited |= exclusions_.add_mounts(slice.elsewhere);
   looks_.add_scan_looks(std::move(slice.looks));
-  for (ScanProblem& problem : slice.problems)
-    looks_.report_problem(std::move(problem.path), std::move(problem.reason), problem.unreadable);
+  for (ScanProblem& problem : slice.problems) looks_.report_problem(std::move(problem));
   if (slice.state == State::refused) {
     const auto folder = open();
     const bool lacks_marker = folder && stopped().empty() && !condition_.doubts_absences &&

@@ -457,13 +457,14 @@ void LookQueue::report(const Look& look, Cause cause, Observation seen, std::uin
   if (look.path == kIgnoreFile) listener_.ignore_file_touched();
 }
 
-void LookQueue::report_problem(std::string path, std::string reason, bool unreadable) {
+void LookQueue::report_problem(ScanProblem problem) {
   Observation seen;
-  seen.state = unreadable ? Observation::State::failed : Observation::State::unsupported;
-  seen.path = path;
-  seen.problem = std::move(reason);
+  seen.state = problem.unreadable ? Observation::State::failed : Observation::State::unsupported;
+  seen.path = problem.path;
+  seen.problem = std::move(problem.reason);
+  seen.problem_kind = problem.kind;
   Look look;
-  look.path = std::move(path);
+  look.path = std::move(problem.path);
   report(look, Cause::scan, std::move(seen), UINT64_MAX);
 }
 

@@ -11,7 +11,7 @@
 #include "node/folder/running_looks.h"
 #include "node/folder/unread_changes.h"
 #include "storage/watch/intake.h"
-#include "storage/watch/removals.h"
+#include "storage/watch/scanner.h"
 
 namespace syncline {
 
@@ -66,7 +66,7 @@ class LookQueue {
   void start(Look look, Cause cause, Done done = nullptr);
 
   // Tells the replica of a path that a scan could not read or cannot sync.
-  void report_problem(std::string path, std::string reason, bool unreadable);
+  void report_problem(ScanProblem problem);
   // Looks again at the paths that had a problem. A scan skips them if their stamps are unchanged.
   void retry_problems();
 

@@ -209,6 +209,14 @@ Result<std::size_t> Replica::revert(FolderId folder, const std::string& path, No
   return tree ? tree->revert(path) : no_such_folder();
 }
 
+void Replica::note_verified(FolderId folder, const std::string& path, const DiskState& known,
+                            bool is_intact, Now now) {
+  core::Tree* tree = at(now).tree(folder);
+  if (!tree) return;
+  if (is_intact) return tree->folder().damaged.remove(known);
+  tree->folder().damaged.add(path, known);
+}
+
 Status Replica::repair(FolderId folder, const std::string& path, const DiskState& known,
                        const Hash128& found, Now now) {
   core::Tree* tree = at(now).tree(folder);
@@ -309,6 +317,7 @@ std::vector<ProblemView> Replica::problems() const {
         views.push_back(
             {id, std::string(kIgnoreFile), warning.text, now_ms, ProblemKind::useless_rule});
     }
+    tree.folder().damaged.append_to(views);
     tree.folder().problems.append_to(views);
   }
   return views;

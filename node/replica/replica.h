@@ -129,6 +129,10 @@ class Replica {
   // Returns their number. Error::not_found: there are none.
   Result<std::size_t> revert(FolderId folder, const std::string& path, Now now);
 
+  // Reports whether a file still has the bytes of `known`. A damaged file is a problem until it is
+  // repaired. Without a fingerprint, `known` is the kept loser of a conflict at the path.
+  void note_verified(FolderId folder, const std::string& path, const DiskState& known,
+                     bool is_intact, Now now);
   // Fetches a file again whose state is still `known`, but whose bytes hash to `found` (bit rot).
   // Error::refused: the path has changed meanwhile.
   Status repair(FolderId folder, const std::string& path, const DiskState& known,

@@ -27,6 +27,7 @@ struct Meaning {
   int error;
   Error::Code code;
   const char* advice;
+  Error::Cause cause = Error::Cause::other;
 };
 
 // ENOTDIR and ELOOP mean that a component is no directory (symlinks are never followed), so the
@@ -51,10 +52,12 @@ constexpr Meaning kMeanings[] = {
     {EXDEV, Error::Code::unsupported, ": another file system is mounted inside the folder"},
     {EFBIG, Error::Code::unsupported, ": too large for this file system"},
     {EMLINK, Error::Code::unsupported, ": too many links to one file"},
-    {EACCES, Error::Code::io, ": let Syncline's user read and write it"},
-    {EPERM, Error::Code::io, ": it belongs to another user, or is immutable (see lsattr)"},
-    {EROFS, Error::Code::io, kReadOnlyAdvice},
-    {EIO, Error::Code::io, ": the disk has an error (see dmesg)"},
+    {EACCES, Error::Code::io, ": let Syncline's user read and write it", Error::Cause::permission},
+    {EPERM, Error::Code::io, ": it belongs to another user, or is immutable (see lsattr)",
+     Error::Cause::permission},
+    {EROFS, Error::Code::io, kReadOnlyAdvice, Error::Cause::read_only},
+    {EIO, Error::Code::io, ": the disk has an error (see dmesg)", Error::Cause::device},
+    {EUCLEAN, Error::Code::io, ": the file system is damaged (see dmesg)", Error::Cause::device},
     {EMFILE, Error::Code::io, ": raise the limit of open files (LimitNOFILE)"},
     {ENFILE, Error::Code::io, ": raise fs.file-max"},
 };
@@ -64,8 +67,10 @@ constexpr Meaning kMeanings[] = {
 tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path) {
   for (const Meaning& meaning : kMeanings) {
     if (meaning.error != error) continue;
-    return fail(meaning.code, fmt::format("cannot {} '{}': {}{}", verb, path, std::strerror(error),
-                                          meaning.advice));
+    return fail(
+        meaning.code,
+        fmt::format("cannot {} '{}': {}{}", verb, path, std::strerror(error), meaning.advice),
+        meaning.cause);
   }
   return fail(Error::Code::io, fmt::format("cannot {} '{}': {}", verb, path, std::strerror(error)));
 }

@@ -165,7 +165,8 @@ class FileSystem {
   // True if the entry belongs to this process's user.
   virtual bool is_own(const FileStat&) const { return true; }
   // True if this process may not change the entries of `directory`, and cannot give itself that
-  // right. Where `directory` is missing or out of reach, the nearest one above it decides.
+  // right. Where `directory` is missing or out of reach, the nearest one above it decides. A
+  // read-only disk does not count.
   virtual bool is_locked_out_of(std::string_view /*directory*/) { return false; }
   // True if this process may give files to other users.
   virtual bool can_set_owner() const { return false; }

@@ -178,7 +178,7 @@ bool PosixFileSystem::is_locked_out_of(std::string_view directory) {
   const auto at = place(directory);
   if (!found || found->type != FileType::directory || !at) return false;
   if (::faccessat(at->fd(), at->c_name(), W_OK | X_OK, AT_EACCESS) == 0) return false;
-  return errno == EPERM || errno == EROFS || (errno == EACCES && !is_own(*found));
+  return errno == EPERM || (errno == EACCES && !is_own(*found));
 }
 
 // A scan must tell a directory that locks this node out, such as lost+found, from a failing disk.

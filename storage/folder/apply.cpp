@@ -41,6 +41,7 @@ void PathWriter::fail_with(const Error& error) {
     outcome = Outcome::unsupported;
   if (error.code == Error::Code::busy) outcome = Outcome::busy;
   set(outcome, error.message);
+  out_.problem_kind = problem_kind_of(error);
 }
 
 bool PathWriter::give_up(Outcome outcome, std::string problem) {

@@ -8,6 +8,7 @@
 
 #include "protocol/content_hash.h"
 #include "protocol/delta/signature.h"
+#include "protocol/problem_kind.h"
 #include "protocol/record.h"
 #include "storage/disk/file_system.h"
 
@@ -41,6 +42,7 @@ struct Observation {
   // Set if the file was read and has at least limits::signature_min_file_bytes.
   std::shared_ptr<const Signature> signature;
   std::string problem;  // with State::present: some attributes are not synced
+  ProblemKind problem_kind = ProblemKind::unsupported_file;
   // Set by observe_moved(): the old path, if nothing is there any more.
   std::string vacated;
   // Set by the caller: when the watcher reported the removal of an absent path, or of `vacated`.
@@ -132,6 +134,7 @@ struct ApplyResult {
   // Set by the caller: the apply ran outside the path's queue, and may have raced with a look.
   bool unordered = false;
   std::string problem;
+  ProblemKind problem_kind = ProblemKind::stuck_path;  // of Outcome::failed
 };
 
 // An unpublished version that an application wrote through an old descriptor, after we had replaced

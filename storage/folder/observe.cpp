@@ -56,6 +56,7 @@ Observation& PathReader::refuse(const Error& error) {
   if (error.code == Error::Code::busy) out_.state = State::busy;
   if (error.code == Error::Code::unsupported) out_.state = State::unsupported;
   if (out_.state != State::absent) out_.problem = error.message;
+  out_.problem_kind = problem_kind_of(error);
   return out_;
 }
 

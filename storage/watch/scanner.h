@@ -44,6 +44,7 @@ struct ScanProblem {
   std::string reason;          // one line for `status`
   bool unreadable = false;     // not even its kind is known
   bool is_disk_error = false;  // see WalkEntry
+  ProblemKind kind = ProblemKind::unsupported_file;
 };
 
 struct ScanSlice {

@@ -83,11 +83,13 @@ bool TreeWalk::next_item() {
 static void note_failure(WalkEntry& entry, const Error& error, WalkEntry::State state) {
   entry.state = error.code == Error::Code::unsupported ? WalkEntry::State::elsewhere : state;
   entry.problem = error.message;
+  entry.problem_kind = problem_kind_of(error);
   entry.is_disk_error = error.code == Error::Code::io || error.code == Error::Code::busy;
 }
 
 void TreeWalk::arrive(Result<FileStat> stat) {
   current_.problem.clear();
+  current_.problem_kind = ProblemKind::unsupported_file;
   current_.is_disk_error = false;
   const std::string& path = current_.path;
   const std::size_t name_size = path.size() - (path.rfind('/') + 1);  // npos + 1 is 0

@@ -5,6 +5,7 @@
 
 #include "protocol/error.h"
 #include "protocol/ignore.h"
+#include "protocol/problem_kind.h"
 #include "storage/disk/file_system.h"
 
 namespace syncline {
@@ -22,6 +23,7 @@ struct WalkEntry {
   std::string path;
   FileStat stat;
   std::string problem;
+  ProblemKind problem_kind = ProblemKind::unsupported_file;
   bool is_disk_error = false;  // `problem` may pass, unlike a lack of rights
 };
 

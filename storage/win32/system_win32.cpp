@@ -14,6 +14,7 @@ struct Meaning {
   DWORD error;
   Error::Code code;
   const char* advice;
+  Error::Cause cause = Error::Cause::other;
 };
 
 // A file that an antivirus program withholds is an I/O error. It must not count as deleted.
@@ -35,7 +36,10 @@ constexpr Meaning kMeanings[] = {
     {ERROR_NOT_SUPPORTED, Error::Code::unsupported, ""},
     {ERROR_INVALID_FUNCTION, Error::Code::unsupported, ""},
     {ERROR_ACCESS_DENIED, Error::Code::io,
-     ": run as administrator, and give SYSTEM full control of it"},
+     ": run as administrator, and give SYSTEM full control of it", Error::Cause::permission},
+    {ERROR_WRITE_PROTECT, Error::Code::io, "", Error::Cause::read_only},
+    {ERROR_CRC, Error::Code::io, ": run chkdsk", Error::Cause::device},
+    {ERROR_IO_DEVICE, Error::Code::io, ": see the system's event log", Error::Cause::device},
     {kVirusFound, Error::Code::io, ": see the log of the antivirus program"},
     {kVirusDeleted, Error::Code::io, ": see the log of the antivirus program"},
 };
@@ -101,7 +105,8 @@ tl::unexpected<Error> os_error(DWORD error, std::string_view verb, std::string_v
   const std::string text = meaning.code == Error::Code::not_found ? "no such file or directory"
                            : error == ERROR_SHARING_VIOLATION     ? "another program has it open"
                                                                   : error_text(error);
-  return fail(meaning.code, fmt::format("cannot {} '{}': {}{}", verb, path, text, meaning.advice));
+  return fail(meaning.code, fmt::format("cannot {} '{}': {}{}", verb, path, text, meaning.advice),
+              meaning.cause);
 }
 
 Result<Handle> open_path(const std::string& path, DWORD access, DWORD disposition,

@@ -246,7 +246,7 @@ void Applier::stage_payload(Task& task) {
     if (result || result.error().code == Error::Code::full) return on_staged(task, result);
     if (RULE(bad_payload_is_fetched_again, result.error().code == Error::Code::invalid))
       return retry(task);
-    on_disk_error(task.target.path, result.error().message);
+    on_disk_error(task.target.path, result.error().message, problem_kind_of(result.error()));
     end(task);
   };
   folder_.jobs.start<Result<Staged>>(content_strand(content.hash), Priority::ordinary,
@@ -399,7 +399,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
       on_unsupported(task.target, result.problem, result.name_taken);
       break;
     case Outcome::failed:
-      on_disk_error(path, result.problem);
+      on_disk_error(path, result.problem, result.problem_kind);
       // Readers miss nothing while only a mode or a time is out of date.
       if (result.locked_out && !same_data(task.expected.content, task.target.content))
         folder_.problems.mark_locked_out(path);
@@ -432,7 +432,7 @@ void Applier::on_changed(const Task& task) {
   std::string problem(folder_.problems.text(path));
   if (problem.empty())
     problem = "cannot be written here: something at this path is not synced, or keeps changing";
-  on_obstacle(path, std::move(problem));
+  on_obstacle(path, std::move(problem), folder_.problems.kind(path));
 }
 
 void Applier::record_parents(const Task& task, const ApplyResult& result) {
@@ -510,15 +510,15 @@ void Applier::on_not_empty(const std::string& path) {
       ": deleted on another server, but kept here: it holds files that are not synced");
 }
 
-void Applier::on_obstacle(const std::string& path, std::string what) {
+void Applier::on_obstacle(const std::string& path, std::string what, ProblemKind kind) {
   if (RULE(obstacle_is_reported, retries.failures(path) >= kFailuresUntilStuck))
-    folder_.problems.report_stuck(path, std::move(what));
+    folder_.problems.report_stuck(path, std::move(what), kind);
   retries.add(path);
 }
 
-void Applier::on_disk_error(const std::string& path, std::string what) {
+void Applier::on_disk_error(const std::string& path, std::string what, ProblemKind kind) {
   space.on_error(path);
-  folder_.problems.report_stuck(path, std::move(what));
+  folder_.problems.report_stuck(path, std::move(what), kind);
   retries.add(path, kMaxRetryMs);
 }
 

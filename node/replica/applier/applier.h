@@ -63,8 +63,9 @@ class Applier {
   bool lacks_logs() const;
   void on_changed(const Task& task);
   void on_not_empty(const std::string& path);
-  void on_obstacle(const std::string& path, std::string what);
-  void on_disk_error(const std::string& path, std::string what);
+  void on_obstacle(const std::string& path, std::string what,
+                   ProblemKind kind = ProblemKind::stuck_path);
+  void on_disk_error(const std::string& path, std::string what, ProblemKind kind);
 
   FolderScope& folder_;
   Tasks& tasks_;

@@ -63,7 +63,8 @@ void DiskSpace::on_error(const std::string& path) {
 
 void DiskSpace::wait_for_space(const std::string& path, std::uint64_t bytes) {
   shortage_->smallest_waiting = std::min(shortage_->smallest_waiting.value_or(bytes), bytes);
-  folder_.problems.report_stuck(path, refusal().empty() ? kNoSpace : refusal(), true);
+  folder_.problems.report_stuck(path, refusal().empty() ? kNoSpace : refusal(), shortage_->kind,
+                                true);
   retries_.erase(path);
 }
 
@@ -91,6 +92,7 @@ void DiskSpace::on_probed(const Result<std::uint64_t>& free_bytes) {
   shortage.probe_ms = folder_.now_ms() + shortage.pause_ms;
   shortage.refusal =
       free_bytes || free_bytes.error().code == Error::Code::full ? "" : free_bytes.error().message;
+  shortage.kind = free_bytes ? ProblemKind::disk_full : problem_kind_of(free_bytes.error());
   shortage.free_bytes =
       free_bytes && !shortage.smallest_waiting ? UINT64_MAX : free_bytes.value_or(0);
   for (const auto& [path, task] : tasks_) {

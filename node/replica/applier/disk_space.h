@@ -36,6 +36,7 @@ class DiskSpace {
     bool probed = false;
     bool misled = false;  // a write failed although the probe found space: perhaps a quota
     std::string refusal{};
+    ProblemKind kind = ProblemKind::disk_full;  // of the paths that wait
   };
   bool find_room(const std::string& path, const Content& content);
   void wait_for_space(const std::string& path, std::uint64_t bytes);

@@ -28,6 +28,11 @@ std::string_view Problems::text(const std::string& path) const {
   return it == listed_.end() ? std::string_view() : it->second.text;
 }
 
+ProblemKind Problems::kind(const std::string& path) const {
+  const auto it = listed_.find(path);
+  return it == listed_.end() ? ProblemKind::stuck_path : it->second.kind;
+}
+
 std::uint64_t Problems::since_ms(const std::string& path) const {
   const auto it = listed_.find(path);
   return it == listed_.end() ? 0 : it->second.since_wall_ms;
@@ -50,10 +55,11 @@ void Problems::clear_ignored(const IgnoreRules& rules) {
 
 // An unknown path is polled, because nothing else would notice its removal. A known path gets one
 // more look before anything replaces it: an application may have written there.
-void Problems::report_unreadable(const std::string& path, std::string why, bool known) {
+void Problems::report_unreadable(const std::string& path, std::string why, ProblemKind kind,
+                                 bool known) {
   if (unread_.size() < kMaxUnread) unread_.insert(path);
   const bool again = listed_.contains(path);
-  report(path, std::move(why));
+  report(path, std::move(why), kind);
   if (known && again) return unreadable_.erase(path);
   if (listed_.contains(path))
     unreadable_.set(path, env_.now.mono_ms + (known ? kMinRetryMs : kRereadMs));
@@ -66,8 +72,9 @@ void Problems::tick() {
   }
 }
 
-void Problems::report_stuck(const std::string& path, std::string why, bool lacks_space) {
-  report(path, std::move(why));
+void Problems::report_stuck(const std::string& path, std::string why, ProblemKind kind,
+                            bool lacks_space) {
+  report(path, std::move(why), kind);
   sourceless_.erase(path);
   locked_out_.erase(path);
   if (stuck_.empty()) env_.post(folder_, {}, LagChanged{});  // only once: measuring is O(stuck)
@@ -77,7 +84,7 @@ void Problems::report_stuck(const std::string& path, std::string why, bool lacks
 
 void Problems::report_unholdable(const Record& version, std::string why, bool name_taken) {
   const std::string& path = version.path;
-  report_stuck(path, std::move(why));
+  report_stuck(path, std::move(why), ProblemKind::unsupported_file);
   if (is_stuck(path) &&
       std::exchange(unholdable_[path], {version.dot, name_taken}).version != version.dot)
     env_.post(folder_, path, PathChanged{});
@@ -104,7 +111,8 @@ std::vector<std::string> Problems::next_unholdable(std::size_t limit) {
 }
 
 void Problems::report_sourceless(const std::string& path) {
-  report_stuck(path, "no reachable server has this file's content; waiting for one that does");
+  report_stuck(path, "no reachable server has this file's content; waiting for one that does",
+               ProblemKind::missing_content);
   if (is_stuck(path)) sourceless_[path] = false;
 }
 

@@ -17,11 +17,12 @@ class Problems {
   Problems(Env& env, FolderId folder) : env_(env), folder_(folder) {}
 
   // Lists and logs a problem, unless it is known or the list is full.
-  void report(const std::string& path, std::string text,
-              ProblemKind kind = ProblemKind::stuck_path);
+  void report(const std::string& path, std::string text, ProblemKind kind);
   void clear(const std::string& path);
   // Returns "" if the path has no problem.
   std::string_view text(const std::string& path) const;
+  // Returns ProblemKind::stuck_path if the path has no problem.
+  ProblemKind kind(const std::string& path) const;
   // Returns the wall-clock time of the path's report, or 0.
   std::uint64_t since_ms(const std::string& path) const;
   // Returns a path below the directory that has a problem, or "".
@@ -31,7 +32,7 @@ class Problems {
   void clear_ignored(const IgnoreRules& rules);
 
   // Reports a failed look and schedules another one. `known`: the index has the path on disk.
-  void report_unreadable(const std::string& path, std::string why, bool known);
+  void report_unreadable(const std::string& path, std::string why, ProblemKind kind, bool known);
   bool is_unreadable(const std::string& path) const { return unreadable_.contains(path); }
   // The paths that report_unreadable() has named, until mark_read(). See Replica::unread_paths().
   const std::set<std::string>& unread() const { return unread_; }
@@ -40,7 +41,8 @@ class Problems {
   std::uint64_t next_tick_ms() const { return unreadable_.next_ms(); }
 
   // Reports a problem that keeps a path pending. Stuck paths do not count as lag.
-  void report_stuck(const std::string& path, std::string why, bool lacks_space = false);
+  void report_stuck(const std::string& path, std::string why, ProblemKind kind,
+                    bool lacks_space = false);
   // Like report_stuck(), for a version that this disk cannot hold. Tells those who wait for it.
   void report_unholdable(const Record& version, std::string why, bool name_taken = false);
   // True if that has been reported of the path's pending version.

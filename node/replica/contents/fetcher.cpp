@@ -203,7 +203,7 @@ void Fetcher::on_written(Fetch& fetch, const Result<Staged>& result) {
   if (!result) {
     const bool full = result.error().code == Error::Code::full;
     folder_.problems.report_stuck(fetch.request.path, full ? kNoSpace : result.error().message,
-                                  full);
+                                  problem_kind_of(result.error()), full);
     return finish(fetch, {.disk_error = result.error()});
   }
   fetch.progress_ms = folder_.now_ms();

@@ -89,7 +89,8 @@ void KeptVersions::on_stored(const Record& loser, const Result<Staged>& result) 
   const Error& error = result.error();
   folder_.problems.report(
       loser.path,
-      std::string(kCannotKeep) + (error.code == Error::Code::full ? kNoSpace : error.message));
+      std::string(kCannotKeep) + (error.code == Error::Code::full ? kNoSpace : error.message),
+      error.code == Error::Code::refused ? ProblemKind::history_room : problem_kind_of(error));
   retries_.emplace(folder_.now_ms() + kMaxRetryMs, loser);
 }
 

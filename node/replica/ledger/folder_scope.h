@@ -2,6 +2,7 @@
 #include <set>
 #include <string>
 
+#include "node/replica/base/damaged_files.h"
 #include "node/replica/base/jobs.h"
 #include "node/replica/base/problems.h"
 #include "node/replica/ledger/ledger.h"
@@ -29,6 +30,7 @@ class FolderScope {
         policy(all.add_policy(folder, settings.mode)),
         paths(all.transitions(folder)),
         problems(env, folder),
+        damaged(env, folder),
         jobs(env, folder) {}
   FolderScope(const FolderScope&) = delete;
   ~FolderScope() { ledger.remove_policy(id); }
@@ -41,6 +43,7 @@ class FolderScope {
   Policy& policy;
   Transitions paths;
   Problems problems;
+  DamagedFiles damaged;
   Jobs jobs;
 
   // Only the Tree changes these four.

@@ -39,9 +39,11 @@ void write_from_kept(FolderScope& folder, KeptVersions& kept, Draft draft) {
   if (RULE(kept_write_is_published, !folder.policy.receive_only()))
     return folder.ledger.write(std::move(draft), folder.get(path));
   folder.problems.report(
-      path, "another server's version replaced a local change, and this folder only receives; " +
-                (hash.is_zero() ? "the local link is gone"
-                                : "the bytes are kept in the store, as versions/" + to_hex(hash)));
+      path,
+      "another server's version replaced a local change, and this folder only receives; " +
+          (hash.is_zero() ? "the local link is gone"
+                          : "the bytes are kept in the store, as versions/" + to_hex(hash)),
+      ProblemKind::one_way);
 }
 
 }  // namespace
@@ -74,7 +76,8 @@ void publish_displaced(FolderScope& folder, KeptVersions& kept, const OrphanedWr
     kept.pin(written.hash);
     return folder.problems.report(".syncline/versions/" + to_hex(written.hash),
                                   "an application wrote this into a file that had been replaced, "
-                                  "and whose name is not known any more");
+                                  "and whose name is not known any more",
+                                  ProblemKind::stuck_path);
   }
   const PathEntry entry = folder.get(path);
   const auto& live = entry.live;

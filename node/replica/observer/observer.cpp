@@ -136,12 +136,14 @@ void Observer::release_hold(Finding& finding) {
 }
 
 void Observer::update_problem(const Finding& finding) {
+  if (finding.is_present() && finding.seen.read_bytes > 0)
+    folder_.damaged.remove(finding.seen.disk);
   // A look at a directory succeeds even if no scan can list it.
   if (finding.is_conclusive() && finding.content().kind != Kind::directory)
     folder_.problems.mark_read(finding.path());
   if (!finding.is_conclusive() || folder_.problems.is_unholdable(finding.path())) return;
   if (finding.seen.problem.empty()) return folder_.problems.clear(finding.path());
-  folder_.problems.report(finding.path(), finding.seen.problem);
+  folder_.problems.report(finding.path(), finding.seen.problem, finding.seen.problem_kind);
 }
 
 // Makes the path pending. Its apply changes only the attributes.
@@ -173,7 +175,8 @@ void Observer::compare(Finding& finding) {
       return;
     case Seen::unsupported:
     case Seen::failed:
-      return folder_.problems.report_unreadable(path, finding.seen.problem, is_on_disk(entry));
+      return folder_.problems.report_unreadable(path, finding.seen.problem,
+                                                finding.seen.problem_kind, is_on_disk(entry));
     case Seen::absent:
       if (path == kRootPath || !is_on_disk(entry)) return;
       if (is_leaf_on_disk(entry) || is_directory_gone(finding)) publisher.remove_tree(finding);
@@ -229,7 +232,8 @@ void Observer::on_present(Finding& finding) {
   if (auto why = folder_.policy.traits.refusal(path, finding.content());
       !why.empty() && !same_data(disk_state(entry).content, finding.content())) {
     if (is_on_disk(entry)) publisher.remove_tree(finding);
-    return folder_.problems.report_unreadable(path, std::move(why), false);
+    return folder_.problems.report_unreadable(path, std::move(why), ProblemKind::unsupported_file,
+                                              false);
   }
   if (replaces_directory) publisher.remove_below(path, {finding.offline});
   if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.may_be_latecomer() &&
@@ -256,9 +260,7 @@ bool Observer::is_no_news(Finding& finding) {
   const bool untouched = !seen.written && known.content.kind == Kind::file &&
                          known.print.is_exact() && known.print == seen.disk.print;
   if (RULE(rot_is_not_published, untouched && known.content.hash != finding.content().hash)) {
-    folder_.problems.report(seen.path,
-                            "the file is damaged: its content changed although nobody wrote to it; "
-                            "run `syncline verify --repair`");
+    folder_.damaged.add(seen.path, known);
     return true;
   }
   // An equal copy in the path's place is a write: a deletion elsewhere has not seen it.

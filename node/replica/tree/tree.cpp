@@ -154,6 +154,7 @@ void Tree::set_clock_wrong(bool wrong) {
 
 void Tree::tick() {
   folder_.problems.tick();
+  folder_.damaged.tick();
   contents_.fetcher.tick();
   contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss() || is_store_restored_);
   if (observer_.holds.tick()) applier_.backlog.request_pass();

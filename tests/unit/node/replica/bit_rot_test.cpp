@@ -45,6 +45,27 @@ TEST_F(RotTest, NobodyHasWrittenItSoItIsNoVersion) {
   EXPECT_EQ(farm.machines[0].replica->problems().front().path, "picture");
 }
 
+TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
+  const auto kinds = [this] {
+    std::vector<ProblemKind> all;
+    for (const ProblemView& view : farm.machines[0].replica->problems()) all.push_back(view.kind);
+    return all;
+  };
+  const DiskState known = farm.machines[0].index->get(1, "picture")->disk->state;
+  farm.machines[0].replica->note_verified(1, "picture", known, false, farm.now());
+  farm.advance(2000);
+  farm.restart(0);
+  farm.feed(0, ScanFinished{1});
+  Observed chmod = looked(farm, false);
+  chmod.observation.disk = known;
+  chmod.observation.disk.content.mode = 0600;
+  farm.feed(0, chmod);
+  farm.advance(2000);
+  EXPECT_EQ(kinds(), std::vector{ProblemKind::damaged_file});
+  farm.upload(0, "picture", "as it was");
+  EXPECT_TRUE(kinds().empty());
+}
+
 TEST_F(RotTest, AnApplicationHasClosedItSoItIsOne) {
   farm.feed(0, looked(farm, true));
   EXPECT_NE(now_live(), live) << "a write may leave no trace in the stamps";
