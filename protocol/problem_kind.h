@@ -17,6 +17,7 @@ enum class ProblemKind : std::uint8_t {
   disk_full,
   read_only_disk,
   damaged_file,
+  restored_backup,
   watch_limit,
   mass_change,
   wrong_clock,

@@ -18,7 +18,12 @@ namespace syncline {
 
 void Folders::load() {
   driver_.index().add_listener(disk_changes_);
+  driver_.index().add_listener(*this);
   for (const HomeFolder& folder : home_.folders) open_folder(folder);
+}
+
+void Folders::on_entry(FolderId id, std::string_view, const PathEntry& was, const PathEntry& is) {
+  if (FolderRunner* changed = runner(id)) changed->restores().on_entry(was, is);
 }
 
 void Folders::poll() {
@@ -35,8 +40,11 @@ void Folders::stop() {
   // A slow backup may have copied the marker long after the files.
   for (const auto& f : folders_) skip_to_next_second(driver_.index(), f->id());
   (void)driver_.index().commit();
-  for (const auto& f : folders_)
-    if (f->runner) f->runner->remember_tree();
+  for (const auto& f : folders_) {
+    if (!f->runner) continue;
+    f->runner->remember_tree();
+    f->runner->restores().save();
+  }
   (void)driver_.index().commit();
   for (const auto& f : folders_) f->runner.reset();
 }
@@ -326,7 +334,10 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   const auto f = named_or_only(request.name);
   if (!f) return tl::unexpected(f.error());
   FolderRunner& runner = *(*f)->runner;
-  if (runner.stopped().empty()) (*f)->lost_store.give_up(driver_.index());
+  if (runner.stopped().empty()) {
+    (*f)->lost_store.give_up(driver_.index());
+    runner.restores().dismiss();
+  }
   const Status prepared = prepare_resume(driver_.index(), runner, request);
   const auto refusal = [&](const Error& why) {
     return fail(Error::Code::refused,

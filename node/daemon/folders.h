@@ -18,7 +18,7 @@ struct LocalFolder {
 };
 
 // Owns this node's folders and their runners, and carries out `syncline folder`.
-class Folders {
+class Folders final : private IndexListener {
  public:
   struct Location {
     LocalFolder* folder = nullptr;
@@ -63,6 +63,7 @@ class Folders {
   void remove(const FolderRemoveRequest& request, ControlAnswer answer);
 
  private:
+  void on_entry(FolderId id, std::string_view, const PathEntry& was, const PathEntry& is) override;
   LocalFolder& open_folder(HomeFolder home);
   Result<LocalFolder*> set_paused(const std::string& name, bool paused);
   void prepare_history(FolderId id);

@@ -65,6 +65,7 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
                     // Only news shows that a job still deletes. The coming scan finds the rest.
                     if (is_news || !marker_.delays_scans()) on_absence_doubted();
                   },
+              .stepped_back = [this](std::uint64_t ms) { marker_.restores.on_step_back(ms); },
               .ignore_file_touched = [this] { ignore_file_.reread(); },
               .progressed = [this] { on_progress(); },
               .drain_events =

@@ -54,7 +54,11 @@ class ChangeDetector {
   // To be called when the index records another state of the folder's disk: see DiskChanges.
   void on_disk_change() { marker_.stamper.on_change(); }
   // To be called before the index commits such a state.
-  void before_commit() { marker_.stamper.before_commit(); }
+  void before_commit() {
+    marker_.stamper.before_commit();
+    marker_.restores.save();
+  }
+  RestoreDetector& restores() { return marker_.restores; }
 
   void carry_out(const LookAt& order);
   // Two kinds of LookAt. look_asked() always leads to an Observed event.

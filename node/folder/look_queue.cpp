@@ -405,8 +405,20 @@ void LookQueue::finish(const Order& order, Finding finding) {
   if (order.look.only_attributes && dirty_paths_.check(order.look.path))
     finding.seen.state = Observation::State::busy;
   dirty_paths_.on_look(order.number, order.known, finding.seen);
+  note_step_back(order.known, finding.seen);
   if (!finding.marker && holds_back_absence(order, finding.seen)) return;
   report(order.look, order.cause, std::move(finding.seen), order.as_of);
+}
+
+void LookQueue::note_step_back(const DiskState& known, const Observation& seen) {
+  if (known.content.kind != Kind::file) return;
+  const Fingerprint& found = seen.disk.print;
+  if (seen.state == Observation::State::absent) {
+    if (const auto ms = removals_->time_of(seen.path)) listener_.stepped_back(*ms);
+  } else if (seen.state == Observation::State::present && found.mtime_ns < known.print.mtime_ns &&
+             found.ctime_ns > 0) {
+    listener_.stepped_back(static_cast<std::uint64_t>(found.ctime_ns / 1'000'000));
+  }
 }
 
 // The path is missing, and so is the marker. Returns false if a report would delete nothing.

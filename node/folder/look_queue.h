@@ -34,6 +34,8 @@ class LookQueue {
     // A path is missing, and so is the marker. `is_news`: the watcher or a scan has found that,
     // and not the retry of an apply or a peer's question.
     std::function<void(bool is_news)> absence_doubted;
+    // A file was deleted, or replaced by an older one, at this time in milliseconds since 1970.
+    std::function<void(std::uint64_t ms)> stepped_back = [](std::uint64_t) {};
     std::function<void()> ignore_file_touched;
     std::function<void()> progressed;  // looks have begun or ended
     // Passes the watcher's waiting events to add_event(). Returns false if more are left.
@@ -118,6 +120,7 @@ class LookQueue {
   void look_at_new_files(std::vector<Look> looks);
   void look_at_own_changes(std::vector<Look> looks);
   void finish(const Order& order, Finding finding);
+  void note_step_back(const DiskState& known, const Observation& seen);
   bool holds_back_absence(const Order& order, const Observation& seen);
   void report(const Look& look, Cause cause, Observation seen, std::uint64_t as_of);
   void answer_unknown(const std::string& path);

@@ -30,6 +30,7 @@ void log_store(const FolderOptions& options, const std::string& store) {
 MarkerKeeper::MarkerKeeper(const FolderContext& context, FolderCondition& condition,
                            std::function<void()> scan)
     : stamper(context, [this] { on_altered(); }),
+      restores(context),
       context_(context),
       condition_(condition),
       scan_(std::move(scan)),
@@ -52,7 +53,12 @@ void MarkerKeeper::renew() {
   const auto folder = context_.options.slot->get();
   if (folder && condition_.stopped.empty() && !condition_.doubts_absences &&
       folder->folder->check_marker())
-    (void)mark_tree_known(context_.index, *folder->fs, context_.options);
+    (void)overwrite(*folder->fs);  // the next check-up tries again
+}
+
+Status MarkerKeeper::overwrite(FileSystem& fs) {
+  if (const auto found = read_marker(fs, context_.options.identity)) restores.on_marker(*found);
+  return mark_tree_known(context_.index, fs, context_.options);
 }
 
 void MarkerKeeper::set_state(State state) {
@@ -61,7 +67,13 @@ void MarkerKeeper::set_state(State state) {
 }
 
 void MarkerKeeper::on_seen(const Marker& marker) {
-  if (!is_marker_intact(context_.index, context_.options.id, marker)) on_altered();
+  const FolderId id = context_.options.id;
+  const auto known = known_stamps(context_.index, id);
+  // `cp -a` restores the marker in place. A stamp since the look can explain an older date as well,
+  // so overwrite() decides.
+  if (!is_marker_intact(context_.index, id, marker) ||
+      (known && marker.print.mtime_ns < known->last_ns))
+    on_altered();
 }
 
 void MarkerKeeper::on_altered() {
@@ -94,7 +106,7 @@ Status MarkerKeeper::on_scans_ended() {
   const auto folder = context_.options.slot->get();
   if (state_ != State::scanning || !folder) return {};
   set_state(State::intact);
-  const Status marked = mark_tree_known(context_.index, *folder->fs, context_.options);
+  const Status marked = overwrite(*folder->fs);
   if (!marked) return marked;
   spdlog::info("{}: a program removed the marker; it was written again", context_.options.path);
   context_.tell(Tick{});

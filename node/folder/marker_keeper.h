@@ -1,4 +1,5 @@
 #pragma once
+#include "node/folder/restore_detector.h"
 #include "node/folder/stamper.h"
 
 namespace syncline {
@@ -16,6 +17,7 @@ class MarkerKeeper {
                std::function<void()> scan);
 
   Stamper stamper;
+  RestoreDetector restores;
 
   // Opens the store of the index's own tree, and repairs its marker.
   Status open(FileSystem& fs);
@@ -37,6 +39,7 @@ class MarkerKeeper {
   void set_state(State state);
   void on_altered();
   void on_timer();
+  Status overwrite(FileSystem& fs);
 
   const FolderContext& context_;
   FolderCondition& condition_;

@@ -1,0 +1,75 @@
+#include "node/folder/restore_detector.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+
+#include "protocol/codec.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+
+namespace {
+// A restore may reach the marker at any point. It is taken to have begun with the steps back that
+// led up to the marker without a longer pause than this.
+constexpr std::uint64_t kRestorePauseMs = 2'000;
+// A site that deletes files all the time never makes that pause.
+constexpr std::uint64_t kRestoreBeforeMarkerMs = 600'000;
+constexpr std::uint64_t kClockSlackMs = 50;  // the kernel dates files by a coarse clock
+constexpr std::uint64_t kRestoreReportedMs = 7 * 86'400'000ULL;  // the default retention
+
+std::string restored_key(FolderId id) { return "restored/" + std::to_string(id); }
+}  // namespace
+
+RestoreDetector::RestoreDetector(const FolderContext& context) : context_(context) {
+  if (const auto saved = context.index.meta(restored_key(context.options.id)))
+    undo_ms_ = saved_ms_ = Reader(*saved).varint();
+}
+
+void RestoreDetector::on_step_back(std::uint64_t ms) {
+  if (ms > last_step_ms_ + kRestorePauseMs) first_step_ms_ = ms;
+  first_step_ms_ = std::min(first_step_ms_, ms);
+  last_step_ms_ = std::max(last_step_ms_, ms);
+}
+
+void RestoreDetector::on_marker(const Marker& marker) {
+  const FolderOptions& options = context_.options;
+  const auto known = known_stamps(context_.index, options.id);
+  // `touch -d` changes the date of the node's own marker, and leaves no stamp.
+  if (!known || marker.print.mtime_ns >= known->last_ns || options.is_disposable() ||
+      (marker.print.inode == known->inode && !has_stamp(marker)))
+    return;
+  const auto put_ms =
+      static_cast<std::uint64_t>(std::max<std::int64_t>(marker.print.ctime_ns, 0) / 1'000'000);
+  if (undo_ms(put_ms)) return;  // the first restore is the one to go back behind
+  std::uint64_t began_ms = put_ms;
+  if (last_step_ms_ + kRestorePauseMs >= put_ms)
+    began_ms =
+        std::clamp(first_step_ms_, put_ms - std::min(put_ms, kRestoreBeforeMarkerMs), put_ms);
+  undo_ms_ = began_ms - std::min(began_ms, kClockSlackMs);
+  spdlog::warn("{}: an older marker has appeared, so a backup may have been restored at {}",
+               options.path, iso8601({*undo_ms_}));
+  context_.tell(Tick{});  // commits the index
+}
+
+std::optional<std::uint64_t> RestoreDetector::undo_ms(std::uint64_t now_ms) const {
+  return undo_ms_ && now_ms < *undo_ms_ + kRestoreReportedMs ? undo_ms_ : std::nullopt;
+}
+
+// A rewind on any server ends the report, as soon as it undoes a change from since the restore.
+void RestoreDetector::on_entry(const PathEntry& was, const PathEntry& is) {
+  if (undo_ms_ && was.live && is.live && is.live->cause == Cause::restore &&
+      was.live->dot != is.live->dot && was.live->hlc.ms() >= *undo_ms_)
+    undo_ms_.reset();
+}
+
+void RestoreDetector::save() {
+  if (std::exchange(saved_ms_, undo_ms_) == undo_ms_) return;
+  const std::string key = restored_key(context_.options.id);
+  if (!undo_ms_) return context_.index.drop_meta(key);
+  Writer out;
+  out.varint(*undo_ms_);
+  context_.index.put_meta(key, out.data());
+}
+
+}  // namespace syncline
