@@ -2,6 +2,14 @@
 #include <string>
 #include <utility>
 
+// Makes the compiler warn of every Status and Result that is dropped. The library's releases before
+// 1.2 lack the attribute, and it must precede the definition. So include the library only from
+// here.
+namespace tl {
+template <class T, class E>
+class [[nodiscard]] expected;
+}  // namespace tl
+
 #include <tl/expected.hpp>
 
 namespace syncline {

@@ -3,6 +3,9 @@ find_package(benchmark QUIET)
 find_package(rapidcheck REQUIRED)
 include(GoogleTest)
 
+# Tests drop the results of set-up steps whose effect they check afterwards.
+add_compile_options(-Wno-unused-result)
+
 add_subdirectory(memory_disk)
 
 # These depend on deadlines in real time: their own, or those of the links and the HTTP server.

@@ -392,8 +392,12 @@ void Folders::continue_removal() {
   if (f.runner) {
     f.runner.reset();
     slots_->erase(f.id());
-    if (const auto files = open_file_system(f.path()))
-      remove_marker(**files, {home_.cluster.cluster, f.id()});
+    const Status removed = open_file_system(f.path()).and_then([&](const auto& files) {
+      return remove_marker(*files, {home_.cluster.cluster, f.id()});
+    });
+    if (!removed)
+      spdlog::warn("folder {}: its marker was not removed: {}", f.home.name,
+                   removed.error().message);
   }
   f.removal_cursor = driver_.replica().forget_disk(f.id(), f.removal_cursor);
   driver_.post(Tick{});  // commits

@@ -57,10 +57,11 @@ void clean_store(const FolderContext& context, Folder& folder) {
   for (const Hash128& hash : folder.versions().list().value_or(std::vector<Hash128>{})) {
     if (index.conflict_needs(hash)) continue;
     if (!recovering && is_in_tree(index, id, folder, hash)) {
+      // What fails here stays among the kept versions, and the next start tries again.
       if (history.keeps(hash)) {
-        folder.history().take_from_versions(hash);
+        (void)folder.history().take_from_versions(hash);
       } else {
-        folder.versions().drop(hash);
+        (void)folder.versions().drop(hash);
       }
     } else if (folder.versions().has(hash, recovering)) {
       orphaned.contents.push_back(hash);

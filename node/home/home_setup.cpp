@@ -211,8 +211,8 @@ HomeSetup::~HomeSetup() {
   std::error_code ignored;
   if (marked_) {
     if (const auto files = open_file_system(folder_.path)) {
-      (*files)->remove_file(folder_names::kMarker);
-      (*files)->remove_directory(kOwnDirectory);
+      (void)(*files)->remove_file(folder_names::kMarker);
+      (void)(*files)->remove_directory(kOwnDirectory);
     }
   }
   for (auto file = written_.rbegin(); file != written_.rend(); ++file) fs::remove(*file, ignored);

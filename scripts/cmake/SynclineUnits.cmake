@@ -79,7 +79,7 @@ endfunction()
 function(syncline_precompile TARGET)
   target_precompile_headers(${TARGET} PRIVATE
     <algorithm> <chrono> <deque> <filesystem> <fstream> <functional> <future> <map> <random> <set>
-    <span> <thread> <variant> <fmt/format.h> <tl/expected.hpp> ${ARGN})
+    <span> <thread> <variant> <fmt/format.h> <protocol/error.h> ${ARGN})
 endfunction()
 
 # For targets in which little time is spent. Only debug builds are affected.

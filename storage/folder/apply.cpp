@@ -153,22 +153,32 @@ Status PathWriter::make_parent(const std::string& directory) {
     return f_.fs.set_attributes(at, local.mode, std::nullopt);  // whatever the umask
   });
   if (done) done = f_.fs.rename_new(at, directory);
-  if (!done) f_.fs.remove_directory(at);
+  if (!done) (void)f_.fs.remove_directory(at);
   return done;
 }
 
 bool hides_a_write(const Fingerprint& print) { return print.mtime_ns == print.ctime_ns; }
+
+// If the directory has gone already, the next look finds that.
+void PathWriter::set_narrow_mode() {
+  const Status narrowed = f_.fs.set_attributes(r_.path, out_.disk.local->mode, {});
+  if (narrowed || narrowed.error().code == Error::Code::not_found) return;
+  out_.lacks_mode = true;
+  out_.problem = narrowed.error().message;
+  out_.problem_kind = problem_kind_of(narrowed.error());
+  out_.disk.content.mode |= 0700;
+  out_.disk.local->mode |= 0700;
+}
 
 void PathWriter::record_applied(Built& built) {
   out_.outcome = Outcome::applied;
   out_.problem.clear();
   out_.disk.content = r_.content;
   out_.disk.local = built.local;
-  if (r_.content.kind == Kind::directory) {
-    // Renaming the directory needed mode 0700, so a narrower mode is set only now.
-    if (RULE(narrow_mode_is_set_last, (built.local->mode & 0700) != 0700))
-      f_.fs.set_attributes(r_.path, built.local->mode, {});
-  }
+  // Renaming the directory needed mode 0700, so a narrower mode is set only now.
+  if (r_.content.kind == Kind::directory &&
+      RULE(narrow_mode_is_set_last, (built.local->mode & 0700) != 0700))
+    set_narrow_mode();
   // An application may have changed the entry already. A racy fingerprint then forces another look.
   const auto stat = f_.fs.stat(r_.path);
   const bool is_directory = r_.content.kind == Kind::directory;

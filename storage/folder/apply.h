@@ -88,6 +88,7 @@ class PathWriter {
   bool occupy(const std::function<Status()>& make);
   bool make_parents();
   Status make_parent(const std::string& directory);
+  void set_narrow_mode();
   void record_applied(Built& built);  // fills in the result once the entry is visible
 
   void swap_in(Built& built, Current& current);

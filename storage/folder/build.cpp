@@ -175,11 +175,11 @@ void PathWriter::discard(Built& built) {
   if (built.at.empty()) return;
   if (built.was_staged) {
     const std::string staged = names::staged(r_.content.hash);
-    if (built.at != staged) f_.fs.replace(built.at, staged);
+    if (built.at != staged) (void)f_.fs.replace(built.at, staged);
   } else if (r_.content.kind == Kind::directory) {
-    f_.fs.remove_directory(built.at);
+    (void)f_.fs.remove_directory(built.at);
   } else {
-    f_.fs.remove_file(built.at);
+    (void)f_.fs.remove_file(built.at);
   }
   built.at.clear();
 }

@@ -78,18 +78,18 @@ void Cleaner::clean_one(const Entry& entry) {
     case What::orphan_note:
       return f_.retired.recall(entry.at);
     default:
-      if (!keep_(entry.found.hash)) f_.fs.remove_file(entry.at);
+      if (!keep_(entry.found.hash)) (void)f_.fs.remove_file(entry.at);
   }
 }
 
 void Cleaner::clean_new(const Entry& entry) {
   const Hash128& hash = entry.found.swap.new_hash;
   if (entry.stat.type == FileType::directory) {
-    f_.fs.remove_directory(entry.at);
+    (void)f_.fs.remove_directory(entry.at);
   } else if (is_new(entry) && entry.stat.type == FileType::file && keep_(hash)) {
-    f_.fs.replace(entry.at, names::part(hash));
+    (void)f_.fs.replace(entry.at, names::part(hash));
   } else {
-    f_.fs.remove_file(entry.at);
+    (void)f_.fs.remove_file(entry.at);
   }
 }
 
@@ -145,7 +145,7 @@ bool Cleaner::put_back(const Entry& entry) {
   }
   if (!f_.fs.exchange(entry.at, swap.path)) return false;
   if (!f_.fs.remove_file(entry.at))
-    f_.fs.remove_directory(entry.at);  // the new version; it comes again
+    (void)f_.fs.remove_directory(entry.at);  // the new version; it comes again
   return true;
 }
 

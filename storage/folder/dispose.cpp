@@ -58,7 +58,7 @@ void PathWriter::dispose_of_symlink(const std::string& at, const FileStat& came,
     out_.displaced = DiskState{std::move(content), {}};
     return f_.retired.keep_note(at);
   }
-  f_.fs.remove_file(at);
+  (void)f_.fs.remove_file(at);
 }
 
 void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
@@ -86,7 +86,7 @@ void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
   }
   // A late write survives under the file's other name.
   if (came.links > 1 && (r_.keep != Keep::in_history || f_.history.copy_in(hash, at))) {
-    f_.fs.remove_file(at);
+    (void)f_.fs.remove_file(at);
   } else {
     retire(at, hash, came.print, unguarded, unfiled);
   }

@@ -131,6 +131,8 @@ struct ApplyResult {
   std::vector<std::string> made_parents;  // missing directories that were made, outermost first
   bool name_taken = false;                // Outcome::unsupported is due to another spelling
   bool locked_out = false;                // Outcome::failed, see FileSystem::is_locked_out_of()
+  // With Outcome::applied: the new directory is there, but its chmod has failed. See `problem`.
+  bool lacks_mode = false;
   // Set by the caller: the apply ran outside the path's queue, and may have raced with a look.
   bool unordered = false;
   std::string problem;

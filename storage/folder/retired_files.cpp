@@ -129,7 +129,7 @@ RetiredFiles::Verdict RetiredFiles::settle_one(const Entry& entry,
   if (entry.to_history)
     return history_.take(entry.known, entry.at, **file, stat->links) ? Verdict::done
                                                                      : Verdict::waits;
-  if (!entry.at.starts_with(folder_names::kVersions)) fs_.remove_file(entry.at);
+  if (!entry.at.starts_with(folder_names::kVersions)) (void)fs_.remove_file(entry.at);
   return Verdict::done;
 }
 

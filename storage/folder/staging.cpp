@@ -45,7 +45,7 @@ Status Staging::open() {
     if (!found) continue;
     first_ = std::max(first_, found->swap.n + 1);
     if (found->what == names::Found::What::staged)
-      fs_.replace(names::staged(found->hash), names::part(found->hash));
+      (void)fs_.replace(names::staged(found->hash), names::part(found->hash));
   }
   // Jobs of an earlier Folder may still be running. Starting at the current time avoids their
   // numbers.
@@ -85,7 +85,7 @@ Staging::Part Staging::load(const Hash128& hash) {
   part.have -= part.have % limits::range_bytes;
   if (auto file = fs_.open_write(names::part(hash)); !file || !(*file)->truncate(part.have))
     part.have = 0;
-  fs_.remove_file(names::progress(hash));
+  (void)fs_.remove_file(names::progress(hash));
   return part;
 }
 
@@ -132,7 +132,7 @@ Status Staging::note(const Hash128& hash, Part& part) {
   if (written) part.noted = part.have;
   // An empty progress file would claim that nothing has arrived. Without a gap, none is needed.
   else if (!part.noted)
-    fs_.remove_file(names::progress(hash));
+    (void)fs_.remove_file(names::progress(hash));
   return written;
 }
 
@@ -225,9 +225,9 @@ Status Staging::finish(const Hash128& hash, std::uint64_t size) {
   const auto hasher = (*found)->hashed == size ? std::move((*found)->hasher) : nullptr;
   const std::uint64_t inode = (*found)->inode;
   forget(hash);
-  fs_.remove_file(names::progress(hash));
+  (void)fs_.remove_file(names::progress(hash));
   if (gaps) {
-    fs_.remove_file(names::part(hash));
+    (void)fs_.remove_file(names::part(hash));
     return fail(Error::Code::invalid, "pieces of the file are missing");
   }
   if (size == 0) {
@@ -255,7 +255,7 @@ Status Staging::verify(const std::string& at, const Hash128& hash,
   if (!hashed) return tl::unexpected(hashed.error());
   const bool fits = hashed->hash == hash && (!size || stat->print.size == *size);
   if (RULE(staged_bytes_must_fit, !fits)) {
-    fs_.remove_file(at);
+    (void)fs_.remove_file(at);
     return fail(Error::Code::invalid,
                 fmt::format("the content does not have the hash {}", to_hex(hash)));
   }
@@ -272,8 +272,8 @@ Status Staging::accept(const std::string& at, const Hash128& hash,
 
 void Staging::drop_part(const Hash128& hash) {
   if (!forget(hash)) return;
-  fs_.remove_file(names::part(hash));
-  fs_.remove_file(names::progress(hash));
+  (void)fs_.remove_file(names::part(hash));
+  (void)fs_.remove_file(names::progress(hash));
 }
 
 Status Staging::copy(const Hash128& hash, std::uint64_t size, std::string_view from) {
@@ -298,7 +298,7 @@ Status Staging::copy_from(const Hash128& hash, std::optional<std::uint64_t> size
   auto copied = fs_.clone(from, at);
   if (!copied) return copied;
   auto verified = verify(at, hash, size);
-  if (!verified) fs_.remove_file(at);
+  if (!verified) (void)fs_.remove_file(at);
   return verified;
 }
 
@@ -341,7 +341,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
     patched = fail(Error::Code::invalid,
                    fmt::format("the result of the delta does not have the hash {}", to_hex(hash)));
   if (patched) patched = accept(at, hash, wanted_signature(builder, size));
-  if (!patched) fs_.remove_file(at);
+  if (!patched) (void)fs_.remove_file(at);
   return patched;
 }
 
@@ -352,7 +352,7 @@ Status Staging::to_version(const Hash128& hash) {
 void Staging::drop(const Hash128& hash) {
   forget(hash);
   for (const std::string& name : {names::staged(hash), names::part(hash), names::progress(hash)})
-    fs_.remove_file(name);
+    (void)fs_.remove_file(name);
 }
 
 void Staging::remember(const Hash128& hash, std::shared_ptr<const Signature> signature) {

@@ -149,14 +149,15 @@ bool PathWriter::exchange_back(const std::string& at, Built& built) {
         r_.content.kind == Kind::symlink && f_.fs.read_link(at).value_or("") == r_.content.target;
     if (!is_ours && f_.fs.exchange(at, r_.path))
       return false;  // an application has put it there since: it stays
-    f_.fs.remove_file(at);
+    (void)f_.fs.remove_file(at);
   } else {
     const bool untouched = stat->print.inode == built.print.inode &&
                            stat->print.size == built.print.size &&
                            stat->print.mtime_ns == built.print.mtime_ns;
     const auto file = untouched && built.was_staged ? f_.fs.open(at).value_or(nullptr) : nullptr;
     if (file && !file->open_for_writing().value_or(false)) {
-      f_.fs.replace(at, names::part(r_.content.hash));  // to be verified again before it is used
+      (void)f_.fs.replace(at,
+                          names::part(r_.content.hash));  // to be verified again before it is used
     } else {
       // The file was visible. Rename it, or the cleanup after a crash would take it for untouched.
       const std::string seen =

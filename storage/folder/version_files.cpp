@@ -44,7 +44,7 @@ bool VersionFiles::has(const Hash128& hash, bool verify) {
   const auto hashed = file ? hash_file(**file, stat->print.size, f_.key)
                            : Result<HashedFile>(tl::unexpected(file.error()));
   if (hashed && hashed->hash == hash) return true;
-  if (hashed) f_.fs.remove_file(name);
+  if (hashed) (void)f_.fs.remove_file(name);
   return false;
 }
 

@@ -1,4 +1,7 @@
 # The tests of the Windows build. They run under Wine: scripts/test --windows.
+# Tests drop the results of set-up steps whose effect they check afterwards.
+add_compile_options(-Wno-unused-result)
+
 find_package(GTest REQUIRED)
 find_program(SYNCLINE_PYTHON NAMES python3 HINTS /usr/bin REQUIRED)
 

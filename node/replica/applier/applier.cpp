@@ -369,6 +369,9 @@ void Applier::finish(Task& task, const ApplyResult& result) {
   switch (result.outcome) {
     case Outcome::applied:
       record_success(task, result);
+      if (!result.lacks_mode) break;
+      folder_.paths.show_placeholder(path, result.disk);  // the retry sets only the mode
+      on_disk_error(path, result.problem, result.problem_kind);
       break;
     case Outcome::vacated:
       record_vacated(folder_, contents_, task, result);
