@@ -36,7 +36,9 @@ class RotationWatcher {
       // Without lines on the web servers, only the cookie in the answer to a POST names a server.
       method_ = seen_.gets.others.empty() || seen_.posts.nodes.empty() ? "GET" : "POST";
       if (method_ == "POST") seen_.gets = seen_.posts;
-      return seen_.gets.nodes.empty() || uses_all_ready(seen_.gets);
+      if (seen_.gets.nodes.empty()) return true;
+      return uses_all_ready(seen_.gets) &&
+             (seen_.posts.nodes.empty() || uses_all_ready(seen_.posts));
     });
     if (may_drain()) watch_a_drain();
     return std::move(seen_);
