@@ -1,6 +1,7 @@
 """By default, `syncline lb` changes only the balancer, and each real balancer does what it says.
 
-The web servers and the health checks are scripted, so that every case is certain.
+The first class scripts the web servers and the health checks, so that every case is certain. The
+second runs real nodes beside web servers that know nothing of Syncline.
 """
 import concurrent.futures
 import http.client
@@ -14,6 +15,7 @@ import e2e_case
 from farm.host import Host
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of
+from lb_farm import Application
 
 BALANCERS = [kind for kind in ("haproxy", "nginx", "apache", "caddy", "traefik") if installed(kind)]
 HASHING = [kind for kind in BALANCERS if kind != "traefik"]
@@ -337,6 +339,14 @@ class Scripted(Farm):
             if kind in RETRYING:
                 self.assertEqual({200}, {client.ask(path="/uploads/a.jpg").status for _ in range(9)}, kind)
 
+        self.say("servers that are given by host names")
+        # The resolver takes 0x7f00000b for 127.0.0.11.
+        self.start_balancers(["nginx"], *(f"--server=web{n}=0x7f0000{10 + n:02x}" for n in (1, 2, 3)))
+        self.check_the_cookie("nginx")
+        self.servers[0].is_ready = False
+        self.wait_for_users({"web2", "web3"})
+        self.servers[0].is_ready = True
+
         self.say("--fetch-on-miss and --checks app")
         for server in self.servers:
             server.health.stop()
@@ -346,6 +356,81 @@ class Scripted(Farm):
             self.assertEqual(1, len(self.requests_for(f"/uploads/{kind}")), "the first server has asked the others")
         self.servers[1].is_ready = False
         self.wait_for_users({"web1", "web3"})
+
+
+class Unchanged(Farm):
+    """Real nodes, and on each server an nginx with the demo's application and no line of ours."""
+
+    SITE = """server {{ listen {address}:{port};
+        location / {{ proxy_pass http://127.0.0.1:{app}/; }}
+        location /uploads/ {{ alias {folder}/; add_header X-Served-By {name}; }} }}"""
+
+    def start_web_server(self, node):
+        app = Application(node)
+        self.addCleanup(app.stop)
+        text = self.SITE.format(address=node.host.address, port=self.web_port, app=app.port, folder=node.folder, name=node.name)
+        server = WebServer("nginx", self.farm.directory / node.name / "nginx", [{"file": "site.conf", "text": text}])
+        self.addCleanup(server.stop)
+        server.start()
+        return server
+
+    def check(self, kind, *options):
+        return self.farm.nodes[0].cli("lb", "check", f"http://127.0.0.1:{self.ports[kind]}/uploads/", *options)
+
+    def test_a_rolling_restart(self):
+        self.add_nodes(3)
+        web_servers = [self.start_web_server(node) for node in self.farm.nodes]
+        self.start_balancers([kind for kind in BALANCERS if kind != "apache"])
+        done = self.check("haproxy", "--timeout=1ms")
+        self.assertEqual(1, done.returncode, "the health port is still closed:\n" + done.stdout)
+
+        command = re.search(r"syncline (config set .*)", self.farm.nodes[0].command("lb", "haproxy", f"--app-port={self.web_port}"))
+        self.farm.nodes[0].command(*command[1].split())
+        for kind in self.ports:
+            done = self.check(kind, "--timeout=30s")
+            self.assertEqual(0, done.returncode, f"{kind}: {done.stdout}{done.stderr}")
+            self.assertIn("web1 got no request while it was drained", done.stdout)
+            if kind in RETRYING:
+                self.assertEqual({"ok"}, {line.split()[0] for line in done.stdout.splitlines()}, done.stdout)
+            self.say(f"{kind} passes the check")
+
+        self.restart_under_load()
+
+        self.say("a dead web server")
+        web_servers[2].stop()
+        self.wait_for_users({"web1", "web2"})
+        done = self.check("haproxy", "--timeout=1ms", "--barrier", "--fetch-on-miss")
+        self.assertEqual(1, done.returncode, done.stdout)
+        for problem in ("health checks: web3 is ready, but", "barrier: ", "fetch on miss: "):
+            self.assertRegex(done.stdout, rf"(?m)^problem +{problem}")
+
+    def restart_under_load(self):
+        stop = threading.Event()
+
+        def upload_and_read(kind):
+            uploader, wrong, count = Client(self.ports[kind]), [], 0
+            while not stop.wait(0.1) and count < 2000:
+                # From 64 KiB on, each stop would wait 15 s for further chunks.
+                name, body, count = uuid.uuid4().hex, self.random.randbytes(60_000), count + 1
+                uploader = uploader if count % 3 else Client(self.ports[kind])
+                stored = uploader.ask("POST", f"/upload/{name}", body)
+                read = Client(self.ports[kind]).ask(path=f"/uploads/{name}")
+                if (stored.status, read.status) != (201, 200) or read.content != body:
+                    wrong.append((kind, stored.status, stored.server, read.status, len(read.content)))
+            self.say(f"{kind}: {len(wrong)} of {count} uploads went wrong")
+            return wrong
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            loads = [pool.submit(upload_and_read, kind) for kind in RETRYING]
+            try:
+                for node in self.farm.nodes:
+                    self.assertEqual(0, node.stop())
+                    node.start()
+                    self.farm.wait_linked()
+                    self.wait_for_users({node.name for node in self.farm.nodes})
+            finally:
+                stop.set()
+            self.assertEqual([], [each for load in loads for each in load.result()])
 
 
 if __name__ == "__main__":
