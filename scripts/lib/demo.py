@@ -2,6 +2,7 @@
 import argparse
 import hashlib
 import http.client
+import itertools
 import pathlib
 import random
 import signal
@@ -39,15 +40,18 @@ class Client:
     def __init__(self, port):
         self.port = port
         self.connection = None
+        self.visitors = itertools.count()
 
     def request(self, method, path, body=None):
-        """(status, server that answered, body)."""
+        """Returns (status, server that answered, body). Each request comes from a new visitor,
+        because the balancer keeps one visitor on one server.
+        """
+        visitor = {"User-Agent": f"visitor {next(self.visitors)}"}
         for fresh in (self.connection is None, True):
             if fresh:
                 self.connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
             try:
-                # Each picture has a visitor of its own: one visitor's uploads stay on one server.
-                self.connection.request(method, path, body, {"User-Agent": f"visitor of {path}"})
+                self.connection.request(method, path, body, visitor)
                 answer = self.connection.getresponse()
                 return answer.status, answer.getheader("X-Served-By"), answer.read()
             except (http.client.RemoteDisconnected, ConnectionResetError, BrokenPipeError):
@@ -65,7 +69,9 @@ class Demo:
         self.payload_bytes = 0
         self.apps = {}
         self.conflicts_seen = 0
-        self.web_servers = {}
+        self.read_elsewhere = 0  # uploads that another server has served to their first reader
+        self.sent_before_kill = 0  # bytes; a node's counters start at zero
+        self.balancer = None
 
     # The farm.
 
@@ -81,28 +87,23 @@ class Demo:
         for node in nodes:
             self.start_app(node)
         self.port = prefer_port(8080)
-        self.site_ports = {node.name: free_port() for node in nodes}
-        for node in nodes:
-            printed = self.print_configuration(node, "--app-backend", f"127.0.0.1:{self.app_ports[node.name]}")
-            self.start_nginx(node.name, parts_of(printed, node.name))
-        self.start_nginx("balancer", parts_of(self.print_configuration(nodes[0])))
+        self.start_balancer()
         self.client = Client(self.port)
         for _ in range(SERVERS):
             wait_until(self.balancer_answers, "the balancer and its servers answer", 15)
         self.arrivals = {node.name: Arrivals(node.folder) for node in nodes}
-        say(f"Each server has an upload application behind nginx. One more nginx balances on port {self.port}.")
-        say("All four run on what `syncline lb nginx --no-affinity` prints, with the barrier.\n")
+        say("Each server runs an upload application that knows nothing of Syncline.")
+        say(f"nginx balances on port {self.port}, with the lines that `syncline lb nginx` generates.\n")
 
-    def print_configuration(self, node, *options):
-        servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.site_ports.items()]
-        # Without affinity, one visitor's upload is read back from another server.
-        return node.json("lb", "nginx", "--no-affinity", "--uri", "/upload/", "--listen", self.port,
-                         *servers, *options)
-
-    def start_nginx(self, name, parts):
-        server = WebServer("nginx", self.farm.directory / "nginx" / name, parts)
-        self.web_servers[name] = server
-        server.start()
+    def start_balancer(self):
+        first = self.farm.nodes[0]
+        first.command("config", "set", "health_port", "open")
+        servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.app_ports.items()]
+        generated = first.json("lb", "nginx", "--uri", "/upload/", "--listen", self.port, *servers)
+        self.balancer = WebServer("nginx", self.farm.directory / "balancer", parts_of(generated))
+        self.balancer.start()
+        for port in (*self.app_ports.values(), *(node.port for node in self.farm.nodes)):
+            wait_until(self.balancer.listening(port), f"port {port} is open", 15)
 
     def balancer_answers(self):
         try:
@@ -112,8 +113,8 @@ class Demo:
             return False
 
     def stop(self):
-        for server in self.web_servers.values():
-            server.stop()
+        if self.balancer:
+            self.balancer.stop()
         for app in self.apps.values():
             app.kill()
             app.wait()
@@ -128,7 +129,16 @@ class Demo:
             raise Failed(f"upload of {name}: status {status} from {server}")
         self.digests[name] = (hashlib.blake2b(data).digest(), server)
         self.payload_bytes += len(data)
+        self.read_elsewhere += self.read(name) != server
         return server, started
+
+    def read(self, name):
+        """Reads an upload through the balancer, and returns the server that has answered."""
+        digest, taker = self.digests[name]
+        status, server, body = self.client.request("GET", f"/upload/{name}")
+        if status != 200 or hashlib.blake2b(body).digest() != digest:
+            raise Failed(f"{name}, uploaded to {taker}: {server} answers {status} with {len(body)} bytes")
+        return server
 
     def measure(self, name, server, started):
         """Waits until every running node shows the upload."""
@@ -140,7 +150,7 @@ class Demo:
         self.delays.append(max(seen) - closed)
 
     def show_uploads(self):
-        say(f"Uploading {self.uploads} pictures through the balancer ...")
+        say(f"Uploading {self.uploads} pictures through the balancer. Another visitor reads each at once ...")
         started = time.perf_counter()
         for i in range(self.uploads):
             name = f"picture-{i:04d}.jpg"
@@ -150,6 +160,7 @@ class Demo:
             taken[server] = taken.get(server, 0) + 1
         shares = ", ".join(f"{server} took {count}" for server, count in sorted(taken.items()))
         say(f"  {self.payload_bytes / 2**20:.0f} MiB in {time.perf_counter() - started:.1f} s; {shares}.")
+        say(f"  Every reader got the picture, {self.read_elsewhere} of them from another server than the uploader's.")
         say(f"  From close() on one server to visible on all: p50 {self.delay(50)}, p99 {self.delay(99)}.\n")
 
     def show_reading_back(self, names):
@@ -157,14 +168,11 @@ class Demo:
         answered.
         """
         for name in names:
-            digest, taker = self.digests[name]
+            _, taker = self.digests[name]
             wanted = {node.name for node in self.farm.nodes} - {taker}
             deadline = time.monotonic() + 30  # the balancer leaves a failed server out for a while
             while time.monotonic() < deadline:
-                status, server, body = self.client.request("GET", f"/upload/{name}")
-                if status != 200 or hashlib.blake2b(body).digest() != digest:
-                    raise Failed(f"{name}, uploaded to {taker}: {server} answers {status} with {len(body)} bytes")
-                wanted.discard(server)
+                wanted.discard(self.read(name))
                 if not wanted:
                     break
             else:
@@ -175,15 +183,14 @@ class Demo:
         name = "prices.txt"
         (first.folder / name).write_text("coffee 2.00\n")
         first.command("wait", name)
-        say(f"Cutting {first.name} off, and editing {name} on {first.name} and on {second.name} meanwhile.")
-        self.farm.isolate(first)
+        say(f"Pausing the sync on {first.name}, and editing {name} on {first.name} and on {second.name} meanwhile.")
+        first.command("folder", "pause", first.folder.name)
         texts = {first: "coffee 2.20\n", second: "coffee 1.90\n"}
         for node, text in texts.items():
             (node.folder / name).write_text(text)
-            node.command("wait", name, "--nodes", "1")
         say(f"  {first.name} says: {texts[first].strip()}    {second.name} says: {texts[second].strip()}")
-        self.farm.reunite(first)
-        say(f"The link is back. {third.name}, which edited nothing, lists the conflict:\n")
+        first.command("folder", "resume", first.folder.name)
+        say(f"The sync goes on. {third.name}, which edited nothing, lists the conflict:\n")
         wait_until(third.conflicts, "the conflict is known on the third node", 30)
         (conflict,) = third.conflicts()
         self.conflicts_seen += 1
@@ -199,11 +206,11 @@ class Demo:
     def show_kill(self):
         victim = self.farm.nodes[1]
         more = max(3, self.uploads // 10)
-        say(f"{victim.name} dies: node, application and nginx. {more} more uploads through the balancer ...")
+        say(f"{victim.name} dies, both its node and its application. {more} more uploads through the balancer ...")
+        self.sent_before_kill = victim.wire_bytes()[0]
         victim.kill9()
         self.apps[victim.name].kill()
         self.apps[victim.name].wait()
-        self.web_servers[victim.name].stop()
         names = [f"while-{victim.name}-was-down-{i:03d}.jpg" for i in range(more)]
         for name in names:
             self.measure(name, *self.upload(name))
@@ -216,7 +223,6 @@ class Demo:
             if hashlib.blake2b((victim.folder / name).read_bytes()).digest() != self.digests[name][0]:
                 raise Failed(f"{victim.name} says it is ready, but {name} differs")
         self.start_app(victim)
-        self.web_servers[victim.name].start()
         wait_until(lambda: self.client.request("GET", "/")[1] == victim.name, f"the balancer uses {victim.name} again", 15)
         say(f"  {victim.name} is back: ready {caught_up:.2f} s after its start, with everything it missed.\n")
         self.show_reading_back(names)
@@ -238,7 +244,7 @@ class Demo:
         return f"{percentile(self.delays, percent) * 1000:.1f} ms"
 
     def table(self):
-        wire = self.farm.relay.stats()["bytes"]
+        wire = self.sent_before_kill + sum(node.wire_bytes()[0] for node in self.farm.nodes)
         copies = self.payload_bytes * (SERVERS - 1)
         rows = [
             ("uploads", f"{len(self.digests)} ({self.payload_bytes / 2**20:.0f} MiB)"),
@@ -256,7 +262,7 @@ class Demo:
         say("Everything stays up until Ctrl-C. To try:")
         say(f"  balancer        http://127.0.0.1:{self.port}/   curl -T FILE http://127.0.0.1:{self.port}/upload/NAME")
         for node in self.farm.nodes:
-            say(f"  {node.name}            http://127.0.0.1:{self.site_ports[node.name]}/   status http://127.0.0.1:"
+            say(f"  {node.name}            http://127.0.0.1:{self.app_ports[node.name]}/   status http://127.0.0.1:"
                 f"{node.http_port}/v1/status   folder {node.folder}")
         node = self.farm.nodes[0]
         say(f"  command line    {self.farm.binaries}/syncline status --watch --home {node.home}")
@@ -279,7 +285,7 @@ def main():
     arguments = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     stay = not arguments.once and sys.stdout.isatty()
-    with Cluster(arguments.binaries, links_can_be_cut=True, prefix="syncline-demo-") as farm:
+    with Cluster(arguments.binaries, prefix="syncline-demo-") as farm:
         demo = Demo(farm, max(arguments.uploads, SERVERS))
         try:
             demo.run()
