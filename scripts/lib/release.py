@@ -17,7 +17,8 @@ CHECKS = {
     "kubernetes": "scripts/test kubernetes",
     "dotnet": "scripts/test dotnet",
     "soak": "scripts/soak --minutes 8 --photos 1000",
-    "upgrade": "scripts/soak --upgrade-from 1.1.0",
+    "soak-optional-steps": "scripts/soak --minutes 8 --photos 1000 --optional-steps",
+    "upgrade": "scripts/soak --upgrade-from 1.2.0",
     "fuzz": "scripts/test fuzz",
     "sanitizers": "scripts/test check",
 }

@@ -9,12 +9,16 @@ missed its visitor's last upload or session step. Only the visitors of a server 
 cut off are excused. What they upload meanwhile may be missed until that server is back, but no cache
 may keep that answer. Requests that overlap must meet on one server, unless a server comes or goes.
 
+By default, the web servers have no line of Syncline's. A visitor whom a reboot moves is then excused
+as well, and the upload that only an unreachable server has gets a plain 404. --optional-steps adds
+the barrier and fetch on miss, and excuses neither.
+
 Each disk is 60 % full at the start. The folder is so small a part of that, that what the month
 replaces fits the history's default quota. With a larger --folder-percent, expect an alarm.
 
 With --upgrade-from, the month has other events: the servers begin with an older release, and are
-upgraded one at a time. No request may get 503 then, except an upload to a server whose node of 1.1
-is just restarting. The older release's history must be kept.
+upgraded one at a time. The lines that the older release has generated stay in place. No request may
+get 503 then, and the older release's history must be kept.
 """
 import argparse
 import json
@@ -113,6 +117,7 @@ def soak(arguments, diary):
     first_binaries = arguments.upgrade_from or arguments.binaries
     farm = Farm(first_binaries, arguments.inside, folder_bytes * 100 // arguments.folder_percent, folder_bytes, arguments.patience)
     farm.affinity = arguments.affinity
+    farm.optional_steps = arguments.optional_steps or not arguments.affinity or bool(arguments.upgrade_from)
     if arguments.upgrade_from:
         month = Upgrade(farm, site, seconds / DAYS, arguments.binaries)
     else:
@@ -120,9 +125,8 @@ def soak(arguments, diary):
     if not diary.play(f"three servers get {len(site.at_start()):,} files, {folder_bytes >> 20:,} MiB", month.set_up):
         return
     diary.say(disks(farm))
-    visitors = month.visitors = Visitors(month.catalogue, site.uploads(), seconds, diary.fail, arguments.affinity)
-    if not arguments.upgrade_from:
-        visitors.rely_on_barriers.set()
+    visitors = month.visitors = Visitors(month.catalogue, site.uploads(), seconds, diary.fail,
+                                         farm.affinity, farm.optional_steps)
     watch = Watch(farm, diary.fail)
     watch.start()
     visitors.start()
@@ -169,7 +173,9 @@ def arguments_of():
     parser.add_argument("--photos", type=int, help=f"in the folder at the start (default: {PHOTOS_A_MINUTE} a minute)")
     parser.add_argument("--folder-percent", type=int, default=10, metavar="N", help="the folder's share of each disk (default: 10)")
     parser.add_argument("--patience", type=float, default=300, metavar="SECONDS", help="for the farm to digest an event (default: 300)")
-    parser.add_argument("--no-affinity", dest="affinity", action="store_false", help="send each request to the next server")
+    parser.add_argument("--optional-steps", action="store_true", help="add the barrier and fetch on miss")
+    parser.add_argument("--no-affinity", dest="affinity", action="store_false",
+                        help="send each request to the next server; implies --optional-steps")
     parser.add_argument("--directory", help="where the disks' images go (default: TMPDIR)")
     parser.add_argument("--output", type=pathlib.Path, default=ROOT / "build" / "soak", help="where the logs of a failed run go")
     parser.add_argument("--inside", help=argparse.SUPPRESS)

@@ -31,13 +31,14 @@ _NGINX = """\
 user {user}; daemon off; pid {run}/nginx.pid; error_log {run}/nginx.log warn;
 events {{}}
 http {{
-    log_format short '$time_iso8601 $request $status $request_time node: $syncline_answer';
+    log_format short '$time_iso8601 $request $status $request_time';
     map $status $is_odd {{ 200 0; 201 0; default 1; }}
     access_log {run}/odd-answers.log short if=$is_odd;
     client_body_temp_path {run}/body; proxy_temp_path {run}/proxy; fastcgi_temp_path {run}/fastcgi;
     uwsgi_temp_path {run}/uwsgi; scgi_temp_path {run}/scgi;
     include conf.d/*.conf;
     server {{
+        {first}
         listen 80;
         root {root};
         client_max_body_size 64m;
@@ -46,15 +47,20 @@ http {{
         location @unavailable {{ return 503; }}
         location / {{ try_files $uri /index.php$is_args$args; }}
         location = /index.php {{
-            {barrier}
+            {hook}
             include /etc/nginx/fastcgi.conf;
             fastcgi_pass 127.0.0.1:9000;
         }}
-        include snippets/syncline.conf;
+        {last}
     }}
 }}
 """
-_BARRIER = "snippets/syncline-barrier.conf"
+_FETCH_ON_MISS = "include snippets/syncline.conf;"
+# The site's own lines, by the set-up. For the balancer's retry, a missing upload must get 404.
+_DEFAULT_SITE = {"first": "", "hook": "", "last": f"location {URI} {{ try_files $uri =404; }}"}
+_SITE_WITH_BOTH_STEPS = {"first": "", "hook": "", "last": _FETCH_ON_MISS}
+_SITE_OF_1_2 = {"first": "if ($syncline_asking) { set $syncline_guarded 1; break; }",
+                "hook": "include snippets/syncline-barrier.conf;", "last": _FETCH_ON_MISS}
 _libc = ctypes.CDLL(None)
 
 
@@ -124,6 +130,7 @@ class Server(Node):
         self.directory = farm.directory / self.name
         self.http_port = 7441
         self.in_service = False  # whether its node is expected to answer
+        self._php_hook = ""  # the path of the barrier for PHP, if the site has it
         system = self.directory / "system"
         self.home, self.root = system / "var/lib/syncline", system / "var/www"
         self.folder = self.root / URI.strip("/")
@@ -137,38 +144,51 @@ class Server(Node):
     def _addresses(self):
         return ("--name", self.name)
 
-    def has_barriers(self):
-        return not self.status()["version"].startswith("1.0.")
+    def has_release_1_2(self):
+        """Its `lb` knows no optional steps, and always generates the lines for both."""
+        return "--barrier" not in self.command("lb", "haproxy", "--help")
 
     def print_lines(self):
         """Runs `syncline lb`, and returns the directory that it has written."""
         printed = self.directory / "lb"
         shutil.rmtree(printed, ignore_errors=True)
-        affinity = [] if self.cluster.affinity or not self.has_barriers() else ["--no-affinity"]
-        self.command("lb", "haproxy", "--uri", URI, "--listen", "80", *affinity, "--output-dir", printed)
+        options = [] if self.cluster.affinity else ["--no-affinity"]
+        if not self.has_release_1_2():
+            self.command("config", "set", "health_port", "open+web:80")
+            options += ["--barrier", "--fetch-on-miss"] if self.cluster.optional_steps else []
+        self.command("lb", "haproxy", "--uri", URI, "--listen", "80", *options, "--output-dir", printed)
         return printed
 
     def install(self, printed):
         """Installs this server's part of the directory that `syncline lb` has written."""
-        nginx = self.directory / "nginx"
-        shutil.copytree(printed / "app" / self.name / "etc/nginx", nginx, dirs_exist_ok=True)
-        http = nginx / "conf.d/syncline.conf"
-        http.write_text(http.read_text().replace("/var/lib/nginx/", f"{nginx}/"))
-        barrier = f"include {_BARRIER};" if self.has_barriers() else ""
+        nginx, own = self.directory / "nginx", printed / "app" / self.name / "etc"
+        (nginx / "conf.d").mkdir(parents=True)
+        if not self.cluster.optional_steps:
+            assert not own.exists(), f"by default, `lb` must generate nothing for {self.name}"
+            site = _DEFAULT_SITE
+        elif self.has_release_1_2():
+            shutil.copytree(own / "nginx", nginx, dirs_exist_ok=True)
+            site = _SITE_OF_1_2
+        else:
+            (nginx / "snippets").mkdir()
+            for file in ("conf.d/syncline.conf", "snippets/syncline.conf"):
+                shutil.copy(own / "nginx" / file, nginx / file)
+            self._php_hook = shutil.copy(own / "syncline/barrier.php", self.directory)
+            site = _SITE_WITH_BOTH_STEPS
+        for http in nginx.glob("conf.d/*.conf"):
+            http.write_text(http.read_text().replace("/var/lib/nginx/", f"{nginx}/"))
         (nginx / "nginx.conf").write_text(
-            _NGINX.format(user=SITE_USER, run=nginx, root=self.root, name=self.name, barrier=barrier))
+            _NGINX.format(user=SITE_USER, run=nginx, root=self.root, name=self.name, **site))
 
     def start_site(self):
-        limits = ["-d", "upload_max_filesize=64M", "-d", "post_max_size=64M", "-d", "display_errors=0"]
+        limits = ["-d", "upload_max_filesize=64M", "-d", "post_max_size=64M", "-d", "display_errors=0",
+                  "-d", f"auto_prepend_file={self._php_hook}"]
         with open(self.directory / "site.log", "ab") as log:
             self._php = self.host.popen([*AS_SITE_USER, "php-cgi", "-n", *limits, "-b", "127.0.0.1:9000"], stderr=log,
                                         env={**os.environ, "PHP_FCGI_CHILDREN": "4", "PHP_FCGI_MAX_REQUESTS": "0"})
             wait_until(lambda: _listens(self.host, 9000), f"PHP listens on {self.name}", self.cluster.patience)
             self._nginx = self.host.popen(["nginx", "-e", "stderr", "-c", self.directory / "nginx/nginx.conf"], stderr=log)
         wait_until(lambda: _listens(self.host, 80), f"nginx listens on {self.name}", self.cluster.patience)
-
-    def reload_site(self):
-        _reload(self._nginx, signal.SIGHUP, f"nginx on {self.name}")
 
     def stop_site(self):
         """Lets nginx finish its requests, as its unit does."""
@@ -226,7 +246,7 @@ class Balancer:
     def has_given_up(self, server):
         """Returns whether the server has failed its latest check of readiness."""
         workers = "|".join(_children(self._process.pid))
-        return re.findall(rf"\((?:{workers})\) : Server syncline_ready/{server.name} is (\w+)", self._log.read_text())[-1:] == ["DOWN"]
+        return re.findall(rf"\((?:{workers})\) : Server syncline(?:_ready)?/{server.name} is (\w+)", self._log.read_text())[-1:] == ["DOWN"]
 
     def pending_connections(self, address):
         """Returns the local ends of the connections to `address` whose handshake is under way."""
@@ -249,6 +269,7 @@ class Farm(Cluster):
         super().__init__(binaries, prefix="farm-", parent=parent, hosts=[])
         self.disk_bytes, self.folder_bytes, self.patience = disk_bytes, folder_bytes, patience
         self.affinity = True
+        self.optional_steps = False  # the barrier and fetch on miss
         self.balancer = Balancer(self.directory)
         os.makedirs("/run/netns", exist_ok=True)
         run("mount", "-t", "tmpfs", "none", "/run/netns")

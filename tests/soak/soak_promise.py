@@ -50,7 +50,7 @@ def look_again(visitors, file, visitor, began):
     """Asks the application for the size of a file that this visitor has uploaded since `began`."""
     answer = visitors.request("second request", f"/?size={file.path}", lambda status, _: status == 200, headers=visitor)
     if answer and answer.content != b"%d" % file.size:
-        visitors.judge("stale view", visitors.has_met_accident(visitor, began),
+        visitors.judge("stale view", visitors.may_be_stale(visitor, began),
                        f"{answer.server} says {answer.content[:40]} of {file.path}, which has {file.size} bytes")
 
 
@@ -82,7 +82,8 @@ def _append(visitors, file, start, end, visitor, began):
         if visitors.ends_within(RETRY_PAUSE_S):
             return False
     if answer and answer.content != b"%d" % end:
-        visitors.judge("short file", False, f"{file.path} has {answer.content[:40]} bytes on {answer.server}, not {end}")
+        visitors.judge("short file", visitors.has_moved_without_barrier(visitor, began),
+                       f"{file.path} has {answer.content[:40]} bytes on {answer.server}, not {end}")
         return False
     return bool(answer)
 
@@ -112,7 +113,7 @@ def _count_in_a_row(visitors, visitor):
         if not answer:
             return
         if answer.content != b"%d" % step:
-            visitors.judge("lost session step", visitors.has_met_accident(visitor, began),
+            visitors.judge("lost session step", visitors.may_be_stale(visitor, began),
                            f"step {step} of {visitor['User-Agent']} counts {answer.content[:40]} on {answer.server}")
             return
 

@@ -1,7 +1,5 @@
 """Upgrades the model site's servers under load, as cli/manual/upgrade.md says."""
-import contextlib
 import pathlib
-import time
 
 from farm import manual, model_site
 from farm.cluster import wait_until
@@ -14,8 +12,7 @@ DELETED_FILES = 5
 class Upgrade(Month):
     """The farm begins with the programs of an older release, and ends with those in `binaries`.
 
-    No event counts as an outage. One failure is expected: 1.1 stops without a word to the balancer,
-    so its web server refuses the uploads that arrive until the new node answers.
+    No event counts as an outage. The balancer and the web servers keep the older release's lines.
     """
 
     def __init__(self, farm, site, day_s, binaries):
@@ -32,7 +29,7 @@ class Upgrade(Month):
                 (10, "both releases rewrite files", self.rewrite_everywhere),
                 (13, "web2 is upgraded", lambda: self.upgrade(self.farm.nodes[1])),
                 (18, "web3 is upgraded", lambda: self.upgrade(self.farm.nodes[2])),
-                (22, "the site gets the new lines of `syncline lb`", self.switch_barriers_on)]
+                (22, "web1 restarts behind the old lines", lambda: self.upgrade(self.farm.nodes[0]))]
 
     def delete(self):
         folder = self.farm.nodes[2].folder
@@ -55,8 +52,7 @@ class Upgrade(Month):
         for _, command, _ in manual.steps("cli/manual/upgrade.md", "On each server"):
             program, *arguments = command.split()
             if command.startswith("apt install"):
-                with self._known_refusals(server):
-                    self._install(server)
+                self._install(server)
             else:
                 assert program == "syncline", f"this check cannot type `{command}`"
                 server.command(*arguments, timeout=self.farm.patience)
@@ -66,11 +62,6 @@ class Upgrade(Month):
                    lambda: f"all are ready; {server.name} says: {server.cli('status').stdout}",
                    self.farm.patience)
         self._wait_for_visitors(server)
-
-    def _known_refusals(self, server):
-        if server.status()["version"].startswith("1.1."):
-            return self.visitors.restarts_of_1_1[server.name].during()
-        return contextlib.nullcontext()
 
     def _install(self, server):
         """Does what the package does: `systemctl restart` returns when the node answers."""
@@ -82,19 +73,6 @@ class Upgrade(Month):
                    self.farm.patience)
         server.in_service = True
         assert status == 0, f"the old node of {server.name} ended with status {status}"
-
-    def switch_barriers_on(self):
-        """New features come last. Only now do visitors rely on the barrier."""
-        for server in self.farm.nodes:
-            printed = server.print_lines()
-            server.install(printed)
-            server.reload_site()
-        self.farm.balancer.install(printed)
-        now = time.perf_counter()
-        wait_until(lambda: self.visitors.have_all_begun_after(now), "the older requests end",
-                   self.farm.patience)
-        self.visitors.rely_on_barriers.set()
-        wait_until(lambda: self.visitors.appended, "an upload in chunks ends", self.farm.patience)
 
     def check_history(self):
         """Restores what the older release has replaced and deleted."""

@@ -72,7 +72,7 @@ class Visitors:
     `media` are uploaded evenly over `seconds`, and small documents in between.
     """
 
-    def __init__(self, catalogue, media, seconds, fail, has_affinity):
+    def __init__(self, catalogue, media, seconds, fail, has_affinity, has_optional_steps):
         self.seconds = collections.defaultdict(list)  # of each good request, by kind
         self.served_by = collections.Counter()
         self.no_uploads = threading.Lock()  # whoever holds it delays the next upload
@@ -81,9 +81,7 @@ class Visitors:
         self.no_sessions = threading.Lock()
         self.outage = Period()  # a server is down or cut off
         self.accidents = collections.defaultdict(Period)  # kills and cuts, by the server's name
-        self.restarts_of_1_1 = collections.defaultdict(Period)  # likewise; see tests/sim/KNOWN.md
-        self.rely_on_barriers = threading.Event()  # until it is set, no request needs the last one
-        self.has_affinity = has_affinity
+        self.has_affinity, self._has_optional_steps = has_affinity, has_optional_steps
         self.appended = []  # the files whose every chunk was taken
         self.excused = collections.Counter()  # refusals and outdated answers, by kind
         self._catalogue, self._media, self._month_s, self._fail = catalogue, media, seconds, fail
@@ -92,7 +90,7 @@ class Visitors:
         self._servers = collections.defaultdict(set)  # that have answered, by User-Agent
         self._only_copies = {}  # by path: the server that took the upload during its accident
         works = [self._upload, self._view_pages, *[self._read_around] * READERS,
-                 *(functools.partial(self._with_barriers, work) for work in (append_chunks, count_in_session, send_forms))]
+                 *(functools.partial(work, self) for work in (append_chunks, count_in_session, send_forms))]
         self._threads = [threading.Thread(target=self._guarded, args=(work, random.Random(number)), daemon=True)
                          for number, work in enumerate(works)]
 
@@ -115,13 +113,17 @@ class Visitors:
 
     def has_met_accident(self, visitor, moment):
         """Returns whether a server of this visitor was killed or cut off after that moment."""
-        return self._has_met(self.accidents, visitor, moment)
+        return any(self.accidents[name].since(moment) for name in list(self._servers[visitor["User-Agent"]]))
 
-    def _has_met(self, periods, visitor, moment):
-        return any(periods[name].since(moment) for name in list(self._servers[visitor["User-Agent"]]))
+    def has_moved_without_barrier(self, visitor, moment):
+        """Returns whether a server's coming or going since that moment has moved this visitor to a
+        server that did not wait for the visitor's files.
+        """
+        has_moved = len(self._servers[visitor["User-Agent"]]) > 1 and self.outage.since(moment)
+        return has_moved and not self._has_optional_steps
 
-    def _may_refuse_upload(self, visitor, moment):
-        return self.has_met_accident(visitor, moment) or self._has_met(self.restarts_of_1_1, visitor, moment)
+    def may_be_stale(self, visitor, moment):
+        return self.has_met_accident(visitor, moment) or self.has_moved_without_barrier(visitor, moment)
 
     def judge(self, kind, is_excused, text):
         if is_excused:
@@ -134,12 +136,6 @@ class Visitors:
             work(source)
         except Exception as error:  # a visitor that has gone must not pass for a content one
             self._fail(f"a visitor has ended: {error!r}")
-
-    def _with_barriers(self, work, source):
-        while not self.rely_on_barriers.is_set():
-            if self.ends_within(PAGE_PAUSE_S):
-                return
-        work(self, source)
 
     def request(self, kind, target, is_good, body=None, headers={}, may_refuse=lambda: False, may_miss=lambda: False):
         """Returns the Answer if `is_good(status, content)` holds, if it is 503 and `may_refuse()`
@@ -162,10 +158,12 @@ class Visitors:
             del self._began[threading.get_ident()]
         server = answer.getheader("X-Served-By", "the balancer")
         self._servers[headers.get("User-Agent")].add(server)
-        if answer.status == 503 and may_refuse():
+        if answer.status == 503 and self._has_optional_steps and may_refuse():
             self.excused[f"refused {kind}"] += 1
             return Answer(answer.status, content, server)
         is_passing_miss = answer.status == 503 or (answer.status == 301 and "no-store" in answer.getheader("Cache-Control", ""))
+        if not self._has_optional_steps:
+            is_passing_miss = answer.status == 404
         if is_passing_miss and may_miss():
             self.excused["read of an unreachable upload"] += 1
             return Answer(answer.status, content, server)
@@ -212,19 +210,17 @@ class Visitors:
 
     def _upload_and_show(self, files, visitor, source):
         body, headers = form([(file.path, file.content()) for file in files])
-        relies_on_barriers = self.rely_on_barriers.is_set()
         with self.no_uploads:
             began = time.perf_counter()
             answer = self.request("upload", f"/?upload={files[0].path}", lambda status, _: status == 201, body, headers | visitor,
-                                  may_refuse=lambda: self._may_refuse_upload(visitor, began))
+                                  may_refuse=lambda: self.has_met_accident(visitor, began))
             if not answer or answer.status != 201:
                 return
             if self.accidents[answer.server].since(began):
                 self._only_copies |= {file.path: answer.server for file in files}
             self._catalogue.add(files)
         # Other visitors see the upload at once, mostly on other servers.
-        steps = [lambda: self.read(files[-1].path), lambda: self.read(files[0].path)]
-        if relies_on_barriers:
-            steps.append(lambda: look_again(self, files[0], visitor, began))
+        steps = [lambda: self.read(files[-1].path), lambda: self.read(files[0].path),
+                 lambda: look_again(self, files[0], visitor, began)]
         for step in source.sample(steps, len(steps)):  # only the first one races with the upload
             step()
