@@ -39,7 +39,7 @@ def site_of(contestant):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Page) as application, contextlib.ExitStack() as stack:
         threading.Thread(target=application.serve_forever, daemon=True).start()
         stack.callback(application.shutdown)
-        printed = nodes[0].json("lb", "nginx", "--app-backend", f"127.0.0.1:{application.server_port}", *servers)
+        printed = nodes[0].json("lb", "nginx", "--barrier", "--app-backend", f"127.0.0.1:{application.server_port}", *servers)
         nginx = WebServer("nginx", contestant.directory / "nginx", parts_of(printed, nodes[0].name))
         if (checked := nginx.check())[0] != 0:
             raise Failed(f"nginx refuses its configuration: {checked[1]}")

@@ -69,7 +69,8 @@ class Relay(e2e_case.ClusterTest):
         self.addCleanup(application.stop)
         self.site = free_port()
         printed = self.machine.json(
-            "lb", "nginx", "--serve-files", f"--app-backend=127.0.0.1:{application.port}",
+            "lb", "nginx", "--barrier", "--fetch-on-miss", "--serve-files",
+            f"--app-backend=127.0.0.1:{application.port}",
             f"--http-port={self.port}", f"--server={self.machine.name}=127.0.0.1:{self.site}")
         parts = parts_of(printed, self.machine.name)
         nginx = WebServer("nginx", self.farm.directory / "nginx", parts)

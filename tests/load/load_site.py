@@ -19,7 +19,8 @@ from farm.web_server import WebServer, parts_of  # noqa: E402
 from lb_farm import Application  # noqa: E402
 
 URI = "/upload/"
-_MISS, _NO_MISS = "set $syncline_missing 1;", ""
+# Behind the relay that cuts links, a node advertises another port than that of its health checks.
+_CHECKS = ("--checks", "app")
 
 
 class Server:
@@ -50,15 +51,11 @@ class Server:
         self.application = Application(self.node, waits=self.site.mode != "miss")
         others = [other.place() for other in self.site.servers if other is not self]
         teller = next(server.node for server in self.site.servers if server.node.running())
+        steps = ["--barrier"] if self.site.mode == "barrier" else ["--barrier", "--fetch-on-miss"]
         printed = teller.json("lb", "nginx", "--uri", URI, "--app-backend", f"127.0.0.1:{self.application.port}",
-                              "--serve-files", "--folder", self.node.folder, "--http-port", self.node.http_port, self.place(), *others)
+                              "--serve-files", "--folder", self.node.folder, "--http-port", self.node.http_port,
+                              *_CHECKS, *steps, self.place(), *others)
         parts = parts_of(printed, self.name)
-        if self.site.mode == "barrier":
-            found = sum(_MISS in part["text"] for part in parts)
-            if found != 1:
-                raise AssertionError(f"{found} parts say {_MISS}")
-            for part in parts:
-                part["text"] = part["text"].replace(_MISS, _NO_MISS)
         self.web = WebServer("nginx", self.site.farm.directory / "sites" / f"{self.name}-{self.times}", parts)
         self.web.start()
 
@@ -124,9 +121,10 @@ class Site:
         return server
 
     def _parts(self):
+        """The balancer retries no 404 in any mode, because that would hide what is measured."""
         agent = ["--agent-port", self.agent_port] if self.kind == "haproxy" else []
         return parts_of(self.servers[0].node.json("lb", self.kind, "--uri", URI, "--listen", self.port, *agent,
-                                                  "--no-affinity",
+                                                  "--no-affinity", "--fetch-on-miss", *_CHECKS,
                                                   *(server.place() for server in self.servers)))
 
     def reload_balancer(self):
