@@ -7,6 +7,7 @@ discover=archive.internal # names or addresses of members, separated by commas
 folder=/srv/uploads       # below /srv or /var/www
 owner=www-data
 site=(nginx.service php8.2-fpm.service)
+web_port=80
 # The key is not in this text, because every program on the server can read its user data.
 print_key() {
   aws secretsmanager get-secret-value --secret-id syncline --query SecretString --output text
@@ -58,8 +59,8 @@ Before=${site[*]}
 [Service]
 Environment=SYNCLINE_KEY_FILE=/etc/syncline/key SYNCLINE_DISCOVER=$discover
 Environment="SYNCLINE_FOLDER=$folder"
-# For the balancer's health check, GET /readyz. Whatever tells more needs a token.
-Environment=SYNCLINE_HTTP=[::]:7441
+# The balancer asks /readyz on TCP port 7440. That check fails while the web server is down.
+Environment=SYNCLINE_HEALTH_PORT=open+web:$web_port
 END
 
 # The site waits for this unit at every boot. A later restart of the node does not stop the site.

@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import urllib.parse
+import urllib.request
 
 import project
 import podman
@@ -137,17 +138,28 @@ class WordPress(ComposeTest):
 
     def assert_sessions_work(self):
         self.assertEqual(1, len({self.hack("true")["server"] for _ in range(6)}), "a visitor stays")
+        self.assert_the_cookie_keeps_a_visitor()
         answers = [self.hack("true", Cookie="PHPSESSID=one", **{"User-Agent": f"browser {number}"})
                    for number in range(20)]
         self.assertEqual(list(range(1, 21)), [answer["requests"] for answer in answers])
         self.assertGreater(len({answer["server"] for answer in answers}), 1)
+
+    def assert_the_cookie_keeps_a_visitor(self):
+        with urllib.request.urlopen(f"http://{SITE}/hacked.php", b"true") as answer:
+            (cookie,) = [line.partition(";")[0] for line in answer.headers.get_all("Set-Cookie")
+                         if line.startswith("syncline_server=")]
+            server = json.load(answer)["server"]
+        for number in range(10):
+            moved = {"Cookie": cookie, "X-Forwarded-For": f"192.0.2.{number}"}
+            self.assertEqual(server, self.hack("true", **moved)["server"])
 
     def assert_php_is_no_member(self):
         self.key.chmod(0o644)  # even then
         for attack in ("cat $SYNCLINE_KEY_FILE", "cat /proc/1/root$SYNCLINE_KEY_FILE",
                        "ls /data/home", "cat /data/home/identity", "mv /data/home /data/mine",
                        "/opt/syncline/bin/syncline config set days 0 --yes", "kill -0 1",
-                       "touch /var/www/site/new.php", "rm /tmp/nginx.conf"):
+                       "touch /var/www/site/new.php", "rm /tmp/nginx.conf",
+                       "rm /tmp/syncline-barrier.php"):
             answer = self.hack(attack)
             self.assertNotEqual(0, answer["status"], attack)
             self.assertRegex(answer["output"], "denied|not permitted|Read-only|root|sudo", attack)

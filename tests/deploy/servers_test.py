@@ -130,9 +130,9 @@ class Servers(containers.ServerTest):
         server.run("! runuser -u www-data -- cat /etc/syncline/key")
 
     def assert_the_balancer_can_check(self, server):
-        balancer = Visitors(f"{server.address}:7441")
+        balancer = Visitors(f"{server.address}:7440")
         self.assertEqual(200, balancer.request("GET", "/readyz")[0])
-        self.assertEqual(401, balancer.request("GET", "/v1/status")[0])
+        self.assertEqual(404, balancer.request("GET", "/v1/status")[0])
         server.run("syncline drain")
         self.assertEqual(503, balancer.request("GET", "/readyz")[0])
         server.run("syncline resume")

@@ -16,7 +16,8 @@ syncline_discover: >-
 # would one day make an empty replacement of that host serve its folder.
 syncline_bootstrap_on: "{{ syncline_begin_on | default('') }}"  # its name in release 1.0
 
-# Further variables for the node, such as {SYNCLINE_HTTP: "[::]:7441"}.
+# Further variables for the node. For example, {SYNCLINE_HEALTH_PORT: "open+web:80"} lets the load
+# balancer check the servers on TCP port 7440.
 syncline_environment: {}
 
 # How long a server may take to get all files.
