@@ -58,7 +58,7 @@ def web_server():
     return _cached(
         "web", lambda root: _run_quietly("cp", "-a", minimal(DEBIAN_12), root),
         "nginx-light haproxy php-fpm php-mysql php-gd mariadb-server wordpress mediawiki "
-        "bash-completion zsh fish")
+        "wordpress-theme-twentytwentythree dokuwiki bash-completion zsh fish")
 
 
 def older_farm():

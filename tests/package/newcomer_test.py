@@ -5,17 +5,14 @@ import install_test
 import web_farm
 
 NGINX_SITE = r"""server {
-    if ($syncline_asking) { set $syncline_guarded 1; break; }
     listen 80;
     server_name www.example.com;
     root /srv;
     index index.php;
     location ~ \.php$ {
-        include snippets/syncline-barrier.conf;
         include snippets/fastcgi-php.conf;
         fastcgi_pass unix:/run/php/php-fpm.sock;
     }
-    include snippets/syncline.conf;
 }"""
 UPLOAD = """<?php $file = $_FILES['file'];
 move_uploaded_file($file['tmp_name'], "/srv/uploads/$file[name]") or http_response_code(500);"""

@@ -177,12 +177,7 @@ class OlderFarm(containers.ServerTest):
     def add_balancer(self):
         self.web[1].path(CRONTAB).unlink()
         self.reader.follow(web_farm.BALANCER_STEPS[:1])
-        web_farm.hand_out([*self.web, self.balancer])
-        for server in self.web:
-            edit(server, "/etc/nginx/sites-enabled/www", "server {\n",
-                 "server {\n    if ($syncline_asking) { set $syncline_guarded 1; break; }\n")
-            edit(server, "/etc/nginx/sites-enabled/www", "\n}\n", "\n    include snippets/syncline.conf;\n}\n")
-            edit(server, "/etc/nginx/sites-enabled/www", "php$ {\n", "php$ {\n        include snippets/syncline-barrier.conf;\n")
+        web_farm.hand_out([self.web[0], self.balancer])
         edit(self.balancer, web_farm.HAPROXY, OLD_ROUTE, self.balancer.path("lb/balancer/frontend.cfg").read_text())
         web_farm.switch_balancer(self.reader, self.balancer)
 
@@ -205,7 +200,8 @@ class OlderFarm(containers.ServerTest):
         for server in self.web:
             server.wait_for(f"test $(ls /srv/uploads | wc -l) = {len(files)}")
             self.assertTrue(files == {path.name: path.read_bytes() for path in server.path("/srv/uploads").glob("[!.]*")})
-            self.assertEqual(SITES["shop"], server.path("/etc/nginx/sites-enabled/shop").read_text())
+            for name, text in SITES.items():
+                self.assertEqual(text, server.path(f"/etc/nginx/sites-enabled/{name}").read_text())
             self.assertIn("no conflicts", server.run("syncline status"))
         config = self.balancer.path(web_farm.HAPROXY).read_text()
         for kept in HAPROXY.split(OLD_ROUTE):

@@ -1,4 +1,4 @@
-"""The recipes of the manual, with Debian's WordPress and MediaWiki behind a round robin."""
+"""The recipes of the manual, with Debian's WordPress and MediaWiki."""
 import concurrent.futures
 import json
 
@@ -14,30 +14,39 @@ define('WP_HOME', '{SITE}');
 define('WP_HTTP_BLOCK_EXTERNAL', true);
 define('DISABLE_WP_CRON', true);
 """
+WORDPRESS = "cli/manual/wordpress.md"
 
 
-class Recipes(web_farm.WebFarmTest):
-    def follow_recipe(self, page, prefix):
+def log_in_to_wordpress(browser):
+    """Returns the nonce for the REST API."""
+    browser.text("/wp-login.php", log="admin", pwd=PASSWORD, redirect_to="/wp-admin/upload.php")
+    return browser.text("/wp-admin/admin-ajax.php?action=rest-nonce")
+
+
+class RecipeTest(web_farm.WebFarmTest):
+    def follow_recipe(self, page):
         for server in self.web:
             server.install()
             pages.write_files(page, "Prepare each server", server)
         self.reader.follow(pages.steps(page, "Sync the uploads"))
-        # Without affinity, each chunk of the one browser goes to another server.
-        self.web[0].run("sed -i 's/balance hdr.*/balance roundrobin/' lb/balancer/backends.cfg")
-        self.install_balancer()
-        self.check_balancer(prefix)
 
-    def test_wordpress(self):
-        page = "cli/manual/wordpress.md"
+    def install_wordpress(self):
         self.start_database()
         for server in self.web:
             server.write("/etc/wordpress/config-default.php", WORDPRESS_CONFIG)
-        self.follow_recipe(page, "/wp-content/uploads/")
+        self.follow_recipe(WORDPRESS)
+        self.install_balancer()
+        self.check_balancer("/wp-content/uploads/")
         self.browser.text("/wp-admin/install.php?step=2", weblog_title="Farm", user_name="admin",
                           admin_password=PASSWORD, admin_password2=PASSWORD,
                           admin_email="admin@example.org")
-        self.browser.text("/wp-login.php", log="admin", pwd=PASSWORD, redirect_to="/wp-admin/upload.php")
-        nonce = self.browser.text("/wp-admin/admin-ajax.php?action=rest-nonce")
+
+
+class Recipes(RecipeTest):
+    def test_wordpress(self):
+        self.install_wordpress()
+        nonce = log_in_to_wordpress(self.browser)
+        self.spread_each_browser()
 
         def media(route="", **form):
             url = f"/index.php?rest_route=/wp/v2/media{route}&_wpnonce={nonce}"
@@ -56,12 +65,17 @@ class Recipes(web_farm.WebFarmTest):
             edited = media(f"/{item['id']}/edit", src=item["source_url"], rotation=90)
             self.assert_served_by_all(edited["source_url"])
         media(f"/{items[-1]['id']}&_method=DELETE", force="true")
-        self.reader.follow(pages.steps(page, "Plugins and themes"))
+        self.reader.follow(pages.steps(WORDPRESS, "Plugins and themes"))
         self.web[1].write("/var/lib/wordpress/wp-content/plugins/new/new.php", "<?php")
         for server in self.web:
             server.wait_for("test -s /var/lib/wordpress/wp-content/plugins/new/new.php")
             server.wait_for("test ! -e " + items[-1]["source_url"].replace(SITE, "/var/lib/wordpress"))
         self.assert_all_took_posts_and_are_well()
+
+    def spread_each_browser(self):
+        """Takes the affinity out, so that each request of one browser goes to another server."""
+        self.balancer.run("sed -i '/^ *cookie /d; s/balance hash var(txn.client)/balance roundrobin/' "
+                          f"{web_farm.HAPROXY}; systemctl restart haproxy")
 
     def wiki(self, action, **form):
         answer = json.loads(self.browser.text("/api.php", action=action, format="json", **form))
@@ -85,7 +99,11 @@ class Recipes(web_farm.WebFarmTest):
         for server in self.web:
             server.write("/etc/mediawiki/LocalSettings.php",
                          settings + "require '/etc/mediawiki/farm.php';\n")
-        self.follow_recipe("cli/manual/mediawiki.md", "/images/")
+        self.follow_recipe("cli/manual/mediawiki.md")
+        self.reader.follow(pages.steps("cli/manual/mediawiki.md", "Add the barrier"))
+        self.install_balancer()
+        self.check_balancer("/images/", "--barrier")
+        self.spread_each_browser()
         token = self.wiki("query", meta="tokens", type="login")["tokens"]["logintoken"]
         self.wiki("login", lgname="admin", lgpassword=PASSWORD, lgtoken=token)
         token = self.wiki("query", meta="tokens")["tokens"]["csrftoken"]

@@ -72,10 +72,10 @@ def prepare(server, names=NAMES):
             link.unlink()
 
 
-def hand_out(servers):
+def hand_out(servers, directory="lb"):
     """Copies what `syncline lb` has written on the first server to the others."""
     for server in servers[1:]:
-        shutil.copytree(servers[0].path("lb"), server.path("lb"))
+        shutil.copytree(servers[0].path(directory), server.path(directory))
 
 
 def switch_balancer(reader, balancer):
@@ -99,26 +99,36 @@ class WebFarmTest(containers.ServerTest):
 
     def install_balancer(self):
         """Installs what `syncline lb` has written on web1, as the README says."""
-        hand_out([*self.web, self.balancer])
+        hand_out([self.web[0], self.balancer])
         # The browser knows the site by its address.
         route = self.balancer.path("lb/balancer/frontend.cfg").read_text().replace(HOST, f"{HOST} {self.balancer.address}")
         with open(self.balancer.path(HAPROXY), "a") as config:
             config.write(f"\nfrontend site\n    bind :80\n{route}")
         for server in self.web:
-            server.run(f"sed -i --follow-symlinks 's/server_name {HOST}/& 10.23.0.*/' /etc/nginx/sites-enabled/*")
+            server.run(f"sed -i --follow-symlinks 's/server_name {HOST}/& 10.23.0.*/' /etc/nginx/sites-enabled/*; "
+                       "systemctl reload nginx")
+            server.wait_for("syncline ready")
         switch_balancer(self.reader, self.balancer)
 
-    def check_balancer(self, prefix):
-        report = self.web[0].run(f"syncline lb check http://{HOST}{prefix}")
+    def check_balancer(self, prefix, options=""):
+        report = self.web[0].run(f"syncline lb check http://{HOST}{prefix} {options}")
         self.assertNotRegex(report, "unclear|problem")
 
     def assert_served_by_all(self, url, expected=None):
-        answers = {self.browser.ask(url.replace(SITE, f"http://{s.address}")) for s in self.web}
-        self.assertEqual([200], [status for status, _ in answers], url)
-        self.assertTrue(expected is None or answers == {(200, expected)}, url)
+        """A stranger gets the file through the balancer at once, and from every server soon."""
+        first = Browser().ask(url)
+        self.assertEqual(200, first[0], url)
+        self.assertTrue(expected in (None, first[1]), url)
+        for server in self.web:
+            direct = url.replace(SITE, f"http://{server.address}")
+            containers.wait_until(lambda: self.browser.ask(direct) == first, direct, containers.PATIENCE)
 
     def assert_all_took_posts_and_are_well(self):
         for server in self.web:
             server.run("grep -q 'POST.*\\.php' /var/log/nginx/access.log")
+        self.assert_all_are_well()
+
+    def assert_all_are_well(self):
+        for server in self.web:
             status = json.loads(server.run("syncline status --json"))
             self.assertEqual(([], 0), (status["problems"], status["totals"]["conflicts"]))
