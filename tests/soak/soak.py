@@ -2,7 +2,8 @@
 
 Visitors upload and read all the time. Exit status 0 says that no request failed, that no change
 was held and no alarm needed a command, that the history kept the optimiser's originals, and that
-the trees are equal. Only the replacement of a server types commands. Needs root.
+the trees are equal. No server in service was ever unready. Only the replacement of a server needs
+commands. Needs root.
 
 It also says that no upload in chunks came out short, that no form was refused, and that no request
 missed its visitor's last upload or session step. Only the visitors of a server that is killed or

@@ -1,4 +1,5 @@
 """What happens to the model site in a month. Each event ends when the farm has digested it."""
+import concurrent.futures
 import contextlib
 import dataclasses
 import datetime
@@ -36,6 +37,11 @@ SITES_JOBS = (
     "tar -cf - . | wc -c",
     "du -s .",
     "php -n -r 'foreach (new RecursiveIteratorIterator(new RecursiveDirectoryIterator(\".\")) as $file);'",
+)
+# Debian's cron job, and the one that php.ini suggests, which takes Syncline's marker first.
+SESSION_CLEANERS = (
+    "find . -ignore_readdir_race -depth -mindepth 1 -name 'sess_*' -type f ! -newerct '1 second ago' -delete",
+    "find . -type f ! -newerct '1 second ago' | sort | xargs -r rm",
 )
 # What any job says of a folder in which sessions and cached pages come and go.
 _CHURN = re.compile(r"No such file|changed as we read it|removed before we read it|File shrank|Directory not empty"
@@ -75,11 +81,14 @@ class Site:
 class Month:
     """The events. Each raises AssertionError if the farm does not recover from it by itself."""
 
+    has_shop = True  # a second application, with its sessions in a folder of their own
+
     def __init__(self, farm, site, day_s):
         self.farm, self.site, self.day_s = farm, site, day_s
         self.catalogue = Catalogue()
         self.visitors = None  # set before the first event
         self._before_optimiser = None
+        self._last_backup = None
 
     def events(self):
         """Returns (day, title, function) in order."""
@@ -87,13 +96,17 @@ class Month:
                 (2, "web2 imports an album", self.import_album),
                 (4, "web1 is cut off", lambda: self.cut(self.farm.nodes[0])),
                 (5, "web1 regenerates all thumbnails", self.regenerate_thumbnails),
+                (6, "session cleaners on all servers", self.clean_sessions),
                 (8, "web2 optimises the album", self.optimise),
+                (9, "all servers flush their caches", self.flush_caches),
                 (11, "a deployment", self.deploy),
                 (13, "root's cron jobs", self.cron_jobs),
+                (15, "a deployment replaces the site's directory", self.replace_site),
                 (16, "a backup by the site's user", self.back_up),
                 (18, "a backup lands on web3, and web2 reboots", self.reboot_beside_backup),
                 *((20 + index, f"web{index + 1} gets a new address", lambda index=index: self.move(index)) for index in range(3)),
-                (25, "web1 is lost, and web4 replaces it", self.replace)]
+                (25, "web1 is lost, and web4 replaces it", self.replace),
+                *((day, "a plugin rotates its nightly backup", lambda day=day: self.rotate_backup(day)) for day in range(26, DAYS))]
 
     def set_up(self):
         first = self.farm.new_server()
@@ -111,6 +124,17 @@ class Month:
         self._wait_everywhere(self.site.linked_at_start())
         for server in self.farm.nodes:
             _write_settings(server)
+        if self.has_shop:
+            self._set_up_shop()
+
+    def _set_up_shop(self):
+        """Follows cli/manual/sessions.md."""
+        for server in self.farm.nodes:
+            subprocess.run(["install", "-d", "-m", "700", "-o", SITE_USER, "-g", SITE_USER, _shop(server)], check=True)
+            server.command("folder", "add", _shop(server))
+        for setting in (("days", "0", "--yes"), ("mass_change", "off"), ("disposable", "true")):
+            self.farm.nodes[0].command("config", "set", *setting, "--folder", "shop")
+        self.farm.wait_linked(self.farm.patience)
 
     # The site's own work.
 
@@ -147,6 +171,82 @@ class Month:
             rules = shlex.quote(RULES + "*.log\n")
             _job(server, f"printf %s {rules} | install -m 644 -o {SITE_USER} -g {SITE_USER} /dev/stdin .synclineignore")
         _job(last, f"rm -rf {CACHE}", AS_SITE_USER)
+
+    def replace_site(self):
+        """Renames a new release into place, and moves the uploads into it. The web server is down
+        meanwhile, but the node has to stay ready. A folder that is a mount cannot be moved.
+        """
+        for server in self.farm.nodes:
+            if server.number == OWN_MOUNT:
+                continue
+            with self.visitors.outage.during():
+                self._stop_site(server)
+                server.in_service = True
+                subprocess.run(["sh", "-ec", "mkdir -p next/wp-content; cp www/index.php next; mv www old; mv next www; "
+                                "mv old/wp-content/uploads www/wp-content; rm -r old"], cwd=server.root.parent, check=True)
+                self._assert_sends(server)
+                server.start_site()
+                self._wait_for_visitors(server)
+
+    def clean_sessions(self):
+        """The shop has no customers at night, so each cleaner leaves its folder empty."""
+        shops = [_shop(server) for server in self.farm.nodes]
+        for number, cleaner in enumerate(SESSION_CLEANERS):
+            sessions = [model_site.File(f"sess_{number}x{n}", 400) for n in range(self.site.photos)]
+            for index, server in enumerate(self.farm.nodes):
+                with as_site_user():
+                    model_site.write(_shop(server), sessions[index::len(self.farm.nodes)])
+            self._wait_everywhere(sessions, _shop)
+            wait_until(lambda: all(path.stat().st_ctime < time.time() - 2 for shop in shops for path in shop.rglob("*")),
+                       "the sessions have expired", self.farm.patience)
+            self._on_all_servers(lambda server: _job(server, f"cd {_shop(server)} && {cleaner}"))
+            wait_until(lambda: all((shop / ".syncline/folder").exists() and not any(shop.glob("sess_*")) for shop in shops),
+                       "each server has its marker and no session", self.farm.patience)
+        morning = [model_site.File("sess_morning", 400)]
+        with as_site_user():
+            model_site.write(_shop(self.farm.nodes[0]), morning)
+        self._wait_everywhere(morning, _shop)
+
+    def flush_caches(self):
+        """The cache has most of the folder's files, and visitors fill it again during the flush."""
+        first = self.farm.nodes[0]
+        pages = [model_site.File(f"{CACHE}/crawled/{n % 20}/{n}.html", KB) for n in range(first.status()["totals"]["files"] * 5 // 4)]
+        with as_site_user():
+            model_site.write(first.folder, pages)
+        self._wait_everywhere(pages)
+
+        def flush_during_a_scan(server):
+            _job(server, f"rm -rf {CACHE}", AS_SITE_USER)
+            server.command("folder", "resume", "uploads")  # only starts the hourly scan early
+
+        self._on_all_servers(flush_during_a_scan)
+        for server in self.farm.nodes:
+            self._assert_sends(server)
+        for server in self.farm.nodes:
+            wait_until(lambda: server.status()["folders"][0]["behind_seconds"] == 0,
+                       f"{server.name} has caught up", self.farm.patience, interval=0.2)
+            assert not (server.folder / CACHE / "crawled").exists(), f"flushed pages are back on {server.name}"
+
+    def rotate_backup(self, day):
+        """Nobody has told Syncline to ignore the backups."""
+        folder, backup = self.farm.nodes[0].folder, model_site.File(f"backups/{day}.zip", self.farm.folder_bytes // 20)
+        with as_site_user():
+            model_site.write(folder, [backup])
+            if self._last_backup:
+                (folder / self._last_backup.path).unlink()
+        self._last_backup = backup
+        self._wait_everywhere([backup])
+
+    def _on_all_servers(self, job):
+        """Calls job(server) for all servers at the same moment, as cron does."""
+        with concurrent.futures.ThreadPoolExecutor(len(self.farm.nodes)) as pool:
+            list(pool.map(job, self.farm.nodes))
+
+    def _assert_sends(self, server):
+        files = [model_site.File(f"documents/notes/{time.monotonic_ns()}.pdf", KB)]
+        with as_site_user():
+            model_site.write(server.folder, files)
+        self._wait_everywhere(files)
 
     def cron_jobs(self):
         for command in ROOTS_JOBS:
@@ -245,7 +345,7 @@ class Month:
         self.reboot(server, f"{NETWORK}.{100 + server.number}")
 
     def replace(self):
-        """The only event with commands: `cluster evict`, `invite`, `join` and `lb`."""
+        """The only event that needs commands: `cluster evict`, `invite`, `join` and `lb`."""
         lost = self.farm.nodes[0]
         with self.visitors.outage.during(), self.visitors.accidents[lost.name].during():
             self._replace(lost)
@@ -305,13 +405,13 @@ class Month:
         self._wait_everywhere(files)
         self.catalogue.forget_older(files)
 
-    def _wait_everywhere(self, files):
+    def _wait_everywhere(self, files, folder_of=lambda server: server.folder):
         for server in self.farm.nodes:
             left = {file.path: file for file in files}
 
             def has_all():
                 for path in list(left):
-                    if model_site.wrong(server.folder, [left[path]]):
+                    if model_site.wrong(folder_of(server), [left[path]]):
                         return False
                     del left[path]
                 return True
@@ -323,6 +423,10 @@ class Month:
         now, before = time.perf_counter(), self.visitors.served_by[server.name]
         wait_until(lambda: self.visitors.have_all_begun_after(now), "the older requests end", self.farm.patience)
         wait_until(lambda: self.visitors.served_by[server.name] > before, f"{server.name} gets visitors", self.farm.patience)
+
+
+def _shop(server):
+    return server.home.with_name("shop")
 
 
 def _write_settings(server):

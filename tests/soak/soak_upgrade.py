@@ -15,6 +15,8 @@ class Upgrade(Month):
     No event counts as an outage. The balancer and the web servers keep the older release's lines.
     """
 
+    has_shop = False
+
     def __init__(self, farm, site, day_s, binaries):
         super().__init__(farm, site, day_s)
         self._binaries = binaries

@@ -69,6 +69,8 @@ class Watch:
         status = json.loads(text)
         if not status["ready"]:
             self.unready_s[server.name] += PAUSE_S
+            if server.in_service:
+                self._tell(server, "is not ready", status["reason"])
         for trouble, details in _needs_administrator(status):
             self._tell(server, trouble, details)
 
