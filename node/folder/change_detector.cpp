@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::seconds kReopen{3}, kReopenWithScan{60};
 constexpr std::chrono::seconds kCheckSoon{1}, kCheckIdle{10};
 
-constexpr std::chrono::milliseconds kCloseRetry{50}, kForgetRetry{100};
+constexpr std::chrono::milliseconds kCloseRetry{50}, kForgetRetry{100}, kLongestMove{500};
 constexpr std::size_t kEventsAtOnce = 512;
 constexpr std::size_t kUnwatchedScansMax = 256;  // a full scan takes care of more
 
@@ -306,9 +306,11 @@ void ChangeDetector::on_period() {
 void ChangeDetector::on_absence_doubted() {
   const auto folder = open();
   if (!folder) return;
-  const Status usable =
-      stopped().empty() ? folder->fs->check_root() : folder->folder->check_marker();
-  if (!usable) return stop(usable.error().message);
+  if (stopped().empty()) {
+    on_path_checked(folder->fs->check_root());
+  } else if (const Status marked = folder->folder->check_marker(); !marked) {
+    stop(marked.error().message);
+  }
   if (!stopped().empty()) return;
   if (!condition_.doubts_absences) {
     scans_.cancel();
@@ -339,7 +341,8 @@ void ChangeDetector::check_up() {
         for (const OrphanedWrite& write : found.orphaned_writes)
           context_.tell(OrphanedWriteFound{options().id, write});
         if (open() != folder || !stopped().empty()) return;
-        if (!found.root) return stop(found.root.error().message);
+        on_path_checked(found.root);
+        if (!found.root) return;
         if (!found.marker && !condition_.doubts_absences) on_absence_doubted();
         if (found.marker) marker_.on_seen(*found.marker);
         if (!exclusions_.remove_mounts(found.unmounted)) return;
@@ -348,16 +351,26 @@ void ChangeDetector::check_up() {
       });
 }
 
-// Only check_up() stops the folder, so that a deploy has time to move it into the new site.
 void ChangeDetector::check_path() {
   const auto folder = open();
   if (!folder || !stopped().empty() || std::exchange(checking_path_, true)) return;
   context_.scheduler.run(
       "", Priority::bulk, [folder] { return folder->fs->check_root(); },
-      [this](const Status& same) {
+      [this, folder](const Status& same) {
         checking_path_ = false;
-        if (!same) check_up_soon();
+        if (open() == folder && stopped().empty()) on_path_checked(same);
       });
+}
+
+// A deploy that moves the folder into the new site leaves the path empty for a moment. So only a
+// later check stops the folder. No deletion is published while the path is wrong.
+void ChangeDetector::on_path_checked(const Status& same) {
+  if (same) return path_wrong_since_.reset();
+  const Clock::time_point now = context_.scheduler.now();
+  if (!path_wrong_since_) path_wrong_since_ = now;
+  if (now - *path_wrong_since_ < kLongestMove) return check_up_soon();
+  path_wrong_since_.reset();
+  stop(same.error().message);
 }
 
 void ChangeDetector::check_up_soon() {

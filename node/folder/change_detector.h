@@ -129,6 +129,7 @@ class ChangeDetector {
   void on_absence_doubted();
   void check_up();
   void check_up_soon();
+  void on_path_checked(const Status& same);
 
   void start_watching(OpenFolder& folder);
   void stop_watching();
@@ -167,6 +168,7 @@ class ChangeDetector {
   const WorkScheduler::Timer period_timer_, check_timer_, forget_timer_, configure_timer_;
   std::chrono::seconds reopen_delay_;
   bool checking_ = false, checking_path_ = false, checks_soon_ = false;
+  std::optional<Clock::time_point> path_wrong_since_;  // it leads to no or to another directory
   // Set while the index forgets a replaced tree: the last path that is done.
   std::optional<std::string> forget_cursor_;
 };

@@ -46,7 +46,10 @@ class ReplacedSite(e2e_case.ClusterTest):
 
     def test_uploads_that_are_moved_into_the_new_site_stay_in_service(self):
         self.begin("mv releases/1 site")
-        self.deploy("mv site old; mv releases/2 site; mv old/uploads site; rmdir old")
+        (self.one.folder / "session").write_text("ends during the deploy")
+        self.wait_equal()
+        # The pause lets the node see the deletion while its folder is away.
+        self.deploy("mv site old; rm old/uploads/session; sleep 0.1; mv releases/2 site; mv old/uploads site")
         self.assert_syncs_the_new_directory()
         self.assertNotIn("has stopped", self.two.log.read_text())
 
