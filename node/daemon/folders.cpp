@@ -53,7 +53,6 @@ Status Folders::sync_for_last_time() {
   return slots_->sync([this](FolderId id, const Error& why) {
     record_failed_sync(driver_.index(), id, *slots_->get(id)->fs, why);
     (void)driver_.index().commit();  // the caller reports the first error
-    slots_->erase(id);               // lets the index become durable
   });
 }
 

@@ -125,7 +125,9 @@ void ChangeDetector::cannot_sync(const Error& why) {
   const Status usable = check_mounted_again(context_.index, options().id, *folder->fs);
   const std::string& reason = usable ? why.message : usable.error().message;
   stop_watching();
-  options().slot->put(nullptr);
+  // As long as the folder is open, its sync keeps failing. So the index cannot become durable
+  // without the record.
+  if (context_.index.commit()) options().slot->put(nullptr);
   if (is_paused()) {
     spdlog::warn("{} has been closed: {}", options().path, reason);
     context_.tell(FolderStopped{options().id, reason});  // no wait may count on this disk

@@ -99,6 +99,7 @@ class LmdbKv final : public Kv {
   void begin_group();
   bool commit_group(std::unique_lock<std::mutex>& lock);
   Status sync_files();
+  Status sync_group(std::unique_lock<std::mutex>& lock);
   void end_group(std::unique_lock<std::mutex>& lock);
 
   const KvOptions options_;
@@ -123,6 +124,7 @@ class LmdbKv final : public Kv {
   std::chrono::milliseconds retry_ = kRetryMin;
   std::optional<Error> commit_error_;  // of the last attempt
   std::uint64_t failures_ = 0;
+  bool has_sync_failed_ = false;  // for the group on its way
   std::optional<Error> damage_;
   bool damage_reported_ = false;
   bool flush_ = false, stop_ = false;
@@ -280,7 +282,8 @@ void LmdbKv::run() {
 
 void LmdbKv::begin_group() {
   const std::unique_lock layers(layers_);
-  committing_ = std::move(active_);
+  if (committing_.empty()) committing_.swap(active_);
+  for (auto& [key, change] : active_) lay_over(committing_, BytesView(key), std::move(change));
   active_.clear();
   active_bytes_ = 0;
   group_last_ = applied_;
@@ -289,16 +292,32 @@ void LmdbKv::begin_group() {
 
 Status LmdbKv::sync_files() { return options_.sync_files ? options_.sync_files() : Status{}; }
 
+// A sync that follows a failed one says nothing about the files of that group. It succeeds because
+// the caller has given those files up, and has recorded that in a later batch. So the group takes
+// in the later batches, and never becomes durable without that record. Returns with `lock`
+// released.
+Status LmdbKv::sync_group(std::unique_lock<std::mutex>& lock) {
+  lock.unlock();
+  Status status = sync_files();
+  if (status && std::exchange(has_sync_failed_, false)) {
+    lock.lock();
+    const bool has_later_batches = applied_ != group_last_;
+    if (has_later_batches) begin_group();
+    lock.unlock();
+    if (has_later_batches) status = sync_files();
+  }
+  has_sync_failed_ |= !status;
+  return status;
+}
+
 bool LmdbKv::commit_group(std::unique_lock<std::mutex>& lock) {
   flush_ = false;
   due_.reset();
   if (group_last_ == durable_) begin_group();  // else the group of a failed attempt is still there
-  const std::uint64_t last = group_last_;
-  lock.unlock();
-  Status status = sync_files();
+  Status status = sync_group(lock);
   const bool synced = status.has_value();
-  // Nobody changes committing_ but this thread.
-  const LmdbStore::State state{.batch = last, .clean = false, .boot = boot_};
+  // Nobody changes committing_ and group_last_ but this thread.
+  const LmdbStore::State state{.batch = group_last_, .clean = false, .boot = boot_};
   if (synced) status = reserve_.spend_on([&] { return store_->commit(committing_, state); });
   lock.lock();
   if (!status) {

@@ -231,6 +231,24 @@ TEST(KvLmdb, AGroupThatCannotBeSyncedStaysAndIsTriedAgain) {
   EXPECT_EQ(all_of(*must_open(options_for(temp / "index"))), model);
 }
 
+TEST(KvLmdb, AGroupWhoseSyncHasFailedBecomesDurableOnlyWithTheLaterBatches) {
+  TempDirectory temp;
+  std::atomic<bool> broken = true;
+  std::vector<std::uint64_t> groups;
+  KvOptions options = options_for(temp / "index");
+  options.sync_files = [&] { return broken ? no_sync() : Status{}; };
+  options.on_durable = [&](std::uint64_t durable) { groups.push_back(durable); };
+  auto kv = must_open(options);
+  ASSERT_TRUE(kv->apply({{"file", "is on the disk"}, {"gone", "soon"}}));
+  ASSERT_FALSE(kv->flush_wait());
+  ASSERT_TRUE(kv->apply({{"failure", "recorded"}, {"gone", std::nullopt}}));
+  broken = false;
+  kv.reset();
+  EXPECT_EQ(groups, std::vector<std::uint64_t>{2});
+  const Model expected{{"failure", "recorded"}, {"file", "is on the disk"}};
+  EXPECT_EQ(all_of(*must_open(options_for(temp / "index"))), expected);
+}
+
 TEST(KvLmdb, NobodyWaitsForASlowSync) {
   TempDirectory temp;
   std::promise<void> go;
