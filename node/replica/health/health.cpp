@@ -155,7 +155,7 @@ std::optional<Health::Verdict> Health::find_lag() const {
   const bool fit = gossip_.announcer.fit;
   if (!fit) {
     for (const auto& [node, peer] : gossip_.peers) {
-      if (!gossip_.peers.has_caught_up_with(peer) || gossip_.roll_calls.awaits(peer))
+      if (is_catching_up_with(peer) || gossip_.roll_calls.awaits(peer))
         return Verdict{State::catching_up, "catching up with " + peer.name};
     }
   }
@@ -172,6 +172,11 @@ std::optional<Health::Verdict> Health::find_lag() const {
                                  counted(lag.changes, "file"), lag.behind_ms / 1000)};
   }
   return std::nullopt;
+}
+
+// The log of a peer whose clock is ahead is refused, and would keep a healthy server out for ever.
+bool Health::is_catching_up_with(const Peer& peer) const {
+  return !gossip_.peers.has_caught_up_with(peer) && !gossip_.clock.is_outvoted(peer);
 }
 
 // Returns the age of the oldest change that this node lacks.
@@ -270,8 +275,8 @@ void Health::end_offer(const NodeId& node, bool is_confirmed) {
 }
 
 void Health::confirm() {
-  const Peers& peers = gossip_.peers;
-  ready_ = offers_.empty() && lag_.has_caught_up() && !peers.is_catching_up();
+  ready_ = offers_.empty() && lag_.has_caught_up() &&
+           !gossip_.peers.any([this](const Peer& peer) { return is_catching_up_with(peer); });
   // While its source was away, a filling node has listed all that it lacks as stuck.
   const auto may_get_more = [](const Tree& t) { return t.folder().problems.may_find_source(); };
   if (ready_ && !gossip_.announcer.standing.fully_synced) ready_ = !any_tree(trees_, may_get_more);

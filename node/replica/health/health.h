@@ -47,6 +47,7 @@ class Health {
   std::optional<Verdict> find_stop() const;
   std::optional<Verdict> find_isolation();
   std::optional<Verdict> find_lag() const;
+  bool is_catching_up_with(const Peer& peer) const;
   std::uint64_t lag_ms() const;
   bool are_others_better() const;
   void tell_lag();

@@ -67,6 +67,12 @@ bool ClockGuard::is_behind_all() const {
   return !peers_.any(agrees) && std::ranges::count_if(peers_, accuses) >= kPeersToOutvote;
 }
 
+bool ClockGuard::is_outvoted(const Peer& peer) const {
+  return peer.greeted && lead_ms(peer) > kToleranceMs && peers_.any([this](const Peer& other) {
+    return other.greeted && std::abs(lead_ms(other)) <= kToleranceMs;
+  });
+}
+
 // The line stays the same until a clock is set, so that it is logged and reported only once.
 void ClockGuard::compare_clocks() {
   const auto differing = std::ranges::find_if(peers_, [this](const auto& link) {

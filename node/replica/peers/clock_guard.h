@@ -31,6 +31,8 @@ class ClockGuard {
   // True if this node's clock is outvoted by clocks that are ahead. It is then its own fault that
   // it refuses their logs.
   bool is_behind_all() const;
+  // True if the peer's clock is ahead of this node's, and another peer agrees with this node's.
+  bool is_outvoted(const Peer& peer) const;
   // Returns a line that shows this node's clock and that of a peer which differs from it, or "".
   const std::string& disagreement() const { return disagreement_; }
   // True if the actor's log is refused, or was up to `grace_ms` ago.

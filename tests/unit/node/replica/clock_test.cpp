@@ -180,6 +180,21 @@ TEST_F(WrongClockTest, OfThreeNodesOnlyTheSlowOneLeaves) {
   EXPECT_TRUE(farm_.machines[2].replica->readiness().takes_readers());
 }
 
+TEST_F(WrongClockTest, AHealthyNodeRestartsBesideOneWhoseClockIsAhead) {
+  farm_.link_all();
+  settle();
+  farm_.machines[2].ahead_ms = kYearMs;
+  farm_.upload(2, "x", "refused");
+  settle();
+  farm_.restart(0);
+  farm_.feed(0, ScanFinished{1});
+  farm_.link(0, 1);
+  farm_.link(0, 2);
+  settle();
+  const Readiness& readiness = farm_.machines[0].replica->readiness();
+  EXPECT_TRUE(readiness.takes_readers()) << readiness.reason;
+}
+
 TEST_F(WrongClockTest, UnpublishedVersionsAreStampedAnew) {
   farm_.machines[0].ahead_ms = kYearMs;
   farm_.upload(0, "x", "written alone");
