@@ -75,7 +75,7 @@ class LookQueueTest : public ::testing::Test {
   LookQueue looks_{context_,
                    condition_,
                    {[this](auto& top, auto&) { scans_.push_back(top); },
-                    [this](bool is_news) { doubts_.push_back(is_news); }, [] {}, [] {},
+                    [this](bool is_news) { doubts_.push_back(is_news); }, [](auto) {}, [] {}, [] {},
                     [this] { return !are_events_waiting_; }}};
 };
 
