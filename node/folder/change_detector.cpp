@@ -203,8 +203,7 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   condition_.scan_awaited = true;
   clean_store(context_, *opened->folder);
   stop_watching();
-  has_scanned_ = false;
-  removals_at_opening_ = looks_.removals()->total();
+  has_scanned_ = has_missed_files_ = false;
   start_watching(*opened);
   options().slot->put(opened);
   // Not earlier: a group commit syncs only open folders, and the index must not outrun the marker.
@@ -562,11 +561,10 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
 }
 
 void ChangeDetector::on_files_missing(const ScanSlice& slice) {
-  // The scan may have been ahead of the events that report those deletions.
-  drain_watcher();
-  if (!scanning()) return;  // an event has stopped the folder
-  const auto removals_before = std::exchange(removals_at_opening_, std::nullopt);
-  if (removals_before && removals_before != looks_.removals()->total()) return queue_scan("", "");
+  // The scan may have been ahead of the events that report those deletions, so a second one
+  // decides.
+  if (stopped().empty() && !condition_.doubts_absences && !std::exchange(has_missed_files_, true))
+    return queue_scan("", "");
   // An index that is behind may have forgotten those deletions. The other servers know.
   if (RULE(restored_index_asks_nobody, std::exchange(index_is_behind_, false))) {
     set_tree_mark(context_.index, options().id, TreeMark::old);

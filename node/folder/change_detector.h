@@ -157,8 +157,7 @@ class ChangeDetector {
   bool accept_deletions_ = false;  // until the scans have ended
   bool index_is_behind_ = false;   // likewise
   bool has_scanned_ = false;       // a full scan has ended since the folder was opened
-  // Removals::total() when the folder was opened; nullopt once its first scan has been repeated.
-  std::optional<std::uint64_t> removals_at_opening_;
+  bool has_missed_files_ = false;  // likewise, one that has missed too many
 
   Watcher* watcher_ = nullptr;
   std::string watch_error_;         // why there is no watcher

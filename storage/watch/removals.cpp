@@ -14,7 +14,6 @@ void Removals::on_event(const WatchEvent& event, std::uint64_t now_ms) {
   } else if (event.kind == EventKind::vanished || event.kind == EventKind::moved) {
     const std::string& gone = event.kind == EventKind::moved ? event.from : event.path;
     (event.subtree ? subtrees_ : paths_)[gone] = now_ms;
-    ++total_;
   }
   if (event.kind == EventKind::created || event.kind == EventKind::arrived ||
       event.kind == EventKind::moved)
@@ -50,11 +49,6 @@ std::optional<std::uint64_t> Removals::time_of(std::string_view path) const {
 bool Removals::contains(std::string_view path) const {
   const std::lock_guard lock(mutex_);
   return reported(path).has_value();
-}
-
-std::uint64_t Removals::total() const {
-  const std::lock_guard lock(mutex_);
-  return total_;
 }
 
 void Removals::forget_until(std::uint64_t ms) {

@@ -26,8 +26,6 @@ class Removals {
   // True if the watcher has reported the removal of the path, or of a directory with the path in
   // it.
   bool contains(std::string_view path) const;
-  // Counts the removals that were ever reported.
-  std::uint64_t total() const;
   // Forgets the events up to that time. Costs O(paths).
   void forget_until(std::uint64_t ms);
 
@@ -41,7 +39,6 @@ class Removals {
   Times paths_;
   Times subtrees_;     // directories that were moved away with their contents
   Times lost_events_;  // directories below which events were lost; "" is the folder
-  std::uint64_t total_ = 0;
 };
 
 }  // namespace syncline

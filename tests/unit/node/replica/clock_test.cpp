@@ -150,6 +150,7 @@ TEST_F(WrongClockTest, OfTwoLinkedNodesNeitherStopsAndBothShowBothClocks) {
   farm_.cut(0, 1);
   farm_.machines[1].ahead_ms = -300'000;
   farm_.link(0, 1);
+  farm_.run();
   settle();
   farm_.upload(0, "x", "taken");
   EXPECT_TRUE(farm_.machines[0].index->get(1, "x"));
