@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <sodium.h>
 
-#include <algorithm>
 #include <limits>
 #include <map>
 
@@ -11,8 +10,8 @@ namespace syncline {
 namespace {
 
 constexpr int kPointsPerServer = 160;
-// Enough that one of them lies very close to a point of its server on both rings.
-constexpr int kCandidateKeys = 20'000;
+// A new server then takes over the cookies of one of three servers with a chance of 1 in 5,000.
+constexpr int kCandidateKeys = 50'000;
 constexpr std::uint32_t kOtherServer = std::numeric_limits<std::uint32_t>::max();
 
 std::uint32_t crc32_of(std::string_view bytes) {
@@ -60,13 +59,14 @@ std::vector<std::string> nginx_keys(const std::vector<LbServer>& servers) {
   }
   std::vector<std::string> keys(servers.size());
   for (std::size_t i = 0; i < servers.size(); ++i) {
-    // The closest key leaves the least room for the points of a server that is added later.
+    // A cookie selects its server on the ring of the checks. There, the closest key leaves the
+    // least room for the points of a server that is added later.
     std::uint32_t closest = kOtherServer;
     for (int number = 0; number < kCandidateKeys || closest == kOtherServer; ++number) {
       const std::string key = fmt::format("{}~{}", servers[i].name, number);
       const std::uint32_t hash = crc32_of(key);
-      const std::uint32_t distance = std::max(web.distance(hash, i), checks.distance(hash, i));
-      if (distance >= closest) continue;
+      const std::uint32_t distance = checks.distance(hash, i);
+      if (distance >= closest || web.distance(hash, i) == kOtherServer) continue;
       closest = distance;
       keys[i] = key;
     }

@@ -10,7 +10,7 @@ namespace syncline {
 
 // Returns a key for each server, such as "web1~417", that nginx's `hash KEY consistent` maps to
 // that server, both among the addresses of the web servers and among those of the health checks.
-// Other servers may come and go: a key then almost always stays the same, and so do the cookies.
+// When other servers come and go, an earlier key almost always selects the same health check.
 std::vector<std::string> nginx_keys(const std::vector<LbServer>& servers);
 
 // Returns the value for which Caddy's `lb_policy cookie` selects the server at HOST:PORT.
