@@ -256,6 +256,8 @@ class Scripted(Farm):
                 for edge, method, more in ((1, "GET", ""), (2, "POST", ", 198.51.100.1:80")):
                     client.address = f"127.2.0.{edge}"
                     servers.add(client.ask(method, X_Forwarded_For=with_port.format(number, 40000 + edge) + more).server)
+                offset = client.ask("HEAD", "/uploads/everywhere.jpg", X_Forwarded_For=plain.format(number))
+                self.assertIn(offset.server, servers, "a client of the tus protocol asks how much has arrived")
                 self.assertEqual(1, len(servers), f"neither a port nor the CDN's edge moves {plain.format(number)}")
                 used |= servers
             self.assertGreater(len(used), 1, plain)

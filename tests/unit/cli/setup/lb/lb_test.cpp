@@ -328,7 +328,8 @@ TEST(Lb, no_part_is_named_like_a_file_of_the_farm_unless_a_whole_one_is_asked_fo
   }));
   const LbPart file = make_lb_parts(whole, false).front();
   EXPECT_EQ(file.file, "/etc/haproxy/haproxy.cfg");
-  EXPECT_THAT(file.text, HasSubstr("    bind :81\n    use_backend syncline_uploads if METH_GET"));
+  EXPECT_THAT(file.text,
+              HasSubstr("    bind :81\n    use_backend syncline_uploads if { method GET }"));
 }
 
 }  // namespace
