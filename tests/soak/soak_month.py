@@ -16,6 +16,7 @@ from soak_farm import AS_SITE_USER, NETWORK, OWN_MOUNT, SITE_USER, as_site_user
 from soak_visitors import PAGES, Catalogue
 
 DAYS = 30
+CRAWLED_AT_ONCE = 50  # pages; a crawler fills the cache over hours, and only the flush is a burst
 RULES = "/local.php\n"
 # What the site's cleaning jobs spare. They know nothing of Syncline's working files.
 _TOP_NAMES = ("20*", "documents", "assets", "local.php", ".synclineignore")
@@ -211,9 +212,10 @@ class Month:
         """The cache has most of the folder's files, and visitors fill it again during the flush."""
         first = self.farm.nodes[0]
         pages = [model_site.File(f"{CACHE}/crawled/{n % 20}/{n}.html", KB) for n in range(first.status()["totals"]["files"] * 5 // 4)]
-        with as_site_user():
-            model_site.write(first.folder, pages)
-        self._wait_everywhere(pages)
+        for start in range(0, len(pages), CRAWLED_AT_ONCE):
+            with as_site_user():
+                model_site.write(first.folder, pages[start:start + CRAWLED_AT_ONCE])
+            self._wait_everywhere(pages[start:start + CRAWLED_AT_ONCE])
 
         def flush_during_a_scan(server):
             _job(server, f"rm -rf {CACHE}", AS_SITE_USER)

@@ -66,13 +66,12 @@ class Upgrade(Month):
         self._wait_for_visitors(server)
 
     def _install(self, server):
-        """Does what the package does: `systemctl restart` returns when the node answers."""
+        """Does what the package does. The new node is not ready until its first scan has ended."""
         server.in_service = False
         status = server.stop(self.farm.patience)
         server.binaries = self._binaries
         server.start()
-        wait_until(lambda: server.http("/v1/status")[0] == 200, f"{server.name} answers",
-                   self.farm.patience)
+        server.wait_ready(self.farm.patience)
         server.in_service = True
         assert status == 0, f"the old node of {server.name} ended with status {status}"
 
