@@ -73,7 +73,7 @@ class Fault(Row):
     def measure(self, bench, contestant, run):
         process = contestant.cluster.nodes[self.victim].process
         with site_of(contestant) as port:
-            if status_of(port, "syncline-lb-check/refuse") != 409:
+            if status_of(port, "syncline-lb-check/refuse") != 403:
                 raise Failed("nginx does not ask for the barrier")
             reader = Probe(lambda _: status_of(port) == 200)
             try:
