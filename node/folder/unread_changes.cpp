@@ -35,6 +35,9 @@ void UnreadChanges::add(const std::string& path, Goal goal, ChangeSize size) {
 void UnreadChanges::on_event(const WatchEvent& event) {
   using Kind = WatchEvent::Kind;
   const Goal::Kind kind = event.subtree ? Goal::Kind::scan : Goal::Kind::look;
+  // A peer can fetch a large version only while the file still has those bytes.
+  const bool is_write = event.kind == Kind::modified || event.kind == Kind::closed_write;
+  if (is_write && intake_.is_large(event.path)) note_skipped(event.path);
   switch (event.kind) {
     case Kind::created:
       return add(event.path, {event.directory ? kind : Goal::Kind::link});
@@ -69,14 +72,17 @@ void UnreadChanges::on_look(const std::string& path, ChangeTicket upto, bool was
     if (was_busy && goal.kind == Goal::Kind::look) note_skipped(path);
     return true;
   });
-  if (!was_busy) skipped_ms_.erase(path);
+  if (was_busy) return;
+  skipped_ms_.erase(path);
+  if (last > upto && intake_.is_large(path)) note_skipped(path);
 }
 
 void UnreadChanges::note_skipped(const std::string& path) {
   const std::uint64_t now = now_ms();
+  if (!skipped_ms_.insert_or_assign(path, now).second) return;
   std::erase_if(skipped_ms_,
                 [&](const auto& each) { return now >= each.second + to_ms(kSkippedRemembered); });
-  if (skipped_ms_.size() < kSkippedMax) skipped_ms_[path] = now;
+  if (skipped_ms_.size() > kSkippedMax) skipped_ms_.erase(path);
 }
 
 std::string UnreadChanges::growing_file() const {

@@ -43,9 +43,9 @@ class UnreadChanges {
   // Answers the orders that need not wait any longer. Call whenever looks or scans have ended.
   void poll();
   bool empty() const { return changes_.empty() && !changes_.has_overflowed(); }
-  // Returns a file that was closed within the last seconds, but that no look could read because it
-  // was being written again, like an upload that grows by chunks. Flushes do not wait for such a
-  // file. Returns "" if there is none.
+  // Returns a file that has grown by chunks within the last seconds, so that no look could read its
+  // closed contents, or no peer can fetch the large version that was read. Flushes do not wait for
+  // such a file. Returns "" if there is none.
   std::string growing_file() const;
   // True if an order waits for a small change of the path.
   bool do_readers_await(const std::string& path) const;
@@ -84,7 +84,7 @@ class UnreadChanges {
   const Looks looks_;
   const WorkScheduler::Timer timer_;
   ChangeQueue<Goal> changes_;
-  std::map<std::string, std::uint64_t> skipped_ms_;  // when a busy look ended a path's change
+  std::map<std::string, std::uint64_t> skipped_ms_;  // when each growing file last changed
   ChangeTicket last_ticket_ = 0;
   ChangeTicket measured_upto_ = 0;  // later changes count as small, because nobody has asked yet
   std::vector<Flush> flushes_;      // as many as Positions has rounds

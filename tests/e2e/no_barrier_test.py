@@ -2,11 +2,13 @@
 without the help of a barrier.
 """
 import concurrent.futures
+import contextlib
 import http.client
 import http.server
 import os
 import signal
 import socket
+import subprocess
 import threading
 import time
 
@@ -182,9 +184,13 @@ class Stop(NoBarrierTest):
             try:
                 self.until(lambda: size(first) > 23 << 20, "the file has grown for a while")
                 closed = size(first) - (1 << 18)
-                self.assertEqual(0, first.stop())
+                first.process.terminate()
+                # On a busy machine no pause is long enough to copy the file, so the upload ends.
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    first.process.wait(BALANCER_SECONDS)
             finally:
                 stopped.set()
+        self.assertEqual(0, first.process.wait(self.deadline(40)))
         self.assertGreaterEqual(size(second), closed)
         self.assertTrue((first.folder / "video.part").read_bytes().startswith(
             (second.folder / "video.part").read_bytes()))
