@@ -79,7 +79,14 @@ bool Handover::is_confirmed() {
   if (!is_stop_prepared_) return false;
   round_missed_a_file_ |= !growing_file().empty();
   if (!replica.awaited_for_stop().empty()) return false;
-  if (!round_missed_a_file_) return true;
+  // A peer that has once failed to fetch a growing file no longer waits for it in a round. So after
+  // a repetition, one peer must also confirm as for a drain. An ephemeral node drains anyway.
+  const bool asks_for_copies = phase_ == Phase::taking_over;
+  if (!round_missed_a_file_) {
+    if (!asks_for_copies || next_round_at_ == Clock::time_point{}) return true;
+    const DrainView copies = replica.drain_view();
+    return !copies.have.empty() || copies.lacking.empty();
+  }
   if (Clock::now() < next_round_at_) {
     next_round_.set(next_round_at_);
     return false;
@@ -87,6 +94,7 @@ bool Handover::is_confirmed() {
   round_missed_a_file_ = !growing_file().empty();
   next_round_at_ = Clock::now() + kPauseBetweenRounds;
   replica.repeat_hand_over(current_time());
+  if (asks_for_copies) replica.want_copies(current_time(), true);
   driver_.post(Tick{});
   return replica.awaited_for_stop().empty();  // no peer is there to take the file
 }
