@@ -9,7 +9,7 @@ from farm import model_site
 from farm.model_site import KB
 
 CHUNKS, CHUNK_BYTES = 6, 16 * KB
-FIRST_CHUNK_BYTES = 64 * KB  # makes its client an uploader
+FIRST_CHUNK_BYTES = 64 * 1024  # makes its client an uploader
 # Some uploads begin with a chunk that makes the file too large for a mere reader to wait for.
 LARGE_CHUNK_BYTES, LARGE_EVERY = 300 * KB, 4
 CHUNK_PAUSES_S = (0, 0, 0.6)  # the long one lets a kill or a cut fall between two chunks
