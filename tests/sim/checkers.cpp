@@ -119,18 +119,21 @@ bool listed(const History& history, const NodeView& node, const Write& w) {
   });
 }
 
-// Returns whether `w` lost a conflict at a path that an application removed later, and some node
-// still has its bytes in the history.
+// Returns whether `w` lost a conflict at a path that an application removed, and some node still
+// has its bytes in the history. A removal before `w` counts only if it took a version that the
+// writer of `w` had not seen, because its node may hear of the conflict before it notices the
+// removal.
 bool went_into_history(const History& history, const std::vector<NodeView>& nodes, const Write& w) {
-  const auto is_later_removal = [&](const Write& later) {
-    return later.id > w.id && later.path == w.path && !later.after && !later.by_crash;
+  const auto removes_winner = [&](const Write& other) {
+    return other.path == w.path && !other.after && !other.by_crash &&
+           (other.id > w.id || other.before != w.before);
   };
   const auto keeps_it = [&](const NodeView& node) {
     return std::ranges::any_of(node.conflicts, [&](const ConflictView& c) {
       return c.path == w.path && c.past && history.may_become(w, *c.past);
     });
   };
-  return std::ranges::any_of(history.writes(), is_later_removal) &&
+  return std::ranges::any_of(history.writes(), removes_winner) &&
          std::ranges::any_of(nodes, keeps_it);
 }
 

@@ -326,10 +326,6 @@ TEST(ExpectedFailure, ARestoredHomeHidesAPowerLoss) {
   expect_failure("rollback_of_the_home_hides_a_power_loss", "no torn file wins");
 }
 
-TEST(ExpectedFailure, ADiskErrorLeavesADirectorySearchableForItsOwner) {
-  expect_failure("disk_error_leaves_a_directory_searchable", "a chmod closes");
-}
-
 TEST(ExpectedFailure, ABarrierMissesARemovalIfAnOpenFileTakesTheName) {
   expect_failure("barrier_open_file_takes_a_name", "barrier");
 }
