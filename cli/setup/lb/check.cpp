@@ -307,7 +307,7 @@ bool shows_barrier(const LbBarrierProbe& probe) {
 
 LbFinding judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
   constexpr const char* kAdvice =
-      "install the parts of `syncline lb --barrier` on every web server, and reload";
+      "run `syncline lb` with --barrier, install its parts on every web server, and reload";
   const std::string where = probe.server.empty() ? "through the balancer" : "on " + probe.server;
   std::size_t asked = 0;
   std::size_t refused = 0;
