@@ -59,9 +59,9 @@ class Archive(bad_days_test.BadDay):
                        f"the archive has fetched {name}")
 
         self.say("the attack")
-        for key, value in (("protect_after_seconds", "99999999"), ("max_versions", "1"),
-                           ("disposable", "true"), ("acls", "false")):
-            web2.command("config", "set", key, value, "--folder", "uploads")
+        for key, value in (("protect_after_seconds", "99999999"), ("max_versions", "1"), ("acls", "false")):
+            web2.command("config", "set", key, value)
+        web2.command("config", "set", "disposable", "true", "--folder", "uploads")
         photos = [name for name in self.expected if name.endswith(".jpg")]
         self.encrypt(web1, photos[::2])
         self.encrypt(web2, photos[1::2])

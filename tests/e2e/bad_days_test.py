@@ -142,6 +142,7 @@ class Disks(BadDay):
         before = self.type(web1, rights)
         self.type(web3, "mv /srv/uploads /srv/uploads.dead && mkdir -m 755 /srv/uploads")
         self.write(web1, "meanwhile.jpg", b"new")
+        e2e_case.wait_until(lambda: not web3.ready(), "web3 notices the empty mount point", self.deadline(20))
         self.assert_refused(web3.cli("folder", "resume"), 1, "--refill")
         self.follow(steps("A disk has died"))
         web3.wait_ready(self.deadline(30))

@@ -2,12 +2,15 @@
 import contextlib
 import mmap
 import os
+import subprocess
+import sys
 
 import e2e_case
 import needs
 from farm import disk, tree
 
 MIB = 1 << 20
+INSIDE = "SYNCLINE_FAILING_DISK_INSIDE"
 
 
 class FailingDisk(e2e_case.ClusterTest):
@@ -132,4 +135,9 @@ class FailingDisk(e2e_case.ClusterTest):
 
 
 if __name__ == "__main__":
+    # A mount namespace that another test creates would copy this test's mount, and so keep the
+    # filesystem and its page cache alive after the unmount.
+    if INSIDE not in os.environ and subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode == 0:
+        os.environ[INSIDE] = "1"
+        os.execvp("unshare", ["unshare", "--mount", sys.executable, "-B", *sys.argv])
     e2e_case.main()
