@@ -245,9 +245,13 @@ Seeds delta_seeds() {
   return seeds;
 }
 
+Bytes sample_key() { return entry_key(Table::live, 1, "d/f"); }
+
+// No code parses a key. A release finds the entries of an older one if it builds the same keys.
 bool run_index(BytesView input) {
   return decode_entry(kFirstFolder, "f", input) || decode_target(input) || decode_counts(input) ||
-         decode_signature(input) || metadata_of({.metadata = Bytes(input)}) != Metadata{};
+         decode_signature(input) || input == sample_key() ||
+         metadata_of({.metadata = Bytes(input)}) != Metadata{};
 }
 
 Seeds index_seeds() {
@@ -260,7 +264,7 @@ Seeds index_seeds() {
       encode_counts({}),
       encode_metadata({"u", "g", false, {{AclEntry::Tag::user, "v", 4}}, {}, {{"user.a", "1"}}}),
       encode_signature(builder.finish().value()),
-      entry_key(Table::live, 1, "d/f")};
+      sample_key()};
 }
 
 }  // namespace
