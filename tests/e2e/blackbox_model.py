@@ -12,6 +12,7 @@ that event and all its ancestors. The rules:
 3. All nodes list the same open conflicts: every other head except deletions. An overwritten value
    may be listed too, possibly without its bytes. That happens if its successor was overwritten
    before it was sent, or after kill -9 during an apply.
+4. If a rival of such a head was deleted, the head may be in the history instead, with its bytes.
 
 Deletions cannot be told apart. A missing file matches any possible deletion, and decides nothing.
 """
@@ -89,10 +90,16 @@ class Model:
     def heads(self, path):
         return [event for event in self.events.get(path, []) if not event.children]
 
-    def stable_faults(self, values, conflicts):
+    def has_deleted_rival(self, head):
+        """Returns whether an event that the head's writer had not seen was deleted."""
+        seen = set(head.ancestors())
+        return any(event.value is None and event.parent not in seen for event in self.events[head.path])
+
+    def stable_faults(self, values, conflicts, history_of):
         """Explains why a node's state cannot be final.
 
         `values` is {path: value or None}, and `conflicts` is {path: set of values}.
+        `history_of(path)` returns the set of values whose bytes the history has.
         """
         faults = []
         for path in self.events:
@@ -102,8 +109,11 @@ class Model:
                 faults.append(f"{path} shows {live}, which is no head: {heads}")
             wanted = {head.value for head in heads} - {live, None}
             listed = conflicts.get(path, set())
-            if not wanted <= listed:
-                faults.append(f"{path} shows {live}; lost: {sorted(wanted - listed)} of {heads}")
+            lost = wanted - listed
+            if lost:
+                lost -= {head.value for head in heads if self.has_deleted_rival(head)} & history_of(path)
+            if lost:
+                faults.append(f"{path} shows {live}; lost: {sorted(lost)} of {heads}")
             extra = listed - wanted
             written = {event.value for event in self.events[path]}
             if not extra <= written:

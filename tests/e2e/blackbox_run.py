@@ -5,6 +5,7 @@ The seed decides what is done and in which order, not how fast: a run that faile
 tries to fail again.
 """
 import ctypes
+import functools
 import hashlib
 import json
 import os
@@ -228,8 +229,14 @@ class Run:
                 # were overwritten.
                 if not kept and value in [head.value for head in self.model.heads(conflict["path"])]:
                     faults.append(f"{node.name} lacks the bytes of {conflict}")
-            faults += [f"{node.name}: {fault}" for fault in self.model.stable_faults(values, conflicts)]
+            found = self.model.stable_faults(values, conflicts, functools.partial(self.history_of, node))
+            faults += [f"{node.name}: {fault}" for fault in found]
         return faults
+
+    def history_of(self, node, path):
+        """Returns the earlier values of the path whose bytes some node keeps."""
+        return {value_of_size(version["size"]) for version in node.json("history", path)["versions"]
+                if version["kept_on"]}
 
     def loser_of(self, node, conflict):
         """(value, whether the node has its bytes)"""
