@@ -17,11 +17,13 @@ class HealthPort {
 
   // Call after Links::listen(). A port that cannot be opened is tried again every two seconds.
   void apply(HealthPortSetting setting);
-  // Returns why the port is not open although it should be; empty if all is well.
+  // Returns why the port is not open although it should be, or that the last check has found no
+  // web server. Empty if all is well.
   const std::string& problem() const { return problem_; }
 
  private:
   void open();
+  void report(const std::string& cause);
 
   const Home& home_;
   Loop& loop_;

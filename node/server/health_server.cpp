@@ -44,7 +44,10 @@ struct HealthServer::Impl final : HttpListener::Site {
       const auto* state = reply ? std::get_if<ReadyReply>(&*reply) : nullptr;
       if (!state || !(state->*wanted)) return done(Verdict::failed);
       if (web_port == 0) return done(Verdict::passed);
-      web_server.ask({host, web_port}, [done](bool is_alive) {
+      const Address address{host, web_port};
+      // The probe may answer after this server has been destroyed.
+      web_server.ask(address, [address, done, tell = options.on_web_check](bool is_alive) {
+        tell(address, is_alive);
         done(is_alive ? Verdict::passed : Verdict::no_web_server);
       });
     });

@@ -18,6 +18,8 @@ class HealthServer {
     std::string tag;  // sent as the header Syncline-Node
     // Called on the server's thread whenever a balancer has been told that this server is ready.
     std::function<void()> on_ready_check;
+    // Called on the node's loop whenever a check has asked the web server at that address.
+    std::function<void(const Address&, bool is_alive)> on_web_check;
   };
 
   // Fails with Error::busy if the port is in use, else with Error::io. `loop` is the node's loop.

@@ -94,10 +94,12 @@ class HealthPort(NoBarrierTest):
         second.wait_ready()
         self.assertEqual(0, ask(first, "/readyz")[0])
         self.assertEqual((503, "the web server does not answer\n"), ask(second, "/readyz")[:2])
+        self.assertIn(f"no web server answers on TCP 127.0.0.1:{web_port}", second.cli("status").stdout)
         with http.server.HTTPServer(("127.0.0.1", web_port), QuietHandler) as web_server:
             threading.Thread(target=web_server.serve_forever, daemon=True).start()
             self.await_status(second, 200)
             self.assertEqual(200, ask(second, "/healthz")[0])
+            self.assertEqual([], second.status()["problems"])
             self.say("the web server hangs, but the kernel still accepts its connections")
             web_server.shutdown()
             self.await_status(second, 503)
