@@ -171,9 +171,10 @@ std::vector<std::string> lb_advice(const LbPlan& plan) {
     lines.push_back(
         "Add --barrier if your site appends uploads in chunks or keeps its sessions in");
     lines.push_back("synced files, because without it such an upload can be stored short, or a");
-    lines.push_back("session can lose its last change, if its server stops at that moment.");
+    lines.push_back(
+        "session can lose its last change, if a server stops or returns at that moment.");
   } else if (o.app_server != LbProgram::iis) {
-    lines.push_back("For the barrier, a PHP site needs only the part `php` on its web servers.");
+    lines.push_back("For the barrier, a PHP site needs only etc/syncline/barrier.php.");
   }
   return lines;
 }

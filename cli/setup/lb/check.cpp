@@ -323,8 +323,8 @@ LbFinding judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
                                  o.app_path, status_text(probe.plain), where)};
   if (refused == asked)
     return {good, fmt::format("barrier: requests {} ask Syncline before the application", where)};
-  return {bad, fmt::format("barrier: {} of {} requests for {} {} did not wait for Syncline 1.1 or "
-                           "later; {}; if that page is a plain file, name another with --app-path",
+  return {bad, fmt::format("barrier: {} of {} requests for {} {} did not wait for Syncline; "
+                           "{}; if that page is a plain file, name another with --app-path",
                            asked - refused, asked, o.app_path, where, kAdvice)};
 }
 

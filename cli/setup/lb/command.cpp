@@ -170,9 +170,9 @@ void declare_lb_check(Command command) {
   const Option upload_path =
       command.option("--upload-path", o.upload_path, "relative to URL, or absolute")
           .shows_default();
-  command.option("--read-path", o.read_path, "relative to URL, or absolute")
-      .shows_default()
-      .hidden();
+  command
+      .option("--read-path", o.read_path, "where to read an upload; relative to URL, or absolute")
+      .shows_default();
   command
       .option("--app-path", o.app_path, "a page that the application answers, to test the barrier")
       .shows_default();
