@@ -3,6 +3,7 @@
 The first class scripts the web servers and the health checks, so that every case is certain. The
 second runs real nodes beside web servers that know nothing of Syncline.
 """
+import collections
 import concurrent.futures
 import http.client
 import http.server
@@ -408,6 +409,17 @@ class Unchanged(Farm):
 
     def restart_under_load(self):
         stop = threading.Event()
+        restarted = set()
+        early_reads = collections.Counter()  # by balancer and server
+
+        def is_early_read(kind, server, path, body):
+            """A known limit (tests/sim/KNOWN.md): the balancer stops or starts asking the only
+            server that has the upload. That happens twice in a restart, and ends by itself.
+            """
+            early_reads[kind, server] += 1
+            e2e_case.wait_until(lambda: Client(self.ports[kind]).ask(path=path).content == body,
+                                f"{kind} serves {path}", self.deadline(10))
+            return early_reads[kind, server] <= 2
 
         def upload_and_read(kind):
             uploader, wrong, count = Client(self.ports[kind]), [], 0
@@ -417,6 +429,9 @@ class Unchanged(Farm):
                 uploader = uploader if count % 3 else Client(self.ports[kind])
                 stored = uploader.ask("POST", f"/upload/{name}", body)
                 read = Client(self.ports[kind]).ask(path=f"/uploads/{name}")
+                is_missing = (stored.status, read.status) == (201, 404) and stored.server in restarted
+                if is_missing and is_early_read(kind, stored.server, f"/uploads/{name}", body):
+                    continue
                 if (stored.status, read.status) != (201, 200) or read.content != body:
                     wrong.append((kind, stored.status, stored.server, read.status, len(read.content)))
             self.say(f"{kind}: {len(wrong)} of {count} uploads went wrong")
@@ -426,12 +441,14 @@ class Unchanged(Farm):
             loads = [pool.submit(upload_and_read, kind) for kind in RETRYING]
             try:
                 for node in self.farm.nodes:
+                    restarted.add(node.name)
                     self.assertEqual(0, node.stop())
                     node.start()
                     self.farm.wait_linked()
                     self.wait_for_users({node.name for node in self.farm.nodes})
             finally:
                 stop.set()
+            self.say(f"{early_reads.total()} reads came too early")
             self.assertEqual([], [each for load in loads for each in load.result()])
 
 
