@@ -28,7 +28,7 @@ enum class ClientRole : std::uint8_t {
 // What a server knows of one client's recent requests to it.
 struct Sighting {
   enum class Kind : std::uint8_t {
-    unknown,  // its node has crashed or had to forget clients, or is of release 1.1
+    unknown,  // its node has crashed or had to forget clients
     not_seen,
     seen,
   };
@@ -49,7 +49,6 @@ struct BarrierResult {
   enum class Outcome : std::uint8_t {
     current,    // the disk shows what the request must see
     stale,      // the barrier has given up, and the request goes on
-    off,        // the request goes on: some server is too old to take part
     refused,    // the barrier has given up, and the visitor gets 503
     ask_again,  // not yet; this client may wait longer than the first question allows
   };

@@ -225,7 +225,7 @@ struct HistoryPage {
 
 // Offers protected past versions to an archive, or to the heir of a node that leaves. The receiver
 // fetches the bytes that it lacks, and then answers. It replaces an unanswered offer of that
-// folder. Sent only on links of kOfferProtocolVersion or later.
+// folder.
 struct HistoryOffer {
   struct Item {
     PastVersion version;
@@ -252,7 +252,7 @@ struct OfferAnswer {
 };
 
 // Asks how far the receiver's log must reach to hold what its applications have written so far.
-// Sent for barriers, and only on links of kBarrierProtocolVersion or later.
+// Sent for barriers.
 struct PositionQuery {
   std::uint64_t id = 0;  // chosen by the sender
   std::uint64_t client = 0;
@@ -278,8 +278,7 @@ struct PositionReply {
   bool operator==(const PositionReply&) const = default;
 };
 
-// Says that the sender's server takes an upload of this client. Has no answer. This and the next
-// two messages are sent only on links of kVisitsProtocolVersion or later.
+// Says that the sender's server takes an upload of this client. Has no answer.
 struct UploadNotice {
   std::uint64_t client = 0;
   bool operator==(const UploadNotice&) const = default;
@@ -302,7 +301,6 @@ struct ChangesQuery {
 };
 
 // Is answered at once. The Pong proves that all earlier messages on the control lane were read.
-// Sent only on links of kPingProtocolVersion or later.
 struct Ping {
   std::uint64_t id = 0;  // chosen by the sender
   bool operator==(const Ping&) const = default;
@@ -312,8 +310,7 @@ struct Pong {
   bool operator==(const Pong&) const = default;
 };
 
-// Asks for a checksum of a page of the receiver's live versions. Sent for `verify`, and only on
-// links of kTreeSumProtocolVersion or later.
+// Asks for a checksum of a page of the receiver's live versions. Sent for `verify`.
 struct TreeQuery {
   std::uint64_t id = 0;  // chosen by the sender
   FolderId folder = 0;
@@ -330,7 +327,7 @@ struct TreeSum {
 };
 
 // Asks which of these live versions of a disposable folder the receiver has seen deleted, and has
-// forgotten. Sent only on links of kRollCallProtocolVersion or later.
+// forgotten.
 struct RollCall {
   struct Item {
     std::string path;

@@ -12,10 +12,9 @@ namespace syncline {
 // Names a statement, a credential or a record by its hash.
 using Mark = Hash128;
 
-inline constexpr std::size_t kMarksPerPage = 250;        // what fits into one value
-inline constexpr std::size_t kMarksPerList = 80;         // in each list of a checkpoint
-inline constexpr std::size_t kProofBytes = 512 * 1024;   // all statements of one message
-inline constexpr std::uint32_t kOldestProofVersion = 6;  // of the protocol; for join links
+inline constexpr std::size_t kMarksPerPage = 250;       // what fits into one value
+inline constexpr std::size_t kMarksPerList = 80;        // in each list of a checkpoint
+inline constexpr std::size_t kProofBytes = 512 * 1024;  // all statements of one message
 
 // Shows by which key a node was admitted. The fields are those of Member.
 struct Credential {

@@ -48,14 +48,12 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
                     printable(directory), printable(literal_pattern(directory)));
 }
 
-// All servers that have a folder list the same alarms. Those of release 1.1 have no kind.
+// All servers that have a folder list the same alarms.
 void drop_repeated_alarms(StatusReply& status) {
   std::vector<ProblemStatus> told;
   const auto is_alarm = [](const ProblemStatus& p) { return p.kind == ProblemKind::mass_change; };
   const auto is_repeated = [&](const ProblemStatus& p) {
-    return std::ranges::any_of(told, [&](const ProblemStatus& alarm) {
-      return alarm.folder == p.folder && (is_alarm(p) || alarm.problem == p.problem);
-    });
+    return is_alarm(p) && std::ranges::count(told, p.folder, &ProblemStatus::folder) > 0;
   };
   std::ranges::copy_if(status.problems, std::back_inserter(told), is_alarm);
   for (PeerStatus& peer : status.peers) {

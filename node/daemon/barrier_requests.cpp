@@ -1,6 +1,5 @@
 #include "node/daemon/barrier_requests.h"
 
-#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
 namespace syncline {
@@ -48,9 +47,6 @@ void BarrierRequests::count(const BarrierResult& result) {
     case BarrierResult::Outcome::current:
       ++status_.current;
       return;
-    case BarrierResult::Outcome::off:
-      ++status_.off;
-      return;
     case BarrierResult::Outcome::stale:
       ++status_.stale;
       status_.last_failure = result.reason;
@@ -73,15 +69,6 @@ void BarrierRequests::log_failure(const char* what, const std::string& reason,
       logged_at == Clock::time_point{} || Clock::now() >= logged_at + kBarrierLogPause;
   if (is_due) logged_at = Clock::now();
   spdlog::log(is_due ? spdlog::level::warn : spdlog::level::debug, "{}: {}", what, reason);
-}
-
-std::string BarrierRequests::upgrade_problem() const {
-  const auto old = driver_.replica().peer_without_barriers();
-  if (!old) return "";
-  return fmt::format(
-      "the promise that a request sees the last one's files does not hold yet: upgrade {} to "
-      "Syncline 1.1",
-      members_.name_of(*old));
 }
 
 std::string BarrierRequests::refusal_problem() const {

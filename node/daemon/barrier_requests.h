@@ -10,8 +10,7 @@ namespace syncline {
 // Holds the web servers' requests while the replica has their barriers, and counts the outcomes.
 class BarrierRequests final : public BarrierSource {
  public:
-  BarrierRequests(ReplicaDriver& driver, const Members& members)
-      : driver_(driver), members_(members) {}
+  explicit BarrierRequests(ReplicaDriver& driver) : driver_(driver) {}
 
   void enter(const Visit& visit, BarrierAnswer answer) override;
   // Answers the request.
@@ -20,8 +19,7 @@ class BarrierRequests final : public BarrierSource {
   bool is_waiting() const { return !waiting_.empty(); }
 
   const BarrierStatus& status() const { return status_; }
-  // Return a line for the problems of `status`, or "".
-  std::string upgrade_problem() const;
+  // Returns a line for the problems of `status`, or "".
   std::string refusal_problem() const;
 
  private:
@@ -33,7 +31,6 @@ class BarrierRequests final : public BarrierSource {
   void log_failure(const char* what, const std::string& reason, Clock::time_point& logged_at);
 
   ReplicaDriver& driver_;
-  const Members& members_;
   std::unordered_map<std::uint64_t, Waiting> waiting_;  // about limits::barriers at most
   BarrierStatus status_;
   std::string last_refusal_;

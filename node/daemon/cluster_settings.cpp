@@ -19,7 +19,7 @@ constexpr const char* kOwnSettings = "archive/config/";
 constexpr const char* kTypedSettings = "archive/config/typed/";
 constexpr const char* kAdoptedSettings = "archive/config/adopted/";
 
-// kClusterFolder stands for all folders. The path has the old name, which 1.0 nodes look for.
+// kClusterFolder stands for all folders. The path has the old name, under which clusters store it.
 static std::string setting_path(FolderId folder, const SettingKey& key) {
   return fmt::format("settings/{:08x}/{}", folder, old_name(key.name));
 }

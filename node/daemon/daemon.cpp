@@ -94,7 +94,7 @@ class Daemon final : private ControlHandler {
   PathInspector inspector_{scheduler_, driver_, members_, folders_, owners_};
   Explainer explainer_{home_, driver_, members_, folders_, links_, inspector_};
   ClientRequests clients_{home_, loop_, driver_, members_, folders_, explainer_};
-  BarrierRequests barriers_{driver_, members_};
+  BarrierRequests barriers_{driver_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
   HealthPort health_port_{home_, loop_, links_, availability_, *this};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
@@ -340,7 +340,6 @@ StatusReply Daemon::status(bool thorough) {
       {ProblemKind::health_port, health_port_.problem()},
       {ProblemKind::discovery, discovery_.problem()},
       {ProblemKind::readable_key, discovery_.mode_problem()},
-      {ProblemKind::old_release, barriers_.upgrade_problem()},
       {ProblemKind::refused_uploads, barriers_.refusal_problem()}};
   StatusReply reply =
       status_.report(availability_.ready(), http_->local_address(), problems, thorough);

@@ -91,7 +91,7 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   return s;
 }
 
-// A peer with release 1.1 hides nothing.
+// Also applies to the peers' problems, because a peer may not have the folder marked as disposable.
 void StatusReporter::hide_names(std::vector<ProblemStatus>& problems) const {
   for (ProblemStatus& each : problems) {
     if (each.path.empty() || each.path == kIgnoreFile) continue;

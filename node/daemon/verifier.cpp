@@ -172,15 +172,13 @@ void Verifier::poll() {
   clients_.answer(r.done, reply, run_.deadline);
 }
 
-// Of a server with release 1.0.0 only the positions are known.
 void Verifier::compare_with_peers(VerifyReply& reply) const {
   const auto views = driver_.replica().peers();
   for (const NodeId& node : members_.peers()) {
     const auto view = std::ranges::find(views, node, &PeerView::node);
     const bool linked = view != views.end() && view->linked;
     const Likeness likeness = driver_.replica().likeness(node);
-    const bool equal = linked && (likeness == Likeness::unknown ? view->behind + view->ahead == 0
-                                                                : likeness == Likeness::same);
+    const bool equal = linked && likeness == Likeness::same;
     (equal ? reply.agree : linked ? reply.differ : reply.absent).push_back(members_.name_of(node));
     if (linked && likeness == Likeness::diverged) reply.diverged.push_back(members_.name_of(node));
   }

@@ -145,6 +145,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   void refuse_clone(CloneDetector& clones, const HandshakeResponder& responder,
                     const DatagramSocket::Received& datagram);
   void refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why);
+  void log_refusal(const DatagramSocket::Received& datagram, HandshakeRefusal why);
   void reply(const Endpoint& to, BytesView datagram);
 
   Options options_;

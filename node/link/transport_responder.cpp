@@ -70,7 +70,7 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
   const auto node = node_of_key_.find(responder.caller());
   if (node == node_of_key_.end()) {
     reply(datagram.from, responder.proven_refusal(HandshakeRefusal::not_member));
-    return refuse(datagram, HandshakeRefusal::not_member);
+    return log_refusal(datagram, HandshakeRefusal::not_member);
   }
   Peer& peer = peers_.at(node->second);
   if (responder.timestamp() <= peer.last_stamp) return refuse(datagram, HandshakeRefusal::stale);
@@ -126,10 +126,9 @@ void LinkTransport::refuse_clone(CloneDetector& clones, const HandshakeResponder
   reply(datagram.from, responder.proven_refusal(HandshakeRefusal::second));
   clones.seen = now_;
   clones.other = datagram.from;
-  if (now_ - clones.logged < kCloneLogInterval)
-    return reply(datagram.from, refusal_reply(datagram.bytes, HandshakeRefusal::second));
+  if (now_ - clones.logged < kCloneLogInterval) return;
   clones.logged = now_;
-  refuse(datagram, HandshakeRefusal::second);
+  log_refusal(datagram, HandshakeRefusal::second);
 }
 
 void LinkTransport::answer_newcomer(HandshakeResponder& responder,
@@ -149,6 +148,10 @@ void LinkTransport::answer_newcomer(HandshakeResponder& responder,
 
 void LinkTransport::refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why) {
   reply(datagram.from, refusal_reply(datagram.bytes, why));
+  log_refusal(datagram, why);
+}
+
+void LinkTransport::log_refusal(const DatagramSocket::Received& datagram, HandshakeRefusal why) {
   const auto ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count();
   if (refusals_told_.take(static_cast<std::uint64_t>(ms)))

@@ -53,11 +53,10 @@ const Member* with_either_key(const Member& wanted, std::span<const Member> memb
 std::string request_objection(const JoinRequest& request, const Key32& link_key,
                               const AdmitContext& c) {
   const Member& m = request.member;
-  if (!negotiate_version(request.oldest_version, request.version))
-    return fmt::format(
-        "the inviter speaks protocol version {}, the new server {}: update Syncline on the older "
-        "one",
-        kProtocolVersion, request.version);
+  if (std::string mismatch = version_mismatch(request.oldest_version, request.version,
+                                              "the new server", "the inviter");
+      !mismatch.empty())
+    return mismatch;
   if (m.link_key != link_key || m.state != MemberState::joined || !verify(m, c.cluster.cluster))
     return "the new server's keys do not fit together";
   if (c.members.front().state != MemberState::joined) return "it is no longer in the cluster";
@@ -110,6 +109,16 @@ JoinReply welcome(const Member& caller, const AdmitContext& c) {
     if (m.state == MemberState::joined && reply.members.size() < limits::join_members)
       reply.members.push_back(m);
   return reply;
+}
+
+// Releases 1.0 and 1.1 would advise an upgrade that skips 1.2. Their refusal names their version
+// only in its text, which cannot change any more.
+std::string refusal_text(const JoinReply& reply) {
+  for (const std::uint32_t version : {5U, 6U}) {
+    if (reply.refusal.starts_with(fmt::format("the inviter speaks protocol version {},", version)))
+      return version_mismatch(version, version, "the inviter", "the new server");
+  }
+  return printable(reply.refusal);
 }
 
 tl::unexpected<Error> bad_answer(std::string_view what) {
@@ -194,16 +203,15 @@ Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
     return rejection(std::move(reason));
   Member caller = request->member;
   const bool runs = context.keys.find(token_id) && !context.keys.find(token_id)->is_invitation();
-  const bool reads_proof = runs && request->version >= kOldestProofVersion;
   if (const Member* known = with_either_key(caller, context.members))
-    return {welcome(*known, context), std::nullopt, known->node, reads_proof};
+    return {welcome(*known, context), std::nullopt, known->node, runs};
 
   // With the Proof, a caller whose key is revoked stops, and joins nobody else by that key.
   if (std::string reason = newcomer_objection(caller, token_id, context); !reason.empty())
-    return {rejection(std::move(reason)).reply, std::nullopt, {}, reads_proof};
+    return {rejection(std::move(reason)).reply, std::nullopt, {}, runs};
   caller.addresses = reachable(caller.addresses, address);
   if (const Status good = check(caller); !good) return rejection(good.error().message);
-  return {welcome(caller, context), caller, runs ? caller.node : NodeId{}, reads_proof};
+  return {welcome(caller, context), caller, runs ? caller.node : NodeId{}, runs};
 }
 
 Member with_admission(Member self, const Token& token) {
@@ -215,7 +223,7 @@ Member with_admission(Member self, const Token& token) {
 Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token& token,
                                              const Member& self) {
   if (!reply.refusal.empty())
-    return fail(Error::Code::refused, "the inviter refused: " + printable(reply.refusal));
+    return fail(Error::Code::refused, "the inviter refused: " + refusal_text(reply));
   if (reply.cluster != token.cluster) return bad_answer("it belongs to another cluster");
   if (reply.hash_key.is_zero() || derive_join_key(reply.psk) != token.join_key)
     return bad_answer("no keys");
@@ -253,7 +261,7 @@ bool trusts_answerer(const JoinAttempt& attempt, const AdmitContext& context) {
 
 Result<Member> accept_join_reply(const JoinReply& reply, const JoinAttempt& attempt,
                                  const AdmitContext& context) {
-  if (!reply.refusal.empty()) return fail(Error::Code::refused, printable(reply.refusal));
+  if (!reply.refusal.empty()) return fail(Error::Code::refused, refusal_text(reply));
   if (reply.members.empty() || reply.members.front().state != MemberState::joined ||
       !verify(reply.members.front(), context.cluster.cluster) ||
       !verify(credential_of(reply.members.front()), context.cluster.cluster))

@@ -253,10 +253,6 @@ std::uint64_t Replica::start_barrier(const Visit& visit, Now now) {
 bool Replica::pass_without_barrier(const Visit& visit, Now now) {
   return at(now).barriers.pass_staying_client(visit);
 }
-std::optional<NodeId> Replica::peer_without_barriers() const {
-  return core_->barriers.peer_without_barriers();
-}
-
 Status Replica::drain(Now now, bool for_good) { return at(now).drain.start(for_good); }
 void Replica::resume(Now now) { at(now).drain.resume(); }
 void Replica::want_copies(Now now, bool wanted) { at(now).drain.want_copies(wanted); }

@@ -170,8 +170,6 @@ class Replica {
   // Returns true if the visit needs no barrier, because its client has used no other server. Only
   // an upload has effects then.
   bool pass_without_barrier(const Visit& visit, Now now);
-  // Returns a linked member whose release has no barriers, or nullopt.
-  std::optional<NodeId> peer_without_barriers() const;
 
   // Takes this node out of service until resume(), across restarts. See DrainView for the phases.
   // A second call asks the members again. Error::refused: there is no other member.

@@ -116,9 +116,7 @@ void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
   if (exchange.request.header("syncline-resume") == kNginxCurrent)
     response.headers["X-Accel-Redirect"] = again ? kNginxLong : kNginxCurrent;
   if (again) return;
-  response.headers["Syncline-Barrier"] = result.outcome == Outcome::current ? "current"
-                                         : result.outcome == Outcome::off   ? "off"
-                                                                            : "stale";
+  response.headers["Syncline-Barrier"] = result.outcome == Outcome::current ? "current" : "stale";
 }
 
 Visit visit_of(const http::Request& request) {

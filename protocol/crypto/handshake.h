@@ -98,8 +98,7 @@ class HandshakeResponder {
   std::uint64_t timestamp() const { return timestamp_; }
   std::uint64_t session() const { return session_; }
 
-  // Returns a refusal that only this responder can make. Call it after read_payload(), and send
-  // refusal_reply() as well: release 1.0 ignores this one.
+  // Returns a refusal that only this responder can make. Call it after read_payload().
   Bytes proven_refusal(HandshakeRefusal why) const;
 
   struct Accepted {

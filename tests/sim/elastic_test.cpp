@@ -48,7 +48,7 @@ TEST_F(ElasticTest, TwoOfSixTakeUploadsWithin15SecondsOfTheLossOfTheOthers) {
   farm_.split(std::uint64_t{1} << first.slot | std::uint64_t{1} << second.slot);
   farm_.run_for(14 * kSecondUs);
 
-  auto passed = BarrierResult::Outcome::off;
+  auto passed = BarrierResult::Outcome::refused;
   first.enter({.client = 1, .kind = Visit::Kind::upload},
               [&](const BarrierResult& result) { passed = result.outcome; });
   bool is_confirmed = false;

@@ -296,8 +296,8 @@ void judge_missing_file(const LbObservation& seen, Findings& out) {
            status_text(*seen.missing_status))});
 }
 
-// nginx and Caddy can only refuse with 403, and a node of 1.1 refuses with 503.
-bool is_refusal(int status) { return status == 403 || status == 409 || status == 503; }
+// The node refuses the check with 409, but nginx and Caddy can only pass a refusal on as 403.
+bool is_refusal(int status) { return status == 403 || status == 409; }
 
 bool shows_barrier(const LbBarrierProbe& probe) {
   return !is_refusal(probe.plain) && std::ranges::any_of(probe.refusals, [](const auto& entry) {

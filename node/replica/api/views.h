@@ -62,7 +62,7 @@ struct PeerView {
 
 // How the files of a member compare with those of this node.
 enum class Likeness : std::uint8_t {
-  unknown,    // it was not asked, or its release cannot tell
+  unknown,    // it was not linked when the comparison began
   comparing,  // the answer is not complete yet
   same,
   changing,  // changes are on their way, or it did not answer

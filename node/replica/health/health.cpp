@@ -256,13 +256,7 @@ void Health::offer(Peer& peer) {
   const auto on_answer = [this, node = peer.node](const auto& answer) {
     end_offer(node, answer.has_value());
   };
-  Requests& requests = gossip_.requests;
-  if (peer.protocol_version >= kPingProtocolVersion) {
-    offers_[peer.node] = requests.ask(peer.node, Ping{}, kRequestTimeoutMs, on_answer);
-  } else {
-    const Lookup as_in_1_0{.folder = kClusterFolder, .path = "members"};
-    offers_[peer.node] = requests.ask(peer.node, as_in_1_0, kRequestTimeoutMs, on_answer);
-  }
+  offers_[peer.node] = gossip_.requests.ask(peer.node, Ping{}, kRequestTimeoutMs, on_answer);
 }
 
 void Health::end_offer(const NodeId& node, bool is_confirmed) {

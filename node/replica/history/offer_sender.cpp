@@ -19,12 +19,8 @@ OfferSender::OfferSender(FolderScope& folder, HistoryStore& store, const Purges&
   for (const auto& [node, peer] : peers) on_link_up(peer);
 }
 
-static bool takes_offers(const Peer& peer) {
-  return peer.greeted && peer.protocol_version >= kOfferProtocolVersion;
-}
-
 void OfferSender::on_link_up(const Peer& peer) {
-  if (takes_offers(peer) && peer.standing.archive) streams_[peer.node];
+  if (peer.greeted && peer.standing.archive) streams_[peer.node];
 }
 
 void OfferSender::follow(Exit exit) {
@@ -55,7 +51,6 @@ void OfferSender::choose_heirs() {
   });
   bool has_heir = false;
   for (const Peer* peer : staying) {
-    if (!takes_offers(*peer)) continue;
     const Stream::State state = streams_[peer->node].state;
     if (state == Stream::State::working) return;
     has_heir |= state == Stream::State::failing;

@@ -75,18 +75,15 @@ bool Gossip::on(Peer& peer, Hello& hello) {
     return false;
   }
   if (valid_node_name(hello.name)) peer.name = hello.name;  // the name goes into log lines
-  const auto version = negotiate_version(hello.oldest_version, hello.version);
-  if (!version) {
-    const std::string reason = fmt::format(
-        "{} speaks protocol version {}, this server {}: update Syncline on the older one",
-        peer.name, hello.version, kProtocolVersion);
-    problems.report("", reason, ProblemKind::refused_changes);
+  const std::string reason =
+      version_mismatch(hello.oldest_version, hello.version, peer.name, env_.options.name);
+  if (!reason.empty()) {
+    problems.report("", reason, ProblemKind::old_release);
     on_refusal(peer.node, reason, true);
     return false;
   }
   refusals_.erase(peer.node);
   peers.mark_greeted(peer);
-  peer.protocol_version = *version;
   peer.ready = hello.ready;
   peer.standing = hello.standing;
   peer.actor = hello.actor;

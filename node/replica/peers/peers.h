@@ -26,8 +26,7 @@ struct Peer {
 
   NodeId node{};
   std::string name{};
-  bool greeted = false;                // its Hello has arrived
-  std::uint32_t protocol_version = 0;  // negotiated by the Hellos
+  bool greeted = false;  // its Hello has arrived
   bool ready = false;
   bool behind = false;  // see Announce
   Standing standing{};

@@ -1,13 +1,11 @@
 #include "node/replica/peers/roll_calls.h"
 
-#include "protocol/negotiation.h"
-
 namespace syncline::core {
 
 constexpr std::chrono::milliseconds kRollRetry{200};
 
 void RollCalls::start(const Peer& peer) {
-  if (env_.disposable.empty() || peer.protocol_version < kRollCallProtocolVersion) return;
+  if (env_.disposable.empty()) return;
   calls_[peer.node] = {.folders = {env_.disposable.begin(), env_.disposable.end()},
                        .progress_ms = env_.now.mono_ms};
 }

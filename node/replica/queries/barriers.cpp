@@ -24,13 +24,6 @@ std::uint64_t Barriers::Barrier::deadline_ms() const {
   return started_ms() + to_ms(visit.may_wait_long ? limits::barrier_long : kAskAgain);
 }
 
-std::optional<NodeId> Barriers::peer_without_barriers() const {
-  for (const auto& [node, peer] : gossip_.peers) {
-    if (peer.greeted && peer.protocol_version < kBarrierProtocolVersion) return node;
-  }
-  return std::nullopt;
-}
-
 std::string Barriers::name_of(const NodeId& node) const {
   if (const Peer* peer = gossip_.peers.greeted(node)) return peer->name;
   const std::string name = members_.name_of(node);
@@ -52,7 +45,6 @@ bool Barriers::took_upload(std::uint64_t client, const NodeId& server) const {
 // The one place that decides whom a request may wait for.
 bool Barriers::must_ask(std::uint64_t client, const Peer& peer) const {
   if (!peer.greeted) return false;
-  if (peer.protocol_version < kVisitsProtocolVersion) return true;  // it remembers no readers
   if (took_upload(client, peer.node)) return true;
   if (!others_.may_have_visitors(peer)) return false;
   const RecentClients::Tracking* tracking = clients_.tracking(client);
@@ -65,8 +57,7 @@ bool Barriers::must_ask(std::uint64_t client, const Peer& peer) const {
 void Barriers::tell_upload(const Visit& visit) {
   if (visit.kind != Visit::Kind::upload || !clients_.take_upload_notice(visit.client)) return;
   for (const auto& [node, peer] : gossip_.peers) {
-    if (peer.greeted && peer.protocol_version >= kVisitsProtocolVersion)
-      env_.send(node, Lane::control, UploadNotice{visit.client});
+    if (peer.greeted) env_.send(node, Lane::control, UploadNotice{visit.client});
   }
 }
 
@@ -103,9 +94,7 @@ std::uint64_t Barriers::start(const Visit& visit) {
       .is_new = !clients_.tracking(visit.client),
       .is_uploader = clients_.role_on(visit.client, env_.options.self) == ClientRole::uploader};
   if (!uploads_elsewhere(visit.client).empty()) barrier.raise_role(ClientRole::uploader);
-  if (const auto old = peer_without_barriers()) {
-    env_.emit(BarrierOver{id, {BarrierOutcome::off, name_of(*old) + " runs an older release"}});
-  } else if (is_full(visit.client)) {
+  if (is_full(visit.client)) {
     const auto outcome = barrier.may_be_refused() ? BarrierOutcome::refused : BarrierOutcome::stale;
     env_.emit(BarrierOver{id, {outcome, "too many requests are waiting"}});
   } else {
@@ -126,9 +115,6 @@ void Barriers::ask(std::uint64_t id, Barrier& barrier, const Peer& peer) {
   const NodeId node = peer.node;
   const ClientRole role = barrier.is_uploader ? ClientRole::uploader : ClientRole::reader;
   const PositionQuery query{0, visit.client, visit.kind, role, took_upload(visit.client, node)};
-  // Release 1.1 does not say what the client has done there.
-  if (peer.protocol_version < kVisitsProtocolVersion)
-    barrier.raise_role(std::max(role, ClientRole::writer));
   barrier.peers[node].request =
       gossip_.requests.ask(node, query, kNever, [this, id, node](const auto& reply) {
         if (reply) on_reply(id, *gossip_.peers.find(node), *reply);

@@ -35,7 +35,6 @@ class Barriers {
   // See Replica::pass_without_barrier().
   bool pass_staying_client(const Visit& visit);
   std::uint64_t start(const Visit& visit);
-  std::optional<NodeId> peer_without_barriers() const;
 
   // Call before the peer is removed.
   void on_link_down(const NodeId& node);

@@ -37,7 +37,7 @@ void Comparisons::start() {
   own_ = {};
   peers_.clear();
   for (const auto& [node, peer] : gossip_.peers) {
-    if (peer.protocol_version >= kTreeSumProtocolVersion) ask(node, peers_[node]);
+    if (peer.greeted) ask(node, peers_[node]);
   }
 }
 

@@ -86,7 +86,7 @@ void OwnVisitors::flush() {
 }
 
 void OwnVisitors::on_greeted(const Peer& peer) {
-  if (phase_ != Phase::withdrawn || peer.protocol_version < kVisitsProtocolVersion) return;
+  if (phase_ != Phase::withdrawn) return;
   withdrawals_[peer.node] =
       gossip_.requests.ask(peer.node, Withdrawal{0, position_}, kNever, [](const auto&) {});
 }

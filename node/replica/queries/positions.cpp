@@ -11,15 +11,13 @@ void Positions::on_query(const Peer& peer, const PositionQuery& query) {
   Query open{peer.node, query.id, query.client, clients_.sighting(query.client)};
   clients_.note(query.client, query.kind, peer.node);
   Sighting& sighting = open.sighting;
-  const bool is_old_peer = peer.protocol_version < kVisitsProtocolVersion;
   if (sighting.kind == Sighting::Kind::not_seen) {
-    if (!query.uploaded_there && !is_old_peer) return reply(open, {}, Coverage::complete);
+    if (!query.uploaded_there) return reply(open, {}, Coverage::complete);
     sighting.kind = Sighting::Kind::unknown;
   }
   const bool took_upload = query.uploaded_there || sighting.role == ClientRole::uploader;
   // An uploader's small POST may have been a chunk, too.
-  const bool took_chunk =
-      query.role == ClientRole::uploader && (sighting.role == ClientRole::writer || is_old_peer);
+  const bool took_chunk = query.role == ClientRole::uploader && sighting.role == ClientRole::writer;
   if (took_upload || took_chunk) sighting.role = ClientRole::uploader;
   enqueue({.role = sighting.role, .needs_scan = took_upload}, open);
 }

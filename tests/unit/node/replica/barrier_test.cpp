@@ -189,13 +189,5 @@ TEST_F(BarrierTest, OneClientCannotTakeAllPlaces) {
   EXPECT_EQ(ask(1, {kBob, Kind::upload}), Outcome::current);
 }
 
-TEST_F(BarrierTest, BesideVersion1Point0EveryRequestGoesOnAtOnce) {
-  farm_.cut(0, 1);
-  farm_.feed(0, LinkUp{Farm::node(1)});
-  farm_.feed(0, Received{Farm::node(1), encode(Hello{5, "n1", farm_.now().wall_ms, {}, true, {}})});
-  EXPECT_EQ(replica(0).peer_without_barriers(), Farm::node(1));
-  EXPECT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::off);
-}
-
 }  // namespace
 }  // namespace syncline::barrier_cases

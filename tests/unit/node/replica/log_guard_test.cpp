@@ -244,7 +244,11 @@ TEST_F(OtherRelease, LinksOnlyWithACommonVersion) {
     return victim().peers().back().linked;
   };
   EXPECT_TRUE(links(kProtocolVersion, kProtocolVersion + 1));
-  EXPECT_FALSE(links(kOldestProtocolVersion - 1, kOldestProtocolVersion - 1));
+  EXPECT_TRUE(links(5, 7)) << "release 1.2";
+  EXPECT_FALSE(links(5, 6)) << "release 1.1";
+  ASSERT_EQ(victim().problems().size(), 1u);
+  EXPECT_EQ(victim().problems()[0].kind, ProblemKind::old_release);
+  EXPECT_NE(victim().problems()[0].text.find("to Syncline 1.2 first"), std::string::npos);
   EXPECT_FALSE(links(kProtocolVersion + 1, kProtocolVersion + 2));
   pass_seconds(20);
   ASSERT_EQ(victim().problems().size(), 1u);

@@ -101,22 +101,6 @@ TEST_F(MovingVisitorTest, AServerThatHadToForgetItDoesNotDenyIt) {
   EXPECT_EQ(ask(1, {kAnn, Kind::read}), std::nullopt);
 }
 
-TEST_F(MovingVisitorTest, APeerOfVersion1Point1GetsEveryQuery) {
-  farm_.cut(0, 1);
-  farm_.link(0, 1);
-  for (Farm::Packet& packet : farm_.packets) {
-    if (!packet.is<Hello>()) continue;
-    Hello hello = std::get<Hello>(*decode(packet.message));
-    hello.version = 6;
-    hello.standing.takes_visitors = false;
-    packet.message = encode(hello);
-  }
-  farm_.run();
-  visit(1, {kAnn, Kind::read});
-  start_video(0);
-  EXPECT_EQ(ask(1, {kAnn, Kind::upload}), std::nullopt);
-}
-
 class WithdrawalTest : public BarrierTest {
  protected:
   void prepare_stop(std::size_t n) {

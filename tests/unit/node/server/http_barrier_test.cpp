@@ -187,7 +187,7 @@ TEST_F(HttpBarrierTest, one_connection_gets_every_outcome) {
   start();
   RawClient client(at_);
   for (const auto& [outcome, word] :
-       {std::pair{Outcome::current, "current"}, {Outcome::stale, "stale"}, {Outcome::off, "off"}}) {
+       {std::pair{Outcome::current, "current"}, {Outcome::stale, "stale"}}) {
     barriers_.outcome = outcome;
     EXPECT_THAT(client.get("/v1/barrier"),
                 AllOf(has_status(204), has_header(std::string("Syncline-Barrier: ") + word),
