@@ -11,6 +11,7 @@
 #include "cli/recover/run_rewind.h"
 #include "protocol/control/plural.h"
 #include "protocol/limits.h"
+#include "protocol/subtree.h"
 
 namespace syncline {
 namespace {
@@ -30,11 +31,8 @@ void add_doubt(RewindReply& reply, std::string path, std::string why) {
 bool concerns(const ProblemStatus& problem, const RewindReply& reply) {
   if (!traits_of(problem.kind).casts_doubt_on_rewind) return false;
   if (problem.path.empty()) return problem.folder == reply.folder;
-  const auto is_within = [](const std::string& path, const std::string& directory) {
-    return directory.empty() || path == directory || path.starts_with(directory + '/');
-  };
   return (problem.folder.empty() || problem.folder == reply.folder) &&
-         (is_within(problem.path, reply.path) || is_within(reply.path, problem.path));
+         (is_at_or_below(problem.path, reply.path) || is_at_or_below(reply.path, problem.path));
 }
 
 // `count` includes the problems that are not listed.

@@ -11,6 +11,7 @@
 #include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/subtree.h"
 #include "storage/folder/history_files.h"
 #include "storage/folder/marker.h"
 
@@ -90,10 +91,6 @@ Result<LocalFolder*> Folders::named_or_only(const std::string& name) const {
   return fail(Error::Code::invalid,
               fmt::format("this server has several folders; name the one you mean: {}",
                           fmt::join(names, ", ")));
-}
-
-static bool is_below(const std::string& path, const std::string& root) {
-  return path.starts_with(root + "/");
 }
 
 // Keeps the last component, which may be a synced symlink.

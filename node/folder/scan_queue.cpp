@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "protocol/rule.h"
+#include "protocol/subtree.h"
 
 namespace syncline {
 
@@ -33,7 +34,7 @@ void ScanQueue::add(Request request) {
   waiting_.push_back(std::move(request));
   // A scan below the old name would report everything as deleted before the new name is known.
   const auto may_stay_ahead = [&](const Request& r) {
-    return !(r.subtree + "/").starts_with(old_name + "/");
+    return !is_at_or_below(r.subtree, old_name);
   };
   if (!old_name.empty()) {
     if (current_ && !may_stay_ahead(current_->request))

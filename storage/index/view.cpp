@@ -4,6 +4,7 @@
 
 #include "protocol/codec.h"
 #include "protocol/ignore.h"
+#include "protocol/subtree.h"
 
 namespace syncline {
 namespace {
@@ -34,12 +35,6 @@ class KvBase {
   std::size_t chunk_, at_ = 0;
   KvItems items_;
 };
-
-bool is_below(std::string_view path, std::string_view directory) {
-  if (directory.empty()) return true;
-  return path.size() > directory.size() && path.starts_with(directory) &&
-         path[directory.size()] == '/';
-}
 
 // The key range of the paths below `directory`. It may include other keys if that path is very
 // long.

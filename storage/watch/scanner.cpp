@@ -7,6 +7,7 @@
 
 #include "protocol/check.h"
 #include "protocol/limits.h"
+#include "protocol/subtree.h"
 #include "storage/disk/attributes.h"
 #include "storage/index/codec.h"
 
@@ -19,11 +20,6 @@ constexpr std::uint64_t kBytesPerEntry = 4096;  // hashing so many costs as much
 // Longer paths have a hash in their key, so the index does not hold them in the order of the tree:
 // they are looked up one by one.
 bool is_ordered(std::string_view path) { return path.size() < kPathKeyBytes; }
-
-bool is_below(std::string_view path, std::string_view directory) {
-  return path.size() > directory.size() && path.starts_with(directory) &&
-         path[directory.size()] == '/';
-}
 
 bool is_present(const PathEntry& entry) { return entry.disk && entry.disk->state.present(); }
 

@@ -35,7 +35,7 @@ void Agreements::check_path(const Agreement& agreed, const Tree& last,
   const auto is_news = [&](const Write& w) {
     return (w.id >= agreed.writes ||
             (w.imaged_untold && (w.forgiven || agreed.unheard.contains(w.path)))) &&
-           (is_below(w.path, path) || is_below(path, w.path));
+           (is_at_or_below(w.path, path) || is_at_or_below(path, w.path));
   };
   if (std::ranges::any_of(world_.history.writes(), is_news)) return;
   ++world_.stats.agreed_paths;

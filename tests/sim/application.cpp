@@ -59,7 +59,7 @@ bool Application::holds_half(const std::string& path) const {
 
 void Application::unlink_holds(const std::string& path) {
   for (auto& h : holds_) {
-    if (is_below(h->path, path) && is_in_place(*h)) h->unlinked = true;
+    if (is_at_or_below(h->path, path) && is_in_place(*h)) h->unlinked = true;
   }
 }
 
@@ -233,7 +233,7 @@ std::vector<std::string> Application::held() const {
 void Application::carried(const std::string& from, const std::string& to, std::size_t since,
                           std::size_t until) {
   for (const auto& h : holds_) {
-    if (!h->unlinked && is_below(h->path, from)) h->path = to + h->path.substr(from.size());
+    if (!h->unlinked && is_at_or_below(h->path, from)) h->path = to + h->path.substr(from.size());
   }
   struct Carried {
     std::optional<State> before, after;
@@ -241,7 +241,7 @@ void Application::carried(const std::string& from, const std::string& to, std::s
   std::map<std::string, Carried> changes;
   for (std::size_t i = since; i < until; ++i) {
     const Write& w = history_.writes()[i];
-    if (w.node == node_ && is_below(w.path, from))
+    if (w.node == node_ && is_at_or_below(w.path, from))
       changes.try_emplace(w.path, Carried{w.before, {}}).first->second.after = w.after;
   }
   history_.set_racing(true);
@@ -311,7 +311,7 @@ void Application::touch(const std::string& path) {
 void Application::remove(const std::string& path) {
   const Tree tree = read_tree(disk_, history_);
   for (auto it = tree.rbegin(); it != tree.rend(); ++it) {
-    if (!is_below(it->first, path)) continue;
+    if (!is_at_or_below(it->first, path)) continue;
     unlink_holds(it->first);
     disk_.app_remove(it->first);
     wrote(it->first, it->second.state, std::nullopt);
@@ -331,7 +331,7 @@ void Application::make_link(const std::string& path, const std::string& target) 
 
 void Application::rename(const std::string& from, const std::string& to) {
   const auto what = at(from);
-  if (!what || is_below(to, from) || is_below(from, to) || !make_parents(to)) return;
+  if (!what || is_at_or_below(to, from) || is_at_or_below(from, to) || !make_parents(to)) return;
   const auto old = at(to);
   if (old && (old->type == FileType::directory || what->type == FileType::directory)) return;
   move(from, to);
@@ -339,7 +339,7 @@ void Application::rename(const std::string& from, const std::string& to) {
 
 // By way of a third name.
 void Application::swap(const std::string& a, const std::string& b) {
-  if (!at(a) || !at(b) || is_below(a, b) || is_below(b, a)) return;
+  if (!at(a) || !at(b) || is_at_or_below(a, b) || is_at_or_below(b, a)) return;
   const std::string aside = a + ".swap";
   move(a, aside);
   move(b, a);
@@ -352,7 +352,7 @@ void Application::move(const std::string& from, const std::string& to) {
   unlink_holds(to);
   std::vector<Hold*> moved;
   for (auto& h : holds_) {
-    if (is_below(h->path, from) && is_in_place(*h)) moved.push_back(h.get());
+    if (is_at_or_below(h->path, from) && is_in_place(*h)) moved.push_back(h.get());
   }
   disk_.app_rename(from, to);
   if (const auto now = at(to)) note(Change::moved, to, now->type == FileType::directory, from);
@@ -363,7 +363,7 @@ void Application::move(const std::string& from, const std::string& to) {
     history_.half_written(node_, h->path, "");
   }
   for (const auto& [path, shown] : tree) {
-    if (!is_below(path, from)) continue;
+    if (!is_at_or_below(path, from)) continue;
     const std::string now = to + path.substr(from.size());
     // A file still being written is no version yet; its old name's content is gone all the same.
     if (!holds_half(now))
@@ -372,7 +372,7 @@ void Application::move(const std::string& from, const std::string& to) {
       history_.begun(at_us_, node_, now, old);
   }
   for (const auto& [path, shown] : tree) {
-    if (is_below(path, from)) wrote(path, shown.state, std::nullopt);
+    if (is_at_or_below(path, from)) wrote(path, shown.state, std::nullopt);
   }
 }
 

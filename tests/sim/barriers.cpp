@@ -131,7 +131,8 @@ void BarrierChecker::on(std::size_t number, const BarrierOver& over) {
 std::optional<Visit::Kind> BarrierChecker::kind_of_author(const Request& request,
                                                           const Write& write) const {
   if (request.step.verb == Verb::job) {
-    const bool is_awaited = request.step.path == "." || is_below(write.path, request.step.path);
+    const bool is_awaited =
+        request.step.path == "." || is_at_or_below(write.path, request.step.path);
     return is_awaited ? std::optional(Visit::Kind::upload) : std::nullopt;
   }
   const auto passed = passed_.find(request.visit.client);
@@ -173,7 +174,8 @@ bool BarrierChecker::is_promised(const Request& request, const Write& write) con
            world_.history.bytes(state->content).size() > limits::inline_content_bytes;
   };
   return std::ranges::none_of(world_.history.writes(), [&](const Write& other) {
-    if (!is_below(other.path, write.path) && !is_below(write.path, other.path)) return false;
+    if (!is_at_or_below(other.path, write.path) && !is_at_or_below(write.path, other.path))
+      return false;
     if (other.node != write.node || other.forgiven || other.by_crash) return true;
     if (other.path != write.path) return false;
     if (other.id > write.id && other.id < request.writes) return true;

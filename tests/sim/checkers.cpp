@@ -342,7 +342,7 @@ void check_removed_directories(World& world, const NodeView& node, const Exempti
         !node.tree.contains(removal.path) || exemptions.is_exempt(removal.path, node) ||
         exemptions.was_ignored(removal.path))
       continue;
-    const auto is_within = [&](const Write& w) { return is_below(w.path, removal.path); };
+    const auto is_within = [&](const Write& w) { return is_at_or_below(w.path, removal.path); };
     const auto is_attribute = [&](const Write& w) { return is_within(w) && w.only_attributes; };
     const auto may_revive = [&](const Write& w) {
       return is_within(w) && w.after && !w.only_attributes &&

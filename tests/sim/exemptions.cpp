@@ -37,7 +37,7 @@ bool Exemptions::has_ignored(const IgnoreRules& rules, const Tree& tree,
     });
   };
   return std::any_of(tree.begin(), tree.end(), [&](const auto& at) {
-    return is_below(at.first, path) &&
+    return is_at_or_below(at.first, path) &&
            rules.ignores(at.first, at.second.state.type == FileType::directory ||
                                        is_live_directory(at.first));
   });
@@ -60,7 +60,7 @@ bool Exemptions::is_exempt(const std::string& path, const NodeView& node) const 
   // Local changes above or below count too: a file can only replace a directory with all its
   // entries.
   return std::any_of(writes.begin(), writes.end(), [&](const Write& w) {
-    return w.node == node.number && (is_below(w.path, path) || is_below(path, w.path));
+    return w.node == node.number && (is_at_or_below(w.path, path) || is_at_or_below(path, w.path));
   });
 }
 
@@ -125,7 +125,7 @@ void Exemptions::check_receiver(const NodeView& node) const {
     // A directory may have been created as a parent.
     if (is == w.after || is == others || (is && is->type == FileType::directory)) continue;
     const bool below_file = std::any_of(node.tree.begin(), node.tree.end(), [&](const auto& at) {
-      return at.second.state.type != FileType::directory && is_below(w.path, at.first);
+      return at.second.state.type != FileType::directory && is_at_or_below(w.path, at.first);
     });
     if (below_file) continue;
     world_.violation(

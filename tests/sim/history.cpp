@@ -188,7 +188,7 @@ bool History::was_removed_before(const Write& write) const {
 
 bool History::has_stand_in(const std::string& path) const {
   return std::any_of(stand_ins_.begin(), stand_ins_.end(),
-                     [&path](const std::string& s) { return is_below(path, s); });
+                     [&path](const std::string& s) { return is_at_or_below(path, s); });
 }
 
 bool History::was_made_before(const Write& write) const {
@@ -270,12 +270,6 @@ bool is_torn(const std::string& part, const std::string& whole) {
   return part.size() <= whole.size() &&
          std::equal(part.begin(), part.end(), whole.begin(),
                     [](char a, char b) { return a == b || a == '\0'; });
-}
-
-bool is_below(std::string_view path, std::string_view directory) {
-  if (directory.empty()) return true;
-  return path.starts_with(directory) &&
-         (path.size() == directory.size() || path[directory.size()] == '/');
 }
 
 std::string join(const std::string& directory, const std::string& name) {

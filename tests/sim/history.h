@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "protocol/subtree.h"
 #include "tests/memory_disk/file_system_memory.h"
 
 // The ground truth for the checkers: what applications did, and what the trees show. Nothing here
@@ -212,7 +213,6 @@ std::optional<Shown> read_path(MemoryFileSystem& disk, History& history, const s
 // Returns whether `part` is `whole` torn by a power loss: truncated, or with zeros for some bytes.
 bool is_torn(const std::string& part, const std::string& whole);
 
-bool is_below(std::string_view path, std::string_view directory);  // or equal
 std::string join(const std::string& directory, const std::string& name);
 
 }  // namespace syncline::sim

@@ -339,7 +339,7 @@ void Node::revert(const std::string& asked) {
   if (!process_ || mode_ != FolderMode::receive_only || !process_->scanned || process_->paused)
     return;
   for (const HeldView& held : process_->replica->held(1, SIZE_MAX)) {
-    if (held.held == Held::unpublished && is_below(held.path, path))
+    if (held.held == Held::unpublished && is_at_or_below(held.path, path))
       world_.history.reverted(number_, held.path);
   }
   if (process_->replica->revert(1, path, now())) feed(Tick{});

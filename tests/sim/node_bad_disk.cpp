@@ -55,7 +55,7 @@ bool Node::is_rotten(const std::string& path) {
 void Node::follow_rot(const std::string& from, const std::string& to) {
   const auto known = rotten_;
   for (const auto& [path, content] : known) {
-    if (from.empty() || !is_below(path, from)) continue;
+    if (from.empty() || !is_at_or_below(path, from)) continue;
     const std::string now = to + path.substr(from.size());
     if (is_rotten(path))
       world_.history.half_written(number_, now, *disk_->app_bytes(path));
@@ -76,7 +76,8 @@ bool Node::touches_rot(const std::string& path) {
   if (path.empty() || world_.rotten.empty()) return false;
   const auto paths = disk_->app_paths();  // an apply may just have moved it
   return std::any_of(paths.begin(), paths.end(), [&](const std::string& at) {
-    const auto bytes = is_below(at, path) || is_below(path, at) ? disk_->app_bytes(at) : nullptr;
+    const auto bytes =
+        is_at_or_below(at, path) || is_at_or_below(path, at) ? disk_->app_bytes(at) : nullptr;
     return bytes && world_.rotten.contains(world_.hash_key.hash(*bytes));
   });
 }

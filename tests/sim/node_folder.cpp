@@ -117,7 +117,7 @@ std::vector<std::string> Node::given_away() {
     // An entry that replaces the directory inherits that owner.
     const auto& writes = world_.history.writes();
     const auto was_directory = [&, &path = path](const Write& w) {
-      return is_below(w.path, path) &&
+      return is_at_or_below(w.path, path) &&
              (w.path != path || (w.after && w.after->type == FileType::directory));
     };
     if (world_.stats.crashes > 0 && std::any_of(writes.begin(), writes.end(), was_directory))

@@ -14,10 +14,6 @@ constexpr std::uint64_t kDrainLookUs = kSecondUs / 4;
 constexpr unsigned kDrainLooks = 120;
 constexpr std::uint64_t kOldUs = 6 * kSecondUs;  // longer than a watcher, a writer and a group take
 
-bool is_above(std::string_view directory, std::string_view path) {
-  return directory != path && is_below(path, directory);
-}
-
 bool same_file(const std::optional<State>& a, const std::optional<State>& b) {
   return a && b ? a->type == b->type && a->content == b->content && a->target == b->target
                 : !a && !b;
@@ -100,8 +96,8 @@ void Requests::find(Node& node, const std::string& path) {
 bool Requests::only_written(const std::string& path) const {
   return std::all_of(
       world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
-        if (is_above(path, w.path)) return false;
-        if (is_above(w.path, path)) return w.after && w.after->type == FileType::directory;
+        if (is_below(w.path, path)) return false;
+        if (is_below(path, w.path)) return w.after && w.after->type == FileType::directory;
         return w.path != path || w.unfinished ||
                (w.after && w.after->type == FileType::file && !w.forgiven && !w.by_crash);
       });
@@ -130,7 +126,7 @@ bool Requests::only_by(std::size_t writer, const std::string& path,
                        bool whatever_power_took) const {
   return std::all_of(
       world_.history.writes().begin(), world_.history.writes().end(), [&](const Write& w) {
-        const bool concerns = w.path == path || is_above(w.path, path) || is_above(path, w.path);
+        const bool concerns = w.path == path || is_below(path, w.path) || is_below(w.path, path);
         if (!concerns) return true;
         if (whatever_power_took) return w.by_crash || w.node == writer;
         return w.node == writer && !w.forgiven && !w.by_crash;
@@ -195,7 +191,7 @@ bool Requests::shows_no_older(Node& node, std::size_t writer, const std::string&
   return std::any_of(
       writes.begin() + static_cast<std::ptrdiff_t>(since), writes.end(), [&](const Write& w) {
         if (w.node != writer) return false;
-        return (w.path == path && same_file(w.after, at)) || (!at && is_above(w.path, path));
+        return (w.path == path && same_file(w.after, at)) || (!at && is_below(path, w.path));
       });
 }
 
@@ -290,7 +286,7 @@ bool Requests::has_all_of(Node& other, Node& node) {
         !only_by(node.number(), path))
       continue;
     const bool fresh = std::any_of(writes.begin(), writes.end(), [&](const Write& w) {
-      return w.node == node.number() && (w.path == path || is_above(w.path, path)) &&
+      return w.node == node.number() && (w.path == path || is_below(path, w.path)) &&
              w.at_us + kOldUs > world_.queue.now_us();
     });
     if (!fresh && !shows_no_older(other, node.number(), path, shown.state, writes.size()))

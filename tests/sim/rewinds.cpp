@@ -167,7 +167,7 @@ class RewindDrill {
              const auto lacks = [&](const Node* node) {
                return node == damaged_ || before_.at(node).unholdable.contains(file.first);
              };
-             return file.second.state.type == FileType::file && is_below(path, file.first) &&
+             return file.second.state.type == FileType::file && is_at_or_below(path, file.first) &&
                     std::ranges::all_of(members_, lacks);
            });
   }

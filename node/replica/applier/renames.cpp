@@ -9,14 +9,14 @@ constexpr std::uint64_t kRenameSilenceMs = 500, kRenameTimeoutMs = 5'000;
 
 Renames::Rename* Renames::find(const std::string& path) {
   for (Rename& rename : renames_) {
-    if (is_within(path, rename.from) || is_within(path, rename.to)) return &rename;
+    if (is_at_or_below(path, rename.from) || is_at_or_below(path, rename.to)) return &rename;
   }
   return nullptr;
 }
 
 bool Renames::is_worthwhile(const std::string& from, const std::string& to) {
   const auto overlap = [](std::string_view a, std::string_view b) {
-    return is_within(a, b) || is_within(b, a);
+    return is_at_or_below(a, b) || is_at_or_below(b, a);
   };
   if (!is_canonical_path(from) || from == kRootPath || overlap(from, to) ||
       renames_.size() >= kMaxRenames)
@@ -41,7 +41,7 @@ void Renames::on(const std::string& path, const VersionArrived& arrival) {
     renames_.push_back({arrival.renamed_from, path, folder_.now_ms() + kRenameTimeoutMs});
   Rename* rename = find(path);
   if (!rename || rename->phase > Phase::checking) return;
-  const bool old_name_lives = arrival.kind != Kind::deleted && is_within(path, rename->from);
+  const bool old_name_lives = arrival.kind != Kind::deleted && is_at_or_below(path, rename->from);
   if (SHORTCUT(old_name_lives || ++rename->records > 2 * kMaxRenamePaths)) rename->deadline_ms = 0;
   rename->last_record_ms = folder_.now_ms();
   if (RULE(record_wakes_rename, rename->has_tombstone)) rename->phase = Phase::checking;
@@ -67,7 +67,7 @@ bool Renames::defers_look(const std::string& path) {
 bool Renames::is_moving_below(const std::string& directory) const {
   return std::ranges::any_of(renames_, [&](const Rename& rename) {
     return rename.phase >= Phase::moving &&
-           (is_within(rename.from, directory) || is_within(rename.to, directory));
+           (is_at_or_below(rename.from, directory) || is_at_or_below(rename.to, directory));
   });
 }
 

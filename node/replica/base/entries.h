@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "protocol/attributes.h"
+#include "protocol/subtree.h"
 #include "storage/index/index.h"
 
 namespace syncline::core {
@@ -66,11 +67,6 @@ inline bool same_bytes(const Content& a, const Content& b) {
 }
 
 inline std::string parent_of(std::string_view path) { return std::string(parent_path(path)); }
-// True for `directory` itself and for every path below it.
-inline bool is_within(std::string_view path, std::string_view directory) {
-  return path.starts_with(directory) &&
-         (path.size() == directory.size() || path[directory.size()] == '/');
-}
 
 // Entries that one read of the index returns, where a caller pages through many.
 inline constexpr std::size_t kPageEntries = 1000;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/subtree.h"
+
 namespace syncline::core {
 
 constexpr std::size_t kMaxProblems = 1000;
@@ -40,7 +42,7 @@ std::uint64_t Problems::since_ms(const std::string& path) const {
 
 std::string Problems::first_below(const std::string& directory) const {
   const auto it = listed_.lower_bound(directory + '/');
-  return it != listed_.end() && it->first.starts_with(directory + '/') ? it->first : "";
+  return it != listed_.end() && is_below(it->first, directory) ? it->first : "";
 }
 
 void Problems::append_to(std::vector<ProblemView>& views) const {

@@ -164,7 +164,7 @@ HistoryPage FolderHistory::read_page(const HistoryQuery& query) const {
   if (rows.size() == limits::history_page) page.upto = history_position(rows.back().record);
   Writer encoded;
   for (HistoryRow& row : rows) {
-    const bool is_inside = query.path.empty() || is_within(row.record.path, query.path);
+    const bool is_inside = is_at_or_below(row.record.path, query.path);
     if (!is_inside || !query.period.overlaps(row) || purges.covers(row)) continue;
     write(encoded, page.versions.emplace_back(std::move(row)));
     if (encoded.data().size() < kPageBytes) continue;

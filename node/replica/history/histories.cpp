@@ -30,7 +30,7 @@ Result<std::uint64_t> Histories::start(HistoryOrder order) {
     return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
   if (order.writes() && writing_ != 0)
     return fail(Error::Code::busy, "this server is still restoring other files; try again later");
-  if (!order.as.empty() && (order.path.empty() || is_within(order.as, order.path)))
+  if (!order.as.empty() && is_at_or_below(order.as, order.path))
     return fail(Error::Code::invalid, "--as must name a path outside of what is restored");
   // Files of a private directory must not be copied into a public one.
   if (!order.as.empty() && exists(folder.peek(order.as)))

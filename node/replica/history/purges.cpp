@@ -12,7 +12,7 @@ Purges::Purges(FolderScope& folder, Contents& contents)
                         : folder.index.has_live_child(kClusterFolder, directory_)) {}
 
 bool Purges::Purge::covers(const PastVersion& version) const {
-  return (path.empty() || is_within(version.record.path, path)) &&
+  return is_at_or_below(version.record.path, path) &&
          (version.record.hlc < written_before || version.until_ms < replaced_before_ms);
 }
 

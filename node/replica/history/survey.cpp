@@ -71,8 +71,7 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
     const Record& record = version.record;
     Bytes position = history_position(record);
     const bool was_asked_for =
-        record.path == query_.path ||
-        (query_.subtree && (query_.path.empty() || is_within(record.path, query_.path)));
+        record.path == query_.path || (query_.subtree && is_at_or_below(record.path, query_.path));
     if (!was_asked_for || record.folder != query_.folder || position <= source.after) continue;
     source.after = position;
     if (member != folder_.env.options.self && !is_genuine(folder_, own.get(position), record))

@@ -19,7 +19,7 @@ class AlarmBook {
   AlarmBook(Env& env, Ledger& ledger, FolderId folder);
 
   // Call when a value of the cluster's own folder has changed.
-  void on_value(const std::string& name) { stale_ |= is_within(name, directory_); }
+  void on_value(const std::string& name) { stale_ |= is_at_or_below(name, directory_); }
   bool is_stale() const { return stale_ || env_.now.wall_ms >= expiry_ms_; }
   // Reads the values again. The methods below tell what was read.
   void load();

@@ -337,8 +337,8 @@ bool Ledger::is_old(Hlc time) const {
 void Ledger::collect(const Record& live) {
   // A forgotten member that comes back by mistake is forgotten again. Other values must stay
   // deleted.
-  const bool may_go = live.folder != kClusterFolder || is_within(live.path, "members") ||
-                      is_within(live.path, "away");
+  const bool may_go = live.folder != kClusterFolder || is_at_or_below(live.path, "members") ||
+                      is_at_or_below(live.path, "away");
   if (live.content.kind != Kind::deleted || !may_go || !is_old(live.hlc) ||
       !gc_watermark.held().covers(live.dot) || get(live.folder, live.path).disk ||
       !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))

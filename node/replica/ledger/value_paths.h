@@ -30,7 +30,7 @@ class ValuePaths {
   // Call for every entry of the cluster's folder that is stored.
   void on_stored(const std::string& path, const PathEntry& entry) {
     for (auto& [directory, paths] : by_directory_) {
-      if (!is_within(path, directory)) continue;
+      if (!is_at_or_below(path, directory)) continue;
       if (live_kind(entry) == Kind::value) {
         if (paths.size() < limits::values_of_a_kind) paths.insert(path);
       } else {

@@ -6,7 +6,7 @@ namespace syncline::core {
 
 bool CrashRecovery::has_intent_below(const std::string& directory) const {
   const auto next = open_.applies.lower_bound(directory + '/');
-  return next != open_.applies.end() && is_within(next->first, directory);
+  return next != open_.applies.end() && is_below(next->first, directory);
 }
 
 std::vector<Content> CrashRecovery::targets_of(const std::string& path) const {
@@ -82,10 +82,11 @@ bool CrashRecovery::follow_rename(Finding& finding) {
   const std::string& path = finding.path();
   PathEntry& entry = finding.entry;
   for (const IntentLog::Rename& rename : open_.renames) {
-    if (RULE(old_name_waits_for_new_name, is_within(path, rename.from)))
+    if (RULE(old_name_waits_for_new_name, is_at_or_below(path, rename.from)))
       return finding.is_absent() && entry.pending() && !exists(entry);
-    if (RULE(crashed_rename_skips_other_paths,
-             !is_within(path, rename.to) || !finding.is_present() || entry.disk || !entry.live))
+    if (RULE(crashed_rename_skips_other_paths, !is_at_or_below(path, rename.to) ||
+                                                   !finding.is_present() || entry.disk ||
+                                                   !entry.live))
       continue;
     const std::string old_path = rename.from + path.substr(rename.to.size());
     const PathEntry old = folder_.get(old_path);

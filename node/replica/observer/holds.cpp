@@ -15,7 +15,7 @@ void Holds::for_each_held_below(const std::string& directory, Visit visit) {
     const auto page = folder_.index.held(folder_.id, after, limit);
     if (page.empty()) return;
     for (const std::string& path : page) {
-      if (SHORTCUT(!directory.empty() && !is_within(path, directory))) return;
+      if (SHORTCUT(!is_at_or_below(path, directory))) return;
       visit(path, folder_.get(path));
     }
     after = page.back();
@@ -84,7 +84,7 @@ Result<std::size_t> Holds::revert(const std::string& path) {
   std::size_t count = 0;
   for_each_held_below("", [&](const std::string& held, const PathEntry& entry) {
     if (RULE(revert_takes_only_local_changes,
-             entry.held != Held::unpublished || (!path.empty() && !is_within(held, path))))
+             entry.held != Held::unpublished || !is_at_or_below(held, path)))
       return;
     folder_.paths.revert(held);
     ++count;

@@ -265,7 +265,7 @@ void Forks::write_again(const LogItem& item) {
   const Record* record = std::get_if<Record>(&item);
   if (!record) return ledger_.conflicts.write_again(std::get<Conflict>(item));
   // Only an actor itself may write its certificate.
-  if (record->folder != kClusterFolder || !is_within(record->path, "actors"))
+  if (record->folder != kClusterFolder || !is_at_or_below(record->path, "actors"))
     ledger_.write_again(*record);
 }
 

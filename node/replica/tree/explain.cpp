@@ -55,7 +55,7 @@ PathView Tree::explain_entries(const std::string& directory) {
   std::ranges::move(folder_.index.held(folder_.id, directory, 1), std::back_inserter(firsts));
   std::ranges::move(folder_.index.pending(folder_.id, directory, 1), std::back_inserter(firsts));
   for (const std::string& path : firsts) {
-    if (!path.starts_with(directory + '/')) continue;
+    if (!is_below(path, directory)) continue;
     const PathView view = explain(path);
     return {PathReason::entries_behind,
             fmt::format("{}: {}", folder_.env.shown(folder_.id, path), text_of(view.reason).text),

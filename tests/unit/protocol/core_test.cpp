@@ -6,9 +6,15 @@
 #include "protocol/content_hash.h"
 #include "protocol/limits.h"
 #include "protocol/merge.h"
+#include "protocol/subtree.h"
 
 namespace syncline::core_cases {
 namespace {
+
+static_assert(is_below("a/b/c", "a") && is_below("a", ""));
+static_assert(!is_below("a", "a") && !is_below("", "") && !is_below("a", "a/b"));
+static_assert(!is_below("ab/c", "a") && !is_below("b/c", "a"));
+static_assert(is_at_or_below("a", "a") && is_at_or_below("", "") && !is_at_or_below("ab", "a"));
 
 ActorId actor(char c) {
   ActorId a;
