@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/home/old_names.h"
+#include "protocol/control/hook_log.h"
 
 namespace syncline {
 
@@ -117,7 +118,7 @@ void Hook::on_ended(const Status& outcome, const std::string& errors) {
       fmt::format("the hook fails at event {}, and later events wait: {}", event.cursor,
                   timed_out_ ? "it took longer than timeout_seconds" : outcome.error().message);
   if (std::exchange(problem_, problem) != problem)
-    spdlog::warn("{}{}{}", problem, errors.empty() ? "" : ": ", errors);
+    spdlog::warn("{}{}{}", problem, errors.empty() ? "" : kHookOutputField, errors);
   pause_ = std::clamp(2 * pause_, kMinHookPause, kMaxHookPause);
   pausing_ = true;
   alarm_.set(Clock::now() + pause_);

@@ -348,8 +348,8 @@ Problem take_text(const Take& take, const std::string& text) {
     return std::nullopt;
   const bool yes = text == "true" || text == "1";
   if ((yes || text == "false" || text == "0") && !take(toml::value(yes))) return std::nullopt;
-  if (!problem->starts_with("must be a list")) return problem;
   toml::array list;
+  if (take(list)) return problem;  // every key that takes a list accepts the empty one
   for (std::size_t at = 0; (at = text.find_first_not_of(", ", at)) != std::string::npos;) {
     const std::string item = text.substr(at, text.find(',', at) - at);
     list.push_back(item.substr(0, item.find_last_not_of(' ') + 1));

@@ -250,10 +250,12 @@ class Machine(DoctorTest):
         node, tools = self.node, self.tools()
         (node.folder / "a.txt").write_text("private words")
         self.run_node()
-        self.restart(node, command=["/bin/sh", "-c", "echo hunter2 >&2; false"], user="nobody", events=["well"])
+        self.restart(node, command=["/bin/sh", "-c", "echo hunter2 >&2; false"], user="nobody", events=["started"])
+        self.until(lambda: "hunter2" in node.log.read_text(), "the log has the hook's output")
         token, key = node.invite(), node.command("key", "issue").strip()
         os.mkfifo(node.folder / token[:200])
-        self.until(lambda: node.status()["problems"], "the FIFO is reported")
+        self.until(lambda: any(problem["path"] for problem in node.status()["problems"]),
+                   "the FIFO is reported")
         for name, script in (("systemctl", "echo synclined.service"),
                              ("journalctl", f"cat {node.log}; echo the hook fails at event 3: hunter2")):
             (tools / name).write_text(f"#!/bin/sh\n{script}\n")
@@ -264,7 +266,8 @@ class Machine(DoctorTest):
         done = self.shell(node, as_service)
         self.assertEqual(0, done.returncode, done.stderr)
         self.assertRegex(done.stdout, r"(?s)## System\nsyncline \d.*## Checks.*FIFO.*flush.*## Status\n1 of 1"
-                                      r".*## Members.*web1.*## Settings.*days.*## Log.*the store is.*the hook \[removed")
+                                      r".*## Members.*web1.*## Settings.*days.*## Log.*the store is"
+                                      r".*exit status 1 hook_stderr=\[removed.*at event \[removed")
         in_home = re.findall(r"[0-9a-f]{64}", (node.home / "identity").read_text() + (node.home / "cluster").read_text())
         for secret in ("private words", "hunter2", token[20:40], key[20:40], http_token(node), *in_home):
             self.assertNotIn(secret, done.stdout)

@@ -12,6 +12,7 @@
 #include "cli/servers/members.h"
 #include "cli/service.h"
 #include "cli/status/status.h"
+#include "protocol/control/hook_log.h"
 
 namespace syncline {
 namespace {
@@ -29,7 +30,17 @@ std::string system_text() {
   return text;
 }
 
-// The log repeats what the hook has printed, which may be anything.
+// The log repeats what the hook has printed, which may be anything. After an upgrade, the journal
+// still has lines of release 1.2, which did not mark that output.
+std::string without_hook_output(const std::string& line) {
+  constexpr std::string_view kLineOfRelease12 = "the hook fails at event ";
+  for (const std::string_view mark : {kHookOutputField, kLineOfRelease12}) {
+    if (const std::size_t at = line.find(mark); at != line.npos)
+      return line.substr(0, at + mark.size()) + "[removed]";
+  }
+  return line;
+}
+
 std::string log_text(const std::string& home) {
   const auto log = service_manages(home) ? run_process({"journalctl", "--unit=synclined", "--quiet",
                                                         "--lines=300", "--output=short-iso"})
@@ -37,11 +48,8 @@ std::string log_text(const std::string& home) {
   if (!log) return "not in the journal; add its end yourself\n";
   std::string text;
   std::istringstream lines(log->output);
-  for (std::string line; std::getline(lines, line);) {
-    const std::size_t hook = line.find("the hook");
-    text +=
-        printable(hook == line.npos ? line : line.substr(0, hook) + "the hook [removed]") + '\n';
-  }
+  for (std::string line; std::getline(lines, line);)
+    text += printable(without_hook_output(line)) + '\n';
   return text;
 }
 

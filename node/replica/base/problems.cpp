@@ -12,17 +12,23 @@ constexpr std::size_t kMaxUnread = 32'768;
 constexpr std::size_t kPruneSlice = 1024;
 constexpr std::uint64_t kRereadMs = 15'000;
 
-void Problems::report(const std::string& path, std::string text, ProblemKind kind) {
+void Problems::report(const std::string& path, std::string text, ProblemKind kind,
+                      Subject subject) {
   if (env_.disposable.contains(folder_)) text = without_name(std::move(text), path);
   const auto it = listed_.find(path);
   if (it != listed_.end() ? it->second.text == text : listed_.size() >= kMaxProblems) return;
   env_.warn(path.empty() ? text : env_.shown(folder_, path) + ": " + text);
-  listed_[path] = {folder_, path, std::move(text), env_.now.wall_ms, kind};
+  listed_[path] = {{folder_, path, std::move(text), env_.now.wall_ms, kind}, subject};
 }
 
 void Problems::clear(const std::string& path) {
   listed_.erase(path);
   unreadable_.erase(path);
+}
+
+bool Problems::is_about(const std::string& path, Subject subject) const {
+  const auto it = listed_.find(path);
+  return it != listed_.end() && it->second.subject == subject;
 }
 
 std::string_view Problems::text(const std::string& path) const {

@@ -16,9 +16,15 @@ class Problems {
  public:
   Problems(Env& env, FolderId folder) : env_(env), folder_(folder) {}
 
+  // What a problem is about: the path itself, or the losing version of a conflict at that path.
+  enum class Subject : std::uint8_t { path, conflict_loser };
+
   // Lists and logs a problem, unless it is known or the list is full.
-  void report(const std::string& path, std::string text, ProblemKind kind);
+  void report(const std::string& path, std::string text, ProblemKind kind,
+              Subject subject = Subject::path);
   void clear(const std::string& path);
+  // True if the path has a listed problem with this subject.
+  bool is_about(const std::string& path, Subject subject) const;
   // Returns "" if the path has no problem.
   std::string_view text(const std::string& path) const;
   // Returns ProblemKind::stuck_path if the path has no problem.
@@ -75,6 +81,9 @@ class Problems {
   void prune_stuck();
 
  private:
+  struct Listed : ProblemView {
+    Subject subject = Subject::path;
+  };
   struct Unholdable {
     Dot version;
     bool name_taken = false;
@@ -82,7 +91,7 @@ class Problems {
 
   Env& env_;
   FolderId folder_;
-  std::map<std::string, ProblemView> listed_;
+  std::map<std::string, Listed> listed_;
   PathTimers unreadable_;
   std::set<std::string> unread_;
   std::map<std::string, bool> stuck_;             // true: for lack of space

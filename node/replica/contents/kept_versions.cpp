@@ -90,7 +90,8 @@ void KeptVersions::on_stored(const Record& loser, const Result<Staged>& result) 
   folder_.problems.report(
       loser.path,
       std::string(kCannotKeep) + (error.code == Error::Code::full ? kNoSpace : error.message),
-      error.code == Error::Code::refused ? ProblemKind::history_room : problem_kind_of(error));
+      error.code == Error::Code::refused ? ProblemKind::history_room : problem_kind_of(error),
+      Problems::Subject::conflict_loser);
   retries_.emplace(folder_.now_ms() + kMaxRetryMs, loser);
 }
 
@@ -146,7 +147,8 @@ void KeptVersions::release(const Record& loser) {
 }
 
 void KeptVersions::clear_problem(const std::string& path) {
-  if (RULE(kept_loser_ends_problem, folder_.problems.text(path).starts_with(kCannotKeep)))
+  if (RULE(kept_loser_ends_problem,
+           folder_.problems.is_about(path, Problems::Subject::conflict_loser)))
     folder_.problems.clear(path);
 }
 
