@@ -12,6 +12,7 @@ namespace syncline::core {
 class PathTimers {
  public:
   bool empty() const { return at_.empty(); }
+  std::size_t size() const { return at_.size(); }
   bool contains(const std::string& path) const { return at_.contains(path); }
   // False for an unknown path, and for a path that take_due() has returned.
   bool is_running(const std::string& path) const {

@@ -6,11 +6,12 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxProblems = 1000;
+constexpr std::size_t kMaxProblems = 1000;  // limits only what is shown and logged
 constexpr std::size_t kMaxStuck = 32'768;
-constexpr std::size_t kMaxUnread = 32'768;
+constexpr std::size_t kMaxUnread = 32'768;  // further paths wait for the next periodic scan
 constexpr std::size_t kPruneSlice = 1024;
 constexpr std::uint64_t kRereadMs = 15'000;
+constexpr std::size_t kPathsPerReread = 1000;
 
 void Problems::report(const std::string& path, std::string text, ProblemKind kind,
                       Subject subject) {
@@ -66,16 +67,21 @@ void Problems::clear_ignored(const IgnoreRules& rules) {
 void Problems::report_unreadable(const std::string& path, std::string why, ProblemKind kind,
                                  bool known) {
   if (unread_.size() < kMaxUnread) unread_.insert(path);
-  const bool again = listed_.contains(path);
+  const bool again = has_problem(path);
   report(path, std::move(why), kind);
   if (known && again) return unreadable_.erase(path);
-  if (listed_.contains(path))
-    unreadable_.set(path, env_.now.mono_ms + (known ? kMinRetryMs : kRereadMs));
+  if (unreadable_.size() < kMaxUnread || is_unreadable(path))
+    unreadable_.set(path, env_.now.mono_ms + (known ? kMinRetryMs : reread_ms()));
+}
+
+// The interval grows with the number of paths, so that polling them does not become a load.
+std::uint64_t Problems::reread_ms() const {
+  return kRereadMs * std::max<std::size_t>(1, unreadable_.size() / kPathsPerReread);
 }
 
 void Problems::tick() {
   for (const std::string& path : unreadable_.take_due(env_.now.mono_ms)) {
-    unreadable_.set(path, env_.now.mono_ms + kRereadMs);
+    unreadable_.set(path, env_.now.mono_ms + reread_ms());
     env_.emit(LookAt{folder_, path});
   }
 }

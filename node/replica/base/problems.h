@@ -25,7 +25,11 @@ class Problems {
   void clear(const std::string& path);
   // True if the path has a listed problem with this subject.
   bool is_about(const std::string& path, Subject subject) const;
-  // Returns "" if the path has no problem.
+  // Also true for an unreadable path that has found no place in the list.
+  bool has_problem(const std::string& path) const {
+    return listed_.contains(path) || is_unreadable(path);
+  }
+  // Returns "" if the path has no listed problem.
   std::string_view text(const std::string& path) const;
   // Returns ProblemKind::stuck_path if the path has no problem.
   ProblemKind kind(const std::string& path) const;
@@ -88,6 +92,8 @@ class Problems {
     Dot version;
     bool name_taken = false;
   };
+
+  std::uint64_t reread_ms() const;
 
   Env& env_;
   FolderId folder_;

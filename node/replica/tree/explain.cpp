@@ -73,8 +73,9 @@ PathView Tree::explain(const std::string& path, Kind on_disk) {
     return {PathReason::ignored};
   if (observer_.is_publishing(path)) return {PathReason::making_delta};
   if (entry.pending()) return explain_pending(path);
-  if (const std::string_view problem = folder_.problems.text(path); !problem.empty())
-    return {PathReason::unreadable, std::string(problem), folder_.problems.since_ms(path)};
+  if (folder_.problems.has_problem(path))
+    return {PathReason::unreadable, std::string(folder_.problems.text(path)),
+            folder_.problems.since_ms(path)};
   if (has_tombstone(entry))
     return {PathReason::deleted, "", arrival_ms(*entry.live, folder_.env.now.wall_ms)};
   if (live_kind(entry) == Kind::directory) return explain_entries(path);

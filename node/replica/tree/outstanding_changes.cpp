@@ -46,7 +46,7 @@ void OutstandingChanges::on_look(const Observation& seen) {
   const Content& content = seen.disk.content;
   const bool is_conclusive =
       seen.state == Seen::present || seen.state == Seen::unchanged || seen.state == Seen::absent;
-  if (!is_conclusive || is_in_index(path, content) || !folder_.problems.text(path).empty() ||
+  if (!is_conclusive || is_in_index(path, content) || folder_.problems.has_problem(path) ||
       folder_.policy.ignores(seen, folder_.get(path))) {
     if (!observer_.is_publishing(path))
       return unpublished_.finish(path, [](ChangeTicket, const SeenData&) { return true; });

@@ -57,5 +57,31 @@ TEST(RetriesTest, ANewModeThatMeetsALocalChangeWaitsForTheLookAndNotForATimer) {
   EXPECT_EQ(busy.disk->app_stat("p")->mode, 0600u);
 }
 
+// `status` lists 1,000 problems of a folder. That limit must not decide which files are read again.
+TEST(RetriesTest, EveryUnreadableFileIsReadAgainEvenIfTheListOfProblemsIsFull) {
+  constexpr std::size_t kFiles = 1010;
+  Farm farm(1);
+  farm.feed(0, ScanFinished{1});
+  Farm::Machine& machine = farm.machines[0];
+  const auto name_of = [](std::size_t n) { return "f" + std::to_string(n); };
+  for (std::size_t n = 0; n < kFiles; ++n) {
+    machine.disk->heal().io_error_on(name_of(n));
+    farm.upload(0, name_of(n), "bytes");
+  }
+  ASSERT_EQ(machine.replica->problems().size(), 1000u);
+  EXPECT_EQ(machine.replica->explain(1, name_of(kFiles - 1), Kind::file, farm.now()).reason,
+            PathReason::unreadable);
+
+  machine.disk->heal();
+  farm.advance(15'000);
+  std::size_t published = 0;
+  for (std::size_t n = 0; n < kFiles; ++n) {
+    const auto entry = machine.index->get(1, name_of(n));
+    if (entry && entry->live) ++published;
+  }
+  EXPECT_EQ(published, kFiles);
+  EXPECT_TRUE(machine.replica->problems().empty());
+}
+
 }  // namespace
 }  // namespace syncline::retries_cases
