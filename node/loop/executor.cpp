@@ -34,8 +34,8 @@ void Executor::run(std::string strand, Priority priority, std::function<void()> 
 }
 
 void Executor::make_ready(Task task) {
-  std::deque<Task>& queue = ready_[task.priority];
-  queue.push_back(std::move(task));
+  const Priority priority = task.priority;
+  ready_.emplace(priority, std::move(task));
 }
 
 void Executor::hand_over() {
@@ -65,19 +65,16 @@ bool Executor::must_wake() {
 
 // Prompt tasks go first, but a steady stream of them must not stop the large transfers.
 Priority Executor::take_turn() {
-  if (prompt_waits() && (!bulk_may() || ++overtaken_ <= kOvertakeMost))
-    return waits(Priority::awaited) ? Priority::awaited : Priority::ordinary;
+  if (prompt_waits() && (!bulk_may() || ++overtaken_ <= kOvertakeMost)) return Priority::awaited;
   overtaken_ = 0;
-  background_was_last_ =
-      !waits(Priority::bulk) || (!background_was_last_ && waits(Priority::background));
+  background_was_last_ = !ready_.contains(Priority::bulk) ||
+                         (!background_was_last_ && ready_.contains(Priority::background));
   return background_was_last_ ? Priority::background : Priority::bulk;
 }
 
 bool Executor::next(Task& task) {
   if (!prompt_waits() && !bulk_may()) return false;
-  std::deque<Task>& queue = ready_[take_turn()];
-  task = std::move(queue.front());
-  queue.pop_front();
+  task = std::move(ready_.extract(ready_.lower_bound(take_turn())).mapped());
   bulk_running_ += task.priority >= Priority::bulk;
   return true;
 }
@@ -108,7 +105,7 @@ void Executor::work() {
       task.work = nullptr;
       lock.lock();
       finish(task);
-    } else if (stopping_ && !prompt_waits() && !bulk_waits() && strands_.empty()) {
+    } else if (stopping_ && ready_.empty() && strands_.empty()) {
       return;
     } else {
       ++asleep_;

@@ -1,9 +1,9 @@
 #pragma once
 #include <condition_variable>
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <list>
+#include <map>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -53,12 +53,11 @@ class Executor {
   void work();
   // With the lock held:
   void make_ready(Task task);
-  Priority take_turn();
+  Priority take_turn();  // returns the most urgent priority that the next task may have
   bool next(Task& task);
   void finish(const Task& task);
-  bool waits(Priority priority) const { return !ready_[priority].empty(); }
-  bool prompt_waits() const { return waits(Priority::awaited) || waits(Priority::ordinary); }
-  bool bulk_waits() const { return waits(Priority::bulk) || waits(Priority::background); }
+  bool prompt_waits() const { return !ready_.empty() && ready_.begin()->first < Priority::bulk; }
+  bool bulk_waits() const { return !ready_.empty() && ready_.rbegin()->first >= Priority::bulk; }
   bool bulk_may() const { return bulk_waits() && bulk_running_ + 1 < threads_.size(); }
   bool must_wake();
 
@@ -68,9 +67,9 @@ class Executor {
   std::mutex mutex_;
   std::condition_variable work_;
   std::size_t asleep_ = 0;
-  bool waking_ = false;  // a worker is waking up, and will wake others if needed
-  ByPriority<std::deque<Task>> ready_;
-  bool background_was_last_ = false;  // of the two that take turns
+  bool waking_ = false;                  // a worker is waking up, and will wake others if needed
+  std::multimap<Priority, Task> ready_;  // tasks of one priority are in the order of arrival
+  bool background_was_last_ = false;     // of the two that take turns
   // The waiting tasks of each strand that has a task ready or running.
   std::unordered_map<std::string, std::list<Task>> strands_;
   std::size_t bulk_running_ = 0;
