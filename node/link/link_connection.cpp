@@ -15,6 +15,8 @@ constexpr std::chrono::milliseconds kPaceStep{1};
 
 // Bytes that each lane may add to a full window, so that it never waits for bulk data.
 constexpr std::array<std::size_t, kLanes> kReserve{512 * 1024, 256 * 1024, 0};
+// So much waits on the small lane only during a burst. One pushed file goes before all bulk data.
+constexpr std::size_t kBacklogPerBulkChunk = 2 * limits::inline_content_bytes;
 constexpr std::array<std::size_t, kLanes> kQueueBytes{limits::link_control_queue_bytes,
                                                       limits::link_small_queue_bytes,
                                                       limits::link_bulk_queue_bytes};
@@ -258,32 +260,51 @@ bool LinkConnection::is_stream(std::size_t lane) const {
   return lane == kBulk || (lane == kSmall && enet_->undelivered_bytes(lane) >= kReserve[lane]);
 }
 
-// Moves chunks from the lanes to ENet, in order of priority.
+// Moves one chunk of the lane to ENet, if fewer than `most_in_flight` bytes are in flight and the
+// pacing allows it. Returns whether it did.
+bool LinkConnection::send_chunk(std::size_t lane, std::size_t most_in_flight) {
+  if (lanes_[lane].bytes() == 0 || enet_->in_flight_bytes() >= most_in_flight ||
+      enet_->undelivered_bytes(lane) >= kUndelivered[lane])
+    return false;
+  Clock::time_point at = lane == kControl ? now_ : owner_.upload_rate().free_at(now_);
+  const bool paced = is_stream(lane);
+  if (paced) at = std::max(at, window_.paced_until());
+  if (at > now_) {
+    paced_until_ = std::min(paced_until_, std::max(at, now_ + kPaceStep));
+    return false;
+  }
+  auto chunk = lanes_[lane].pop();
+  if (lane != kControl) {
+    owner_.upload_rate().count_sent(chunk.size(), now_);
+    served_ = now_;
+  }
+  if (paced) window_.count_sent(chunk.size(), now_);
+  if (lane == kSmall) window_.count_small(now_);
+  if (enet_->undelivered_bytes(lane) == 0) deliveries_[lane].since = now_;
+  enet_->enqueue(lane, std::move(chunk));
+  return true;
+}
+
+// Moves chunks from the lanes to ENet, in order of priority. A backlog on the small lane is a burst
+// of small files, which would keep a photo off the link until its end. So the longer that backlog
+// is, the more bulk chunks go before each of its own.
 void LinkConnection::fill_window() {
   paced_until_ = Clock::time_point::max();
-  for (std::size_t lane = 0; lane < kLanes; ++lane) {
-    const std::size_t most =
-        lane == kBulk ? window_.bulk_bytes(now_) : window_.bytes() + kReserve[lane];
-    while (enet_->in_flight_bytes() < most && enet_->undelivered_bytes(lane) < kUndelivered[lane]) {
-      if (lanes_[lane].bytes() == 0) break;
-      Clock::time_point at = lane == kControl ? now_ : owner_.upload_rate().free_at(now_);
-      const bool paced = is_stream(lane);
-      if (paced) at = std::max(at, window_.paced_until());
-      if (at > now_) {
-        paced_until_ = std::min(paced_until_, std::max(at, now_ + kPaceStep));
-        break;
-      }
-      auto chunk = lanes_[lane].pop();
-      if (lane != kControl) {
-        owner_.upload_rate().count_sent(chunk.size(), now_);
-        served_ = now_;
-      }
-      if (paced) window_.count_sent(chunk.size(), now_);
-      if (lane == kSmall) window_.count_small(now_);
-      if (enet_->undelivered_bytes(lane) == 0) deliveries_[lane].since = now_;
-      enet_->enqueue(lane, std::move(chunk));
-    }
+  const auto limit = [this](std::size_t lane) { return window_.bytes() + kReserve[lane]; };
+  while (send_chunk(kControl, limit(kControl))) continue;
+  while (true) {
+    const bool is_bulks_turn = bulk_in_a_row_ < lanes_[kSmall].bytes() / kBacklogPerBulkChunk;
+    if (is_bulks_turn && send_chunk(kBulk, limit(kSmall)))
+      ++bulk_in_a_row_;
+    else if (send_chunk(kSmall, limit(kSmall)))
+      bulk_in_a_row_ = 0;
+    else
+      break;
   }
+  // A burst that is in flight must not use up what bulk data gets of a shared window.
+  const std::size_t bulk_limit =
+      std::min(window_.bytes(), window_.bulk_bytes(now_) + enet_->undelivered_bytes(kSmall));
+  while (send_chunk(kBulk, bulk_limit)) continue;
 }
 
 bool LinkConnection::notify_writable() {

@@ -136,6 +136,7 @@ class LinkConnection final : private EnetWire {
   void take_chunk(std::size_t lane, BytesView chunk);
   void peer_closed(std::uint32_t code);
   bool is_stream(std::size_t lane) const;
+  bool send_chunk(std::size_t lane, std::size_t most_in_flight);
   void fill_window();
   void set_due(Clock::time_point now);
 
@@ -162,6 +163,7 @@ class LinkConnection final : private EnetWire {
   bool confirmed_, up_ = false, finishing_ = false, closing_ = false;
   bool dirty_ = true;  // something changed since the last pump()
   bool disowned_ = false;
+  std::uint8_t bulk_in_a_row_ = 0;  // chunks that have passed the small lane since its last one
   std::string reason_;
   std::array<LaneSender, kLanes> lanes_;
   std::array<LaneReceiver, kLanes> receivers_;

@@ -288,6 +288,18 @@ TEST_F(TransportTest, ASmallMessageOvertakesBulk) {
   EXPECT_LE(before_small - done, limits::link_window_bytes + 512 * 1024);
 }
 
+TEST_F(TransportTest, ABurstOfSmallMessagesSharesTheLinkWithBulk) {
+  link(a_, b_);
+  std::optional<std::size_t> before_bulk;
+  b_.on_message = [&](Lane lane, BytesView) {
+    if (lane == Lane::bulk) before_bulk = b_.received_bytes[1];
+  };
+  while (a_.transport->send(b_.id(), Lane::small, Bytes(64 * 1024, 's'))) continue;
+  ASSERT_TRUE(a_.transport->send(b_.id(), Lane::bulk, Bytes(256 * 1024, 'x')));
+  ASSERT_TRUE(until([&] { return before_bulk.has_value(); }));
+  EXPECT_LE(*before_bulk, limits::link_small_queue_bytes / 2);
+}
+
 TEST_F(TransportTest, ManySmallMessagesTakeALongLineAsALargeOneDoes) {
   start({&a_, &b_});
   relay_ = std::make_unique<Relay>(port_of(b_.address()));
