@@ -1,5 +1,7 @@
 #include "node/replica/dispatcher.h"
 
+#include "node/replica/base/priority_of.h"
+
 namespace syncline {
 
 using core::Peer;
@@ -124,7 +126,10 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       [&](Entries& m) { gossip.receiver.on_entries(peer, m); },
       [&](ClockRefusal& m) { gossip.clock.on_refusal(peer, m); },
       [&](Want& m) {
-        for (const Want::Item& want : m.items) on_want(peer.node, want);
+        for (Want::Item& want : m.items) {
+          want.urgent = core::is_served_urgently(want, peer.push.flight_bytes);
+          on_want(peer.node, want);
+        }
       },
       [&](Piece& m) { on_content(peer.node, m.id, &m); },
       [&](Unavailable& m) { on_content(peer.node, m.id, nullptr); },

@@ -310,9 +310,9 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
   }
   task.applying = true;
   if (is_light(task)) ++light_jobs_;
-  const Priority priority = is_light(task) && light_jobs_ > kMaxPromptLightJobs
-                                ? Priority::background
-                                : Priority::ordinary;
+  Priority priority =
+      task.payload.bytes ? Priority::ordinary : priority_of_short_job(task.transfer_priority);
+  if (is_light(task) && light_jobs_ > kMaxPromptLightJobs) priority = Priority::background;
   folder_.jobs.start<ApplyResult>(target.path, priority, ApplyJob{std::move(request)},
                                   [this, &task](const auto& result) { on_job_done(task, result); });
 }

@@ -174,14 +174,20 @@ bool Scheduler::yields_to_uploads(const PathEntry& entry) const {
          !folder_.urgent.contains(entry.live->path);
 }
 
+// The more urgent a path is, the more tasks may be running when it begins. The small files of an
+// archive look like uploads, so a large upload has tasks that they cannot take.
+std::size_t Scheduler::task_limit(const std::string& path) const {
+  if (folder_.urgent.contains(path)) return Budget::kMaxTasks + kMaxUrgentPaths;
+  const Record& version = *folder_.peek(path).live;
+  const std::uint64_t now_ms = folder_.env.now.wall_ms;
+  if (is_large_upload(version, now_ms)) return Budget::kMaxTasks + kMaxUrgentPaths / 2;
+  if (priority_of(version, now_ms) == Priority::awaited) return Budget::kMaxTasks;
+  return Budget::kMaxTasks - kTasksForUploads;
+}
+
 bool Scheduler::has_capacity(const std::string& path, std::size_t bytes) const {
-  std::size_t tasks = Budget::kMaxTasks;
-  if (folder_.urgent.contains(path))
-    tasks += kMaxUrgentPaths;
-  else if (!budget_.has_room_for_backlog() &&
-           priority_of(*folder_.peek(path).live, folder_.env.now.wall_ms) != Priority::awaited)
-    tasks -= kTasksForUploads;
-  return !folder_.stopped() && budget_.tasks < tasks &&
+  return !folder_.stopped() &&
+         (budget_.has_room_for_backlog() || budget_.tasks < task_limit(path)) &&
          budget_.payload_bytes + bytes <= Budget::kMaxPayloadBytes;
 }
 

@@ -67,6 +67,7 @@ class Scheduler {
   bool defers_deletion(const PathEntry& entry);
   bool awaits_directory(const std::string& path);
   bool yields_to_uploads(const PathEntry& entry) const;
+  std::size_t task_limit(const std::string& path) const;
   bool has_capacity(const std::string& path, std::size_t bytes) const;
   std::optional<TransferGrant> admit_transfer(const PathEntry& entry, const Payload& payload);
   void try_again(const std::string& path);

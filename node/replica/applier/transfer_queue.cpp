@@ -13,13 +13,21 @@ constexpr std::uint64_t kMinChargeBytes = 32 << 10, kMaxChargeBytes = 4 << 20;
 constexpr std::size_t kRefillBytes = 2 << 20;
 constexpr std::size_t kQueueSlice = 64, kQueueSlicesPerTick = 32;
 
+TransferQueue::Account TransferQueue::account_of(const Record& version) const {
+  if (!is_large_upload(version, folder_.env.now.wall_ms)) return Account::rest;
+  return version.content.size > kMaxInOneGoBytes ? Account::videos : Account::photos;
+}
+
 std::optional<TransferGrant> TransferQueue::admit(const Record& version, const NodeId& sender) {
   const auto bytes =
       static_cast<std::size_t>(std::clamp(version.content.size, kMinChargeBytes, kMaxChargeBytes));
+  const Priority priority = priority_of_fresh_transfer(version, folder_.env.now.wall_ms);
   if (RULE(urgent_file_passes_backlog, folder_.urgent.contains(version.path)))
-    return TransferGrant{.priority = Priority::ordinary};
-  if (!sender.is_zero() && fresh_bytes_[sender] < kFreshBytesPerPeer)
-    return TransferGrant{&fresh_bytes_[sender], bytes, Priority::ordinary};
+    return TransferGrant{.priority = priority};
+  if (!sender.is_zero()) {
+    std::size_t& fresh = fresh_bytes_[{sender, account_of(version)}];
+    if (fresh < kFreshBytesPerPeer) return TransferGrant{&fresh, bytes, priority};
+  }
   if (backlog_bytes_ < kBacklogBytes) return TransferGrant{&backlog_bytes_, bytes};
   return std::nullopt;
 }

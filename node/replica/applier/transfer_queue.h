@@ -11,8 +11,9 @@ namespace syncline::core {
 // Bounds the bytes that one folder's tasks fetch at once, and starts the next transfer as soon as
 // one has ended. The paths that wait are not in memory: a cursor walks the index's pending list.
 //
-// The backlog has one budget, and the fresh versions of each peer have another. So an upload does
-// not wait for a server to fill, nor for another server's burst. Must outlive the folder's tasks.
+// The backlog has one budget. The fresh versions of each peer have three more: for uploaded photos,
+// for uploaded videos, and for the rest. So an upload waits neither for a server to fill, nor for
+// another server's burst, nor for a burst of small files. Must outlive the folder's tasks.
 class TransferQueue {
  public:
   TransferQueue(const FolderScope& folder, const Budget& budget)
@@ -31,13 +32,16 @@ class TransferQueue {
   std::uint64_t next_tick_ms() const { return is_due() ? 0 : kNever; }
 
  private:
+  enum class Account : std::uint8_t { photos, videos, rest };  // told apart by size and age
+
+  Account account_of(const Record& version) const;
   bool has_room(std::size_t spare_bytes) const;
   bool is_due() const;
 
   const FolderScope& folder_;
   const Budget& budget_;
   std::size_t backlog_bytes_ = 0;
-  std::map<NodeId, std::size_t> fresh_bytes_;  // by sender
+  std::map<std::pair<NodeId, Account>, std::size_t> fresh_bytes_;  // by sender
   std::string cursor_;
   WaitingTime waiting_;
 };

@@ -1,9 +1,15 @@
 #pragma once
 #include "protocol/arrival.h"
 #include "protocol/limits.h"
+#include "protocol/messages.h"
 #include "protocol/priority.h"
 
+// Decides the priority of all work on versions and their contents. A new upload never waits behind
+// bulk work, whatever its size. All functions are pure.
 namespace syncline::core {
+
+// A larger content is fetched in turns with the others, so that no photo waits for a whole video.
+inline constexpr std::uint64_t kMaxInOneGoBytes = 16 << 20;
 
 // Classifies a version by the record alone, so that its writer and every receiver agree. `now_ms`
 // is the wall clock. A renamed file is told from an upload by its old mtime.
@@ -19,6 +25,39 @@ inline Priority priority_of(const Record& version, std::uint64_t now_ms) {
 // Classifies a job that reads or writes so many bytes of a content.
 inline Priority priority_of_size(std::uint64_t bytes) {
   return bytes > limits::range_bytes ? Priority::bulk : Priority::ordinary;
+}
+
+// True for a new upload that is too large to be pushed with its version, such as a photo.
+inline bool is_large_upload(const Record& version, std::uint64_t now_ms) {
+  return version.content.size > limits::inline_content_bytes &&
+         priority_of(version, now_ms) == Priority::awaited;
+}
+
+// Classifies the transfer of a version that has just arrived. An old video is bulk work even then,
+// because it comes from a join or an import.
+inline Priority priority_of_fresh_transfer(const Record& version, std::uint64_t now_ms) {
+  const bool is_prompt =
+      version.content.size <= kMaxInOneGoBytes || is_large_upload(version, now_ms);
+  return is_prompt ? Priority::ordinary : Priority::bulk;
+}
+
+// Classifies the transfer of so many bytes that a reader waits for. An awaited transfer shares a
+// lane with the sessions, which a video would delay.
+inline Priority priority_of_awaited_transfer(std::uint64_t bytes) {
+  return bytes > kMaxInOneGoBytes ? Priority::ordinary : Priority::awaited;
+}
+
+// Classifies a short job before or after a transfer, such as the rename into the tree. As an
+// ordinary job it would queue behind all the small files of a burst.
+inline Priority priority_of_short_job(Priority transfer) {
+  return transfer < Priority::bulk ? Priority::awaited : Priority::ordinary;
+}
+
+// True if the answer to a request is to travel on the small lane. `pushed_bytes` have been pushed
+// to the asker and are not acknowledged yet. During a burst, the bulk lane is the faster way.
+inline bool is_served_urgently(const Want::Item& want, std::size_t pushed_bytes) {
+  constexpr std::size_t burst_bytes = 4 << 20;
+  return want.urgent && pushed_bytes < burst_bytes;
 }
 
 }  // namespace syncline::core

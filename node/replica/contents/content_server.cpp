@@ -47,7 +47,7 @@ void ContentServer::start_read(const NodeId& peer, const Want::Item& want, ReadJ
   source.size = want.length;
   const std::uint64_t number = ++last_read_;
   const JobId job = folder_.jobs.start<Result<SharedBytes>>(
-      "", want.urgent ? Priority::ordinary : priority_of_size(want.size), source,
+      "", want.urgent ? Priority::awaited : priority_of_size(want.size), source,
       [this, number](const auto& bytes) { on_read(number, bytes); });
   reads_[number] = {peer, std::move(source), {want}, job};
   ++reading_[peer];

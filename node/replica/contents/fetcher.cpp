@@ -1,5 +1,6 @@
 #include "node/replica/contents/fetcher.h"
 
+#include "node/replica/base/priority_of.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -8,14 +9,7 @@ constexpr std::uint64_t kAskBytes = 1 << 20;  // waking a peer costs as much as 
 constexpr std::size_t kWriteJobBytes = 2 << 20;
 constexpr std::size_t kMaxUnwrittenBytes = 16 << 20;  // the link may be faster than the disk
 constexpr std::size_t kMaxAheadBytes = 32 << 20;      // asked for behind a piece that is missing
-// A larger content takes turns with the others, so that no photo waits for a whole video.
-constexpr std::uint64_t kMaxInOneGoBytes = 16 << 20;
 constexpr std::uint64_t kStarvationMs = 60'000, kTimeoutCheckMs = 500;
-
-static Priority priority_of_fetch(const FetchRequest& request, bool reader_waits) {
-  if (request.size > kMaxInOneGoBytes) return reader_waits ? Priority::ordinary : Priority::bulk;
-  return reader_waits ? Priority::awaited : request.priority;
-}
 
 template <class Outcome>
 void Fetcher::start_job(const Fetch& fetch, Priority priority, Jobs::Work work,
@@ -25,7 +19,7 @@ void Fetcher::start_job(const Fetch& fetch, Priority priority, Jobs::Work work,
     const auto it = fetches_.find(hash);
     if (it != fetches_.end() && it->second.serial == serial) (this->*done)(it->second, outcome);
   };
-  if (fetch.priority == Priority::awaited) priority = Priority::ordinary;
+  if (fetch.priority == Priority::awaited) priority = Priority::awaited;
   folder_.jobs.start<Outcome>(content_strand(hash), priority, std::move(work), handler);
 }
 
@@ -35,7 +29,9 @@ bool Fetcher::start(FetchRequest request) {
   Fetch& fetch = it->second = {
       .request = std::move(request), .serial = ++last_serial_, .progress_ms = folder_.now_ms()};
   fetch.total = fetch.is_delta() ? limits::range_bytes : fetch.request.size;
-  fetch.priority = priority_of_fetch(fetch.request, folder_.urgent.contains(fetch.request.path));
+  fetch.priority = folder_.urgent.contains(fetch.request.path)
+                       ? priority_of_awaited_transfer(fetch.request.size)
+                       : fetch.request.priority;
   choose_peer(fetch);
   resume(fetch);
   return true;
@@ -45,7 +41,7 @@ void Fetcher::expedite(const Hash128& hash) {
   const auto found = fetches_.find(hash);
   if (found == fetches_.end()) return;
   Fetch& fetch = found->second;
-  const Priority priority = priority_of_fetch(fetch.request, true);
+  const Priority priority = priority_of_awaited_transfer(fetch.request.size);
   if (std::exchange(fetch.priority, priority) == priority || !fetch.place) return;
   dequeue(fetch);
   enqueue(fetch);
@@ -87,7 +83,8 @@ void Fetcher::choose_peer(Fetch& fetch) {
 void Fetcher::resume(Fetch& fetch) {
   if (!fetch.is_bulk()) return enqueue(fetch);
   fetch.phase = Fetch::Phase::resuming;
-  start_job(fetch, Priority::ordinary, StageProgressJob{fetch.request.hash}, &Fetcher::on_resumed);
+  start_job(fetch, priority_of_short_job(fetch.priority), StageProgressJob{fetch.request.hash},
+            &Fetcher::on_resumed);
 }
 
 // Queues the fetch if it may ask for more. Without a peer, tick() ends the fetch.

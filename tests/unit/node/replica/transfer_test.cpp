@@ -1,3 +1,6 @@
+#include <random>
+
+#include "node/replica/base/tasks.h"
 #include "node/replica/contents/wants.h"
 #include "tests/unit/node/replica/ready_support.h"
 
@@ -10,6 +13,7 @@ using Packet = ReplicaFarm::Packet;
 
 // More than the budgets of the backlog and of a peer's fresh versions together.
 constexpr std::size_t kPhotos = 60, kPhotoBytes = 1 << 20;
+constexpr std::size_t kVideoBytes = core::kMaxInOneGoBytes + kPhotoBytes;
 
 class Transfers : public Ready {
  protected:
@@ -87,6 +91,20 @@ TEST_F(Transfers, a_miss_passes_those_that_have_begun) {
   EXPECT_EQ(farm_.state(1, find), FindView::State::here);
 }
 
+TEST_F(Transfers, a_miss_does_not_queue_behind_pushed_files) {
+  fall_behind();
+  farm_.held = [](const Packet& p) { return p.lane != Lane::control; };
+  Bytes noise(limits::inline_content_bytes, '\0');  // pushes are compressed
+  for (std::mt19937 random; farm_.machines[0].index->counts(1).files < kPhotos + 20;) {
+    std::ranges::generate(noise, [&] { return static_cast<char>(random()); });
+    farm_.upload(0, "small" + std::to_string(random()), noise);
+  }
+  const std::uint64_t find = farm_.find(1, "f59");
+  farm_.held = [](const Packet& p) { return p.lane == Lane::small; };
+  farm_.run();
+  EXPECT_EQ(farm_.state(1, find), FindView::State::here);
+}
+
 TEST_F(Transfers, a_wait_passes_the_backlog) {
   fall_behind();
   const auto wait = replica(0).start_wait(1, "f59", {}, farm_.now());
@@ -124,6 +142,42 @@ TEST_F(Transfers, a_photo_does_not_wait_for_a_video) {
   farm_.run();
   farm_.upload(0, "photo", std::string(kPhotoBytes, 'p'));
   EXPECT_LE(bytes_until("photo"), 8u << 20);
+}
+
+TEST_F(Transfers, a_photo_does_not_wait_for_several_videos) {
+  farm_.feed(1, LinkPath{farm_.node(0), 1});
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
+  for (const char name : {'a', 'b', 'c', 'd'})
+    farm_.upload(0, {name}, std::string(kVideoBytes, name));
+  farm_.run();
+  farm_.upload(0, "photo", std::string(kPhotoBytes, 'p'));
+  EXPECT_LE(bytes_until("photo"), 12u << 20);
+}
+
+TEST_F(Transfers, a_fresh_video_waits_only_for_what_is_on_the_link) {
+  farm_.feed(1, LinkPath{farm_.node(0), 1});
+  fall_behind();
+  bytes_until("f16");
+  farm_.upload(0, "video", std::string(kVideoBytes, 'v'));
+  EXPECT_LE(bytes_until("video"), kVideoBytes + (10u << 20));
+  EXPECT_GT(pending(1), kPhotos / 2);
+}
+
+// The small files of an archive have taken all tasks, and their jobs fill the workers' queue.
+TEST_F(Transfers, a_photo_passes_a_burst_of_small_files) {
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.machines[1].stalls = true;
+  upload_many(0, core::Budget::kMaxTasks + 1, 1);
+  farm_.run();
+  const auto& jobs = farm_.machines[1].stalled_applies;
+  ASSERT_EQ(jobs.size(), core::Budget::kMaxTasks);
+  farm_.upload(0, "photo", std::string(kPhotoBytes, 'p'));
+  farm_.run();
+  ASSERT_EQ(jobs.back().strand, "photo");
+  EXPECT_LT(jobs.back().priority, jobs.front().priority);
 }
 
 TEST_F(Transfers, a_deletion_and_a_rename_do_not_wait_for_the_backlog) {
