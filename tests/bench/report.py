@@ -17,6 +17,12 @@ def size(value):
 # key: (label, how to print it, whether more is better), in the order of the table
 FIGURES = {
     "s": ("time", seconds, False),
+    "delay_s": ("delay", seconds, False),
+    "photo_s": ("photo", seconds, False),
+    "idle_photo_s": ("when idle", seconds, False),
+    "video_s": ("video", seconds, False),
+    "idle_video_s": ("when idle", seconds, False),
+    "burst_s": ("the archive", seconds, False),
     "bound_s": ("bound", seconds, False),
     "over_bound_s": ("over the bound", seconds, False),
     "joined_files_s": ("rate", lambda v: f"{v:,.0f} files/s", True),

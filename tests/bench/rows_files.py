@@ -13,6 +13,7 @@ from rows import Goal, Row, at_most, costs, flush, publish, ratio_at_most, remov
 
 RENAMED_BYTES = 16 * KIB
 BIG = "big"  # the name in `contestant.notes` of the large file that is in the folders
+BEATS_SSH = Goal("time <= 0.9 x rsync over ssh", ratio_at_most("s", "rsync+ssh", 0.9))
 
 
 class Small(Row):
@@ -52,7 +53,7 @@ class Stream(Small):
 
     name = "stream"
     quick_contestants = Row.quick_contestants
-    goals = ()
+    goals = (BEATS_SSH,)
 
     def title(self):
         return f"{self.sizes.small_files:,} files written into the folder by cp, from its start"
@@ -73,7 +74,7 @@ class File(Row):
     name = "file"
     contestants = quick_contestants = ("syncline", "rsync", "rsync+ssh", "syncthing", "unison")
     key = "mib_s"
-    goals = (Goal("time <= 0.9 x rsync over ssh", ratio_at_most("s", "rsync+ssh", 0.9)),)
+    goals = (BEATS_SSH,)
 
     def title(self):
         return f"one file of {self.sizes.big_bytes // MIB:,} MiB"
@@ -82,7 +83,30 @@ class File(Row):
         return put_big(bench, contestant, run, self.sizes)
 
 
-def put_big(bench, contestant, run, sizes):
+class StreamFile(File):
+    """From the first byte that the application writes."""
+
+    name = "stream-file"
+    quick_contestants = Row.quick_contestants
+
+    def title(self):
+        return f"{super().title()} written into the folder by cp, from its start"
+
+    def measure(self, bench, contestant, run):
+        return put_big(bench, contestant, run, self.sizes, copy_in) | {"written_s": contestant.notes.pop("written_s")}
+
+
+def copy_in(contestant, staged, name):
+    """Like publish(), but copies the file."""
+    started = time.perf_counter()
+    inputs.copy(staged, contestant.folders[0] / name)
+    contestant.notes["written_s"] = time.perf_counter() - started
+    if not contestant.watches:
+        contestant.sync()
+    return started
+
+
+def put_big(bench, contestant, run, sizes, write=publish):
     """A large file, new in every run, that stays for the rows that change it."""
     source = bench.inputs.big_file(sizes.big_bytes, run)
     staged = contestant.staging / "big"
@@ -91,11 +115,12 @@ def put_big(bench, contestant, run, sizes):
     warm_memory(contestant, sizes.big_bytes)
     figures, name = {}, f"big-{run}"
     with costs(contestant, figures), WireClock(contestant) as clock:
-        figures["s"] = arrival(contestant, name, lambda: clock.start(publish(contestant, staged, name)), sizes.row_s)
+        figures["s"] = arrival(contestant, name, lambda: clock.start(write(contestant, staged, name)), sizes.row_s)
     figures["first_s"], figures["last_s"] = clock.passed(sizes.big_bytes, 0.01), clock.passed(sizes.big_bytes, 0.99)
     figures["mib_s"] = sizes.big_bytes / MIB / figures["s"]
     figures["line_percent"] = sizes.big_bytes * 8e-9 / figures["s"] * 100  # of a gigabit
     judge.check_equal(source, *(folder / name for folder in contestant.folders))
+    staged.unlink(missing_ok=True)
     if old := contestant.notes.get(BIG):
         remove(contestant, old, sizes.row_s)
     contestant.notes[BIG] = name
@@ -261,4 +286,4 @@ class Rename(Row):
         return figures
 
 
-ROWS = (Small, Stream, File, Insert, Append, Pages, Rename)
+ROWS = (Small, Stream, File, StreamFile, Insert, Append, Pages, Rename)
