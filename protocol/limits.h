@@ -129,7 +129,6 @@ inline constexpr std::size_t delta_block_bytes = 4096;
 inline constexpr std::size_t delta_block_bytes_min = 512;
 inline constexpr std::size_t delta_block_bytes_max = 4 * 1024 * 1024;
 inline constexpr std::size_t delta_chunk_bytes = 128 * 1024;          // one literal
-inline constexpr std::size_t delta_lanes = 64;                        // segments scanned at once
 inline constexpr std::size_t signature_bytes = std::size_t{1} << 30;  // encoded
 inline constexpr std::uint64_t signature_min_file_bytes = 64 * 1024;
 inline constexpr std::size_t kept_signature_bytes = 128 * 1024 * 1024;  // in the index

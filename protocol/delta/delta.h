@@ -1,7 +1,6 @@
 #pragma once
 #include <cstdint>
 #include <functional>
-#include <span>
 
 #include "protocol/delta/signature.h"
 #include "protocol/delta/source.h"
@@ -22,14 +21,9 @@ inline constexpr std::size_t kDeltaHeaderBytesMax = 4 + 2 * (Hash128::size + 10)
 // one. Fails with Error::invalid.
 Result<DeltaHeader> peek_delta_header(BytesView front);
 
-// Runs all tasks, in any order and on any threads, and waits for them. The caller supplies it,
-// because protocol/ starts no threads.
-using RunTasks = std::function<void(std::span<const std::function<void()>> tasks)>;
-
 struct DeltaOptions {
-  std::size_t lanes = 1;  // segments of the target scanned at once, up to limits::delta_lanes
-  RunTasks run;           // unset: on the calling thread, one after the other
-  // The size of a segment: at least one block, and rounded down to whole blocks.
+  // The target is scanned in segments of this size, which bounds the memory for operations. It is
+  // rounded down to whole blocks, and is at least one block.
   std::uint64_t segment_bytes = 64 * 1024 * 1024;
   std::uint64_t max_delta_bytes = UINT64_MAX;  // a longer delta fails with Error::full
   bool compress = true;                        // compress literals with zstd where that saves bytes
@@ -50,7 +44,7 @@ using DeltaSink = std::function<Status(BytesView piece)>;
 
 // Writes the delta from `base` to `target` into `sink`. Fails with an error of the source or the
 // sink, or with Error::full beyond max_delta_bytes. Discard the output after a failure.
-// Needs about 4 MiB per lane, 16 bytes per block of the base, and 24 bytes per run in the segments
+// Needs about 4 MiB, 16 bytes per block of the base, and 24 bytes per run in the segment that is
 // being scanned. Reads the target once, and its literals twice more.
 Result<DeltaStats> make_delta(const Signature& base, const HashKey& key, const DeltaSource& target,
                               const Hash128& target_hash, const DeltaSink& sink,

@@ -7,14 +7,12 @@
 #include <bit>
 #include <optional>
 
-#include "protocol/delta/lanes.h"
-
 namespace syncline {
 namespace {
 
 // Up to this target size all literals share one zstd frame, so a repeated change is sent once. For
 // two versions of a 22 MB tar, that takes 1.08 MB instead of 1.78 MB. Level 10 compresses about 45
-// MB/s (EPYC 9005, zstd 1.5.4). For larger targets each lane compresses on its own at level 1,
+// MB/s (EPYC 9005, zstd 1.5.4). For larger targets each batch is a frame of its own at level 1,
 // whose 500 MB/s keep up with a fast link.
 constexpr std::uint64_t kSmallTargetBytes = 32 << 20;
 constexpr int kSmallLevel = 10, kLargeLevel = 1;
@@ -22,7 +20,7 @@ constexpr std::size_t kSampleBytes = 16 * 1024;
 constexpr int kWindowLogMin = 10;  // zstd's own
 constexpr std::size_t kCompressFromBytes = 64;
 constexpr std::size_t kBatchPieces = 4096;
-constexpr std::size_t kChunksPerLane = 8;  // enough work for a lane to be worth its start
+constexpr std::size_t kChunksPerBatch = 8;
 constexpr std::size_t kFlushBytes = 64 * 1024;
 
 std::uint64_t op_code(DeltaCode code, std::uint64_t bytes) {
@@ -35,10 +33,10 @@ struct FreeZstd {
 
 }  // namespace
 
-// One lane's state for encoding literals. The literals of a batch, or all those of a small target,
+// The state for encoding literals. The literals of a batch, or all those of a small target,
 // form one zstd frame. Each literal is flushed, and may refer to earlier ones.
-struct DeltaEncoder::Lane {
-  explicit Lane(const DeltaSource& target) : source(target) {}
+struct DeltaEncoder::Literals {
+  explicit Literals(const DeltaSource& target) : source(target) {}
 
   // `literal_bytes` is an upper bound for the whole delta.
   void encode(std::span<Piece> pieces, bool compress, bool small, std::uint64_t literal_bytes) {
@@ -132,9 +130,10 @@ struct DeltaEncoder::Lane {
 
 DeltaEncoder::DeltaEncoder(const DeltaSource& target, const DeltaOptions& options,
                            const DeltaSink& sink)
-    : options_(options), sink_(sink), small_(target.bytes <= kSmallTargetBytes) {
-  for (std::size_t i = 0; i < options.lanes; ++i) lanes_.push_back(std::make_unique<Lane>(target));
-}
+    : options_(options),
+      sink_(sink),
+      small_(target.bytes <= kSmallTargetBytes),
+      literals_(std::make_unique<Literals>(target)) {}
 DeltaEncoder::~DeltaEncoder() = default;
 
 Status DeltaEncoder::write_header() {
@@ -157,8 +156,7 @@ Status DeltaEncoder::add(const DeltaOp& op) {
     next_piece({DeltaOp::Kind::literal, op.offset + done, bytes});
     batch_literal_bytes_ += bytes;
     done += bytes;
-    const bool enough =
-        batch_literal_bytes_ >= kChunksPerLane * lanes_.size() * limits::delta_chunk_bytes;
+    const bool enough = batch_literal_bytes_ >= kChunksPerBatch * limits::delta_chunk_bytes;
     if (!enough && batched_ < kBatchPieces) continue;
     if (const Status status = encode_batch(); !status) return status;
   }
@@ -187,23 +185,16 @@ void DeltaEncoder::encode_copy(Piece& piece) {
 Status DeltaEncoder::encode_batch(bool last) {
   if (const Status status = std::exchange(begun_, true) ? Status{} : write_header(); !status)
     return status;
-  const std::size_t lanes = small_ ? 1 : lanes_.size();
   const std::uint64_t literal_bytes = last ? batch_literal_bytes_ : header_.target_bytes;
-  const auto work = [&](std::size_t lane) {
-    const std::size_t from = batched_ * lane / lanes, to = batched_ * (lane + 1) / lanes;
-    lanes_[lane]->encode(std::span(batch_).subspan(from, to - from), options_.compress, small_,
-                         literal_bytes);
-  };
-  if (batch_literal_bytes_ > 0) run_lanes(options_, lanes, work);
-  for (const auto& lane : lanes_) {
-    if (!lane->status) return lane->status;
-  }
+  if (batch_literal_bytes_ > 0)
+    literals_->encode(std::span(batch_).first(batched_), options_.compress, small_, literal_bytes);
+  if (!literals_->status) return literals_->status;
   for (std::size_t i = 0; i < batched_; ++i) {
     if (const Status status = write(batch_[i].encoded); !status) return status;
   }
   batched_ = batch_literal_bytes_ = 0;
   // Bounds memory: otherwise every piece could end up holding a chunk's buffer.
-  batch_.resize(std::min(batch_.size(), kChunksPerLane * lanes_.size()));
+  batch_.resize(std::min(batch_.size(), kChunksPerBatch));
   return {};
 }
 

@@ -18,8 +18,7 @@ inline constexpr std::size_t kPackedExcess = 32;
 // target bytes.
 enum class DeltaCode : std::uint8_t { end = 0, copy = 1, literal = 2, literal_zstd = 3 };
 
-// Turns operations into the bytes of a delta. One thread calls it; literals are compressed in
-// lanes.
+// Turns operations into the bytes of a delta. Not thread-safe.
 class DeltaEncoder {
  public:
   DeltaEncoder(const DeltaSource& target, const DeltaOptions& options, const DeltaSink& sink);
@@ -31,7 +30,7 @@ class DeltaEncoder {
   const DeltaStats& stats() const { return stats_; }
 
  private:
-  struct Lane;
+  struct Literals;
   struct Piece {  // a copy, or one chunk of a literal, and its encoding
     DeltaOp op;
     bool packs = false;
@@ -47,7 +46,7 @@ class DeltaEncoder {
   const DeltaOptions& options_;
   const DeltaSink& sink_;
   const bool small_;  // its literals are one frame
-  std::vector<std::unique_ptr<Lane>> lanes_;
+  std::unique_ptr<Literals> literals_;
   // The first batched_ pieces are in use. The others keep their buffers, to avoid page faults.
   std::vector<Piece> batch_;
   std::size_t batched_ = 0;

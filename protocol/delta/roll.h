@@ -26,14 +26,7 @@ inline constexpr std::size_t kRollBatch = 64;
 // the sum of the window at leaving + i. Bit i of the result is set if the filter may have that sum.
 // `sum` must belong to the first window, and is advanced by `count`. Reads `count` bytes at
 // `leaving`, and `count` bytes one window later.
-using RollBatch = std::uint64_t (*)(const WeakFilter& filter, const char* leaving,
-                                    unsigned block_bits, std::size_t count, WeakSum& sum,
-                                    std::uint32_t* weak);
-
-std::uint64_t roll_batch_portable(const WeakFilter& filter, const char* leaving,
-                                  unsigned block_bits, std::size_t count, WeakSum& sum,
-                                  std::uint32_t* weak);
-// Returns the fastest implementation for this processor. All give the same results.
-RollBatch best_roll_batch();
+std::uint64_t roll_batch(const WeakFilter& filter, const char* leaving, unsigned block_bits,
+                         std::size_t count, WeakSum& sum, std::uint32_t* weak);
 
 }  // namespace syncline

@@ -151,7 +151,7 @@ std::optional<std::uint32_t> DeltaScanner::roll(const char* window, std::uint64_
     const auto windows =
         static_cast<std::size_t>(std::min<std::uint64_t>(kRollBatch, count - begin));
     std::uint64_t maybe =
-        roll_batch_(index_.filter(), window + begin, block_bits, windows, sum, weak.data());
+        roll_batch(index_.filter(), window + begin, block_bits, windows, sum, weak.data());
     for (; maybe != 0; maybe &= maybe - 1) {
       const auto i = static_cast<std::size_t>(std::countr_zero(maybe));
       const auto found = confirm(window + begin + i, weak[i]);

@@ -23,7 +23,7 @@ void append(std::vector<DeltaOp>& ops, const DeltaOp& op);
 
 // Finds blocks of the base in one segment of the target. While the target follows the base, a block
 // costs one strong hash. In a gap, the weak sum rolls byte by byte until a block matches. Not
-// thread-safe, but scanners may share their arguments.
+// thread-safe.
 class DeltaScanner {
  public:
   // `own` is the target's signature, or null. All arguments must outlive the scanner.
@@ -58,7 +58,6 @@ class DeltaScanner {
   const Signature* const own_;
   SourceWindow window_;
   const std::uint64_t block_bytes_;
-  const RollBatch roll_batch_ = best_roll_batch();
   std::uint64_t at_ = 0, end_ = 0, next_ = 0;
   std::uint64_t false_alarms_ = 0, rolled_bytes_ = 0;
   std::vector<DeltaOp> ops_;

@@ -9,8 +9,7 @@
 
 namespace syncline {
 
-// Reads up to into.size() bytes at `offset`. Returns the count, which is 0 only at the end. Must be
-// thread-safe if DeltaOptions::lanes is above 1.
+// Reads up to into.size() bytes at `offset`. Returns the count, which is 0 only at the end.
 using ReadAt = std::function<Result<std::size_t>(std::uint64_t offset, std::span<char> into)>;
 
 // The input of a delta: either a `view` of the whole content, or a `read` function. If the content

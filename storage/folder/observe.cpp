@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <map>
 #include <system_error>
-#include <thread>
 
 #include "protocol/delta/delta.h"
 #include "protocol/limits.h"
@@ -335,27 +334,6 @@ Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expec
   return bytes;
 }
 
-namespace {
-
-// Below this size a thread costs more than it saves.
-constexpr std::uint64_t kThreadedDeltaBytes = 256 << 20;
-constexpr std::size_t kDeltaThreadsMax = 4;
-
-void run_in_threads(std::span<const std::function<void()>> tasks) {
-  std::vector<std::thread> threads;
-  for (const auto& task : tasks.subspan(1)) {
-    try {
-      threads.emplace_back(task);
-    } catch (const std::system_error&) {  // out of threads
-      task();
-    }
-  }
-  tasks.front()();
-  for (std::thread& thread : threads) thread.join();
-}
-
-}  // namespace
-
 Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expect,
                                  const Signature& base, const Signature* own,
                                  const Hash128& base_hash, const Hash128& hash,
@@ -380,11 +358,6 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   DeltaOptions options;
   options.max_delta_bytes = max_bytes;
   options.target_signature = own;
-  if (stat->print.size >= kThreadedDeltaBytes) {
-    options.lanes =
-        std::clamp<std::size_t>(std::thread::hardware_concurrency(), 1, kDeltaThreadsMax);
-    options.run = run_in_threads;
-  }
   const auto made = syncline::make_delta(base, impl_->key, source, hash, sink, options);
   if (!made) return tl::unexpected(made.error());
   const auto after = (*file)->stat();

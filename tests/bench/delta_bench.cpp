@@ -4,7 +4,6 @@
 
 #include <cstring>
 #include <random>
-#include <thread>
 
 #include "protocol/delta/delta.h"
 #include "protocol/delta/patch.h"
@@ -49,12 +48,6 @@ const Signature& base_signature() {
   return signature;
 }
 
-void run_on_threads(std::span<const std::function<void()>> tasks) {
-  std::vector<std::thread> threads;
-  for (const auto& task : tasks) threads.emplace_back(task);
-  for (std::thread& thread : threads) thread.join();
-}
-
 Bytes rewritten(std::size_t every) {
   Bytes out = base();
   for (std::size_t page = every / 2; page < kBytes / 4096; page += every)
@@ -65,16 +58,13 @@ Bytes rewritten(std::size_t every) {
 void measure(benchmark::State& state, const Bytes& target) {
   const Signature& base = base_signature();  // made here, outside the loop
   const Hash128 hash = key().hash(target);
-  DeltaOptions options;
-  options.lanes = static_cast<std::size_t>(state.range(0));
-  options.run = run_on_threads;
   const DeltaSink swallow = [](BytesView piece) {
     benchmark::DoNotOptimize(piece);
     return Status{};
   };
   DeltaStats stats;
   for (auto _ : state) {
-    stats = make_delta(base, key(), DeltaSource::of(target), hash, swallow, options).value();
+    stats = make_delta(base, key(), DeltaSource::of(target), hash, swallow).value();
   }
   state.SetBytesProcessed(state.iterations() * static_cast<std::int64_t>(target.size()));
   state.counters["delta_bytes"] = static_cast<double>(stats.delta_bytes);
@@ -122,10 +112,10 @@ void patch_1_percent(benchmark::State& state) {
 }
 
 BENCHMARK(signature)->Unit(benchmark::kMillisecond);
-BENCHMARK(aligned)->Arg(1)->Arg(2)->Unit(benchmark::kMillisecond)->UseRealTime();
-BENCHMARK(head_insert)->Arg(1)->Arg(2)->Unit(benchmark::kMillisecond)->UseRealTime();
-BENCHMARK(pages_1_percent)->Arg(1)->Arg(2)->Unit(benchmark::kMillisecond)->UseRealTime();
-BENCHMARK(random_content)->Arg(1)->Arg(2)->Unit(benchmark::kMillisecond)->UseRealTime();
+BENCHMARK(aligned)->Unit(benchmark::kMillisecond);
+BENCHMARK(head_insert)->Unit(benchmark::kMillisecond);
+BENCHMARK(pages_1_percent)->Unit(benchmark::kMillisecond);
+BENCHMARK(random_content)->Unit(benchmark::kMillisecond);
 BENCHMARK(patch_1_percent)->Unit(benchmark::kMillisecond);
 
 }  // namespace

@@ -34,7 +34,7 @@ void strong_hash(benchmark::State& state) {
 
 // Windows of 4 KiB over content that the base does not have: what a scan pays for each byte of a
 // gap.
-void rolling_scan(benchmark::State& state, RollBatch roll) {
+void rolling_scan(benchmark::State& state) {
   constexpr unsigned kBlockBits = 12;
   constexpr std::size_t kBlock = 1 << kBlockBits, kBytes = 1 << 20;
   const Bytes content = noise(kBytes + kBlock + kRollBatch), base = noise(1 << 18, 2);
@@ -46,7 +46,7 @@ void rolling_scan(benchmark::State& state, RollBatch roll) {
     WeakSum sum = WeakSum::of(BytesView(content).substr(0, kBlock));
     for (std::size_t at = 0; at < kBytes; at += kRollBatch)
       benchmark::DoNotOptimize(
-          roll(filter, content.data() + at, kBlockBits, kRollBatch, sum, weak.data()));
+          roll_batch(filter, content.data() + at, kBlockBits, kRollBatch, sum, weak.data()));
   }
   processed(state, kBytes);
 }
@@ -139,8 +139,7 @@ void seal_and_open(benchmark::State& state, Cipher cipher) {
 }
 
 BENCHMARK(strong_hash)->Arg(4 << 10)->Arg(64 << 10)->Arg(16 << 20);
-BENCHMARK_CAPTURE(rolling_scan, portable, roll_batch_portable);
-BENCHMARK_CAPTURE(rolling_scan, best, best_roll_batch());
+BENCHMARK(rolling_scan);
 BENCHMARK(encode_entries)->Args({1, 64 << 10})->Args({100, 0});
 BENCHMARK(decode_entries)->Args({1, 64 << 10})->Args({100, 0});
 BENCHMARK(merge_concurrent);

@@ -120,10 +120,8 @@ RC_GTEST_PROP(DeltaProperty, PatchedIsTheTarget, ()) {
   const Signature signature =
       decode_signature(encode_signature(signature_of(c.base, kBlock))).value();
   DeltaOptions options;
-  options.lanes = *rc::gen::inRange<std::size_t>(1, 5);
   options.segment_bytes = *rc::gen::inRange<std::uint64_t>(1, 12) * kBlock;
   options.compress = *rc::gen::arbitrary<bool>();
-  if (options.lanes == 4) options.run = run_on_threads;
   const bool mapped = *rc::gen::arbitrary<bool>();
   const DeltaSource source = mapped ? DeltaSource::of(c.target)
                                     : DeltaSource::from(c.target.size(), reader_of(c.target, 777));

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <cstring>
 #include <random>
-#include <thread>
 #include <vector>
 
 #include "protocol/delta/delta.h"
@@ -49,12 +48,6 @@ inline ReadAt reader_of(BytesView content, std::size_t most = SIZE_MAX) {
     std::memcpy(into.data(), content.data() + offset, bytes);
     return bytes;
   };
-}
-
-inline void run_on_threads(std::span<const std::function<void()>> tasks) {
-  std::vector<std::thread> threads;
-  for (const auto& task : tasks) threads.emplace_back(task);
-  for (std::thread& thread : threads) thread.join();
 }
 
 struct Made {

@@ -57,7 +57,7 @@ TEST(WeakSum, RollsToTheSumOfTheNextWindow) {
   }
 }
 
-TEST(RollBatch, IsTheSameOnEveryProcessorAndTheFilterMissesNothing) {
+TEST(RollBatch, GivesTheSumOfEachWindowAndTheFilterMissesNothing) {
   Bytes content = random_bytes(30, 40'000);
   std::fill_n(content.begin() + 5000, 3000, '\xff');
   std::fill_n(content.begin() + 20'000, 3000, '\0');
@@ -67,15 +67,11 @@ TEST(RollBatch, IsTheSameOnEveryProcessorAndTheFilterMissesNothing) {
     for (std::size_t at = 0; at + block_bytes <= content.size(); at += 131) {
       filter.add(weak_sum(BytesView(content).substr(at, block_bytes)));
     }
-    WeakSum best = WeakSum::of(BytesView(content).substr(0, block_bytes)), portable = best;
+    WeakSum sum = WeakSum::of(BytesView(content).substr(0, block_bytes));
     for (std::size_t at = 0; at + block_bytes + kRollBatch <= content.size(); at += kRollBatch) {
-      std::uint32_t best_weak[kRollBatch], weak[kRollBatch];
+      std::uint32_t weak[kRollBatch];
       const char* leaving = content.data() + at;
-      const std::uint64_t maybe =
-          roll_batch_portable(filter, leaving, block_bits, kRollBatch, portable, weak);
-      ASSERT_EQ(best_roll_batch()(filter, leaving, block_bits, kRollBatch, best, best_weak), maybe);
-      ASSERT_TRUE(std::equal(weak, weak + kRollBatch, best_weak) && best.a == portable.a &&
-                  best.b == portable.b);
+      const std::uint64_t maybe = roll_batch(filter, leaving, block_bits, kRollBatch, sum, weak);
       for (std::size_t i = 0; i < kRollBatch; ++i) {
         ASSERT_EQ(weak[i], weak_sum({leaving + i, block_bytes}));
         ASSERT_EQ(maybe >> i & 1, filter.may_have(weak[i]) ? 1u : 0u);
@@ -147,9 +143,7 @@ TEST(Delta, HasNoSeamsBetweenSegments) {
   const Bytes base = random_bytes(7, 16 * kMiB + 77);
   const Bytes target = "x" + base;
   DeltaOptions options;
-  options.lanes = 4;
   options.segment_bytes = kMiB;
-  options.run = run_on_threads;
   const Made made = make(base, target, options);
   EXPECT_EQ(made.stats.copies, 1u);
   EXPECT_EQ(made.stats.literal_bytes, 1u);
@@ -283,9 +277,7 @@ TEST(Delta, EndsWithTheErrorOfItsSourceOrSink) {
   const Signature signature = signature_of(base);
   const auto error_of = [&](const DeltaSource& source, const DeltaSink& sink) {
     DeltaOptions options;
-    options.lanes = 2;
     options.segment_bytes = 64 * 1024;
-    options.run = run_on_threads;
     return make_delta(signature, key(), source, Hash128{}, sink, options).error().code;
   };
   const DeltaSink swallow = [](BytesView) { return Status{}; };
