@@ -7,11 +7,6 @@
 #include <xxh_x86dispatch.h>  // redirects the XXH3 functions by macros
 #endif
 
-#include <algorithm>
-#include <bit>
-
-#include "protocol/check.h"
-
 namespace syncline {
 
 static Hash128 canonical(XXH128_hash_t h) {
@@ -43,7 +38,6 @@ Hash128 HashKey::hash(BytesView content) const {
 
 struct ContentHasher::State {
   blake3_hasher blake3;
-  std::uint64_t first_chunk = 0;  // of a span
 };
 
 ContentHasher::ContentHasher(const HashKey& key) : state_(std::make_unique<State>()) {
@@ -54,29 +48,6 @@ ContentHasher::ContentHasher(ContentHasher&&) noexcept = default;
 
 void ContentHasher::update(BytesView piece) {
   blake3_hasher_update(&state_->blake3, piece.data(), piece.size());
-}
-
-// The library has no call for a subtree. Its hasher keeps a stack with the chaining value of one
-// finished subtree for each set bit of the chunk counter. A span never reads those of the bytes
-// before it, so they can be filled in afterwards.
-ContentHasher ContentHasher::for_span(const HashKey& key, std::uint64_t offset) {
-  CHECK(offset % kHashSpanBytes == 0);
-  ContentHasher span(key);
-  State& state = *span.state_;
-  state.first_chunk = offset / BLAKE3_CHUNK_LEN;
-  state.blake3.chunk.chunk_counter = state.first_chunk;
-  state.blake3.cv_stack_len = static_cast<std::uint8_t>(std::popcount(state.first_chunk));
-  return span;
-}
-
-void ContentHasher::append(ContentHasher span) {
-  update("x");  // the stack is merged only when another byte arrives
-  blake3_hasher& before = state_->blake3;
-  State& after = *span.state_;
-  CHECK(before.chunk.chunk_counter == after.first_chunk &&
-        before.cv_stack_len == std::popcount(after.first_chunk));
-  std::copy_n(before.cv_stack, before.cv_stack_len * BLAKE3_OUT_LEN, after.blake3.cv_stack);
-  before = after.blake3;
 }
 
 Hash128 ContentHasher::digest() const {

@@ -23,9 +23,6 @@ class HashKey {
   std::array<std::uint8_t, 192> secret_;  // for XXH3
 };
 
-// A whole subtree of BLAKE3.
-inline constexpr std::uint64_t kHashSpanBytes = 1 << 20;
-
 // Computes HashKey::hash() piece by piece. Not thread-safe; must not outlive the key.
 class ContentHasher {
  public:
@@ -35,13 +32,6 @@ class ContentHasher {
   void update(BytesView piece);
   // Returns the hash of the pieces so far. More pieces may follow.
   Hash128 digest() const;
-
-  // BLAKE3 is a tree, so spans of the content can be hashed at the same time (the BLAKE3 paper,
-  // section 5.2). Returns a hasher for the up to kHashSpanBytes from `offset` on, which is a
-  // multiple of that. Its digest() means nothing.
-  static ContentHasher for_span(const HashKey& key, std::uint64_t offset);
-  // Continues with what `span` has seen. This hasher must have seen all bytes before it.
-  void append(ContentHasher span);
 
  private:
   struct State;

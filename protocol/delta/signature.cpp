@@ -58,11 +58,7 @@ std::uint32_t signature_block_bytes(std::uint64_t file_bytes, BytesView beginnin
 }
 
 SignatureBuilder::SignatureBuilder(const HashKey& key, std::uint32_t block_bytes)
-    : SignatureBuilder(key, block_bytes, ContentHasher(key)) {}
-
-SignatureBuilder::SignatureBuilder(const HashKey& key, std::uint32_t block_bytes,
-                                   ContentHasher file)
-    : key_(key), file_(std::move(file)) {
+    : key_(key), file_(key) {
   CHECK(is_block_size(block_bytes));
   out_.block_bytes = block_bytes;
 }
@@ -79,21 +75,6 @@ void SignatureBuilder::update(BytesView piece) {
     add_blocks(part);
     piece.remove_prefix(part.size());
   }
-}
-
-SignatureBuilder SignatureBuilder::for_span(std::uint64_t offset) const {
-  CHECK(!expected_bytes_ && kHashSpanBytes % out_.block_bytes == 0);
-  return {key_, out_.block_bytes, ContentHasher::for_span(key_, offset)};
-}
-
-void SignatureBuilder::append(SignatureBuilder span) {
-  file_.append(std::move(span.file_));
-  out_.file_bytes += span.out_.file_bytes;
-  partial_ = std::move(span.partial_);
-  over_limit_ |= out_.blocks() + span.out_.blocks() > kBlocksMax;
-  if (over_limit_) return;
-  out_.weak.insert(out_.weak.end(), span.out_.weak.begin(), span.out_.weak.end());
-  out_.strong.insert(out_.strong.end(), span.out_.strong.begin(), span.out_.strong.end());
 }
 
 void SignatureBuilder::add_blocks(BytesView piece) {

@@ -43,18 +43,12 @@ class SignatureBuilder {
   // Chooses the block size from the file's size and its first piece. Call it before update().
   void expect(std::uint64_t file_bytes) { expected_bytes_ = file_bytes; }
   void update(BytesView piece);
-  // Returns a builder for another thread: see ContentHasher::for_span(). Call it after the first
-  // update(), which fixes the block size. That must not exceed kHashSpanBytes.
-  SignatureBuilder for_span(std::uint64_t offset) const;
-  // Continues with what `span` has seen. This builder must have seen all bytes before it.
-  void append(SignatureBuilder span);
   // Returns the hash of the pieces so far, even if finish() fails.
   Hash128 file_hash() const { return file_.digest(); }
   // Returns the signature; call it once. Fails with Error::full beyond limits::signature_bytes.
   Result<Signature> finish();
 
  private:
-  SignatureBuilder(const HashKey& key, std::uint32_t block_bytes, ContentHasher file);
   void add_blocks(BytesView piece);
   void add_block(BytesView block);
 

@@ -3,12 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <deque>
-#include <future>
 
 #include "protocol/limits.h"
 #include "storage/folder/buffer_pool.h"
-#include "storage/folder/piece_pipeline.h"
 
 namespace syncline {
 
@@ -34,8 +31,6 @@ Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size
 
 namespace {
 
-constexpr unsigned kMaxHashThreads = 4;  // more would wait for the one that reads
-
 Result<SharedBytes> read_small(File& file, std::uint64_t size) {
   const auto content = std::make_shared_for_overwrite<char[]>(size);
   auto got = size == 0 ? Result<std::size_t>(0) : file.read_at(0, {content.get(), size});
@@ -44,42 +39,15 @@ Result<SharedBytes> read_small(File& file, std::uint64_t size) {
   return SharedBytes(content, size);
 }
 
-// Reads in order on this thread, because a File is not thread-safe, and disks prefer that.
-Status hash_spans(File& file, std::uint64_t from, std::uint64_t size, SignatureBuilder& builder,
-                  const std::function<Status()>& between) {
-  const std::size_t threads = std::clamp(std::thread::hardware_concurrency(), 1u, kMaxHashThreads);
-  std::deque<std::future<SignatureBuilder>> hashing;
-  for (std::uint64_t at = from; at < size; at += kHashSpanBytes) {
-    const std::size_t length = std::min(size - at, kHashSpanBytes);
-    const auto bytes = read_part(file, at, length);
-    if (!bytes) return tl::unexpected(bytes.error());
-    if (bytes->size() != length)
-      return fail(Error::Code::busy, "the file became shorter while it was read");
-    if (hashing.size() == threads) {
-      builder.append(hashing.front().get());
-      hashing.pop_front();
-    }
-    hashing.push_back(std::async([span = builder.for_span(at), content = *bytes]() mutable {
-      span.update(content);
-      return std::move(span);
-    }));
-    if (Status status = between ? between() : Status{}; !status) return status;
-  }
-  for (auto& span : hashing) builder.append(span.get());
-  return {};
-}
-
 Status hash_large(File& file, std::uint64_t size, SignatureBuilder& builder,
                   const std::function<Status()>& between) {
-  const bool has_spans = size >= kThreadedBytes && signature_block_bytes(size) <= kHashSpanBytes;
-  const std::uint64_t serial_bytes = has_spans ? kHashSpanBytes : size;
+  constexpr std::uint64_t mib = 1 << 20;
   std::uint64_t done = 0;
-  const Status read = read_pieces(file, 0, serial_bytes, [&](BytesView piece) {
+  return read_pieces(file, 0, size, [&](BytesView piece) {
     builder.update(piece);
     done += piece.size();
-    return between && done % kHashSpanBytes == 0 ? between() : Status{};
+    return between && done % mib == 0 ? between() : Status{};
   });
-  return read.and_then([&] { return hash_spans(file, serial_bytes, size, builder, between); });
 }
 
 Status check_size(FileSystem& fs, std::uint64_t size) {

@@ -24,8 +24,7 @@ Status read_pieces(File& file, std::uint64_t from, std::uint64_t to,
 Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size);
 
 // Hashes the first `size` bytes. Fails with Error::busy if the file is shorter. Calls `between`
-// on this thread after each kHashSpanBytes, and stops at its first error. A large file is hashed on
-// several threads.
+// after each MiB, and stops at its first error.
 Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
                              const std::function<Status()>& between = {});
 

@@ -9,7 +9,7 @@
 namespace syncline::hash_cases {
 namespace {
 
-// Several threads must find what one finds, wherever the content ends.
+// Hashing in pieces, and on another thread, must give the same result wherever the content ends.
 class LargeHashTest : public ::testing::TestWithParam<std::uint64_t> {
  protected:
   LargeHashTest() {
@@ -45,8 +45,7 @@ TEST_P(LargeHashTest, SoHasAStream) {
 
 INSTANTIATE_TEST_SUITE_P(Sizes, LargeHashTest,
                          ::testing::Values(kThreadedBytes - 1, kThreadedBytes, kThreadedBytes + 1,
-                                           kThreadedBytes + 1024, 23 * kHashSpanBytes + 70'001,
-                                           31 * kHashSpanBytes));
+                                           (23 << 20) + 70'001));
 
 }  // namespace
 }  // namespace syncline::hash_cases
